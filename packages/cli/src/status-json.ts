@@ -1,5 +1,5 @@
 import type { NodeStatus } from "@octopii/core";
-import { findLeader, getLag, getLeaderCommitIndex, type NodeRow } from "./dev/table.js";
+import { findLeader, getLag, getLeaderCommitIndex, type NodeRow } from "./status-table.js";
 
 /** One node in the `--json` output. Unknown values are null. */
 export interface NodeJson {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Screen } from "../src/dev/screen.js";
-import { plain } from "../src/dev/text.js";
+import { plain } from "../src/text.js";
 import { Keyboard, Terminal } from "./support/terminal.js";
 
 // Readline disables line editing if TERM is "dumb".

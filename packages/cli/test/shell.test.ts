@@ -4,9 +4,9 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { DevCluster } from "../src/dev/cluster.js";
 import type { NodeReport } from "../src/dev/node-watch.js";
 import { Shell } from "../src/dev/shell.js";
-import { colourful, plain } from "../src/dev/text.js";
 import { createLiveView } from "../src/dev/view.js";
 import { CliError } from "../src/errors.js";
+import { colourful, plain } from "../src/text.js";
 import { Keyboard, Terminal } from "./support/terminal.js";
 
 // Readline disables line editing if TERM is "dumb".

@@ -7,7 +7,7 @@ import {
   truncate,
   wantsColour,
   wrap,
-} from "../src/dev/text.js";
+} from "../src/text.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

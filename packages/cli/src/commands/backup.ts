@@ -3,11 +3,11 @@ import { systemClock } from "@octopii/system";
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
 import { type CommandContext, usageError } from "../command.js";
-import { formatSize } from "../dev/text.js";
 import { Interruption } from "../interruption.js";
 import { ProgressLine } from "../lane/progress.js";
 import { fetchLeaderStatus } from "../leader-status.js";
 import { giveToDirectoryOwner } from "../ownership.js";
+import { formatSize } from "../text.js";
 
 const help = `
 The backup contains every write that was acknowledged before the command began.

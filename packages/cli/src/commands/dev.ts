@@ -8,11 +8,11 @@ import { type DevCluster, openDevCluster } from "../dev/cluster.js";
 import { serveDashboard } from "../dev/dashboard.js";
 import { introduceEtcd, toEtcdArguments } from "../dev/etcd.js";
 import { Shell } from "../dev/shell.js";
-import { colourful, plain, wantsColour } from "../dev/text.js";
 import { createLiveView, createPlainView, shortPath, type View } from "../dev/view.js";
 import { signalDebounceMs } from "../interruption.js";
 import { limitBlockedOutput } from "../output.js";
 import { toStatusJson } from "../status-json.js";
+import { colourful, plain, wantsColour } from "../text.js";
 
 const help = `
 Each node runs in its own process, with a certificate, a durable log and QUIC.

@@ -6,9 +6,9 @@ import { type CommandContext, setDefaultAction } from "../command.js";
 import type { AdminCall } from "../data/calls.js";
 import { escapeText, showValue } from "../data/json.js";
 import { showTime } from "../data/row-table.js";
-import { truncate } from "../dev/text.js";
 import { CliError } from "../errors.js";
 import { defaultTimeoutMs } from "../requests.js";
+import { truncate } from "../text.js";
 import {
   addChangeCommand,
   type Change,

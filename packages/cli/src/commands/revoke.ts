@@ -2,7 +2,7 @@ import { readCertificate } from "@octopii/certificates";
 import type { Command } from "commander";
 import { addClusterOptions, withCluster } from "../cluster-command.js";
 import { type Io, usageError } from "../command.js";
-import { readIfExists } from "../dev/files.js";
+import { readIfExists } from "../files.js";
 import { defaultTimeoutMs, runChange, runRead } from "../requests.js";
 
 const help = `

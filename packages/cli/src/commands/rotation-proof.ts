@@ -2,8 +2,8 @@ import { createPrivateKey, sign, verify, X509Certificate } from "node:crypto";
 import { closeSync, constants, fstatSync, openSync, readFileSync, type Stats } from "node:fs";
 import type { CertificateFiles } from "@octopii/certificates";
 import { findPemCertificates } from "@octopii/common";
-import { statReplacedFile } from "../dev/files.js";
 import { CliError } from "../errors.js";
+import { statReplacedFile } from "../files.js";
 
 /**
  * Keeps root from signing an identity that another user has planted. A user who can read the new

@@ -8,10 +8,10 @@ import {
   connect,
   loadClientConfig,
 } from "../config/client-config.js";
-import { type NodeRow, renderAlarms, renderTable } from "../dev/table.js";
-import { colourful, plain, wantsColour } from "../dev/text.js";
 import { isTimeoutOrUnavailable } from "../requests.js";
 import { findUnreachable, toStatusJson } from "../status-json.js";
+import { type NodeRow, renderAlarms, renderTable } from "../status-table.js";
+import { colourful, plain, wantsColour } from "../text.js";
 
 const help = `
 "lag" is the number of entries that the leader has committed and the node has

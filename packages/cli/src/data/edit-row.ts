@@ -7,9 +7,9 @@ import {
   type UniqueViolation,
 } from "@octopii/store";
 import { usageError } from "../command.js";
-import { truncate } from "../dev/text.js";
 import { CliError } from "../errors.js";
 import { runChange } from "../requests.js";
+import { truncate } from "../text.js";
 import type { AdminCall } from "./calls.js";
 import { parseValue, showKey, showValue } from "./json.js";
 import { requireRow } from "./read.js";

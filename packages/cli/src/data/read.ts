@@ -1,8 +1,8 @@
 import type { Key, Row, RowSelection, TableDescription, TableSize } from "@octopii/store";
-import { formatSize } from "../dev/text.js";
 import { CliError } from "../errors.js";
 import { writeAndDrain } from "../output.js";
 import { runQuery } from "../requests.js";
+import { formatSize } from "../text.js";
 import { describeStore, type ReadCall } from "./calls.js";
 import { escapeText, parseKey, parseValue, showKey, showValue } from "./json.js";
 import { formatLine } from "./lines.js";

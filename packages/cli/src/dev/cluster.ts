@@ -27,15 +27,15 @@ import {
 } from "../config/client-config.js";
 import type { CoordinationClient } from "../coordination-client.js";
 import { CliError, oneLine } from "../errors.js";
+import { makePrivateDirectory } from "../files.js";
 import { validateDirectoryOwner } from "../ownership.js";
+import { findLeader } from "../status-table.js";
 import { prepareApp, resolveAppArguments } from "./app.js";
 import { serveAppProxy } from "./app-proxy.js";
-import { makePrivateDirectory } from "./files.js";
 import { createLayout } from "./layout.js";
 import { NodeProcess } from "./node-process.js";
 import { type NodeReport, NodeWatch } from "./node-watch.js";
 import { prepareCluster } from "./prepare.js";
-import { findLeader } from "./table.js";
 
 const aPort = rule("a port or auto", (value) => value === "auto" || typeof value === "number");
 const optionRules: Rules<DevClusterOptions> = {

@@ -1,5 +1,5 @@
 import { CliError } from "../errors.js";
-import { readIfExists, writeFileAtomic } from "./files.js";
+import { readIfExists, writeFileAtomic } from "../files.js";
 
 /**
  * The contents of `cluster.json`, which let the next run restart the same cluster at the same

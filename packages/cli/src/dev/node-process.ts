@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, fstatSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { CliError } from "../errors.js";
-import { makePrivateDirectory } from "./files.js";
+import { makePrivateDirectory } from "../files.js";
 import { followLog } from "./follow-log.js";
 import type { NodePaths } from "./layout.js";
 

@@ -1,6 +1,6 @@
 import { createInterface, type Interface } from "node:readline";
 import { isDeepStrictEqual } from "node:util";
-import { measureWidth, type Paint } from "./text.js";
+import { measureWidth, type Paint } from "../text.js";
 
 const hideCursor = "\x1b[?25l";
 const showCursor = "\x1b[?25h";

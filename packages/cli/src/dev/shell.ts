@@ -3,8 +3,6 @@ import { toBytes } from "../coordination-client.js";
 import { describeError, isCliError } from "../errors.js";
 import { runChange, runQuery } from "../requests.js";
 import { suggest } from "../suggest.js";
-import type { DevCluster } from "./cluster.js";
-import { deploy } from "./deploy.js";
 import {
   formatDuration,
   formatSize,
@@ -13,7 +11,9 @@ import {
   showBytes,
   type Tone,
   wrap,
-} from "./text.js";
+} from "../text.js";
+import type { DevCluster } from "./cluster.js";
+import { deploy } from "./deploy.js";
 
 /** The destination of the shell's output. */
 export interface ShellOutput {

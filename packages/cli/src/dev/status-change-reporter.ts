@@ -1,6 +1,6 @@
+import { findLeader } from "../status-table.js";
+import { formatDuration, type Tone } from "../text.js";
 import type { NodeReport } from "./node-watch.js";
-import { findLeader } from "./table.js";
-import { formatDuration, type Tone } from "./text.js";
 
 /** A change in the cluster, described for the user. */
 export interface StatusChange {

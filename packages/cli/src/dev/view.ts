@@ -1,11 +1,11 @@
 import { relative } from "node:path";
+import { renderTable } from "../status-table.js";
+import { formatClockTime, measureWidth, type Paint, truncate, wrap } from "../text.js";
 import type { DevCluster } from "./cluster.js";
 import type { ScreenHandlers } from "./screen.js";
 import { Screen } from "./screen.js";
 import type { ShellOutput } from "./shell.js";
 import { StatusChangeReporter } from "./status-change-reporter.js";
-import { renderTable } from "./table.js";
-import { formatClockTime, measureWidth, type Paint, truncate, wrap } from "./text.js";
 
 /** The display of a development cluster. */
 export interface View extends ShellOutput {

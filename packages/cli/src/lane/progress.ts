@@ -1,7 +1,7 @@
 import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import { admitLogLine } from "@octopii/system";
 import type { Io } from "../command.js";
-import { formatSize } from "../dev/text.js";
+import { formatSize } from "../text.js";
 
 /** The minimum time between progress updates on a terminal, and on other streams. */
 const terminalIntervalMs = 100;

@@ -1,4 +1,4 @@
-import type { NodeReport } from "./node-watch.js";
+import type { NodeReport } from "./dev/node-watch.js";
 import { measureWidth, type Paint, type Tone, truncate } from "./text.js";
 
 /** One row of the status table. */

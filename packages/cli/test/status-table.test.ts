@@ -2,15 +2,15 @@ import { stripVTControlCharacters } from "node:util";
 import type { NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { isHealthy } from "../src/commands/status.js";
+import { toStatusJson } from "../src/status-json.js";
 import {
   getLag,
   getLeaderCommitIndex,
   type NodeRow,
   renderAlarms,
   renderTable,
-} from "../src/dev/table.js";
-import { colourful, measureWidth, plain } from "../src/dev/text.js";
-import { toStatusJson } from "../src/status-json.js";
+} from "../src/status-table.js";
+import { colourful, measureWidth, plain } from "../src/text.js";
 
 function status(
   id: number,

@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname } from "node:path";
-import { giveOpenFileToDirectoryOwner, isRoot } from "../ownership.js";
+import { giveOpenFileToDirectoryOwner, isRoot } from "./ownership.js";
 
 /**
  * Replaces a file atomically, so that a reader sees either the old or the new text. Creates its
