@@ -172,8 +172,21 @@ const coreRules = [
   },
 ];
 
-/** The data layer of packages/store/src, lowest first. The features build on it. */
-const storeLayers = ["definition", "encoding", "engine", "machine", "tables", "executor"];
+/** The folders of packages/store/src, lowest first. A folder may import only those before it. */
+const storeLayers = [
+  "definition",
+  "data/encoding",
+  "data/engine",
+  "data/machine",
+  "data/tables",
+  "execution/executor",
+  "execution/requests",
+  "schema",
+  "features",
+  "remote/rpc",
+  "remote/client",
+  "node",
+];
 
 const storeRules = storeLayers.map((folder, index) => ({
   name: "store-layer",
@@ -189,6 +202,12 @@ const rules = [
   ...Object.keys(allowedImports).flatMap(createPackageRules),
   ...coreRules,
   ...storeRules,
+  {
+    name: "store-known-folder",
+    comment: "Move the file into a layer of store, or add its folder to .dependency-cruiser.cjs.",
+    from: {},
+    to: { path: "^packages/store/src/.+/", pathNot: `^packages/store/src/${anyOf(storeLayers)}/` },
+  },
   {
     name: "rpc-optional-peers",
     comment: "Only load-transport.ts may load the components that serve() and connect() use.",

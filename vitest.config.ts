@@ -13,7 +13,7 @@ const resolve = {
     { find: new RegExp(`^@octopii/(${packages})$`), replacement: source("$1/src/index.ts") },
     {
       find: new RegExp(`^@octopii/(${packages})/(.+)$`),
-      replacement: source("$1/src/$2/index.ts"),
+      replacement: source("$1/src/$2"),
     },
   ],
 };

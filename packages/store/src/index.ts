@@ -20,10 +20,8 @@ export {
 } from "@octopii/core";
 export type { Logger, Metrics, Outcome, TlsCredentials } from "@octopii/interfaces";
 export type { StandardSchema } from "@octopii/rpc";
-export { connectAdmin } from "./admin/connect-admin.js";
-export { openBackup } from "./admin/open-backup.js";
-export type { CertificateOptions } from "./client/adapters/load-credentials.js";
-export { type ConnectOptions, connect } from "./client/connect.js";
+export type { Engine, EngineReader, EngineSnapshot } from "./data/engine/engine.js";
+export { memoryEngine } from "./data/engine/memory-engine.js";
 export type {
   AdminClient,
   BackupReader,
@@ -131,10 +129,12 @@ export type {
 } from "./definition/table.js";
 export type { TimerOptions, TimerRetryOptions } from "./definition/timers.js";
 export type { Change, Watch, WatchOptions, WatchProgress } from "./definition/watch.js";
-export type { Engine, EngineReader, EngineSnapshot } from "./engine/engine.js";
-export { memoryEngine } from "./engine/memory-engine.js";
-export { decodeRow, readTables } from "./executor/inspect.js";
+export { decodeRow, readTables } from "./execution/executor/inspect.js";
+export { connectAdmin } from "./node/admin/connect-admin.js";
+export { openBackup } from "./node/admin/open-backup.js";
 export { createStoreNode } from "./node/create-store-node.js";
 export { restoreNode } from "./node/restore-node.js";
 export { type StartOptions, startNode } from "./node/start-node.js";
 export type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./node/store-node.js";
+export type { CertificateOptions } from "./remote/client/adapters/load-credentials.js";
+export { type ConnectOptions, connect } from "./remote/client/connect.js";

@@ -1,9 +1,9 @@
 import { Writable } from "node:stream";
 import { describe, expect, it } from "vitest";
-import { encodeKey } from "../src/encoding/keys.js";
-import { encodeValue, readValue } from "../src/encoding/values.js";
+import { encodeKey } from "../src/data/encoding/keys.js";
+import { encodeValue, readValue } from "../src/data/encoding/values.js";
+import { CheckedRows } from "../src/data/machine/checked-rows.js";
 import { defineStore, type Engine, memoryEngine, table } from "../src/index.js";
-import { CheckedRows } from "../src/machine/checked-rows.js";
 import { startCluster } from "./support/cluster.js";
 
 const store = defineStore({

@@ -1,9 +1,9 @@
 import { isRejection } from "@octopii/core";
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
-import { Overlay } from "../src/executor/overlay.js";
-import type { Transaction } from "../src/executor/transaction.js";
-import { decodeEntry } from "../src/machine/entry.js";
+import { decodeEntry } from "../src/data/machine/entry.js";
+import { Overlay } from "../src/execution/executor/overlay.js";
+import type { Transaction } from "../src/execution/executor/transaction.js";
 import { createManualLog } from "./support/manual-log.js";
 
 function increment(tx: Transaction): number {

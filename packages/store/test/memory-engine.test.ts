@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import type { EngineReader } from "../src/engine/engine.js";
-import { memoryEngine } from "../src/engine/memory-engine.js";
+import type { EngineReader } from "../src/data/engine/engine.js";
+import { memoryEngine } from "../src/data/engine/memory-engine.js";
 
 const aStep = fc.record({
   action: fc.constantFrom("put", "put", "delete", "snapshot", "release"),

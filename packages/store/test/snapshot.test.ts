@@ -1,8 +1,8 @@
 import { systemScheduler } from "@octopii/system";
 import { describe, expect, it, vi } from "vitest";
-import { encodeKey } from "../src/encoding/keys.js";
+import { encodeKey } from "../src/data/encoding/keys.js";
+import { StoreMachine } from "../src/data/machine/store-machine.js";
 import { defineStore, type EngineReader, memoryEngine, table } from "../src/index.js";
-import { StoreMachine } from "../src/machine/store-machine.js";
 import { startCluster } from "./support/cluster.js";
 import { createManualLog } from "./support/manual-log.js";
 

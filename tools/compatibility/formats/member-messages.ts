@@ -31,7 +31,7 @@ import {
   handlerTotalsMethod,
   inputLimitMethod,
   queryMethod,
-} from "../../../packages/store/src/rpc/protocol.js";
+} from "../../../packages/store/src/remote/rpc/protocol.js";
 import {
   announceMethod,
   reportMethod,

@@ -200,7 +200,7 @@ const fixtures: Record<string, Fixture> = {
     type("../network/up.js"),
     "core-layer-storage",
   ),
-  "packages/store/src/engine/up.ts": forbidden(type("../index.js"), "store-layer"),
+  "packages/store/src/data/engine/up.ts": forbidden(type("../../index.js"), "store-layer"),
   "packages/core/src/client/to-index.ts": forbidden(type("../index.js"), "core-layer-client"),
   "packages/core/src/misc/leaf.ts": allowed("export {};\n"),
   "packages/core/test/misc.test.ts": forbidden(value("../src/misc/leaf.js"), "core-known-folder"),

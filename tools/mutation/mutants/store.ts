@@ -4,13 +4,13 @@ import type { Mutant } from "../mutant.js";
 export const storeMutants: readonly Mutant[] = [
   {
     name: "apply an entry without the predecessor check",
-    file: "packages/store/src/machine/store-machine.ts",
+    file: "packages/store/src/data/machine/store-machine.ts",
     patches: [{ find: "entry.predecessor !== head.id", replace: "false" }],
     profile: "store-leaders",
   },
   {
     name: "release a command's result before its entry commits",
-    file: "packages/store/src/executor/executor.ts",
+    file: "packages/store/src/execution/executor/executor.ts",
     patches: [
       {
         find: "job.hasThrown = false;",
@@ -21,13 +21,13 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "run a retried batch of commands again",
-    file: "packages/store/src/requests/run-batch.ts",
+    file: "packages/store/src/execution/requests/run-batch.ts",
     patches: [{ find: "if (recorded !== undefined)", replace: "if (false)" }],
     profile: "store-leaders",
   },
   {
     name: "fire a timer that is no longer queued",
-    file: "packages/store/src/timers/timer-runner.ts",
+    file: "packages/store/src/features/timers/timer-runner.ts",
     patches: [
       { find: "(isQueued(tx, key) ? work(tx) : undefined)", replace: "work(tx)" },
       {
@@ -39,7 +39,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "forget the attempts of a timer that ended its process",
-    file: "packages/store/src/timers/timer-runner.ts",
+    file: "packages/store/src/features/timers/timer-runner.ts",
     patches: [{ find: "isSuspect ? { ...task, isSuspect } : task", replace: "value" }],
     profile: "store-crashes",
   },
@@ -51,25 +51,25 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "run a command that ended two processes on a third",
-    file: "packages/store/src/requests/claim-batch.ts",
+    file: "packages/store/src/execution/requests/claim-batch.ts",
     patches: [{ find: "results?.[0] === processId", replace: "results !== null" }],
     profile: "store-crashes",
   },
   {
     name: "remove a failed job from its queue",
-    file: "packages/store/src/jobs/claims.ts",
+    file: "packages/store/src/features/jobs/claims.ts",
     patches: [{ find: "else fail(writer,", replace: "else complete(writer," }],
     profile: "store",
   },
   {
     name: "let a former attempt end a job",
-    file: "packages/store/src/jobs/claims.ts",
+    file: "packages/store/src/features/jobs/claims.ts",
     patches: [{ find: " && job.token === token ? job", replace: " ? job" }],
     profile: "store-jobs",
   },
   {
     name: "complete a job without its lease",
-    file: "packages/store/src/jobs/built-ins.ts",
+    file: "packages/store/src/features/jobs/built-ins.ts",
     patches: [
       {
         find: "if (job === undefined || job.isCancelled) throw",
@@ -80,49 +80,49 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "make a dead letter of a job that lost its worker",
-    file: "packages/store/src/jobs/claims.ts",
+    file: "packages/store/src/features/jobs/claims.ts",
     patches: [{ find: "else if (isFinal) writer", replace: "else if (interruptions > 0) writer" }],
     profile: "store-jobs",
   },
   {
     name: "start a job beside an earlier one of its group",
-    file: "packages/store/src/jobs/job-rows.ts",
+    file: "packages/store/src/features/jobs/job-rows.ts",
     patches: [{ find: 'if (last !== undefined) row.state = "blocked";', replace: "" }],
     profile: "store-jobs",
   },
   {
     name: "apply the concurrency of a job type to each claim",
-    file: "packages/store/src/jobs/job-rows.ts",
+    file: "packages/store/src/features/jobs/job-rows.ts",
     patches: [{ find: ' - getCount(type, "active");', replace: ";" }],
     profile: "store-jobs",
   },
   {
     name: "halve the period of a job type's rate limit",
-    file: "packages/store/src/jobs/job-rows.ts",
+    file: "packages/store/src/features/jobs/job-rows.ts",
     patches: [{ find: "at + durationMs > now", replace: "at + durationMs / 2 > now" }],
     profile: "store-jobs",
   },
   {
     name: "resume a feed at its first position after a failure",
-    file: "packages/store/src/feed/feed-client.ts",
+    file: "packages/store/src/features/feed/feed-client.ts",
     patches: [{ find: "request, after, pages }", replace: "request, request: { after }, pages }" }],
     profile: "store",
   },
   {
     name: "report a watch's progress one revision early",
-    file: "packages/store/src/feed/feed-session.ts",
+    file: "packages/store/src/features/feed/feed-session.ts",
     patches: [{ find: "this.#feed.revision,", replace: "this.#feed.revision + 1," }],
     profile: "store",
   },
   {
     name: "report progress to a watch with unsent changes",
-    file: "packages/store/src/feed/feed-client.ts",
+    file: "packages/store/src/features/feed/feed-client.ts",
     patches: [{ find: " || skipped.has(watch.id)", replace: "" }],
     tests: ["feed/progress"],
   },
   {
     name: "skip the rest of a revision when a watch's buffer is full",
-    file: "packages/store/src/feed/feed.ts",
+    file: "packages/store/src/features/feed/feed.ts",
     patches: [{ find: "{ revision, rowKey: last[1] }", replace: "{ revision }" }],
     tests: ["feed/progress"],
   },
@@ -140,7 +140,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "serve the executor's lanes without charging them",
-    file: "packages/store/src/executor/executor.ts",
+    file: "packages/store/src/execution/executor/executor.ts",
     patches: [{ find: "this.#queue.charge(job, cost);", replace: "" }],
     tests: ["executor"],
   },
@@ -177,7 +177,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "treat a damaged row as missing",
-    file: "packages/store/src/machine/checked-rows.ts",
+    file: "packages/store/src/data/machine/checked-rows.ts",
     patches: [
       {
         find: "if (this.isOpen) this.#report(describeReadError(error));",
@@ -189,14 +189,14 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "publish a snapshot whose rows do not match their sum",
-    file: "packages/store/src/machine/checked-rows.ts",
+    file: "packages/store/src/data/machine/checked-rows.ts",
     patches: [{ find: "unreadSum !== 0", replace: "false" }],
     tests: ["damaged-rows"],
     profile: "store-rows",
   },
   {
     name: "ignore the sum at the end of a scrub",
-    file: "packages/store/src/machine/checked-rows.ts",
+    file: "packages/store/src/data/machine/checked-rows.ts",
     patches: [{ find: "this.#scrubbedSum !== this.#sum", replace: "false" }],
     tests: ["damaged-rows"],
   },
@@ -216,13 +216,13 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "keep a row's old index entry",
-    file: "packages/store/src/tables/write-row.ts",
+    file: "packages/store/src/data/tables/write-row.ts",
     patches: [{ find: "access.write(old.key, undefined);", replace: "void 0;" }],
     profile: "store-tables",
   },
   {
     name: "commit a duplicate in a unique index",
-    file: "packages/store/src/tables/write-row.ts",
+    file: "packages/store/src/data/tables/write-row.ts",
     patches: [
       {
         find: "if (next === null || owner === null) return;",
@@ -233,7 +233,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "maintain only the indexes that are ready",
-    file: "packages/store/src/tables/write-row.ts",
+    file: "packages/store/src/data/tables/write-row.ts",
     patches: [
       {
         find: "of described.indexes)",
@@ -256,7 +256,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "let an expired row hold its unique values",
-    file: "packages/store/src/tables/write-row.ts",
+    file: "packages/store/src/data/tables/write-row.ts",
     patches: [
       { find: "if (isPresent(access, owner)) return owner;", replace: "if (owner) return owner;" },
     ],
@@ -264,13 +264,13 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "show an expired row until it is deleted",
-    file: "packages/store/src/tables/row-range.ts",
+    file: "packages/store/src/data/tables/row-range.ts",
     patches: [{ find: " && expiresAt > access.now;", replace: ";" }],
     profile: "store-tables",
   },
   {
     name: "ignore the absent keys that a live query has read",
-    file: "packages/store/src/feed/read-set.ts",
+    file: "packages/store/src/features/feed/read-set.ts",
     patches: [
       {
         find: "this.#ranges.push([key,",
@@ -281,7 +281,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "ignore the ranges that a live query has scanned",
-    file: "packages/store/src/feed/read-set.ts",
+    file: "packages/store/src/features/feed/read-set.ts",
     patches: [{ find: "} finally {", replace: "} finally { if (false)" }],
     profile: "store-tables",
   },

@@ -1,14 +1,14 @@
 import type { Random } from "@octopii/interfaces";
-import { createDataBuiltIns } from "../admin/built-ins.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { getPolicy } from "../definition/job-settings.js";
-import { type BuiltIns, type GuardDependencies, Handlers } from "../executor/handlers.js";
-import { createJobBuiltIns } from "../jobs/built-ins.js";
-import type { ClaimHost } from "../jobs/claims.js";
-import { Enqueuer, JobCommands, JobQueries } from "../jobs/job-table.js";
+import { type BuiltIns, type GuardDependencies, Handlers } from "../execution/executor/handlers.js";
+import { createJobBuiltIns } from "../features/jobs/built-ins.js";
+import type { ClaimHost } from "../features/jobs/claims.js";
+import { Enqueuer, JobCommands, JobQueries } from "../features/jobs/job-table.js";
+import { createTimerBuiltIns } from "../features/timers/built-ins.js";
+import { cancelTimer, retryTimer, scheduleTimer } from "../features/timers/schedule.js";
 import type { Admission } from "../schema/admission.js";
-import { createTimerBuiltIns } from "../timers/built-ins.js";
-import { cancelTimer, retryTimer, scheduleTimer } from "../timers/schedule.js";
+import { createDataBuiltIns } from "./admin/built-ins.js";
 
 /** Keeps the transactions of workers short. */
 const maxJobCallBytes = 128 * 1024;

@@ -13,34 +13,34 @@ import {
 import { createNode, type Node, type NodeOptions } from "@octopii/core";
 import { createRouter } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import { bindAll } from "../client/bind-all.js";
+import { memoryEngine } from "../data/engine/memory-engine.js";
+import { StoreMachine } from "../data/machine/store-machine.js";
+import { bindAll } from "../definition/bind-all.js";
 import type { StoreDefinition } from "../definition/definition.js";
-import { memoryEngine } from "../engine/memory-engine.js";
-import { runContained as runInVm } from "../executor/adapters/run-contained.js";
-import { beginAttempt } from "../executor/attempts.js";
-import { createNotLeaderError, Executor } from "../executor/executor.js";
-import { Reads } from "../executor/reads.js";
-import { StoreClock } from "../executor/store-clock.js";
-import { setHistoryLimit } from "../feed/history.js";
-import { subscribe, watch } from "../feed/iterators.js";
-import { isOtherCluster, skipLostRevisions } from "../feed/recovery.js";
-import { JobService } from "../jobs/job-client.js";
-import { JobScheduler, type JobSchedulerDependencies } from "../jobs/job-scheduler.js";
-import { StoreMachine } from "../machine/store-machine.js";
-import { addServices } from "../rpc/add-services.js";
+import { runContained as runInVm } from "../execution/executor/adapters/run-contained.js";
+import { beginAttempt } from "../execution/executor/attempts.js";
+import { createNotLeaderError, Executor } from "../execution/executor/executor.js";
+import { Reads } from "../execution/executor/reads.js";
+import { StoreClock } from "../execution/executor/store-clock.js";
+import { setHistoryLimit } from "../features/feed/history.js";
+import { subscribe, watch } from "../features/feed/iterators.js";
+import { isOtherCluster, skipLostRevisions } from "../features/feed/recovery.js";
+import { JobService } from "../features/jobs/job-client.js";
+import { JobScheduler, type JobSchedulerDependencies } from "../features/jobs/job-scheduler.js";
+import { resolveTimerOptions } from "../features/timers/options.js";
+import { TimerRunner } from "../features/timers/timer-runner.js";
+import { addServices } from "../remote/rpc/add-services.js";
 import {
   commandMethod,
   handlerStatsMethod,
   handlerTotalsMethod,
   queryMethod,
-} from "../rpc/protocol.js";
-import { watchMethod } from "../rpc/serve-feed.js";
+} from "../remote/rpc/protocol.js";
+import { watchMethod } from "../remote/rpc/serve-feed.js";
 import { Admission } from "../schema/admission.js";
 import { IndexBuilder, type IndexBuilderDependencies } from "../schema/index-builder.js";
 import { getRelease } from "../schema/release.js";
 import { announceMethod, reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
-import { resolveTimerOptions } from "../timers/options.js";
-import { TimerRunner } from "../timers/timer-runner.js";
 import { createHandlers } from "./create-handlers.js";
 import { createFailureLog } from "./failure-log.js";
 import { Leadership } from "./leadership.js";

@@ -1,7 +1,7 @@
 import { sleep } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
 import type { Logger, Scheduler } from "@octopii/interfaces";
-import type { Executor } from "../executor/executor.js";
+import type { Executor } from "../execution/executor/executor.js";
 
 const retryDelayMs = 100;
 /** How long a command waits for this new leader. A migration takes longer, so callers retry. */

@@ -1,15 +1,15 @@
 import { defaultMaxEntryBytes } from "@octopii/common";
 import type { Node } from "@octopii/core";
-import { type CallerOptions, defaultRequestTimeoutMs } from "../client/caller.js";
+import { writesAny } from "../data/machine/entry.js";
 import type { StoreDefinition } from "../definition/definition.js";
-import { Feed } from "../feed/feed.js";
-import { FeedClient } from "../feed/feed-client.js";
-import { FeedSession } from "../feed/feed-session.js";
-import { recordChanges } from "../feed/history.js";
-import { type LiveQueryDependencies, LiveQueryRunner } from "../feed/live-queries.js";
-import type { OpenSession } from "../feed/messages.js";
-import { recoveryKey } from "../feed/recovery.js";
-import { writesAny } from "../machine/entry.js";
+import { Feed } from "../features/feed/feed.js";
+import { FeedClient } from "../features/feed/feed-client.js";
+import { FeedSession } from "../features/feed/feed-session.js";
+import { recordChanges } from "../features/feed/history.js";
+import { type LiveQueryDependencies, LiveQueryRunner } from "../features/feed/live-queries.js";
+import type { OpenSession } from "../features/feed/messages.js";
+import { recoveryKey } from "../features/feed/recovery.js";
+import { type CallerOptions, defaultRequestTimeoutMs } from "../remote/client/caller.js";
 import { schemaKey } from "../schema/stored-schema.js";
 
 const maxLiveBytes = 512 * 1024 * 1024;

@@ -1,8 +1,8 @@
 import type { Logger } from "@octopii/interfaces";
 import type { ModuleDefinition } from "../definition/definition.js";
-import { endAttempt, maxInterruptions } from "../executor/attempts.js";
-import type { Handlers } from "../executor/handlers.js";
-import type { Transaction } from "../executor/transaction.js";
+import { endAttempt, maxInterruptions } from "../execution/executor/attempts.js";
+import type { Handlers } from "../execution/executor/handlers.js";
+import type { Transaction } from "../execution/executor/transaction.js";
 
 interface Parts {
   readonly definition: ModuleDefinition;

@@ -1,22 +1,27 @@
 import { defaultMaxEntryBytes } from "@octopii/common";
 import type { Node } from "@octopii/core";
 import type { RpcRouter } from "@octopii/rpc";
-import type { BatcherDependencies } from "../client/batcher.js";
-import { Caller, type CallerOptions } from "../client/caller.js";
+import type { StoreMachine } from "../data/machine/store-machine.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
-import { createNotLeaderError } from "../executor/executor.js";
-import { type Handlers, maxGuardedMs } from "../executor/handlers.js";
-import type { Reads } from "../executor/reads.js";
-import type { Submitter } from "../executor/transaction.js";
-import type { StoreMachine } from "../machine/store-machine.js";
-import { type Batch, type BatchResponse, getLane } from "../requests/batch.js";
-import { claimBatch, refuseCommand } from "../requests/claim-batch.js";
-import { type FindRunAll, findResponse, type RunCommand, runBatch } from "../requests/run-batch.js";
-import { Gateway, type LocalStore, type RunQuery } from "../rpc/gateway.js";
-import type { BatchRequest } from "../rpc/protocol.js";
-import { serveFeed } from "../rpc/serve-feed.js";
-import { serveHandlerStats } from "../rpc/serve-handler-stats.js";
+import { createNotLeaderError } from "../execution/executor/executor.js";
+import { type Handlers, maxGuardedMs } from "../execution/executor/handlers.js";
+import type { Reads } from "../execution/executor/reads.js";
+import type { Submitter } from "../execution/executor/transaction.js";
+import { type Batch, type BatchResponse, getLane } from "../execution/requests/batch.js";
+import { claimBatch, refuseCommand } from "../execution/requests/claim-batch.js";
+import {
+  type FindRunAll,
+  findResponse,
+  type RunCommand,
+  runBatch,
+} from "../execution/requests/run-batch.js";
+import type { BatcherDependencies } from "../remote/client/batcher.js";
+import { Caller, type CallerOptions } from "../remote/client/caller.js";
+import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
+import type { BatchRequest } from "../remote/rpc/protocol.js";
+import { serveFeed } from "../remote/rpc/serve-feed.js";
+import { serveHandlerStats } from "../remote/rpc/serve-handler-stats.js";
 import type { Admission } from "../schema/admission.js";
 import { hasIndexes } from "../schema/declare-indexes.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";

@@ -1,10 +1,10 @@
 import { onAbort, settlesWithin } from "@octopii/common";
 import { CoreError, isCoreError, type Node } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import type { Caller } from "../client/caller.js";
-import type { Engine } from "../engine/engine.js";
-import type { Executor } from "../executor/executor.js";
-import type { JobService } from "../jobs/job-client.js";
+import type { Engine } from "../data/engine/engine.js";
+import type { Executor } from "../execution/executor/executor.js";
+import type { JobService } from "../features/jobs/job-client.js";
+import type { Caller } from "../remote/client/caller.js";
 import type { Leadership } from "./leadership.js";
 
 /** The default of core. */

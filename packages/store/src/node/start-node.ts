@@ -1,7 +1,10 @@
 import { anObject, aPath, boolean, checkArgument, optional } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
-import { type CertificateOptions, loadCredentials } from "../client/adapters/load-credentials.js";
 import type { StoreDefinition } from "../definition/definition.js";
+import {
+  type CertificateOptions,
+  loadCredentials,
+} from "../remote/client/adapters/load-credentials.js";
 import { completeOptions, fallBackToFreePort, usesDefaultAddress } from "./adapters/environment.js";
 import { createStoreNode } from "./create-store-node.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";

@@ -2,12 +2,12 @@ import type { Instrumentation, MetricSample, Node } from "@octopii/core";
 import type { Clock, Histogram, Metrics } from "@octopii/interfaces";
 import type { JobTypeStatus } from "../definition/jobs.js";
 import type { HandlerTotals } from "../definition/operations.js";
-import { boundsMs } from "../executor/call-counter.js";
-import type { Executor } from "../executor/executor.js";
-import type { Handlers } from "../executor/handlers.js";
-import type { Reads } from "../executor/reads.js";
-import { type JobHost, readStatus } from "../jobs/job-table.js";
-import type { BatchResponse } from "../requests/batch.js";
+import { boundsMs } from "../execution/executor/call-counter.js";
+import type { Executor } from "../execution/executor/executor.js";
+import type { Handlers } from "../execution/executor/handlers.js";
+import type { Reads } from "../execution/executor/reads.js";
+import type { BatchResponse } from "../execution/requests/batch.js";
+import { type JobHost, readStatus } from "../features/jobs/job-table.js";
 import { listUnready } from "../schema/build-indexes.js";
 import type { Leadership } from "./leadership.js";
 

@@ -6,11 +6,11 @@ import type {
   StateMachine,
 } from "@octopii/core";
 import type { Metrics } from "@octopii/interfaces";
+import type { Engine } from "../data/engine/engine.js";
 import type { ModuleDefinition } from "../definition/definition.js";
 import type { WorkerOptions } from "../definition/jobs.js";
 import type { Store } from "../definition/store.js";
 import type { TimerRetryOptions } from "../definition/timers.js";
-import type { Engine } from "../engine/engine.js";
 
 /** The options of `core`'s node, and the engine. */
 export interface StoreNodeOptions extends NodeOptions {

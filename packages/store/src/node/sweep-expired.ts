@@ -1,19 +1,19 @@
 import { onAbort } from "@octopii/common";
 import type { Logger, Scheduler, Timer } from "@octopii/interfaces";
-import { isStoreError } from "../definition/errors.js";
-import type { Executor } from "../executor/executor.js";
-import type { Reads } from "../executor/reads.js";
-import type { ReadTransaction, Transaction } from "../executor/transaction.js";
-import type { StoreEntry } from "../machine/entry.js";
-import type { StoreMachine } from "../machine/store-machine.js";
-import { deleteExpiredKeys, findKeyExpiry } from "../requests/idempotency.js";
-import { deleteExpiredRecords, findRecordExpiry } from "../requests/run-batch.js";
+import type { StoreEntry } from "../data/machine/entry.js";
+import type { StoreMachine } from "../data/machine/store-machine.js";
 import {
   decodeExpiry,
   deleteExpiredRows,
   expiriesTable,
   findRowExpiry,
-} from "../tables/write-row.js";
+} from "../data/tables/write-row.js";
+import { isStoreError } from "../definition/errors.js";
+import type { Executor } from "../execution/executor/executor.js";
+import type { Reads } from "../execution/executor/reads.js";
+import type { ReadTransaction, Transaction } from "../execution/executor/transaction.js";
+import { deleteExpiredKeys, findKeyExpiry } from "../execution/requests/idempotency.js";
+import { deleteExpiredRecords, findRecordExpiry } from "../execution/requests/run-batch.js";
 
 interface SweepDependencies {
   readonly machine: StoreMachine;

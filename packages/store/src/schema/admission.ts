@@ -1,5 +1,5 @@
+import type { EngineReader } from "../data/engine/engine.js";
 import { StoreError } from "../definition/errors.js";
-import type { EngineReader } from "../engine/engine.js";
 import type { CallerRelease, Release } from "./release.js";
 import { isNewer, readReleases } from "./release-history.js";
 import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";

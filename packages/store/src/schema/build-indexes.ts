@@ -1,9 +1,7 @@
-import { isStoreError } from "../definition/errors.js";
-import { decodeStored, getExpiry } from "../encoding/expiry.js";
-import { getPrefixRange } from "../encoding/keys.js";
-import { encodeValue, readValue } from "../encoding/values.js";
-import type { Transaction } from "../executor/transaction.js";
-import type { Catalog, StoredIndex } from "../machine/catalog.js";
+import { decodeStored, getExpiry } from "../data/encoding/expiry.js";
+import { getPrefixRange } from "../data/encoding/keys.js";
+import { encodeValue, readValue } from "../data/encoding/values.js";
+import type { Catalog, StoredIndex } from "../data/machine/catalog.js";
 import {
   type BuildProgress,
   findProblem,
@@ -13,9 +11,11 @@ import {
   listProblems,
   toIndexEntry,
   toPointer,
-} from "../tables/index-entries.js";
-import { type RowAccess, updateCatalog } from "../tables/row-access.js";
-import { addEntry, writeRow } from "../tables/write-row.js";
+} from "../data/tables/index-entries.js";
+import { type RowAccess, updateCatalog } from "../data/tables/row-access.js";
+import { addEntry, writeRow } from "../data/tables/write-row.js";
+import { isStoreError } from "../definition/errors.js";
+import type { Transaction } from "../execution/executor/transaction.js";
 
 /** One step takes a few milliseconds on every node. */
 const maxStepRows = 500;

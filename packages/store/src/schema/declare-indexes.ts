@@ -1,7 +1,7 @@
+import type { EngineReader } from "../data/engine/engine.js";
+import { type Catalog, findIndex, isSameIndex } from "../data/machine/catalog.js";
+import { addTable, type RowAccess, updateCatalog } from "../data/tables/row-access.js";
 import type { Tables } from "../definition/context.js";
-import type { EngineReader } from "../engine/engine.js";
-import { type Catalog, findIndex, isSameIndex } from "../machine/catalog.js";
-import { addTable, type RowAccess, updateCatalog } from "../tables/row-access.js";
 import type { Release } from "./release.js";
 import { isNewer } from "./release-history.js";
 

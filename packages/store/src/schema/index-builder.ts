@@ -1,10 +1,10 @@
 import { sleep } from "@octopii/common";
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
+import type { StoreMachine } from "../data/machine/store-machine.js";
+import { getIndexStatus } from "../data/tables/index-entries.js";
 import type { StoreDefinition } from "../definition/definition.js";
-import type { Reads } from "../executor/reads.js";
-import type { Submitter, Transaction } from "../executor/transaction.js";
-import type { StoreMachine } from "../machine/store-machine.js";
-import { getIndexStatus } from "../tables/index-entries.js";
+import type { Reads } from "../execution/executor/reads.js";
+import type { Submitter, Transaction } from "../execution/executor/transaction.js";
 import { buildIndexes, hasIndexWork, listUnready } from "./build-indexes.js";
 import { declareIndexes, isCatalogNewer } from "./declare-indexes.js";
 import type { Release } from "./release.js";

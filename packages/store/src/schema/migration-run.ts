@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { formatValue } from "@octopii/common";
+import { decodeValue, encodeValue } from "../data/encoding/values.js";
+import { updateCatalog } from "../data/tables/row-access.js";
 import type { Migration, StoreDefinition } from "../definition/definition.js";
-import { decodeValue, encodeValue } from "../encoding/values.js";
-import { beginAttempt, endAttempt, maxInterruptions } from "../executor/attempts.js";
-import type { Handlers } from "../executor/handlers.js";
-import type { Transaction } from "../executor/transaction.js";
-import { updateCatalog } from "../tables/row-access.js";
+import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.js";
+import type { Handlers } from "../execution/executor/handlers.js";
+import type { Transaction } from "../execution/executor/transaction.js";
 import { removeUndeclared } from "./declare-indexes.js";
 
 /** So many steps in a row on exactly the same rows make no progress. A few may be phases. */

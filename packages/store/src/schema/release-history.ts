@@ -1,7 +1,7 @@
-import { encodeKey } from "../encoding/keys.js";
-import { readValue } from "../encoding/values.js";
-import type { EngineReader } from "../engine/engine.js";
-import type { Transaction } from "../executor/transaction.js";
+import { encodeKey } from "../data/encoding/keys.js";
+import { readValue } from "../data/encoding/values.js";
+import type { EngineReader } from "../data/engine/engine.js";
+import type { Transaction } from "../execution/executor/transaction.js";
 import type { CallerRelease, Release } from "./release.js";
 
 /**

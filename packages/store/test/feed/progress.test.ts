@@ -1,5 +1,5 @@
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
-import { Feed } from "../../src/feed/feed.js";
+import { Feed } from "../../src/features/feed/feed.js";
 import { connect, type Store } from "../../src/index.js";
 import { asClient, getSystem } from "../remote/support.js";
 import { members, startCluster } from "../support/cluster.js";

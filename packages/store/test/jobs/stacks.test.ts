@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
+import { describeStack } from "../../src/features/jobs/tasks.js";
 import { defineStore, type StoreNodeOptions } from "../../src/index.js";
-import { describeStack } from "../../src/jobs/tasks.js";
 import { startCluster } from "../support/cluster.js";
 
 function explode(): never {

@@ -3,7 +3,7 @@ import { createRouter, defineMethod, textCodec } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { connect, StoreError, StoreRejection } from "../../src/index.js";
-import { commandMethod, queryMethod } from "../../src/rpc/protocol.js";
+import { commandMethod, queryMethod } from "../../src/remote/rpc/protocol.js";
 import { toErrorCode } from "../support/error-code.js";
 import { asClient, asNode, getSystem, startCounter } from "./support.js";
 

@@ -1,11 +1,11 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { getPrefixRange } from "../../src/encoding/keys.js";
-import { Overlay } from "../../src/executor/overlay.js";
-import { OverlayTransaction } from "../../src/executor/transaction.js";
+import { getPrefixRange } from "../../src/data/encoding/keys.js";
+import type { RequestSummary } from "../../src/data/machine/entry.js";
+import { Overlay } from "../../src/execution/executor/overlay.js";
+import { OverlayTransaction } from "../../src/execution/executor/transaction.js";
+import { runBatch } from "../../src/execution/requests/run-batch.js";
 import { memoryEngine } from "../../src/index.js";
-import type { RequestSummary } from "../../src/machine/entry.js";
-import { runBatch } from "../../src/requests/run-batch.js";
 import { createManualLog } from "../support/manual-log.js";
 import { asClient, startCounter } from "./support.js";
 

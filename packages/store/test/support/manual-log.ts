@@ -1,9 +1,9 @@
 import { systemRandom } from "@octopii/system";
-import { memoryEngine } from "../../src/engine/memory-engine.js";
-import { Executor } from "../../src/executor/executor.js";
-import { Reads } from "../../src/executor/reads.js";
-import { StoreClock } from "../../src/executor/store-clock.js";
-import { StoreMachine } from "../../src/machine/store-machine.js";
+import { memoryEngine } from "../../src/data/engine/memory-engine.js";
+import { StoreMachine } from "../../src/data/machine/store-machine.js";
+import { Executor } from "../../src/execution/executor/executor.js";
+import { Reads } from "../../src/execution/executor/reads.js";
+import { StoreClock } from "../../src/execution/executor/store-clock.js";
 
 interface Proposal {
   readonly entry: Uint8Array;

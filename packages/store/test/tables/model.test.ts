@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import type { Transaction } from "../../src/executor/transaction.js";
+import { deleteExpiredRows } from "../../src/data/tables/write-row.js";
+import type { Transaction } from "../../src/execution/executor/transaction.js";
 import { type Table, table } from "../../src/index.js";
 import { buildIndexes } from "../../src/schema/build-indexes.js";
 import { declareIndexes } from "../../src/schema/declare-indexes.js";
-import { deleteExpiredRows } from "../../src/tables/write-row.js";
 import { createManualLog } from "../support/manual-log.js";
 
 type Row = { email?: string | null; at?: Date; flags?: { isOn: boolean } };

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeKey, encodeKey } from "../../src/encoding/keys.js";
+import { decodeKey, encodeKey } from "../../src/data/encoding/keys.js";
 import type { Key, RangeOptions, ReadonlyTable } from "../../src/index.js";
 import { createManualLog } from "../support/manual-log.js";
 

@@ -1,0 +1,11 @@
+/**
+ * A conformance suite for storage engines. It works with any test runner.
+ *
+ * @packageDocumentation
+ */
+
+export {
+  type EngineCase,
+  type EngineSuiteOptions,
+  engineSuite,
+} from "./data/engine/engine-suite.js";

@@ -1,7 +1,0 @@
-/**
- * A conformance suite for storage engines. It works with any test runner.
- *
- * @packageDocumentation
- */
-
-export { type EngineCase, type EngineSuiteOptions, engineSuite } from "./engine-suite.js";

@@ -1,0 +1,196 @@
+import { createHash } from "node:crypto";
+import { types } from "node:util";
+import { formatValue } from "@octopii/common";
+import type { IndexValue } from "../../definition/define-table.js";
+import { isStoreError, StoreError } from "../../definition/errors.js";
+import type { IndexStatus } from "../../definition/table.js";
+import { decodeStored, getExpiry } from "../encoding/expiry.js";
+import {
+  decodeKey,
+  encodePart,
+  endOfKeys,
+  indexTablePrefix,
+  maxKeyBytes,
+} from "../encoding/keys.js";
+import { asBuffer } from "../encoding/rows.js";
+import { readValue } from "../encoding/values.js";
+import type { StoredIndex } from "../machine/catalog.js";
+import type { RowAccess } from "./row-access.js";
+
+// Each index is a system table with three kinds of rows:
+// - An entry for each indexed row. Its key is the row's values, followed by the row's key unless
+//   those values must be unique. Its value is a pointer: the row's key without the table's name.
+// - A problem for each row that the build could not index. Its value is the pointer.
+// - The progress of the build.
+export const getIndexTable = (id: number): string => `${indexTablePrefix}${id}`;
+export const getEntryPrefix = (id: number): string => `${getIndexTable(id)}\0e`;
+const getProblemPrefix = (id: number): string => `${getIndexTable(id)}\0p`;
+export const getProgressKey = (id: number): string => `${getIndexTable(id)}\0s`;
+
+/** How far a build has come. It is deleted when the index becomes ready. */
+export interface BuildProgress {
+  readonly scannedRows: number;
+  /** The row key at which the build continues. */
+  readonly from: string;
+}
+
+// Numbers and strings have the tags of keys, 1 and 2.
+const nullTag = "\0";
+const falseTag = "\x04";
+const trueTag = "\x05";
+const dateTag = "\x06";
+
+const maxListedProblems = 10;
+/** Problems that have been fixed stay stored until the builder reaches them. */
+const maxCheckedProblems = 100;
+
+export const toPointer = (table: string, rowKey: string): string => rowKey.slice(table.length + 1);
+
+export const toRowKey = (table: string, pointer: Uint8Array): string =>
+  `${table}\0${asBuffer(pointer).toString("latin1")}`;
+
+/** Ends with a hash if the row's key is too long to fit, which may be that row's problem. */
+export function getProblemKey(id: number, pointer: string): string {
+  const key = getProblemPrefix(id) + pointer;
+  if (key.length < maxKeyBytes) return key;
+  const hash = createHash("sha256").update(pointer, "latin1").digest("hex");
+  return key.slice(0, maxKeyBytes - hash.length) + hash;
+}
+
+/** Returns the values of an index's fields in a decoded row, with null for a missing one. */
+function getIndexValues({ fields }: StoredIndex, row: unknown): unknown[] {
+  return fields.map((field) => {
+    let value = row;
+    for (const name of field.includes(".") ? field.split(".") : [field]) {
+      const hasField = typeof value === "object" && value !== null && Object.hasOwn(value, name);
+      value = hasField ? (value as Record<string, unknown>)[name] : undefined;
+    }
+    return value ?? null;
+  });
+}
+
+/**
+ * Returns the start of the entries that have these leading values.
+ * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
+ */
+export function encodeValues(
+  table: string,
+  index: StoredIndex,
+  values: readonly unknown[],
+): string {
+  let encoded = getEntryPrefix(index.id);
+  for (const [position, value] of values.entries()) {
+    if (typeof value === "string" && value.length > maxKeyBytes) throw tooLarge(table, index);
+    const part = encodeIndexValue(table, value as IndexValue);
+    if (part === null) {
+      const message = `Index ${index.name} of table ${table} got ${formatValue(value)} for the field ${index.fields[position]}. Use a well-formed string, a number other than NaN, a boolean, a date or null.`;
+      throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+    }
+    encoded += part;
+  }
+  if (encoded.length > maxKeyBytes) throw tooLarge(table, index);
+  return encoded;
+}
+
+function encodeIndexValue(table: string, value: IndexValue): string | null {
+  if (value === null) return nullTag;
+  if (typeof value === "boolean") return value ? trueTag : falseTag;
+  if (typeof value === "string")
+    return /\p{Surrogate}/u.test(value) ? null : encodePart(table, value);
+  const isDate = types.isDate(value);
+  const number = isDate ? value.getTime() : value;
+  if (typeof number !== "number" || Number.isNaN(number)) return null;
+  return (isDate ? dateTag : "") + encodePart(table, number);
+}
+
+/** Whether at most one row may have these values. */
+export const isExclusive = (index: StoredIndex, values: readonly unknown[]): boolean =>
+  index.isUnique && !values.includes(null);
+
+/** Where an index lists one row. */
+export interface IndexEntry {
+  readonly key: string;
+  readonly values: unknown[];
+}
+
+/** Returns a row's entry, or why it cannot have one. */
+export function toIndexEntry(
+  table: string,
+  index: StoredIndex,
+  rowKey: string,
+  row: unknown,
+): IndexEntry | StoreError {
+  const values = getIndexValues(index, row);
+  try {
+    const suffix = isExclusive(index, values) ? "" : toPointer(table, rowKey);
+    const key = encodeValues(table, index, values) + suffix;
+    return key.length > maxKeyBytes ? tooLarge(table, index) : { key, values };
+  } catch (error) {
+    if (isStoreError(error)) return error;
+    throw error;
+  }
+}
+
+/** Returns the key of the row that an entry points to, or undefined if the entry does not exist. */
+export function findOwner(access: RowAccess, table: string, entryKey: string): string | undefined {
+  const pointer = access.reader.get(entryKey, true);
+  return pointer && toRowKey(table, pointer);
+}
+
+/** Whether a row exists and has not expired. */
+export function isPresent(access: RowAccess, rowKey: string): boolean {
+  const stored = access.reader.get(rowKey, true);
+  return stored !== undefined && getExpiry(stored) > access.now;
+}
+
+/** Returns the row keys of the first stored problems. */
+export function listProblems(
+  access: RowAccess,
+  table: string,
+  id: number,
+  limit: number,
+): string[] {
+  const prefix = getProblemPrefix(id);
+  const rowKeys: string[] = [];
+  for (const [, pointer] of access.reader.range(prefix, prefix + endOfKeys, false))
+    if (rowKeys.push(toRowKey(table, pointer)) === limit) break;
+  return rowKeys;
+}
+
+/** Returns what keeps a row out of an index now, or null if nothing does. */
+export function findProblem(
+  access: RowAccess,
+  table: string,
+  index: StoredIndex,
+  rowKey: string,
+): IndexStatus["problems"][number] | null {
+  const stored = access.reader.get(rowKey, true);
+  if (stored === undefined || getExpiry(stored) <= access.now) return null;
+  const key = decodeKey(rowKey);
+  const entry = toIndexEntry(table, index, rowKey, decodeStored(stored));
+  if (entry instanceof Error) return { key, message: `Row ${show(rowKey)}: ${entry.message}` };
+  const owner = findOwner(access, table, entry.key);
+  if (owner === undefined || owner === rowKey || !isPresent(access, owner)) return null;
+  const message = `Row ${show(rowKey)} has the same values as row ${show(owner)}.`;
+  return { key, duplicateOf: decodeKey(owner), message };
+}
+
+export function getIndexStatus(access: RowAccess, table: string, index: StoredIndex): IndexStatus {
+  const { id, state } = index;
+  const problems: IndexStatus["problems"][number][] = [];
+  if (state === "ready") return { state, scannedRows: 0, problems };
+  for (const rowKey of listProblems(access, table, id, maxCheckedProblems)) {
+    const problem = findProblem(access, table, index, rowKey);
+    if (problem !== null && problems.push(problem) === maxListedProblems) break;
+  }
+  const progress = readValue<BuildProgress>(access.reader, getProgressKey(id));
+  return { state, scannedRows: progress?.scannedRows ?? 0, problems };
+}
+
+const show = (rowKey: string): string => JSON.stringify(decodeKey(rowKey));
+
+const tooLarge = (table: string, { name }: StoredIndex): StoreError =>
+  new StoreError(
+    "OCTOPII_TOO_LARGE",
+    `An entry of index ${name} of table ${table} exceeds ${maxKeyBytes} bytes, including the row's key. Index a shorter field, such as a hash.`,
+  );

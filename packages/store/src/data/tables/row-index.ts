@@ -1,0 +1,91 @@
+import { formatValue } from "@octopii/common";
+import type { IndexDefinition } from "../../definition/define-table.js";
+import { StoreError } from "../../definition/errors.js";
+import type { Entry, Index, IndexStatus, Key } from "../../definition/table.js";
+import { endOfKeys, maxKeyBytes } from "../encoding/keys.js";
+import { findIndex, type StoredIndex } from "../machine/catalog.js";
+import {
+  encodeValues,
+  findOwner,
+  getEntryPrefix,
+  getIndexStatus,
+  isExclusive,
+} from "./index-entries.js";
+import type { RowAccess } from "./row-access.js";
+import { decodeEntry, RowRange } from "./row-range.js";
+
+/** Reads a table through the stored index that matches a declared one. */
+export class RowIndex<Value, K extends Key>
+  extends RowRange<Value, K, string>
+  implements Index<Value, K, unknown[]>
+{
+  readonly #definition: IndexDefinition;
+
+  constructor(table: string, access: RowAccess, definition: IndexDefinition) {
+    super(table, access, true);
+    this.#definition = definition;
+  }
+
+  find(values: readonly unknown[]): Entry<Value, K> | undefined {
+    const entryKey = this.#encode(values, this.#definition.fields.length);
+    if (!isExclusive(this.#expectReady(), values))
+      return this.range({ prefix: values, limit: 1 })[0];
+    const rowKey = findOwner(this.access, this.table, entryKey);
+    const stored = rowKey === undefined ? undefined : this.access.reader.get(rowKey, true);
+    return this.admit(stored, true) ? decodeEntry(rowKey as string, stored) : undefined;
+  }
+
+  status(): IndexStatus {
+    const index = findIndex(this.access.catalog, this.table, this.#definition);
+    if (index === undefined) return { state: "building", scannedRows: 0, problems: [] };
+    return getIndexStatus(this.access, this.table, index);
+  }
+
+  protected encodePrefix(prefix: unknown = []): [from: string, to: string] {
+    const from = this.#encode(prefix, 0);
+    return [from, from + endOfKeys];
+  }
+
+  protected encodeBound(bound: unknown): string {
+    return this.#encode(bound, 0);
+  }
+
+  protected encodeCursor(position: string): string {
+    return Buffer.from(position, "latin1").toString("base64url");
+  }
+
+  protected decodeCursor(cursor: unknown): string {
+    const position =
+      typeof cursor === "string" ? Buffer.from(cursor, "base64url").toString("latin1") : "";
+    const prefix = getEntryPrefix(this.#expectReady().id);
+    if (position.startsWith(prefix) && position.length <= maxKeyBytes) return position;
+    const message = `The cursor ${formatValue(cursor)} is not from index ${this.#definition.name} of table ${this.table}. Start again at the first page.`;
+    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+  }
+
+  #encode(values: unknown, minLength: number): string {
+    const { name, fields } = this.#definition;
+    if (Array.isArray(values) && values.length >= minLength && values.length <= fields.length)
+      return encodeValues(this.table, this.#expectReady(), values);
+    const message = `Index ${name} of table ${this.table} got ${formatValue(values)}. Pass an array of values for [${fields.join(", ")}].`;
+    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+  }
+
+  #expectReady(): StoredIndex {
+    const { table } = this;
+    const index = findIndex(this.access.catalog, table, this.#definition);
+    if (index?.state === "ready") return index;
+    const { name } = this.#definition;
+    const status = this.status();
+    const state = index?.state ?? "missing";
+    const explanations = {
+      missing:
+        "does not exist in the cluster. A leader whose code declares it builds it, after any migration.",
+      building: `is being built, and has passed ${status.scannedRows} rows. Retry later.`,
+      failed: `cannot be built. ${status.problems.map(({ message }) => `${message} `).join("")}It becomes ready once all such rows are changed or deleted.`,
+    };
+    const message = `Index ${name} of table ${table} ${explanations[state]}`;
+    const details = { table, index: name, ...status, state };
+    throw new StoreError("OCTOPII_STORE_INDEX_NOT_READY", message, { details });
+  }
+}

@@ -1,0 +1,248 @@
+import { anything, boolean, checkOptions, integer } from "@octopii/common";
+import { StoreError } from "../../definition/errors.js";
+import type { Entry, Key, OrderedRows, Page, Selection } from "../../definition/table.js";
+import { decodeStored, getExpiry } from "../encoding/expiry.js";
+import { decodeKey, endOfKeys, validateBounds } from "../encoding/keys.js";
+import { countRows } from "../engine/count-rows.js";
+import { toRowKey } from "./index-entries.js";
+import type { RowAccess } from "./row-access.js";
+
+/** What one call of a handler may read. Decoding that many rows takes about 100 ms. */
+export const maxReadRows = 20_000;
+const bytesPerRow = 1_024;
+/** Lets a handler read even the largest value several times. */
+const maxExtraRows = 2_000;
+const keysPerRow = 10;
+
+export const defaultPageRows = 100;
+const maxPageBytes = 1024 * 1024;
+const maxChunkRows = 128;
+
+const boundNames = ["prefix", "gt", "gte", "lt", "lte"];
+const rangeRules = {
+  prefix: anything,
+  gt: anything,
+  gte: anything,
+  lt: anything,
+  lte: anything,
+  cursor: anything,
+  reverse: boolean,
+  limit: integer(0),
+};
+const pageRules = { ...rangeRules, limit: integer(1, 1_000) };
+
+/** The positions `from <= position < to`: row keys of a table, or the entry keys of an index. */
+interface Span {
+  from: string;
+  to: string;
+  readonly reverse: boolean;
+  readonly limit: number;
+}
+
+type Options = Selection<unknown, unknown, unknown>;
+
+/** Reads the rows of a table in the order of its keys, or of an index. */
+export abstract class RowRange<Value, K extends Key, Cursor>
+  implements OrderedRows<Value, K, Options, Cursor>
+{
+  protected readonly table: string;
+  protected readonly access: RowAccess;
+  readonly #isIndex: boolean;
+
+  constructor(table: string, access: RowAccess, isIndex: boolean) {
+    this.table = table;
+    this.access = access;
+    this.#isIndex = isIndex;
+  }
+
+  /** Returns the span of the positions that have a prefix, or of all. */
+  protected abstract encodePrefix(prefix: unknown): [from: string, to: string];
+  protected abstract encodeBound(bound: unknown): string;
+  protected abstract encodeCursor(position: string): Cursor;
+  protected abstract decodeCursor(cursor: unknown): string;
+
+  range(options: Options = {}): Entry<Value, K>[] {
+    const entries: Entry<Value, K>[] = [];
+    this.#scan(this.#select("range()", options), true, (rowKey, stored) => {
+      entries.push(decodeEntry(rowKey, stored));
+    });
+    return entries;
+  }
+
+  keys(options: Options = {}): K[] {
+    const keys: K[] = [];
+    this.#scan(this.#select("keys()", options), false, (rowKey) => {
+      keys.push(decodeKey(rowKey) as K);
+    });
+    return keys;
+  }
+
+  count(options: Options = {}): number {
+    const span = this.#select("count()", options);
+    const { access } = this;
+    let count = 0;
+    if (this.#mayExpire()) this.#scan(span, false, () => void count++);
+    else if (span.from < span.to && span.limit > 0) {
+      const maxKeys = Math.max(0, Math.floor(access.rowsLeft * keysPerRow));
+      count = countRows(access.reader, span.from, span.to, Math.min(span.limit, maxKeys + 1));
+      access.rowsLeft -= count / keysPerRow;
+      if (count > maxKeys) throw this.#createReadError();
+    }
+    return count;
+  }
+
+  page(options: Options = {}): Page<Value, K, Cursor> {
+    const [entries, cursor] = this.#readPage("page()", options, true);
+    return { entries, cursor };
+  }
+
+  keyPage(options: Options = {}): { keys: K[]; cursor: Cursor | undefined } {
+    const [entries, cursor] = this.#readPage("keyPage()", options, false);
+    return { keys: entries.map(({ key }) => key), cursor };
+  }
+
+  #readPage(
+    method: string,
+    options: Options,
+    isDecoded: boolean,
+  ): [Entry<Value, K>[], Cursor | undefined] {
+    const span = this.#select(method, options, pageRules);
+    const limit = options.limit ?? defaultPageRows;
+    const { entries, positions } = this.#readChunk(span, limit, isDecoded);
+    const last = positions.at(-1);
+    if (last === undefined) return [entries, undefined];
+    let hasMore = false;
+    this.#scan({ ...skipThrough(span, last), limit: 1 }, false, () => {
+      hasMore = true;
+    });
+    return [entries, hasMore ? this.encodeCursor(last) : undefined];
+  }
+
+  iterate(options: Options = {}): IterableIterator<Entry<Value, K>> {
+    return this.#iterate(this.#select("iterate()", options));
+  }
+
+  /** Reads ahead in chunks, because no engine's iterator may stay open while the handler runs. */
+  *#iterate(span: Span): Generator<Entry<Value, K>, void, void> {
+    const { access } = this;
+    for (let left = span.limit, size = 1; left > 0; ) {
+      const { entries, positions } = this.#readChunk(span, Math.min(size, left));
+      if (entries.length === 0) return;
+      const { writeCount } = access;
+      for (let i = 0; i < entries.length && access.writeCount === writeCount; i++, left--) {
+        skipThrough(span, positions[i] as string);
+        yield entries[i] as Entry<Value, K>;
+      }
+      size = access.writeCount === writeCount ? Math.min(2 * size, maxChunkRows) : 1;
+    }
+  }
+
+  /**
+   * Accounts for a read, and returns whether the row exists and has not expired.
+   * @throws {StoreError} `TOO_LARGE` if earlier reads have reached the handler's limit.
+   */
+  protected admit(stored: Uint8Array | undefined, isDecoded: boolean): stored is Uint8Array {
+    const { access } = this;
+    if (access.rowsLeft <= 0) throw this.#createReadError();
+    const expiresAt = stored === undefined ? 0 : getExpiry(stored);
+    const isPresent = stored !== undefined && expiresAt > access.now;
+    if (isPresent && expiresAt < access.validUntil) access.validUntil = expiresAt;
+    const extraRows = Math.min(Math.floor((stored?.length ?? 0) / bytesPerRow), maxExtraRows);
+    access.rowsLeft -= isPresent && isDecoded ? 1 + extraRows : (1 + extraRows) / keysPerRow;
+    return isPresent;
+  }
+
+  #readChunk(
+    span: Span,
+    limit: number,
+    isDecoded = true,
+  ): { entries: Entry<Value, K>[]; positions: string[] } {
+    const entries: Entry<Value, K>[] = [];
+    const positions: string[] = [];
+    let bytes = 0;
+    this.#scan({ ...span, limit }, isDecoded, (rowKey, stored, position) => {
+      entries.push(isDecoded ? decodeEntry(rowKey, stored) : ({ key: decodeKey(rowKey) } as never));
+      positions.push(position);
+      bytes += rowKey.length + stored.length;
+      return bytes >= maxPageBytes;
+    });
+    return { entries, positions };
+  }
+
+  /** @param visit - Borrows `stored`, which is the value only if `isDecoded`. True ends it. */
+  #scan(
+    { from, to, reverse, limit }: Span,
+    isDecoded: boolean,
+    visit: (rowKey: string, stored: Uint8Array, position: string) => unknown,
+  ): void {
+    const { reader, skippedRows } = this.access;
+    if (from >= to || limit === 0) return;
+    const needsRow = this.#isIndex && (isDecoded || this.#mayExpire());
+    let left = limit;
+    for (const [position, bytes] of reader.range(from, to, reverse, true)) {
+      const rowKey = this.#isIndex ? toRowKey(this.table, bytes) : position;
+      const stored = needsRow ? reader.get(rowKey, true) : bytes;
+      if (stored === undefined) {
+        const message = `An index of table ${this.table} lists the missing row ${JSON.stringify(decodeKey(rowKey))}. Remove the index and add it again, and report this bug.`;
+        throw new StoreError("OCTOPII_INTERNAL", message);
+      }
+      if (!this.admit(stored, isDecoded)) continue;
+      if (visit(rowKey, stored, position) === true || --left === 0) break;
+    }
+    // A loop that finds the first row and deletes it passes all earlier deletions each time.
+    const skipped = this.access.skippedRows - skippedRows;
+    this.access.rowsLeft -= skipped / keysPerRow;
+    if (skipped > 0 && this.access.rowsLeft <= 0)
+      throw this.#createReadError(
+        "Each read also passes the rows that were just deleted, so delete in one loop over keys() or iterate().",
+      );
+  }
+
+  #mayExpire(): boolean {
+    return this.table[0] !== "$" && this.access.catalog.tables.get(this.table)?.hasExpiry === true;
+  }
+
+  #select(method: string, options: Options, rules = rangeRules): Span {
+    checkOptions(method, options, rules);
+    validateBounds(this.table, options, boundNames);
+    const { prefix, gt, gte, lt, lte, cursor, reverse = false, limit = Infinity } = options;
+    const [from, to] = this.encodePrefix(prefix);
+    const span = { from, to, reverse, limit };
+    // A tuple bound stands for every position that starts with its elements.
+    const after = (bound: unknown) =>
+      this.encodeBound(bound) + (Array.isArray(bound) ? endOfKeys : "\0");
+    if (gte !== undefined) raise(span, this.encodeBound(gte));
+    if (gt !== undefined) raise(span, after(gt));
+    if (lt !== undefined) lower(span, this.encodeBound(lt));
+    if (lte !== undefined) lower(span, after(lte));
+    return cursor === undefined ? span : skipThrough(span, this.decodeCursor(cursor));
+  }
+
+  #createReadError(
+    remedy = "Narrow the range with an index or a limit, or return one page() for each call.",
+  ): StoreError {
+    const message = `The handler reads more than ${maxReadRows} rows or ${maxReadRows * keysPerRow} keys, and stopped in table ${this.table}. Each KiB of a value counts as a row. ${remedy}`;
+    return new StoreError("OCTOPII_TOO_LARGE", message);
+  }
+}
+
+export const decodeEntry = <Value, K extends Key>(
+  rowKey: string,
+  stored: Uint8Array,
+): Entry<Value, K> => ({ key: decodeKey(rowKey) as K, value: decodeStored(stored) as Value });
+
+function raise(span: Span, from: string): void {
+  if (from > span.from) span.from = from;
+}
+
+function lower(span: Span, to: string): void {
+  if (to < span.to) span.to = to;
+}
+
+/** Removes a position and those that precede it from a span, and returns the span. */
+function skipThrough(span: Span, position: string): Span {
+  if (span.reverse) lower(span, position);
+  // Appending a zero byte gives the lowest position above a given one.
+  else raise(span, `${position}\0`);
+  return span;
+}

@@ -1,0 +1,159 @@
+import {
+  isStoreError,
+  StoreError,
+  StoreRejection,
+  type UniqueViolation,
+} from "../../definition/errors.js";
+import { decodeStored, getExpiry, withExpiry } from "../encoding/expiry.js";
+import {
+  decodeKey,
+  encodeKey,
+  getPrefixRange,
+  getTableName,
+  maxKeyBytes,
+} from "../encoding/keys.js";
+import { decodeValue } from "../encoding/values.js";
+import type { StoredIndex } from "../machine/catalog.js";
+import {
+  findOwner,
+  type IndexEntry,
+  isExclusive,
+  isPresent,
+  toIndexEntry,
+  toPointer,
+} from "./index-entries.js";
+import { addTable, type RowAccess, updateCatalog } from "./row-access.js";
+
+/** Has a row for each row that expires. Its key is the time of the expiry, then the row's key. */
+export const expiriesTable = "$expiries";
+const expiryPrefixBytes = encodeKey(expiriesTable, 0).length;
+/** CBOR for `true`. */
+const present = Uint8Array.of(0xf5);
+
+/**
+ * Writes a row of any table together with its index entries and its expiry, or nothing at all.
+ * @param value - CBOR, or undefined to delete the row.
+ * @param expiresAt - A log time or Infinity. Default: the row keeps its expiry.
+ * @throws as `Table.set`.
+ */
+export function writeRow(
+  access: RowAccess,
+  table: string,
+  rowKey: string,
+  value: Uint8Array | undefined,
+  expiresAt?: number,
+): void {
+  const described = table[0] === "$" ? undefined : access.catalog.tables.get(table);
+  if (described === undefined && (expiresAt ?? Infinity) === Infinity)
+    return access.write(rowKey, value);
+  access.attempt(() => {
+    const previous = access.reader.get(rowKey);
+    const oldExpiry = previous === undefined ? Infinity : getExpiry(previous);
+    const keptExpiry = oldExpiry > access.now ? oldExpiry : Infinity;
+    const newExpiry = value === undefined ? Infinity : (expiresAt ?? keptExpiry);
+    if (oldExpiry !== newExpiry && oldExpiry < Infinity)
+      access.write(getExpiryKey(table, rowKey, oldExpiry), undefined);
+    if (oldExpiry !== newExpiry && newExpiry < Infinity) {
+      access.write(getExpiryKey(table, rowKey, newExpiry), present);
+      if (described?.hasExpiry !== true)
+        updateCatalog(access, (catalog) => {
+          addTable(catalog, table).hasExpiry = true;
+        });
+    }
+    if (described !== undefined && described.indexes.length > 0) {
+      // The handler's own object may differ from what was encoded, for example through a getter.
+      const [before, after] = [previous && decodeStored(previous), value && decodeValue(value)];
+      for (const index of described.indexes)
+        updateIndex(access, table, index, rowKey, before, after);
+    }
+    access.write(rowKey, value && withExpiry(value, newExpiry));
+  });
+}
+
+/** Until an index is ready, a row may lack its entry, or have values that cannot be indexed. */
+function updateIndex(
+  access: RowAccess,
+  table: string,
+  index: StoredIndex,
+  rowKey: string,
+  before: unknown,
+  after: unknown,
+): void {
+  const old = before === undefined ? null : toIndexEntry(table, index, rowKey, before);
+  const next = after === undefined ? null : toIndexEntry(table, index, rowKey, after);
+  if (next instanceof Error) {
+    if (old instanceof Error) return;
+    throw next;
+  }
+  if (old !== null && !(old instanceof Error)) {
+    if (old.key === next?.key) return;
+    if (index.state === "ready" || findOwner(access, table, old.key) === rowKey)
+      access.write(old.key, undefined);
+  }
+  const owner = next && addEntry(access, table, index, rowKey, next);
+  if (next === null || owner === null) return;
+  const { name, fields } = index;
+  const data = { table, index: name, values: next.values, key: decodeKey(owner) };
+  const message = `Another row of table ${table} has the same ${fields.join(" and ")}, which the unique index ${name} forbids.`;
+  throw new StoreRejection("UNIQUE_VIOLATION", data as UniqueViolation, message);
+}
+
+/**
+ * Writes an index entry. An expired row that holds it is deleted first.
+ * @returns The key of the other row that holds the entry, or null if it was written.
+ */
+export function addEntry(
+  access: RowAccess,
+  table: string,
+  index: StoredIndex,
+  rowKey: string,
+  { key, values }: IndexEntry,
+): string | null {
+  const owner = isExclusive(index, values) ? findOwner(access, table, key) : undefined;
+  if (owner !== undefined && owner !== rowKey) {
+    if (isPresent(access, owner)) return owner;
+    writeRow(access, table, owner, undefined);
+  }
+  access.write(key, Buffer.from(toPointer(table, rowKey), "latin1"));
+  return null;
+}
+
+function getExpiryKey(table: string, rowKey: string, expiresAt: number): string {
+  const maxBytes = maxKeyBytes - expiryPrefixBytes;
+  if (rowKey.length <= maxBytes) return encodeKey(expiriesTable, expiresAt) + rowKey;
+  const message = `A key of table ${table} exceeds ${maxBytes} bytes, the limit for a row with a TTL. Use a shorter key, such as a hash.`;
+  throw new StoreError("OCTOPII_TOO_LARGE", message);
+}
+
+/** Returns the log time in a key of {@link expiriesTable}. */
+export const decodeExpiry = (expiryKey: string): number =>
+  decodeKey(expiryKey.slice(0, expiryPrefixBytes)) as number;
+
+/** Returns the log time at which the first row expires, or Infinity. */
+export function findRowExpiry({ reader }: RowAccess): number {
+  const [first] = reader.range(...getPrefixRange(expiriesTable), false);
+  return first === undefined ? Infinity : decodeExpiry(first[0]);
+}
+
+/** A deletion writes little, but decodes the row for its indexes, and every node hashes the row. */
+const maxDeletedBytes = 4 * 1024 * 1024;
+
+/** Deletes up to `limit` expired rows. Stops early after large rows, or once `isFull` is true. */
+export function deleteExpiredRows(access: RowAccess, limit: number, isFull: () => boolean): void {
+  const [from] = getPrefixRange(expiriesTable);
+  const rowKeys: string[] = [];
+  for (const [key] of access.reader.range(from, encodeKey(expiriesTable, access.now + 1), false))
+    if (rowKeys.push(key.slice(expiryPrefixBytes)) === limit) break;
+  let deletedBytes = 0;
+  for (const rowKey of rowKeys) {
+    deletedBytes += access.reader.get(rowKey, true)?.length ?? 0;
+    try {
+      writeRow(access, getTableName(rowKey), rowKey, undefined);
+    } catch (error) {
+      // A row with many long index entries may need a transaction of its own.
+      if (rowKey !== rowKeys[0] && isStoreError(error, "OCTOPII_TOO_LARGE")) return;
+      throw error;
+    }
+    if (deletedBytes >= maxDeletedBytes || isFull()) return;
+  }
+}

@@ -1,0 +1,359 @@
+import { describeCause, toHex } from "@octopii/common";
+import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
+import { maxToleratedGrowthBytes, maxToleratedStepBytes } from "../../data/machine/data-size.js";
+import {
+  type EntryTransaction,
+  encodeEntry,
+  maxEntryHeaderBytes,
+  type RequestSummary,
+  type StoreEntry,
+  transactionHeaderBytes,
+} from "../../data/machine/entry.js";
+import { isDiscarded, type StoreMachine } from "../../data/machine/store-machine.js";
+import { StoreError } from "../../definition/errors.js";
+import { FairQueue, type Queued } from "./fair-queue.js";
+import { Overlay } from "./overlay.js";
+import type { StoreClock } from "./store-clock.js";
+import {
+  OverlayTransaction,
+  reservedLane,
+  type Submitter,
+  type Transaction,
+} from "./transaction.js";
+
+/** The limit of each lane. */
+const maxQueuedJobs = 65_536;
+/** With `targetEntryBytes`, these bound the overlay. */
+const maxEntriesInFlight = 16;
+const maxBytesInFlight = 16 * 1024 * 1024;
+/** Keeps applying an entry short. Only an entry with a single transaction is larger. */
+const targetEntryBytes = 256 * 1024;
+const maxTurnMs = 10;
+/** The least share of a turn that a job is charged. */
+const minJobCost = 1 / 4_096;
+const clockPollMs = 2;
+
+/** The dependencies of an {@link Executor}. */
+export interface ExecutorDependencies {
+  readonly machine: StoreMachine;
+  readonly propose: (entry: Uint8Array) => Promise<Uint8Array>;
+  readonly maxEntryBytes: number;
+  /** See `getNoSpaceReason` of core's node. Default: space is never short. */
+  readonly getNoSpaceReason?: (pendingBytes: number) => string | null;
+  readonly hasQuota?: boolean;
+  readonly storeClock: StoreClock;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+}
+
+interface Job extends Queued<Job> {
+  readonly work: (tx: Transaction) => unknown;
+  readonly resolve: (result: never) => void;
+  readonly reject: (error: unknown) => void;
+  /** The result of the latest run, or what it threw. */
+  result: unknown;
+  hasThrown: boolean;
+}
+
+/** An entry and the jobs that wait for it. */
+interface PendingEntry extends StoreEntry {
+  readonly transactions: EntryTransaction[];
+  readonly jobs: Job[];
+  revision: number;
+  requests: RequestSummary;
+  bytes: number;
+  /** By how much the entry changes the size of the data, if that was measured. */
+  growthBytes: number;
+}
+
+/**
+ * Runs transactions on the leader, and proposes the writes of each turn as one entry. The entries
+ * in flight form a chain that starts at the machine's head.
+ */
+export class Executor implements Submitter {
+  readonly #dependencies: ExecutorDependencies;
+  readonly #overlay: Overlay;
+  readonly #queue = new FairQueue<Job>();
+  readonly #inFlight: PendingEntry[] = [];
+  /** Null while this node does not execute. */
+  #idPrefix: string | null = null;
+  /**
+   * While there is no space, commands that grow the data only slightly, such as an increment,
+   * still run until the data has this size. Null while there is space.
+   */
+  #toleratedDataBytes: number | null = null;
+  #sequence = 0;
+  #isScheduled = false;
+
+  constructor(dependencies: ExecutorDependencies) {
+    this.#dependencies = dependencies;
+    this.#overlay = new Overlay(dependencies.machine);
+    dependencies.machine.subscribe({
+      onApplied: (entry) => this.#onApplied(entry),
+      onRestored: () => this.#abandon(0, "unknown", "the node installed a snapshot"),
+    });
+  }
+
+  /** Returns the log time of the next entry. */
+  now(): number {
+    return Math.max(this.#dependencies.storeClock.now(), this.#inFlight.at(-1)?.time ?? 0);
+  }
+
+  get maxEntryBytes(): number {
+    return this.#dependencies.maxEntryBytes;
+  }
+
+  /** The number of jobs that have not run yet. */
+  get queueLength(): number {
+    return this.#queue.length;
+  }
+
+  /** Starts to accept work, as the leader of `term`. */
+  start(term: number): void {
+    this.#abandon(0, "unknown", "the leader changed");
+    this.#toleratedDataBytes = null;
+    this.#dependencies.storeClock.dropLocalLead();
+    // Entry IDs must never repeat. A term has one leader, and the random part covers terms that
+    // repeat after a forced recovery.
+    this.#idPrefix = `${term.toString(36)}-${toHex(this.#dependencies.random.bytes(8))}-`;
+  }
+
+  /** Fails the work that has not run. Entries in flight may still be applied. */
+  stop(): void {
+    this.#idPrefix = null;
+    this.#failQueue(createNotLeaderError);
+  }
+
+  /** Fails all work. */
+  close(): void {
+    this.#idPrefix = null;
+    const createError = (outcome: Outcome): StoreError =>
+      new StoreError("OCTOPII_CLOSED", "The node is closed.", { outcome });
+    this.#failQueue(() => createError("failed"));
+    for (const job of this.#drop(0)) job.reject(createError("unknown"));
+  }
+
+  submit<T>(work: (tx: Transaction) => T, lane?: string): Promise<T> {
+    return new Promise((resolve, reject) => this.enqueue(work, resolve, reject, lane));
+  }
+
+  /** Like {@link submit}, without a promise. The callbacks must not throw. */
+  enqueue<T>(
+    work: (tx: Transaction) => T,
+    resolve: (result: T) => void,
+    reject: (error: unknown) => void,
+    lane = "system",
+  ): void {
+    if (this.#idPrefix === null) reject(createNotLeaderError());
+    else if (this.#queue.getLaneLength(lane) >= maxQueuedJobs) {
+      const message = `${maxQueuedJobs} commands are waiting on the leader. Retry later.`;
+      reject(new StoreError("OCTOPII_BUSY", message));
+    } else {
+      this.#queue.push({
+        lane,
+        next: null,
+        work,
+        resolve,
+        reject,
+        result: undefined,
+        hasThrown: false,
+      });
+      this.#schedule();
+    }
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#queue.length === 0) return;
+    this.#isScheduled = true;
+    this.#dependencies.scheduler.nextTurn(() => {
+      this.#isScheduled = false;
+      this.#runTurn();
+    });
+  }
+
+  #hasRoom(): boolean {
+    const bytes = this.#inFlight.reduce((sum, entry) => sum + entry.bytes, 0);
+    return this.#inFlight.length < maxEntriesInFlight && bytes < maxBytesInFlight;
+  }
+
+  #runTurn(): void {
+    if (this.#queue.length === 0 || !this.#hasRoom()) return;
+    const { clock, storeClock, scheduler, maxEntryBytes } = this.#dependencies;
+    // A lease that is granted at an outdated time would expire early.
+    if (storeClock.isWaiting) return void scheduler.setTimer(clockPollMs, () => this.#schedule());
+    let now = clock.now();
+    const deadline = now + maxTurnMs;
+    const maxBytes = Math.min(maxEntryBytes, targetEntryBytes);
+    const entries = [this.#openEntry()];
+    let entry = entries[0] as PendingEntry;
+    // A transaction that does not fit starts a second entry, which ends the turn.
+    do {
+      const job = this.#queue.shift() as Job;
+      const tx = this.#run(job, entry);
+      const startedAt = now;
+      now = clock.now();
+      // A turn ends when its time or its entry is used up.
+      const cost = Math.max((now - startedAt) / maxTurnMs, tx.bytes / maxBytes, minJobCost);
+      this.#queue.charge(job, cost);
+      if (tx.writes.length > 0) {
+        const bytes = transactionHeaderBytes + tx.bytes;
+        if (entry.bytes + bytes > maxBytes && entry.jobs.length > 0) {
+          entry = this.#openEntry(entry.time);
+          entries.push(entry);
+        }
+        for (const transaction of tx.split()) {
+          entry.revision = transaction.revision;
+          entry.transactions.push(transaction);
+        }
+        entry.requests = tx.requests;
+        entry.bytes += bytes;
+        entry.growthBytes += tx.growthBytes;
+      }
+      entry.jobs.push(job);
+    } while (this.#queue.length > 0 && entries.length === 1 && now < deadline);
+    // Also propose an entry without writes: applying it validates what its jobs read.
+    for (const one of entries) this.#propose(one);
+    this.#schedule();
+  }
+
+  #openEntry(now = this.now()): PendingEntry {
+    const last = this.#inFlight.at(-1) ?? this.#dependencies.machine.head;
+    const entry = {
+      id: `${this.#idPrefix}${(this.#sequence++).toString(36)}`,
+      predecessor: last.id,
+      time: now,
+      revision: last.revision,
+      requests: last.requests,
+      transactions: [],
+      jobs: [],
+      bytes: maxEntryHeaderBytes,
+      growthBytes: 0,
+    };
+    this.#inFlight.push(entry);
+    return entry;
+  }
+
+  #run(job: Job, { time, revision, requests }: PendingEntry): OverlayTransaction {
+    const maxBytes =
+      this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
+    const isLimited =
+      this.#dependencies.hasQuota === true ||
+      this.#getNoSpaceReason(job.lane, 0, Infinity) !== null;
+    const getNoSpaceReason = isLimited ? this.#getNoSpaceReason.bind(this, job.lane) : null;
+    const tx = new OverlayTransaction(
+      this.#overlay,
+      time,
+      revision + 1,
+      maxBytes,
+      getNoSpaceReason,
+    );
+    tx.requests = requests;
+    try {
+      job.result = job.work(tx);
+      job.hasThrown = false;
+    } catch (error) {
+      tx.rollBack(0);
+      job.result = error;
+      job.hasThrown = true;
+    }
+    if (tx.isTorn) {
+      tx.rollBack(0);
+      this.#rebuildOverlay();
+      job.result = new StoreError(
+        "OCTOPII_UNAVAILABLE",
+        "The leader paused during a write. Retry.",
+      );
+      job.hasThrown = true;
+    }
+    tx.close();
+    return tx;
+  }
+
+  /** Counts the entries in flight, so that concurrent commands cannot overshoot the quota. */
+  #getNoSpaceReason(lane: string, growthBytes: number, stepBytes: number): string | null {
+    let pendingBytes = growthBytes;
+    for (const entry of this.#inFlight) pendingBytes += entry.growthBytes;
+    const reason = this.#dependencies.getNoSpaceReason?.(pendingBytes) ?? null;
+    if (reason === null) this.#toleratedDataBytes = null;
+    if (reason === null || stepBytes > maxToleratedStepBytes) return reason;
+    const dataBytes = this.#dependencies.machine.head.dataBytes + pendingBytes;
+    this.#toleratedDataBytes ??= dataBytes + maxToleratedGrowthBytes;
+    const reservedBytes = lane === reservedLane ? maxToleratedGrowthBytes : 0;
+    return dataBytes + stepBytes > this.#toleratedDataBytes + reservedBytes ? reason : null;
+  }
+
+  #propose(entry: PendingEntry): void {
+    this.#dependencies.propose(encodeEntry(entry)).then(
+      (result) => {
+        const index = this.#inFlight.indexOf(entry);
+        if (index >= 0 && isDiscarded(result)) this.#requeue(this.#drop(index));
+      },
+      (error: unknown) => {
+        const index = this.#inFlight.indexOf(entry);
+        const outcome = Object(error).outcome === "failed" ? "failed" : "unknown";
+        if (index >= 0) this.#abandon(index, outcome, error);
+      },
+    );
+  }
+
+  #onApplied(applied: StoreEntry): void {
+    const entry = this.#inFlight[0];
+    if (entry === undefined) return;
+    if (entry.id !== applied.id) {
+      // Ids never repeat, so no entry in flight can pass the predecessor check any more.
+      this.#requeue(this.#drop(0));
+      return;
+    }
+    this.#inFlight.shift();
+    if (this.#inFlight.length === 0) this.#overlay.clear();
+    else
+      for (const { writes } of entry.transactions)
+        for (const write of writes) this.#overlay.remove(write);
+    for (const job of entry.jobs) {
+      if (job.hasThrown) job.reject(job.result);
+      else job.resolve(job.result as never);
+    }
+    this.#schedule();
+  }
+
+  /** Forgets the entries from `index` on, which build on each other, and returns their jobs. */
+  #drop(index: number): Job[] {
+    const jobs = this.#inFlight.splice(index).flatMap((entry) => entry.jobs);
+    this.#rebuildOverlay();
+    this.#schedule();
+    return jobs;
+  }
+
+  #rebuildOverlay(): void {
+    this.#overlay.clear();
+    for (const { transactions } of this.#inFlight)
+      for (const { writes } of transactions) for (const write of writes) this.#overlay.add(write);
+  }
+
+  /** Puts jobs that are known to have had no effect at the front of their lanes. */
+  #requeue(jobs: Job[]): void {
+    for (const job of jobs.reverse()) this.#queue.unshift(job);
+    if (this.#idPrefix === null) this.#failQueue(createNotLeaderError);
+    this.#schedule();
+  }
+
+  /** Fails the jobs of the entries from `index` on. They are not run again. */
+  #abandon(index: number, outcome: Outcome, cause: unknown): void {
+    const advice = outcome === "failed" ? "Retry it." : "It may have been applied.";
+    const message = `The leader could not commit the command: ${describeCause(cause)}. ${advice}`;
+    for (const job of this.#drop(index))
+      job.reject(new StoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause }));
+  }
+
+  #failQueue(createError: () => StoreError): void {
+    for (let job = this.#queue.shift(); job; job = this.#queue.shift()) job.reject(createError());
+  }
+}
+
+/** The error for work that did not run, because this node does not execute commands. */
+export const createNotLeaderError = (): StoreError =>
+  new StoreError(
+    "OCTOPII_UNAVAILABLE",
+    "This node does not execute commands now. Retry on the leader.",
+  );

@@ -1,0 +1,377 @@
+import { describeCause, runDetached } from "@octopii/common";
+import type { Clock } from "@octopii/interfaces";
+import { maxReadRows } from "../../data/tables/row-range.js";
+import type { CommandContext, QueryContext } from "../../definition/context.js";
+import type { TableDefinition } from "../../definition/define-table.js";
+import type { Handler, ModuleDefinition } from "../../definition/definition.js";
+import {
+  isStoreError,
+  StoreError,
+  type StoreErrorCode,
+  StoreRejection,
+} from "../../definition/errors.js";
+import type { HandlerTotals } from "../../definition/operations.js";
+import { isStoreRejection } from "../../definition/store.js";
+import { expectSynchronous, isThenable, shorten, validate } from "../../definition/validate.js";
+import { onPromiseCreated } from "./adapters/on-promise-created.js";
+import { CallCounter } from "./call-counter.js";
+import type { ReadTransaction, Transaction } from "./transaction.js";
+
+/** The members of a context that higher layers provide. */
+export interface ContextFeatures {
+  forQuery(tx: ReadTransaction): Omit<QueryContext, keyof BaseContext>;
+  /** Calls `run` with the members, and then writes what they have held back. */
+  withCommand<T>(tx: Transaction, run: (members: Omit<CommandContext, keyof BaseContext>) => T): T;
+  readonly builtIns: BuiltIns;
+}
+
+/** The store's own commands and queries. Their names start with `$`, unlike the application's. */
+export interface BuiltIns {
+  readonly commands: Readonly<Record<string, (tx: Transaction, input: never) => unknown>>;
+  readonly queries: Readonly<Record<string, (view: ReadTransaction, input: never) => unknown>>;
+}
+
+/** What {@link Handlers.guard} needs. */
+export interface GuardDependencies {
+  readonly clock: Clock;
+  /** Runs synchronous code, and throws instead of letting it end or block the process. */
+  readonly runContained: (run: () => unknown, timeoutMs: number) => unknown;
+}
+
+/** Runs several calls of one command, and returns their results. */
+export type RunAll = (tx: Transaction, inputs: readonly unknown[]) => number[];
+
+/** A command or a query of the definition. `subject` names it in errors. */
+interface Counted<Context> {
+  readonly handler: Handler<Context>;
+  readonly subject: string;
+  readonly counter: CallCounter;
+}
+
+type BaseContext = Pick<QueryContext, "db" | "now" | "revision" | "reject">;
+
+/** How long a guarded handler may run. A longer one would cost a leader its leadership. */
+export const maxGuardedMs = 1_000;
+const transactionOf = Symbol("transaction");
+
+/** Calls the application's handlers. Every method throws only a StoreError or a StoreRejection. */
+export class Handlers {
+  readonly #commands: ReadonlyMap<string, Counted<CommandContext>>;
+  readonly #queries: ReadonlyMap<string, Counted<QueryContext>>;
+  readonly #features: ContextFeatures;
+  readonly #dependencies: GuardDependencies;
+  /** Whether a handler is checked for promises on every call. The check slows down all promises. */
+  readonly #mayBeAsync = new Map<object, boolean>();
+  #isGuarding = false;
+  #isGuardingAll = false;
+  readonly #database: DatabaseClass;
+  /** Validates no row. */
+  readonly #uncheckedDatabase: DatabaseClass;
+
+  constructor(
+    definition: ModuleDefinition,
+    features: ContextFeatures,
+    dependencies: GuardDependencies,
+  ) {
+    this.#dependencies = dependencies;
+    this.#commands = addCounters("command", definition.commands);
+    this.#queries = addCounters("query", definition.queries);
+    this.#features = features;
+    const tables = Object.entries(definition.tables);
+    this.#database = defineDatabase(tables);
+    this.#uncheckedDatabase = defineDatabase(
+      tables.map(([name, table]) => [name, { ...table, schema: undefined }]),
+    );
+  }
+
+  /**
+   * Runs `work`, which repeats something that another node may have died with. A handler that it
+   * calls fails if it loops, exits or creates a promise. That is too slow for every call.
+   */
+  guard<T>(work: () => T): T {
+    this.#isGuarding = true;
+    try {
+      return work();
+    } finally {
+      this.#isGuarding = false;
+    }
+  }
+
+  /**
+   * Like {@link guard}, but pays for it once for all the queries that `work` runs. A timeout ends
+   * `work` at any point, so it must change no shared state.
+   * @throws if `work` does not return in time.
+   */
+  guardQueries(work: () => void): void {
+    const promises: Promise<unknown>[] = [];
+    const stop = onPromiseCreated((promise) => void promises.push(promise));
+    this.#isGuardingAll = true;
+    try {
+      runDetached(this.#dependencies.runContained, work, 2 * maxGuardedMs);
+    } finally {
+      this.#isGuardingAll = false;
+      stop();
+      // That work fails on its closed context, which must not end the process.
+      for (const promise of promises) promise.catch(() => undefined);
+    }
+  }
+
+  /** Validates the input and runs a command. The caller rolls back if it throws. */
+  runCommand(tx: Transaction, name: string, input: unknown): unknown {
+    const builtIn = name[0] === "$" ? this.#features.builtIns.commands[name] : undefined;
+    if (builtIn === undefined) return this.runOwnCommand(tx, name, input);
+    return call(`Command ${name}`, () => builtIn(tx, input as never));
+  }
+
+  /** Like {@link runCommand}, for the commands of the definition only. */
+  runOwnCommand(tx: Transaction, name: string, input: unknown): unknown {
+    const command = this.#commands.get(name);
+    if (command === undefined) throw createUnknownError("command", name);
+    return this.#count(command.counter, () =>
+      this.run(tx, command.subject, command.handler, input),
+    );
+  }
+
+  /** Returns a function that runs several calls of a command, if the command has `runAll`. */
+  findRunAll(name: string): RunAll | undefined {
+    const command = this.#commands.get(name);
+    if (typeof command?.handler !== "object") return undefined;
+    const { input: schema, runAll } = command.handler;
+    if (runAll === undefined) return undefined;
+    const { subject, counter } = command;
+    const { clock } = this.#dependencies;
+    return (tx, inputs) => {
+      const startedAt = clock.now();
+      const checked = inputs.map((input) => validate(subject, schema, input));
+      const results = this.run(tx, subject, runAll, checked) as number[];
+      // After a failure, each call runs alone and is counted then.
+      counter.record(clock.now() - startedAt, inputs.length);
+      return results;
+    };
+  }
+
+  /** Throws as {@link runCommand} would for the name and the input, without running the command. */
+  checkCommand(name: string, input: unknown): void {
+    const handler = this.#commands.get(name)?.handler;
+    if (handler === undefined) throw createUnknownError("command", name);
+    if (typeof handler !== "function") validate(`Command ${name}`, handler.input, input);
+  }
+
+  /** Runs any handler that takes a command's context. `subject` names it in errors. */
+  run(
+    tx: Transaction,
+    subject: string,
+    handler: Handler<CommandContext>,
+    input?: unknown,
+  ): unknown {
+    const { growthBytes } = tx;
+    const result = this.#features.withCommand(tx, (features) =>
+      this.#call(tx, subject, handler, features, input),
+    );
+    if (typeof handler === "object" && handler.ignoresQuota)
+      tx.exemptBytes += tx.growthBytes - growthBytes;
+    return result;
+  }
+
+  /** @param isLast - If not, the step writes rows of an older version, which has no schemas. */
+  runMigration(
+    tx: Transaction,
+    subject: string,
+    step: Handler<CommandContext>,
+    cursor: unknown,
+    isLast: boolean,
+  ): unknown {
+    const db = new (isLast ? this.#database : this.#uncheckedDatabase)(tx);
+    return this.#features.withCommand(tx, (features) =>
+      this.#call(tx, subject, step, { ...features, db } as typeof features, cursor),
+    );
+  }
+
+  /** @param onVolatile - Called if the query reads `now` or `revision`, which no row holds. */
+  runQuery(tx: ReadTransaction, name: string, input: unknown, onVolatile?: () => void): unknown {
+    const builtIn = name[0] === "$" ? this.#features.builtIns.queries[name] : undefined;
+    if (builtIn !== undefined) return call(`Query ${name}`, () => builtIn(tx, input as never));
+    const query = this.#queries.get(name);
+    if (query === undefined) throw createUnknownError("query", name);
+    return this.#count(query.counter, () =>
+      this.#call(tx, query.subject, query.handler, this.#features.forQuery(tx), input, onVolatile),
+    );
+  }
+
+  /** Returns the totals of every command and query of the definition. */
+  readTotals(): HandlerTotals[] {
+    const all = [...this.#commands.values(), ...this.#queries.values()];
+    return all.map(({ counter }) => counter.read());
+  }
+
+  #count(counter: CallCounter, run: () => unknown): unknown {
+    const { clock } = this.#dependencies;
+    const startedAt = clock.now();
+    try {
+      return run();
+    } catch (error) {
+      counter.recordFailure(error);
+      throw error;
+    } finally {
+      counter.record(clock.now() - startedAt);
+    }
+  }
+
+  #call<Context extends BaseContext>(
+    tx: ReadTransaction,
+    subject: string,
+    handler: Handler<Context>,
+    features: Omit<Context, keyof BaseContext>,
+    input: unknown,
+    onVolatile?: () => void,
+  ): unknown {
+    let rejection: StoreRejection | undefined;
+    const reject = (code: string, data: unknown): StoreRejection => {
+      if (typeof code !== "string")
+        throw new TypeError(`reject(): code must be a string, not ${typeof code}.`);
+      const created = new StoreRejection(code, data);
+      rejection ??= created;
+      return created;
+    };
+    const now = tx.now - tx.timeOffsetMs;
+    const base = { db: new this.#database(tx), now, revision: tx.revision, reject };
+    const context = Object.assign(base, features) as never;
+    if (onVolatile !== undefined) observeReads(base, ["now", "revision"], onVolatile);
+    const run = (): unknown =>
+      typeof handler === "function"
+        ? handler(context, input as never)
+        : handler.run(context, validate(subject, handler.input, input) as never);
+    const contained = this.#isGuarding ? () => this.#contain(tx, run) : run;
+    const checked =
+      this.#isGuarding || this.#looksAsync(handler)
+        ? () => this.#forbidPromises(subject, handler, contained)
+        : run;
+    tx.rowsLeft = maxReadRows;
+    try {
+      // Terminating code inside an async scope would corrupt the stack of those scopes.
+      const result = this.#isGuardingAll ? call(subject, run) : runDetached(call, subject, checked);
+      // The handler called reject(), but neither returned nor threw the rejection.
+      if (rejection !== undefined) throw rejection;
+      return result;
+    } finally {
+      tx.rowsLeft = Infinity;
+    }
+  }
+
+  #contain(tx: ReadTransaction, run: () => unknown): unknown {
+    const { clock, runContained } = this.#dependencies;
+    const deadline = clock.now() + maxGuardedMs;
+    // Terminating a handler in the middle of a write could corrupt the overlay. One that uses its
+    // tables therefore gets an exception, well before it would be terminated.
+    const checkDeadline = (): void => {
+      if (clock.now() > deadline) throw new Error(`It did not return within ${maxGuardedMs} ms`);
+    };
+    return tx.observe(checkDeadline, () => runContained(run, 2 * maxGuardedMs));
+  }
+
+  #looksAsync(handler: Handler<never>): boolean {
+    let mayBeAsync = this.#mayBeAsync.get(handler);
+    if (mayBeAsync === undefined) {
+      const source = String(typeof handler === "function" ? handler : handler.run);
+      mayBeAsync = /\basync\b|\.then\(/.test(source);
+      this.#mayBeAsync.set(handler, mayBeAsync);
+    }
+    return mayBeAsync;
+  }
+
+  /** Fails a handler that starts asynchronous work, whose writes would be lost. */
+  #forbidPromises(subject: string, handler: object, run: () => unknown): unknown {
+    const promises: Promise<unknown>[] = [];
+    const stop = onPromiseCreated((promise) => void promises.push(promise));
+    try {
+      const result = run();
+      if (promises.length === 0 || isThenable(result)) return result;
+      throw new StoreError(
+        "OCTOPII_STORE_INVALID_DEFINITION",
+        `${subject} must be synchronous, but it created a promise, as forEach(async ...) does. Do asynchronous work before the call, or afterwards in a job.`,
+      );
+    } finally {
+      stop();
+      if (promises.length > 0) this.#mayBeAsync.set(handler, true);
+      // That work fails on its closed context, which must not end the process.
+      for (const promise of promises) promise.catch(() => undefined);
+    }
+  }
+}
+
+function addCounters<Context>(
+  kind: HandlerTotals["kind"],
+  handlers: Readonly<Record<string, Handler<Context>>>,
+): Map<string, Counted<Context>> {
+  const title = kind === "command" ? "Command" : "Query";
+  return new Map(
+    Object.entries(handlers).map(([name, handler]) => [
+      name,
+      { handler, subject: `${title} ${name}`, counter: new CallCounter(kind, name) },
+    ]),
+  );
+}
+
+type DatabaseClass = new (tx: ReadTransaction) => object;
+
+/** The class has a getter for each table, so that a command pays only for the tables it uses. */
+function defineDatabase(tables: readonly [string, TableDefinition][]): DatabaseClass {
+  class Database {
+    readonly [transactionOf]: ReadTransaction;
+    constructor(tx: ReadTransaction) {
+      this[transactionOf] = tx;
+    }
+  }
+  for (const [name, definition] of tables) {
+    Object.defineProperty(Database.prototype, name, {
+      enumerable: true,
+      get(this: Database) {
+        return this[transactionOf].table(name, definition);
+      },
+    });
+  }
+  return Database;
+}
+
+function observeReads<T>(context: T, names: readonly (keyof T)[], onRead: () => void): void {
+  for (const name of names) {
+    const value = context[name];
+    Object.defineProperty(context, name, {
+      get() {
+        onRead();
+        return value;
+      },
+    });
+  }
+}
+
+function call(subject: string, run: () => unknown): unknown {
+  try {
+    const result = run();
+    if (isStoreRejection(result)) throw result;
+    return expectSynchronous(subject, result);
+  } catch (cause) {
+    if (isStoreRejection(cause) || (isStoreError(cause) && contextCodes.has(cause.code)))
+      throw cause;
+    const message = `${subject} threw, and changed nothing: ${describeCause(cause)}.`;
+    throw new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });
+  }
+}
+
+/** The errors that a context throws. Any other code, such as UNAVAILABLE, would cause a retry. */
+const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
+  "OCTOPII_STORE_INVALID_DEFINITION",
+  "OCTOPII_STORE_INVALID_INPUT",
+  "OCTOPII_STORE_INVALID_VALUE",
+  "OCTOPII_STORE_INDEX_NOT_READY",
+  "OCTOPII_STORE_UNKNOWN_NAME",
+  "OCTOPII_STORE_LEASE_LOST",
+  "OCTOPII_STORE_HANDLER_FAILED",
+  "OCTOPII_TOO_LARGE",
+]);
+
+export const createUnknownError = (kind: "command" | "query", name: string): StoreError =>
+  new StoreError(
+    "OCTOPII_STORE_UNKNOWN_NAME",
+    `This node has no ${kind} named "${shorten(String(name))}". Check the name, or finish deploying the code that defines it.`,
+  );

@@ -1,0 +1,119 @@
+import { getPrefixRange, getTableName } from "../../data/encoding/keys.js";
+import type { Write } from "../../data/encoding/rows.js";
+import { countRows } from "../../data/engine/count-rows.js";
+import type { EngineReader } from "../../data/engine/engine.js";
+import { createTree, scanTree, type Tree } from "../../data/engine/tree.js";
+import { type Catalog, catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
+
+/** Rows, and the decoded catalog among them. */
+export interface RowSource {
+  readonly rows: EngineReader;
+  readonly catalog: Catalog;
+  /** Grows with each pending deletion that a scan passes. */
+  readonly skippedRows?: number;
+}
+
+/** The committed rows, with the leader's writes that have not been applied yet on top. */
+export class Overlay implements EngineReader, RowSource {
+  skippedRows = 0;
+  readonly #engine: EngineReader;
+  /** The latest write of each key. */
+  readonly #writes = new Map<string, Write>();
+  /** The same writes in key order, only for the tables that a transaction has ever scanned. */
+  readonly #indexes: { readonly prefix: string; readonly tree: Tree<Write> }[] = [];
+
+  readonly #source: RowSource;
+  #pendingCatalog: { readonly write: Write; readonly catalog: Catalog } | undefined;
+
+  constructor(source: RowSource) {
+    this.#source = source;
+    this.#engine = source.rows;
+  }
+
+  get rows(): EngineReader {
+    return this;
+  }
+
+  get catalog(): Catalog {
+    const write = this.#writes.get(catalogKey);
+    if (write === undefined) return this.#source.catalog;
+    if (this.#pendingCatalog?.write !== write)
+      this.#pendingCatalog = { write, catalog: decodeCatalog(write.value) };
+    return this.#pendingCatalog.catalog;
+  }
+
+  get(key: string, borrow?: boolean): Uint8Array | undefined {
+    const write = this.#writes.get(key);
+    return write === undefined ? this.#engine.get(key, borrow) : write.value;
+  }
+
+  peek(key: string): Uint8Array | undefined {
+    if (this.#writes.has(key) || this.#engine.peek === undefined) return this.get(key);
+    return this.#engine.peek(key);
+  }
+
+  /** The range must lie within one table. */
+  *range(from: string, to: string, reverse: boolean): Generator<[string, Uint8Array], void, void> {
+    const writes = this.#scanWrites(from, to, reverse);
+    let write = writes.next().value?.[1];
+    for (const row of this.#engine.range(from, to, reverse)) {
+      let isReplaced = false;
+      while (write !== undefined && (reverse ? write.key >= row[0] : write.key <= row[0])) {
+        isReplaced = write.key === row[0];
+        if (write.value === undefined) this.skippedRows++;
+        else yield [write.key, write.value];
+        write = writes.next().value?.[1];
+      }
+      if (!isReplaced) yield row;
+    }
+    for (; write !== undefined; write = writes.next().value?.[1])
+      if (write.value === undefined) this.skippedRows++;
+      else yield [write.key, write.value];
+  }
+
+  /** The range must lie within one table. */
+  count(from: string, to: string, limit: number): number {
+    let change = 0;
+    for (const [key, { value }] of this.#scanWrites(from, to, false))
+      change += Number(value !== undefined) - Number(this.#engine.get(key, true) !== undefined);
+    const stored = countRows(this.#engine, from, to, limit + Math.max(0, -change));
+    return Math.min(stored + change, limit);
+  }
+
+  /** Returns the write that this one hides. */
+  add(write: Write): Write | undefined {
+    const hidden = this.#writes.get(write.key);
+    this.#writes.set(write.key, write);
+    this.#findIndex(write.key)?.set(write.key, write);
+    return hidden;
+  }
+
+  /** Removes a write, unless a later one hides it. */
+  remove(write: Write): void {
+    if (this.#writes.get(write.key) !== write) return;
+    this.#writes.delete(write.key);
+    this.#findIndex(write.key)?.delete(write.key);
+  }
+
+  clear(): void {
+    this.#writes.clear();
+    for (const { tree } of this.#indexes) tree.clear();
+  }
+
+  #scanWrites(from: string, to: string, reverse: boolean): Generator<[string, Write], void, void> {
+    return scanTree(this.#findIndex(from) ?? this.#createIndex(from), from, to, reverse);
+  }
+
+  #findIndex(key: string): Tree<Write> | undefined {
+    for (const { prefix, tree } of this.#indexes) if (key.startsWith(prefix)) return tree;
+    return undefined;
+  }
+
+  #createIndex(rowKey: string): Tree<Write> {
+    const [prefix] = getPrefixRange(getTableName(rowKey));
+    const tree = createTree<Write>();
+    for (const [key, write] of this.#writes) if (key.startsWith(prefix)) tree.set(key, write);
+    this.#indexes.push({ prefix, tree });
+    return tree;
+  }
+}

@@ -1,0 +1,46 @@
+import type { Node, QueryOptions } from "@octopii/core";
+import type { StoreMachine } from "../../data/machine/store-machine.js";
+import type { RowSource } from "./overlay.js";
+import type { StoreClock } from "./store-clock.js";
+import { type ReadTransaction, ReadView } from "./transaction.js";
+
+const emptyQuery = new Uint8Array(0);
+
+/** Reads the committed rows of this node. It never sees the overlay. */
+export class Reads {
+  readonly #machine: StoreMachine;
+  readonly #cluster: Pick<Node, "query">;
+  readonly #clock: StoreClock;
+
+  constructor(machine: StoreMachine, cluster: Pick<Node, "query">, clock: StoreClock) {
+    this.#clock = clock;
+    this.#machine = machine;
+    this.#cluster = cluster;
+  }
+
+  /** Runs background work like {@link read}. Returns undefined if the rows are damaged. */
+  readIfIntact<T>(work: (tx: ReadTransaction) => T): T | undefined {
+    return this.#machine.rows.readIfIntact(() => this.read(work));
+  }
+
+  /** Resolves when {@link read} meets the consistency level. */
+  barrier(options?: QueryOptions): Promise<unknown> {
+    return this.#cluster.query(emptyQuery, options);
+  }
+
+  /**
+   * Runs `work` on the rows that this node has applied so far.
+   * @param source - Passes the reads on to those rows.
+   * @throws {StoreError} `UNAVAILABLE` if the rows are damaged, even if `work` caught that error.
+   */
+  read<T>(work: (tx: ReadTransaction) => T, source: RowSource = this.#machine): T {
+    const { rows, head } = this.#machine;
+    const view = new ReadView(source, this.#clock.now(), head.revision);
+    try {
+      return work(view);
+    } finally {
+      view.close();
+      rows.expectReadable();
+    }
+  }
+}

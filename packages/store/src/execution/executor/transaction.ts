@@ -1,0 +1,324 @@
+import { encodeKey } from "../../data/encoding/keys.js";
+import { measureRow, type Write } from "../../data/encoding/rows.js";
+import { encodeValue, readValue } from "../../data/encoding/values.js";
+import { countRows } from "../../data/engine/count-rows.js";
+import type { EngineReader } from "../../data/engine/engine.js";
+import type { Catalog } from "../../data/machine/catalog.js";
+import { measureGrowth } from "../../data/machine/data-size.js";
+import {
+  type EntryTransaction,
+  type RequestSummary,
+  transactionHeaderBytes,
+} from "../../data/machine/entry.js";
+import type { RowAccess } from "../../data/tables/row-access.js";
+import { RowTable } from "../../data/tables/row-table.js";
+import type { TableDefinition } from "../../definition/define-table.js";
+import { StoreError } from "../../definition/errors.js";
+import type { Key, ReadonlyTable, Table } from "../../definition/table.js";
+import type { Overlay, RowSource } from "./overlay.js";
+
+/** The row that holds {@link ReadTransaction.timeOffsetMs}. */
+export const timeOffsetKey: string = encodeKey("$settings", "timeOffset");
+
+/** A consistent view of all tables. It and its tables are valid only until the work returns. */
+export interface ReadTransaction extends RowAccess {
+  /** The log time, in milliseconds. It never decreases. */
+  readonly now: number;
+  /** The log time minus the store time, which handlers see. It is 0 until the time is reset. */
+  readonly timeOffsetMs: number;
+  readonly revision: number;
+  /** Returns any table. The names of system tables start with `$`. */
+  table<Value, K extends Key = string>(
+    name: string,
+    definition?: TableDefinition,
+  ): ReadonlyTable<Value, K>;
+  /** @throws {StoreError} `HANDLER_FAILED` if the work has returned. */
+  checkOpen(): void;
+  /** Runs `work`, and calls `onAccess` before each read or write, with its key or its bounds. */
+  observe<T>(onAccess: (key: string) => void, work: () => T): T;
+}
+
+/** One serializable transaction. */
+export interface Transaction extends ReadTransaction {
+  /** The revision that this transaction gets if it writes to a table of the application. */
+  readonly revision: number;
+  /** The writes so far, in order. */
+  readonly writes: readonly Write[];
+  /** The encoded size of the writes. */
+  readonly bytes: number;
+  /** Whether background work should leave the rest to its next transaction. */
+  readonly isLarge: boolean;
+  /** By how much the writes change the size of the data. 0 if space cannot be short. */
+  readonly growthBytes: number;
+  /** The part of that growth that {@link attemptIfSpace} allows in any case. */
+  exemptBytes: number;
+  /** A change is committed with the writes, so it needs at least one. */
+  requests: RequestSummary;
+  table<Value, K extends Key = string>(name: string, definition?: TableDefinition): Table<Value, K>;
+  /**
+   * Like {@link attempt}, for work that is subject to the quota and to low disk space.
+   * @throws {StoreError} `NO_SPACE` if space is short and the writes of `work` grow the data.
+   */
+  attemptIfSpace<T>(work: () => T): T;
+  /**
+   * If the writes so far have used the revision, gives later writes the next one. All of them still
+   * commit together, so that one row can record a whole batch of commands.
+   */
+  endRevision(): void;
+  /** Raises this transaction's revision. Call it before the first write. */
+  skipToRevision(revision: number): void;
+  setTimeOffset(offsetMs: number): void;
+}
+
+/** The lane of reserved commands. At the quota, it has its own allowance for small growth. */
+export const reservedLane = "reservedCalls";
+
+const largeTransactionBytes = 128 * 1024;
+
+/** Runs transactions on the leader. */
+export interface Submitter {
+  /**
+   * Runs `work`, possibly more than once, and settles when its entry is applied. A throw rolls
+   * back.
+   * @param lane - The work of one lane runs in order. Lanes with work share the leader equally, so
+   *   a backlog in one does not delay another. Default: the lane of the store's own transactions.
+   * @throws {StoreError} `BUSY`, `UNAVAILABLE` or `CLOSED`.
+   */
+  submit<T>(work: (tx: Transaction) => T, lane?: string): Promise<T>;
+}
+
+/** Reads rows until it is closed. */
+export class ReadView implements ReadTransaction {
+  readonly now: number;
+  revision: number;
+  writeCount = 0;
+  rowsLeft: number = Infinity;
+  validUntil: number = Infinity;
+  readonly #source: RowSource;
+  #reader: EngineReader;
+  protected onAccess: ((key: string) => void) | undefined;
+  #isOpen = true;
+
+  constructor(source: RowSource, now: number, revision: number) {
+    this.#source = source;
+    this.#reader = source.rows;
+    this.now = now;
+    this.revision = revision;
+  }
+
+  get reader(): EngineReader {
+    this.checkOpen();
+    return this.#reader;
+  }
+
+  get catalog(): Catalog {
+    this.checkOpen();
+    return this.#source.catalog;
+  }
+
+  get skippedRows(): number {
+    return this.#source.skippedRows ?? 0;
+  }
+
+  get timeOffsetMs(): number {
+    return readValue<number>(this.reader, timeOffsetKey) ?? 0;
+  }
+
+  table<Value, K extends Key = string>(
+    name: string,
+    definition?: TableDefinition,
+  ): Table<Value, K> {
+    return new RowTable(name, this, definition);
+  }
+
+  observe<T>(onAccess: (key: string) => void, work: () => T): T {
+    const [reader, outer] = [this.#reader, this.onAccess];
+    this.onAccess = (key) => {
+      onAccess(key);
+      outer?.(key);
+    };
+    this.#reader = {
+      get(key, borrow) {
+        onAccess(key);
+        return reader.get(key, borrow);
+      },
+      range(from, to, reverse, borrow) {
+        onAccess(from + to);
+        return reader.range(from, to, reverse, borrow);
+      },
+      count(from, to, limit) {
+        onAccess(from + to);
+        return countRows(reader, from, to, limit);
+      },
+    };
+    try {
+      return work();
+    } finally {
+      [this.#reader, this.onAccess] = [reader, outer];
+    }
+  }
+
+  write(_key: string, _value: Uint8Array | undefined): void {
+    throw new TypeError("A query cannot write. Use a command.");
+  }
+
+  attempt<T>(work: () => T): T {
+    return work();
+  }
+
+  checkOpen(): void {
+    if (!this.#isOpen) throw createClosedError();
+  }
+
+  close(): void {
+    this.#isOpen = false;
+  }
+}
+
+/** The error for a context that has outlived its handler. */
+export const createClosedError = (): StoreError =>
+  new StoreError(
+    "OCTOPII_STORE_HANDLER_FAILED",
+    "A context or table was used after its handler returned. Use it only synchronously, and do not keep it.",
+  );
+
+/** Returns why the data must not grow by `stepBytes` after this transaction's `growthBytes`. */
+export type GetNoSpaceReason = (growthBytes: number, stepBytes: number) => string | null;
+
+/** Writes directly to the overlay, and keeps an undo log. */
+export class OverlayTransaction extends ReadView implements Transaction {
+  readonly writes: Write[] = [];
+  bytes = 0;
+  exemptBytes = 0;
+  requests: RequestSummary = [0, 0];
+  /** Whether a timeout terminated a write halfway, which leaves the undo log incomplete. */
+  isTorn = false;
+  /** For each write, the one that it hides in the overlay. */
+  readonly #hidden: (Write | undefined)[] = [];
+  /** The number of writes at the end of each revision. */
+  readonly #revisionEnds: number[] = [];
+  readonly #overlay: Overlay;
+  readonly #maxBytes: number;
+  readonly #getNoSpaceReason: GetNoSpaceReason | null;
+  /** For each write, the growth of the data up to and including it. */
+  readonly #growth: number[] = [];
+
+  /** @param getNoSpaceReason - Null if space cannot be short. Growth is then not measured. */
+  constructor(
+    overlay: Overlay,
+    now: number,
+    revision: number,
+    maxBytes: number,
+    getNoSpaceReason: GetNoSpaceReason | null = null,
+  ) {
+    super(overlay, now, revision);
+    this.#overlay = overlay;
+    this.#maxBytes = maxBytes;
+    this.#getNoSpaceReason = getNoSpaceReason;
+  }
+
+  get growthBytes(): number {
+    return this.#growth.at(-1) ?? 0;
+  }
+
+  get isLarge(): boolean {
+    return this.bytes >= Math.min(largeTransactionBytes, this.#maxBytes / 4);
+  }
+
+  override write(key: string, value: Uint8Array | undefined): void {
+    this.checkOpen();
+    this.onAccess?.(key);
+    const write = { key, value };
+    const bytes = this.bytes + measureRow(write);
+    if (bytes > this.#maxBytes) {
+      throw new StoreError(
+        "OCTOPII_TOO_LARGE",
+        `The transaction writes at least ${bytes} bytes, but a log entry holds ${this.#maxBytes}. Write less in one command, or raise maxEntryBytes on every node.`,
+      );
+    }
+    const growthBytes = this.#getNoSpaceReason && measureGrowth(this.#overlay, write);
+    const wasTorn = this.isTorn;
+    this.isTorn = true;
+    this.bytes = bytes;
+    this.writeCount++;
+    if (growthBytes !== null) this.#growth.push(this.growthBytes + growthBytes);
+    this.writes.push(write);
+    this.#hidden.push(this.#overlay.add(write));
+    this.isTorn = wasTorn;
+  }
+
+  override attempt<T>(work: () => T): T {
+    const savepoint = this.writes.length;
+    const { requests } = this;
+    try {
+      return work();
+    } catch (error) {
+      this.rollBack(savepoint);
+      this.requests = requests;
+      throw error;
+    }
+  }
+
+  attemptIfSpace<T>(work: () => T): T {
+    const getNoSpaceReason = this.#getNoSpaceReason;
+    if (getNoSpaceReason === null) return this.attempt(work);
+    const { growthBytes: before, exemptBytes } = this;
+    return this.attempt(() => {
+      const result = work();
+      const stepBytes = this.growthBytes - before - (this.exemptBytes - exemptBytes);
+      const reason = stepBytes > 0 ? getNoSpaceReason(before, stepBytes) : null;
+      if (reason !== null) throw new StoreError("OCTOPII_NO_SPACE", reason);
+      return result;
+    });
+  }
+
+  endRevision(): void {
+    const start = this.#revisionEnds.at(-1) ?? 0;
+    let at = this.writes.length - 1;
+    while (at >= start && !isApplicationWrite(this.writes[at] as Write)) at--;
+    if (at < start) return;
+    this.#revisionEnds.push(this.writes.length);
+    this.revision++;
+    this.bytes += transactionHeaderBytes;
+  }
+
+  skipToRevision(revision: number): void {
+    this.revision = Math.max(this.revision, revision);
+  }
+
+  setTimeOffset(offsetMs: number): void {
+    this.write(timeOffsetKey, encodeValue(offsetMs));
+  }
+
+  /** Returns the writes, split by revision. */
+  split(): EntryTransaction[] {
+    const ends = this.#revisionEnds;
+    const transactions = ends.map((end, index) => ({
+      revision: this.revision - ends.length + index,
+      writes: this.writes.slice(ends[index - 1] ?? 0, end),
+    }));
+    const writes = this.writes.slice(ends.at(-1) ?? 0);
+    const revision = writes.some(isApplicationWrite) ? this.revision : this.revision - 1;
+    if (writes.length > 0) transactions.push({ revision, writes });
+    return transactions;
+  }
+
+  /** Undoes all but the first `count` writes. */
+  rollBack(count: number): void {
+    while ((this.#revisionEnds.at(-1) ?? 0) > count) {
+      this.#revisionEnds.pop();
+      this.revision--;
+      this.bytes -= transactionHeaderBytes;
+    }
+    while (this.writes.length > count) {
+      const write = this.writes.pop() as Write;
+      const hidden = this.#hidden.pop();
+      this.#growth.pop();
+      this.bytes -= measureRow(write);
+      if (hidden === undefined) this.#overlay.remove(write);
+      else this.#overlay.add(hidden);
+    }
+  }
+}
+
+const isApplicationWrite = ({ key }: Write): boolean => key[0] !== "$";

@@ -1,0 +1,73 @@
+import { createHash } from "node:crypto";
+import { encodeValue } from "../../data/encoding/values.js";
+import { StoreError } from "../../definition/errors.js";
+import type { ReadTransaction, Transaction } from "../executor/transaction.js";
+import { type Call, type Result, unpack } from "./batch.js";
+
+/** How long a result stays stored under its idempotency key, in store time. */
+const keyRetentionMs = 24 * 60 * 60 * 1000;
+
+type KeyRecord = [expiresAt: number, fingerprint: string, result: Result];
+
+const expiriesTable = "$idempotencyExpiries";
+const getRecords = (tx: Transaction) => tx.table<KeyRecord>("$idempotencyKeys");
+const getExpiries = (tx: Transaction) => tx.table<true, [number, string]>(expiriesTable);
+
+/**
+ * Returns the result stored under `key`, or calls `run` and stores its result.
+ * @throws {StoreError} `IDEMPOTENCY_KEY_REUSED`, `NO_SPACE`, or the error of `run`. None is stored.
+ */
+export function runWithKey(tx: Transaction, key: string, call: Call, run: () => Result): Result {
+  const fingerprint = getFingerprint(call);
+  const record = getRecords(tx).get(key);
+  if (record !== undefined && record[0] > tx.now) {
+    if (record[1] === fingerprint) return record[2];
+    const message = `The idempotency key ${JSON.stringify(key)} was used with another command or input. Use a new key for each request.`;
+    throw new StoreError("OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED", message);
+  }
+  const before = tx.growthBytes;
+  const result = run();
+  const store = (): void => {
+    if (record !== undefined) getExpiries(tx).delete([record[0], key]);
+    storeResult(tx, key, fingerprint, result);
+  };
+  // A command that grew the data has passed the check, and a deletion must always succeed.
+  if (tx.growthBytes === before) tx.attemptIfSpace(store);
+  else store();
+  return result;
+}
+
+function storeResult(tx: Transaction, key: string, fingerprint: string, result: Result): void {
+  const expiresAt = tx.now + keyRetentionMs;
+  getRecords(tx).set(key, [expiresAt, fingerprint, result]);
+  getExpiries(tx).set([expiresAt, key], true);
+  // Deleting more keys than are added lets a backlog shrink at any rate of commands.
+  deleteExpiredKeys(tx, 2);
+}
+
+/** Returns when the first key expires, or Infinity if there is none. */
+export const findKeyExpiry = (view: ReadTransaction): number =>
+  view.table<true, [number, string]>(expiriesTable).keys({ limit: 1 })[0]?.[0] ?? Infinity;
+
+/** Deletes up to `limit` expired keys. Returns whether there are more. */
+export function deleteExpiredKeys(tx: Transaction, limit: number): boolean {
+  const { entries, cursor } = getExpiries(tx).page({ lt: [tx.now], limit });
+  for (const { key } of entries) {
+    getExpiries(tx).delete(key);
+    getRecords(tx).delete(key[1]);
+  }
+  return cursor !== undefined;
+}
+
+function getFingerprint([name, input]: Call): string {
+  const encoded = encodeValue(sortProperties(unpack(input)));
+  return createHash("sha256").update(`${name}\0`).update(encoded).digest("base64");
+}
+
+/** A caller that has restarted may build the same input in another order. */
+function sortProperties(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(sortProperties);
+  if (Object(value) !== value || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  const entries = Object.entries(value as object).sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(entries.map(([name, one]) => [name, sortProperties(one)]));
+}

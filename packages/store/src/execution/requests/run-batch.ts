@@ -1,0 +1,181 @@
+import type { Clock } from "@octopii/interfaces";
+import { isStoreError } from "../../definition/errors.js";
+import { isStoreRejection } from "../../definition/store.js";
+import type { RunAll } from "../executor/handlers.js";
+import type { ReadTransaction, Transaction } from "../executor/transaction.js";
+import {
+  type Batch,
+  type BatchResponse,
+  type Call,
+  getSize,
+  isFailure,
+  pack,
+  type Result,
+  safeBatchBytes,
+  unpack,
+} from "./batch.js";
+import { runWithKey } from "./idempotency.js";
+import { encodeError } from "./wire-error.js";
+
+/** Runs the handler of a command in a transaction. */
+export type RunCommand = (tx: Transaction, name: string, input: unknown) => unknown;
+
+/** Returns the function that runs several calls of a command, if it has one. */
+export type FindRunAll = (name: string) => RunAll | undefined;
+
+/** How far a batch's time may be from the store time, and so how long its record is kept. */
+const recordRetentionMs = 120_000;
+/** Beyond this total size, the oldest records expire early. */
+const maxRecordBytes = 64 * 1024 * 1024;
+/** Slow handlers must not delay heartbeats. The caller sends the remaining commands again. */
+const maxRunMs = 20;
+/** The time limit is checked only between calls that do not run together. */
+const maxJointCalls = 64;
+const rowOverheadBytes = 64;
+/** More than the one record that a batch adds, so that a backlog shrinks. */
+const expiredRecordsPerBatch = 4;
+
+const recordsTable = "$requests";
+const getRecords = (tx: Transaction) => tx.table<Result[], [number, string]>(recordsTable);
+
+/** Returns the response of a batch that has already run. */
+export function findResponse(view: ReadTransaction, batch: Batch): BatchResponse | undefined {
+  const results = view.table<Result[], [number, string]>("$requests").get([batch.time, batch.id]);
+  return results && { time: view.now, results };
+}
+
+/**
+ * Runs the commands of a batch at most once. One row records their results, in the same entry as
+ * their writes. A batch without a record runs only if no record of its time has been deleted, so
+ * safety depends on no clock.
+ */
+export function runBatch(
+  tx: Transaction,
+  batch: Batch,
+  run: RunCommand,
+  clock: Clock,
+  findRunAll?: FindRunAll,
+): BatchResponse {
+  const { now: time } = tx;
+  const records = getRecords(tx);
+  const recorded = records.get([batch.time, batch.id]);
+  if (recorded !== undefined) return { time, results: recorded };
+  const [bytes, keptFrom] = tx.requests;
+  if (batch.time < keptFrom || Math.abs(time - batch.time) > recordRetentionMs)
+    return { time: Math.max(time, keptFrom), results: null };
+  const record = (getResults: () => Result[]): BatchResponse =>
+    tx.attempt(() => {
+      const results = getResults();
+      records.set([batch.time, batch.id], results.map(toRecorded));
+      tx.requests = [bytes + getRecordSize(results), keptFrom];
+      if (tx.requests[0] > maxRecordBytes) deleteExpiredRecords(tx, expiredRecordsPerBatch);
+      return { time, results };
+    });
+  // The record may not fit beside the writes. The first command then runs alone, or fails.
+  for (let calls = batch.calls; ; calls = calls.slice(0, 1)) {
+    try {
+      return record(() => runCalls(tx, calls, run, clock, findRunAll));
+    } catch (error) {
+      if (calls.length === 1) return record(() => [[encodeError(error)]]);
+    }
+  }
+}
+
+/** Leaves out the original of an error, which cannot be stored. */
+const toRecorded = (result: Result): Result => (isFailure(result) ? [result[0]] : result);
+
+function runCalls(
+  tx: Transaction,
+  calls: readonly Call[],
+  run: RunCommand,
+  clock: Clock,
+  findRunAll: FindRunAll | undefined,
+): Result[] {
+  const deadline = clock.now() + maxRunMs;
+  const results: Result[] = [];
+  let bytes = 0;
+  /** The calls before this index have been tried together. */
+  let triedEnd = 0;
+  while (results.length < calls.length) {
+    const start = results.length;
+    const call = calls[start] as Call;
+    const runAll = start < triedEnd ? undefined : findRunAll?.(call[0]);
+    let next: Result[] | undefined;
+    if (runAll !== undefined) {
+      triedEnd = findJointEnd(calls, start);
+      if (triedEnd > start + 1) next = tryTogether(tx, calls.slice(start, triedEnd), runAll);
+    }
+    try {
+      next ??= [runCall(tx, call, run)];
+    } catch (error) {
+      // The earlier commands may have used the space. This one gets a batch of its own.
+      if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) break;
+      next = [[encodeError(error), error]];
+    }
+    tx.endRevision();
+    for (const result of next) {
+      results.push(result);
+      bytes += getSize(result);
+    }
+    if (bytes >= safeBatchBytes || clock.now() >= deadline) break;
+  }
+  return results;
+}
+
+/** Returns the end of the calls from `start` on that have one name and no idempotency key. */
+function findJointEnd(calls: readonly Call[], start: number): number {
+  const [name] = calls[start] as Call;
+  let end = start;
+  while (end < start + maxJointCalls && calls[end]?.[0] === name && calls[end]?.[2] === undefined)
+    end++;
+  return end;
+}
+
+/** Returns undefined after a failure. Running each call alone then finds the one at fault. */
+function tryTogether(tx: Transaction, calls: Call[], runAll: RunAll): Result[] | undefined {
+  try {
+    const inputs = calls.map((call) => unpack(call[1]));
+    return tx.attemptIfSpace(() => runAll(tx, inputs));
+  } catch {
+    return undefined;
+  }
+}
+
+function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
+  const execute = () => pack(run(tx, call[0], unpack(call[1])), "The result");
+  const key = call[2];
+  if (key === undefined) return tx.attemptIfSpace(execute);
+  const executeOrReject = (): Result => {
+    try {
+      return tx.attemptIfSpace(execute);
+    } catch (error) {
+      if (!isStoreRejection(error)) throw error;
+      return [encodeError(error)];
+    }
+  };
+  return tx.attempt(() => runWithKey(tx, key, call, executeOrReject));
+}
+
+/** Returns when the first record expires, or Infinity if there is none. */
+export function findRecordExpiry(view: ReadTransaction): number {
+  const [first] = view.table<Result[], [number, string]>(recordsTable).keys({ limit: 1 });
+  return first === undefined ? Infinity : first[0] + recordRetentionMs;
+}
+
+/** Deletes up to `limit` expired records. Returns whether there are more. */
+export function deleteExpiredRecords(tx: Transaction, limit: number): boolean {
+  let [bytes, keptFrom] = tx.requests;
+  const records = getRecords(tx);
+  const lt: [number] = [bytes > maxRecordBytes ? tx.now : tx.now - recordRetentionMs];
+  const { entries, cursor } = records.page({ lt, limit });
+  for (const { key, value } of entries) {
+    records.delete(key);
+    bytes -= getRecordSize(value);
+    keptFrom = Math.max(keptFrom, key[0] + 1);
+  }
+  tx.requests = [bytes, keptFrom];
+  return cursor !== undefined;
+}
+
+const getRecordSize = (results: readonly Result[]): number =>
+  results.reduce<number>((sum, result) => sum + getSize(result), rowOverheadBytes);

@@ -1,0 +1,79 @@
+import { describeCause } from "@octopii/common";
+import type { Outcome } from "@octopii/interfaces";
+import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { StoreError, type StoreErrorCode, StoreRejection } from "../../definition/errors.js";
+import { isStoreRejection } from "../../definition/store.js";
+
+/** An error as data. Stack traces stay on the node. */
+interface WireError {
+  readonly name: string;
+  readonly message: string;
+  readonly code?: string | number;
+  readonly outcome?: Outcome;
+  readonly details?: Readonly<Record<string, unknown>>;
+  readonly data?: unknown;
+  readonly cause?: WireError;
+}
+
+/** A chain of causes can be cyclic. */
+const maxCauses = 4;
+const maxMessageChars = 2048;
+const builtInErrors: Readonly<Record<string, ErrorConstructor>> = {
+  TypeError,
+  RangeError,
+  SyntaxError,
+  ReferenceError,
+};
+
+/** Encodes any thrown value. A rejection with unencodable data becomes `INVALID_VALUE`. */
+export function encodeError(error: unknown): Uint8Array {
+  try {
+    if (!isStoreRejection(error)) return encodeValue(toWireError(error, maxCauses));
+    const { name, message, code, data } = error;
+    return encodeValue({ name, message: toText(message), code, data }, "The data of the rejection");
+  } catch (failure) {
+    return encodeValue(toWireError(failure, 0));
+  }
+}
+
+/** Rebuilds an error with its class, code, outcome, details and causes. */
+export const decodeError = (bytes: Uint8Array): Error =>
+  fromWireError(decodeValue(bytes) as WireError);
+
+function toWireError(error: unknown, causes: number): WireError {
+  if (!(error instanceof Error)) return { name: "Error", message: toText(describeCause(error)) };
+  const { code, outcome, details } = error as Partial<WireError>;
+  return {
+    name: toText(error.name),
+    message: toText(error.message),
+    ...(typeof code === "number" && { code }),
+    ...(typeof code === "string" && { code: toText(code) }),
+    ...((outcome === "failed" || outcome === "unknown") && { outcome }),
+    ...(details !== undefined && isEncodable(details) && { details }),
+    ...(error.cause !== undefined && causes > 0 && { cause: toWireError(error.cause, causes - 1) }),
+  };
+}
+
+function fromWireError({ name, message, cause: wireCause, ...fields }: WireError): Error {
+  if (name === "StoreRejection")
+    return new StoreRejection(fields.code as string, fields.data, message);
+  const cause = wireCause && { cause: fromWireError(wireCause) };
+  if (name === "StoreError")
+    return new StoreError(fields.code as StoreErrorCode, message, { ...fields, ...cause });
+  const Class = (Object.hasOwn(builtInErrors, name) && builtInErrors[name]) || Error;
+  return Object.assign(new Class(message, cause), fields, name !== Class.name && { name });
+}
+
+const toText = (text: unknown): string =>
+  String(text)
+    .slice(0, maxMessageChars)
+    .replace(/\p{Surrogate}/gu, "\ufffd");
+
+function isEncodable(value: unknown): boolean {
+  try {
+    encodeValue(value);
+    return true;
+  } catch {
+    return false;
+  }
+}

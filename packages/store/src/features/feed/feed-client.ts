@@ -1,0 +1,326 @@
+import { getErrorMessage, onAbort, sleep } from "@octopii/common";
+import { isRetryable } from "@octopii/core/client";
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import { StoreError, toStoreError } from "../../definition/errors.js";
+import { isStoreRejection } from "../../definition/store.js";
+import type { CallerRelease } from "../../schema/release.js";
+import type { Position, RawChange } from "./history.js";
+import {
+  catchUpTimeoutMs,
+  type FeedCommand,
+  type FeedMessage,
+  type FeedRequest,
+  type Heartbeat,
+  heartbeatMs,
+  type LiveRequest,
+  maxSessionWatches,
+  type OpenSession,
+  type RawResult,
+} from "./messages.js";
+
+/** The dependencies of a {@link FeedClient}. */
+export interface FeedClientDependencies {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  /** How long a consumer waits while sessions fail. */
+  readonly timeoutMs: number;
+  /** Connects to the local node, or to any node of a remote cluster. */
+  readonly open: OpenSession;
+  readonly release: CallerRelease;
+}
+
+interface OpenWatch {
+  readonly id: number;
+  readonly request: FeedRequest | LiveRequest;
+  readonly reportsProgress: boolean;
+  /** The position after `pages`, at which the next session resumes. */
+  after: Position | undefined;
+  /** The pages that the consumer has not finished. */
+  readonly pages: RawChange[][];
+  /** The newest result of a live query, until the consumer takes it. */
+  result: RawResult | null;
+  failure: { readonly error: unknown } | null;
+  failingSince: number | undefined;
+  /** Set while the consumer waits. */
+  wake: (() => void) | undefined;
+}
+
+/** A node sends a message or an error sooner than this. */
+const maxSilenceMs = heartbeatMs + catchUpTimeoutMs + 1_000;
+const retryDelayMs = 100;
+/** The pages that a watch receives ahead of its consumer. */
+const maxPages = 4;
+
+/**
+ * Runs the watches or the live queries of a node or client over one session, which exists while any
+ * of them does. After a transient failure, it opens each of them again at its position.
+ */
+export class FeedClient {
+  readonly #dependencies: FeedClientDependencies;
+  readonly #closed = new AbortController();
+  readonly #watches = new Map<number, OpenWatch>();
+  #sequence = 0;
+  /** Null while there are no watches. */
+  #running: AbortController | null = null;
+  /** Null between two sessions. */
+  #commands: CommandQueue | null = null;
+
+  constructor(dependencies: FeedClientDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Aborted when the node or client closes. */
+  get closed(): AbortSignal {
+    return this.#closed.signal;
+  }
+
+  close(message: string): void {
+    this.#closed.abort(new StoreError("OCTOPII_CLOSED", message));
+  }
+
+  /**
+   * Yields pages of changes. With `reportsProgress`, also yields each later revision up to which
+   * there are no more changes.
+   * @throws the reason of `signal`, or as `Store.watch`.
+   */
+  async *read(
+    request: FeedRequest,
+    reportsProgress: boolean,
+    signal: AbortSignal,
+  ): AsyncGenerator<readonly RawChange[] | number> {
+    signal.throwIfAborted();
+    const watch = this.#add(request, reportsProgress);
+    const stopListening = onAbort(signal, (reason) => this.#end(watch, reason));
+    let reported = request.after?.revision ?? -1;
+    try {
+      for (;;) {
+        signal.throwIfAborted();
+        const { id, pages, after, failure } = watch;
+        const [page] = pages;
+        if (page !== undefined) {
+          yield page;
+          reported = (page.at(-1) as RawChange)[0];
+          pages.shift();
+          this.#commands?.push({ type: "credit", id });
+        } else if (failure !== null) throw failure.error;
+        else if (reportsProgress && isWhole(after) && after.revision > reported) {
+          reported = after.revision;
+          yield reported;
+        } else await waitForMessage(watch);
+      }
+    } finally {
+      stopListening();
+      this.#end(watch, undefined);
+    }
+  }
+
+  /**
+   * Yields each result of a live query that is the newest, and differs from the one before it.
+   * @throws the reason of `signal`, or as `Store.live`.
+   */
+  async *follow(request: LiveRequest, signal: AbortSignal): AsyncGenerator<RawResult> {
+    signal.throwIfAborted();
+    const watch = this.#add(request, false);
+    const stopListening = onAbort(signal, (reason) => this.#end(watch, reason));
+    let previous: Uint8Array | undefined;
+    try {
+      for (;;) {
+        signal.throwIfAborted();
+        const { result: next, failure } = watch;
+        watch.result = null;
+        if (next !== null) {
+          if (previous === undefined || Buffer.compare(previous, next.result) !== 0) yield next;
+          previous = next.result;
+        } else if (failure !== null) throw failure.error;
+        else await waitForMessage(watch);
+      }
+    } finally {
+      stopListening();
+      this.#end(watch, undefined);
+    }
+  }
+
+  #add(request: OpenWatch["request"], reportsProgress: boolean): OpenWatch {
+    if (this.#watches.size >= maxSessionWatches) {
+      const message = `${maxSessionWatches} watches or live queries are open. End some, or let one serve several consumers.`;
+      throw new StoreError("OCTOPII_BUSY", message);
+    }
+    const watch: OpenWatch = {
+      id: this.#sequence++,
+      request: { ...request, release: this.#dependencies.release },
+      reportsProgress,
+      after: request.after,
+      pages: [],
+      result: null,
+      failure: null,
+      failingSince: undefined,
+      wake: undefined,
+    };
+    this.#watches.set(watch.id, watch);
+    this.#commands?.push(toOpenCommand(watch));
+    if (this.#running === null) {
+      this.#running = new AbortController();
+      void this.#run(this.#running.signal);
+    }
+    return watch;
+  }
+
+  #end(watch: OpenWatch, error: unknown): void {
+    if (!this.#watches.delete(watch.id)) return;
+    watch.failure = { error };
+    watch.wake?.();
+    this.#commands?.push({ type: "close", id: watch.id });
+    if (this.#watches.size > 0) return;
+    this.#running?.abort();
+    this.#running = null;
+    this.#commands = null;
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const cause = await this.#runSession(signal);
+      if (signal.aborted) return;
+      this.#commands = null;
+      for (const watch of this.#watches.values()) this.#recordFailure(watch, cause);
+      await sleep(this.#dependencies.scheduler, retryDelayMs, signal);
+    }
+  }
+
+  /** Resolves with the error that ended the session. */
+  async #runSession(signal: AbortSignal): Promise<unknown> {
+    const { open, scheduler } = this.#dependencies;
+    const attempt = new AbortController();
+    const stopListening = onAbort(signal, (reason) => attempt.abort(reason));
+    this.#commands = new CommandQueue([...this.#watches.values()].map(toOpenCommand));
+    const commands = this.#commands.read(attempt.signal);
+    const messages = open(commands, attempt.signal)[Symbol.asyncIterator]();
+    try {
+      for (;;) {
+        const message = await nextMessage(messages, scheduler, attempt.signal);
+        signal.throwIfAborted();
+        this.#receive(message);
+      }
+    } catch (error) {
+      return error;
+    } finally {
+      stopListening();
+      attempt.abort();
+      messages.return?.().catch(() => undefined);
+    }
+  }
+
+  #receive(message: FeedMessage): void {
+    if (message.type === "heartbeat") return this.#advance(message);
+    const watch = this.#watches.get(message.id);
+    if (watch === undefined) return;
+    if (message.type === "error") {
+      const { error } = message;
+      return this.#end(watch, isStoreRejection(error) ? error : toStoreError(error, "failed"));
+    }
+    if (message.type === "result") {
+      watch.after = { revision: message.revision };
+      watch.result = message;
+      watch.failingSince = undefined;
+    } else {
+      const { changes, revision, rowKey } = message;
+      watch.after = { revision, rowKey };
+      if (changes.length > 0) {
+        watch.pages.push(changes);
+        watch.failingSince = undefined;
+      }
+    }
+    watch.wake?.();
+  }
+
+  #advance({ revision, lastId, behind }: Heartbeat): void {
+    const skipped = new Set(behind);
+    const position = { revision };
+    for (const watch of this.#watches.values()) {
+      watch.failingSince = undefined;
+      if (watch.id > lastId || skipped.has(watch.id) || "name" in watch.request) continue;
+      if (watch.after === undefined || watch.after.revision > revision) continue;
+      watch.after = position;
+      if (watch.reportsProgress) watch.wake?.();
+    }
+  }
+
+  #recordFailure(watch: OpenWatch, cause: unknown): void {
+    const { clock, timeoutMs } = this.#dependencies;
+    if (!isRetryable(cause, true)) return this.#end(watch, toStoreError(cause, "failed"));
+    // An outage that ends before the consumer needs the next change does not fail the watch.
+    if (watch.wake === undefined) return;
+    watch.failingSince ??= clock.now();
+    if (clock.now() - watch.failingSince < timeoutMs) return;
+    const { request } = watch;
+    const [subject, remedy] =
+      "name" in request
+        ? [`live query ${request.name}`, "subscribe again"]
+        : [`watch of table ${request.table}`, "resume after the last change"];
+    const message = `The ${subject} failed for ${timeoutMs} ms. Check that a majority of the nodes is reachable, then ${remedy}. Cause: ${getErrorMessage(cause)}`;
+    this.#end(watch, new StoreError("OCTOPII_UNAVAILABLE", message, { cause }));
+  }
+}
+
+const isWhole = (position: Position | undefined): position is Position =>
+  position !== undefined && position.rowKey === undefined;
+
+const toOpenCommand = ({ id, request, after, pages }: OpenWatch): FeedCommand =>
+  "name" in request
+    ? { type: "subscribe", id, ...request, after }
+    : { type: "open", id, credit: maxPages - pages.length, ...request, after };
+
+async function waitForMessage(watch: OpenWatch): Promise<void> {
+  await new Promise<void>((resolve) => {
+    watch.wake = resolve;
+  });
+  watch.wake = undefined;
+}
+
+/** The commands that a session has not sent yet. */
+class CommandQueue {
+  readonly #commands: FeedCommand[];
+  #wake: (() => void) | undefined;
+
+  constructor(commands: FeedCommand[]) {
+    this.#commands = commands;
+  }
+
+  push(command: FeedCommand): void {
+    this.#commands.push(command);
+    this.#wake?.();
+  }
+
+  async *read(signal: AbortSignal): AsyncGenerator<FeedCommand> {
+    onAbort(signal, () => this.#wake?.());
+    while (!signal.aborted) {
+      if (this.#commands.length > 0) yield* this.#commands.splice(0);
+      else
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+    }
+  }
+}
+
+function nextMessage(
+  messages: AsyncIterator<FeedMessage>,
+  scheduler: Scheduler,
+  signal: AbortSignal,
+): Promise<FeedMessage> {
+  signal.throwIfAborted();
+  let cleanUp: () => void;
+  return new Promise<FeedMessage>((resolve, reject) => {
+    const fail = (message: string): void => reject(new StoreError("OCTOPII_UNAVAILABLE", message));
+    const timer = scheduler.setTimer(maxSilenceMs, () =>
+      fail(`The node sent nothing for ${maxSilenceMs} ms.`),
+    );
+    const stopListening = onAbort(signal, reject);
+    cleanUp = () => {
+      timer.cancel();
+      stopListening();
+    };
+    messages
+      .next()
+      .then((next) => (next.done ? fail("The node ended the feed.") : resolve(next.value)), reject);
+  }).finally(() => cleanUp());
+}

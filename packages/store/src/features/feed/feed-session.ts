@@ -1,0 +1,223 @@
+import { getErrorCode, onAbort } from "@octopii/common";
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import { isStoreError, StoreError } from "../../definition/errors.js";
+import { isStoreRejection } from "../../definition/store.js";
+import type { Feed } from "./feed.js";
+import type { LiveQueryRunner } from "./live-queries.js";
+import {
+  type FeedCommand,
+  type FeedMessage,
+  type FeedRequest,
+  type Heartbeat,
+  heartbeatMs,
+  type LiveRequest,
+  maxSessionWatches,
+} from "./messages.js";
+
+/** Produces the messages of a watch or a live query. */
+interface Source {
+  isBehind(): boolean;
+  read(): FeedMessage;
+  close(): void;
+}
+
+interface ServedWatch {
+  readonly id: number;
+  readonly isLive: boolean;
+  credit: number;
+  /** Null until the start is known. */
+  source: Source | null;
+  /** The error that is waiting to be sent. */
+  error?: unknown;
+}
+
+/** Reading the history for many watches must not block the event loop. */
+const maxTurnMs = 5;
+
+/** Serves the watches or the live queries of one node or client. */
+export class FeedSession {
+  readonly #feed: Feed;
+  readonly #live: LiveQueryRunner;
+  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
+  readonly #watches = new Map<number, ServedWatch>();
+  /** The watches that have a message to send, in the order of their turns. */
+  readonly #ready = new Set<ServedWatch>();
+  readonly #memory = { bytes: 0 };
+  #lastId = -1;
+  #isHeartbeatDue = false;
+  #isEnded = false;
+  #failure: { readonly error: unknown } | null = null;
+  #wake: (() => void) | undefined;
+
+  constructor(
+    feed: Feed,
+    live: LiveQueryRunner,
+    { clock, scheduler }: { clock: Clock; scheduler: Scheduler },
+  ) {
+    this.#feed = feed;
+    this.#live = live;
+    this.#clock = clock;
+    this.#scheduler = scheduler;
+  }
+
+  /**
+   * Yields the messages until `signal` aborts.
+   * @throws {StoreError} `UNAVAILABLE` if the node has no quorum, or the error of `commands`.
+   */
+  async *run(
+    commands: AsyncIterable<FeedCommand>,
+    signal: AbortSignal,
+  ): AsyncGenerator<FeedMessage> {
+    const startTimer = () =>
+      this.#scheduler.setTimer(heartbeatMs, () => {
+        this.#isHeartbeatDue = true;
+        this.#wake?.();
+      });
+    let timer = startTimer();
+    const stopListening = onAbort(signal, () => this.#wake?.());
+    this.#receive(commands).catch((error: unknown) => this.#fail(error));
+    let busyMs = 0;
+    try {
+      while (!signal.aborted) {
+        if (this.#failure !== null) throw this.#failure.error;
+        const [watch] = this.#ready;
+        if (this.#isHeartbeatDue) {
+          // A heartbeat claims that nothing else has changed, which a partitioned node cannot know.
+          await this.#feed.checkQuorum();
+          this.#isHeartbeatDue = false;
+          timer = startTimer();
+          yield this.#createHeartbeat();
+        } else if (watch === undefined) {
+          await new Promise<void>((resolve) => {
+            this.#wake = resolve;
+          });
+        } else if (busyMs >= maxTurnMs) {
+          await new Promise<void>((resolve) => this.#scheduler.nextTurn(resolve));
+          busyMs = 0;
+        } else {
+          const startedAt = this.#clock.now();
+          const message = this.#read(watch);
+          busyMs += this.#clock.now() - startedAt;
+          yield message;
+        }
+      }
+    } finally {
+      this.#isEnded = true;
+      timer.cancel();
+      stopListening();
+      for (const watch of this.#watches.values()) this.#close(watch);
+    }
+  }
+
+  async #receive(commands: AsyncIterable<FeedCommand>): Promise<void> {
+    for await (const command of commands) {
+      if (this.#isEnded) return;
+      const watch = this.#watches.get(command.id);
+      if (command.type === "open" || command.type === "subscribe") this.#open(command);
+      else if (watch !== undefined && command.type === "close") this.#close(watch);
+      else if (watch !== undefined) {
+        watch.credit++;
+        this.#schedule(watch);
+      }
+    }
+  }
+
+  #open(request: FeedCommand & { type: "open" | "subscribe" }): void {
+    const { id } = request;
+    if (id <= this.#lastId || this.#watches.size >= maxSessionWatches) {
+      const message = `Cannot open watch ${id}: its ID is used, or ${maxSessionWatches} watches are open.`;
+      throw new StoreError("OCTOPII_STORE_INVALID_INPUT", message);
+    }
+    const isLive = request.type === "subscribe";
+    // A result needs no credit, because the caller keeps only the newest.
+    const watch: ServedWatch = { id, isLive, credit: isLive ? 1 : request.credit, source: null };
+    this.#lastId = id;
+    this.#watches.set(id, watch);
+    const wake = (): void => this.#schedule(watch);
+    const opened = isLive
+      ? this.#subscribe(watch, request, wake)
+      : this.#watch(watch, request, wake);
+    opened.then(wake, (error: unknown) => {
+      if (!concernsOnly(watch, error)) return this.#fail(error);
+      watch.error = error;
+      wake();
+    });
+  }
+
+  async #watch(watch: ServedWatch, request: FeedRequest, wake: () => void): Promise<void> {
+    const feed = this.#feed;
+    const position = await feed.findStart(request);
+    const subscription = { request, memory: this.#memory, wake, position, changes: [], bytes: 0 };
+    watch.source = {
+      isBehind: () => feed.isBehind(subscription),
+      read() {
+        const page = feed.read(subscription);
+        if (page.changes.length > 0) watch.credit--;
+        return { type: "page", id: watch.id, ...page };
+      },
+      close: () => feed.remove(subscription),
+    };
+  }
+
+  async #subscribe(watch: ServedWatch, request: LiveRequest, wake: () => void): Promise<void> {
+    const live = this.#live;
+    await this.#feed.catchUp();
+    if (!this.#watches.has(watch.id)) return;
+    const subscription = live.add(request, wake);
+    watch.source = {
+      isBehind: () => subscription.state === "unread",
+      read: () => ({ type: "result", id: watch.id, ...live.read(subscription) }),
+      close: () => live.remove(subscription),
+    };
+  }
+
+  #close(watch: ServedWatch): void {
+    watch.source?.close();
+    this.#watches.delete(watch.id);
+    this.#ready.delete(watch);
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.#wake?.();
+  }
+
+  #schedule(watch: ServedWatch): void {
+    const { id, credit, source, error } = watch;
+    const hasMessage = error !== undefined || (credit > 0 && source?.isBehind());
+    if (!hasMessage || !this.#watches.has(id)) return;
+    this.#ready.add(watch);
+    this.#wake?.();
+  }
+
+  #read(watch: ServedWatch): FeedMessage {
+    const { id, source } = watch;
+    try {
+      if (source === null) throw watch.error;
+      const message = source.read();
+      this.#ready.delete(watch);
+      this.#schedule(watch);
+      return message;
+    } catch (error) {
+      if (!concernsOnly(watch, error)) throw error;
+      this.#close(watch);
+      return { type: "error", id, error };
+    }
+  }
+
+  #createHeartbeat(): Heartbeat {
+    const behind: number[] = [];
+    for (const { id, source, isLive } of this.#watches.values())
+      if (!isLive && (source === null || source.isBehind())) behind.push(id);
+    return { type: "heartbeat", revision: this.#feed.revision, lastId: this.#lastId, behind };
+  }
+}
+
+/** Any other error ends the session, and a client then tries another node. */
+const concernsOnly = ({ isLive }: ServedWatch, error: unknown): boolean =>
+  isLive
+    ? !["OCTOPII_UNAVAILABLE", "OCTOPII_CLOSED"].includes(String(getErrorCode(error))) ||
+      isStoreRejection(error)
+    : isStoreError(error, "OCTOPII_STORE_REVISION_UNAVAILABLE") ||
+      isStoreError(error, "OCTOPII_STORE_UNKNOWN_NAME");

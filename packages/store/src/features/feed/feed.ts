@@ -1,0 +1,247 @@
+import { getErrorCode, getErrorMessage, RangeIndex } from "@octopii/common";
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import type { EngineReader } from "../../data/engine/engine.js";
+import type { Head } from "../../data/machine/store-machine.js";
+import { StoreError } from "../../definition/errors.js";
+import type { Admission } from "../../schema/admission.js";
+import {
+  type ChangePage,
+  type Commit,
+  getFinalWrites,
+  isAfter,
+  maxPageBytes,
+  measureChange,
+  type Position,
+  type RawChange,
+  readChanges,
+} from "./history.js";
+import { catchUpTimeoutMs, type FeedRequest, heartbeatMs } from "./messages.js";
+
+/** The dependencies of a {@link Feed}. */
+export interface FeedDependencies {
+  readonly engine: EngineReader;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly admission: Admission;
+  hasTable(name: string): boolean;
+  getHead(): Head;
+  /** Resolves when this node has applied every entry that was committed before the call. */
+  catchUp(timeoutMs: number): Promise<unknown>;
+}
+
+/** A watch on the node that serves it. */
+export interface Subscription {
+  readonly request: FeedRequest;
+  /** Counts the bytes that all subscriptions of a session have buffered. */
+  readonly memory: { bytes: number };
+  /** Called when {@link Feed.read} has something to return. */
+  readonly wake: () => void;
+  /** Everything up to here has been read or buffered. It stands still while the watch is synced. */
+  position: Position;
+  /** The next page. */
+  changes: RawChange[];
+  bytes: number;
+}
+
+const maxSessionBytes = 16 * 1024 * 1024;
+
+/**
+ * Serves watches from this node's history. A watch that has read all of it is synced, as in etcd:
+ * it gets its changes from each applied entry through an index, so that other keys neither wake it
+ * nor evict its position. It returns to the history if it buffers more than a page.
+ */
+export class Feed {
+  readonly #dependencies: FeedDependencies;
+  readonly #index = new RangeIndex<Subscription>();
+  /** The synced watches, each with the function that removes it from the index. */
+  readonly #synced = new Map<Subscription, () => void>();
+  /** The revision up to which the synced watches have got their changes. */
+  #revision = 0;
+  /** When this node last had evidence that it is connected to a quorum. */
+  #confirmedAt = Number.NEGATIVE_INFINITY;
+  #confirming: Promise<void> | null = null;
+  #nextConfirmation: Promise<void> | null = null;
+  #hasCaughtUp = false;
+
+  constructor(dependencies: FeedDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** The revision that the watches have reached unless they are {@link isBehind}. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Passes the changes of an applied entry, by table, to the watches that they concern. */
+  notify(tables: Iterable<readonly Commit[]>): void {
+    if (!this.#index.isEmpty) {
+      this.#confirmedAt = this.#dependencies.clock.now();
+      for (const commits of tables) for (const commit of commits) this.#dispatch(commit);
+    }
+    this.#revision = this.#dependencies.getHead().revision;
+  }
+
+  /** Returns every watch to the history, because the rows have changed without {@link notify}. */
+  reset(): void {
+    for (const subscription of this.#synced.keys())
+      this.#unsync(subscription, this.#getPosition(subscription));
+    this.#revision = this.#dependencies.getHead().revision;
+    this.#hasCaughtUp = false;
+  }
+
+  /** Whether {@link read} has something to return. */
+  isBehind(subscription: Subscription): boolean {
+    return subscription.changes.length > 0 || !this.#synced.has(subscription);
+  }
+
+  /**
+   * Returns the next page, which may be empty.
+   * @throws {StoreError} `REVISION_UNAVAILABLE`, or as {@link Admission.checkWatch}.
+   */
+  read(subscription: Subscription): ChangePage {
+    const { engine, admission, getHead } = this.#dependencies;
+    const head = getHead();
+    const { revision } = head;
+    // A restore replaces the rows some time before it ends.
+    if (revision !== this.#revision) this.reset();
+    const { request, changes, position } = subscription;
+    if (changes.length > 0 || this.#synced.has(subscription)) {
+      this.#clearBuffer(subscription);
+      return { ...this.#getPosition(subscription), changes };
+    }
+    // A migration step returns every watch to the history, so none passes it without this check.
+    admission.checkWatch(request.release ?? {}, request.table, position.revision);
+    // A node that rebuilds its state passes through old revisions.
+    const page =
+      revision < position.revision
+        ? { ...position, changes: [] }
+        : readChanges(engine, request, position, head);
+    subscription.position = { revision: page.revision, rowKey: page.rowKey };
+    if (revision < page.revision || (revision === page.revision && page.rowKey === undefined)) {
+      // The code units of a row key are below 0x100.
+      const { prefix } = request;
+      this.#synced.set(subscription, this.#index.add(prefix, `${prefix}\u0100`, subscription));
+    }
+    return page;
+  }
+
+  remove(subscription: Subscription): void {
+    this.#synced.get(subscription)?.();
+    this.#synced.delete(subscription);
+    this.#clearBuffer(subscription);
+  }
+
+  /**
+   * Returns the position at which a watch starts.
+   * @throws {StoreError} `UNKNOWN_NAME`, `REVISION_UNAVAILABLE`, or `UNAVAILABLE` without a quorum.
+   */
+  async findStart({ table, after, release = {} }: FeedRequest): Promise<Position> {
+    const { admission, hasTable } = this.#dependencies;
+    // A watch runs no handler, so old code can serve a new table.
+    if (!hasTable(table) && !admission.mayLackTables(release)) {
+      const message = `This node has no table named "${table}". Check the name, or finish deploying the code that defines it.`;
+      throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+    }
+    // A node that has just started, or is rebuilding its rows, may still be replaying its log.
+    if (after === undefined && !this.#hasCaughtUp) await this.#confirm();
+    if (after === undefined) {
+      const revision = this.#dependencies.getHead().revision;
+      admission.checkWatch(release, table, revision);
+      return { revision };
+    }
+    if (after.revision > this.#dependencies.getHead().revision) await this.catchUp();
+    const currentRevision = this.#dependencies.getHead().revision;
+    if (after.revision <= currentRevision) return after;
+    const message = `Revision ${after.revision} does not exist: the store is at revision ${currentRevision}. Read the table again and watch from the revision of that read.`;
+    const details = { table, currentRevision };
+    throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+  }
+
+  /** @throws {StoreError} `UNAVAILABLE` unless the node has had a quorum in the last second. */
+  async checkQuorum(): Promise<void> {
+    if (this.#dependencies.clock.now() - this.#confirmedAt >= heartbeatMs) await this.#confirm();
+  }
+
+  /**
+   * Resolves when this node has applied every entry that was committed before the call.
+   * @throws {StoreError} `UNAVAILABLE` without a quorum.
+   */
+  catchUp(): Promise<void> {
+    // A running confirmation may have started before such an entry was committed.
+    this.#nextConfirmation ??= (this.#confirming ?? Promise.resolve())
+      .finally(() => {
+        this.#nextConfirmation = null;
+      })
+      .then(() => this.#confirm());
+    return this.#nextConfirmation;
+  }
+
+  #dispatch({ revision, writes }: Commit): void {
+    for (const [rowKey, value] of getFinalWrites(writes, "")) {
+      let change: RawChange | undefined;
+      for (const subscription of this.#index.find(rowKey)) {
+        if (!isAfter(revision, rowKey, subscription.position)) continue;
+        // The value is a view of the log entry.
+        change ??= [revision, rowKey, value === undefined ? null : new Uint8Array(value)];
+        this.#buffer(subscription, change);
+      }
+    }
+  }
+
+  #buffer(subscription: Subscription, change: RawChange): void {
+    const { changes, memory } = subscription;
+    const [revision, rowKey, value] = change;
+    const bytes = measureChange(rowKey, value);
+    const last = changes.at(-1);
+    const isPageFull = last !== undefined && subscription.bytes + bytes > maxPageBytes;
+    if (isPageFull || memory.bytes >= maxSessionBytes) {
+      const isWithin = last?.[0] === revision;
+      const position = isWithin ? { revision, rowKey: last[1] } : { revision: revision - 1 };
+      const isResuming = !isWithin && subscription.position.revision === revision;
+      this.#unsync(subscription, isResuming ? subscription.position : position);
+      return;
+    }
+    changes.push(change);
+    subscription.bytes += bytes;
+    memory.bytes += bytes;
+    subscription.wake();
+  }
+
+  #clearBuffer(subscription: Subscription): void {
+    subscription.memory.bytes -= subscription.bytes;
+    subscription.bytes = 0;
+    subscription.changes = [];
+  }
+
+  #unsync(subscription: Subscription, position: Position): void {
+    this.#synced.get(subscription)?.();
+    this.#synced.delete(subscription);
+    subscription.position = position;
+    subscription.wake();
+  }
+
+  #getPosition(subscription: Subscription): Position {
+    const { position } = subscription;
+    const hasAdvanced = this.#synced.has(subscription) && this.#revision >= position.revision;
+    return hasAdvanced ? { revision: this.#revision } : position;
+  }
+
+  #confirm(): Promise<void> {
+    this.#confirming ??= this.#awaitBarrier().finally(() => {
+      this.#confirming = null;
+    });
+    return this.#confirming;
+  }
+
+  async #awaitBarrier(): Promise<void> {
+    try {
+      await this.#dependencies.catchUp(catchUpTimeoutMs);
+    } catch (cause) {
+      if (getErrorCode(cause) === "OCTOPII_CLOSED") throw cause;
+      const message = `The node cannot confirm that its change feed is current: ${getErrorMessage(cause)}`;
+      throw new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
+    }
+    this.#confirmedAt = this.#dependencies.clock.now();
+    this.#hasCaughtUp = true;
+  }
+}

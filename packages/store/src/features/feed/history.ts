@@ -1,0 +1,193 @@
+import { decodeKey, encodeKey, getPrefixRange, getTableName } from "../../data/encoding/keys.js";
+import { measureRow, type Write } from "../../data/encoding/rows.js";
+import { decodeValue } from "../../data/encoding/values.js";
+import type { EngineReader } from "../../data/engine/engine.js";
+import type { CheckedRows } from "../../data/machine/checked-rows.js";
+import {
+  decodeEntry,
+  encodeEntry,
+  type StoreEntry,
+  transactionHeaderBytes,
+} from "../../data/machine/entry.js";
+import type { Head, HistorySummary } from "../../data/machine/store-machine.js";
+import { StoreError } from "../../definition/errors.js";
+import type { Transaction } from "../../execution/executor/transaction.js";
+import { checkNotLost } from "./recovery.js";
+
+// Each table has its own history, so that a busy table cannot evict the changes of a quiet one.
+// `$history` has one row for each log entry and table, keyed by the table and the last revision.
+// Every replica derives these rows from the entries, so they must not depend on its configuration.
+
+/** A change with its row key and encoded value, which is null for a delete. */
+export type RawChange = [revision: number, rowKey: string, value: Uint8Array | null];
+
+/** The changes up to `revision` have been read; if there is a `rowKey`, only up to that key. */
+export interface Position {
+  readonly revision: number;
+  readonly rowKey?: string | undefined;
+}
+
+/** The changes that follow a position, and the position after them. */
+export interface ChangePage extends Position {
+  readonly changes: RawChange[];
+}
+
+/** The writes of one transaction to one table. */
+export interface Commit {
+  readonly revision: number;
+  readonly writes: Write[];
+}
+
+/** Approximates a row's key and index entry, which also bounds the number of rows. */
+const rowOverheadBytes = 64;
+/** An entry that is this full of one table's changes is itself the row, without a new encoding. */
+const minEntryShare = 7 / 8;
+/** A page ends after this much history, so that a reader does not block the event loop. */
+const maxScanBytes = 128 * 1024;
+/** Fits in an RPC message, however small `maxEntryBytes` is. */
+export const maxPageBytes: number = 16 * 1024;
+/** Stays below the number of items that a CBOR message may have. */
+const maxPageChanges = 50_000;
+const limitKey = encodeKey("$settings", "maxHistoryBytes");
+
+/** Replicates the size limit of each table's history. */
+export function setHistoryLimit(tx: Transaction, bytes: number): void {
+  const settings = tx.table<number>("$settings");
+  if (settings.get("maxHistoryBytes") !== bytes) settings.set("maxHistoryBytes", bytes);
+}
+
+/**
+ * Adds the changes of an applied entry to the history.
+ * @returns The commits of each table that changed.
+ */
+export function recordChanges(
+  rows: CheckedRows,
+  history: HistorySummary,
+  entry: StoreEntry,
+  encoded: Uint8Array,
+): Iterable<Commit[]> {
+  const byTable = new Map<string, Commit[]>();
+  let changedBytes = 0;
+  for (const { revision, writes } of entry.transactions) {
+    changedBytes += transactionHeaderBytes;
+    for (const write of writes) {
+      if (write.key === limitKey) {
+        history.maxBytes = write.value === undefined ? 0 : (decodeValue(write.value) as number);
+        // A lower limit also applies to the tables that are no longer written.
+        for (const table of history.tables.keys()) trim(rows, history, table, 0);
+      }
+      if (write.key[0] === "$") continue;
+      changedBytes += measureRow(write);
+      const table = getTableName(write.key);
+      const commits = byTable.get(table);
+      const last = commits?.at(-1);
+      if (last?.revision === revision) last.writes.push(write);
+      else if (commits === undefined) byTable.set(table, [{ revision, writes: [write] }]);
+      else commits.push({ revision, writes: [write] });
+    }
+  }
+  for (const [table, transactions] of byTable) {
+    const row =
+      byTable.size === 1 && changedBytes >= minEntryShare * encoded.length
+        ? encoded
+        : encodeEntry({ id: "", predecessor: "", time: 0, requests: [0, 0], transactions });
+    // The new row is added afterwards, so it stays even if it exceeds the limit by itself.
+    trim(rows, history, table, row.length + rowOverheadBytes);
+    rows.write(encodeKey("$history", [table, (transactions.at(-1) as Commit).revision]), row);
+  }
+  return byTable.values();
+}
+
+/** Counts `addedBytes`, and removes the oldest rows until the history is within its limit. */
+function trim(rows: CheckedRows, history: HistorySummary, table: string, addedBytes: number): void {
+  const extent = history.tables.get(table) ?? { bytes: 0, compactedRevision: 0 };
+  history.tables.set(table, extent);
+  extent.bytes += addedBytes;
+  if (extent.bytes <= history.maxBytes) return;
+  const evicted: string[] = [];
+  for (const [key, old] of scan(rows, table, extent.compactedRevision + 1, true)) {
+    evicted.push(key);
+    extent.bytes -= old.length + rowOverheadBytes;
+    if (extent.bytes <= history.maxBytes) break;
+  }
+  for (const key of evicted) rows.write(key, undefined);
+  if (evicted.length > 0)
+    extent.compactedRevision = (decodeKey(evicted.at(-1) as string) as number[])[1] as number;
+}
+
+/**
+ * Reads the next changes of a table whose row keys start with `prefix`.
+ * @returns A page that may be empty. At the end, its position is the head's revision.
+ * @throws {StoreError} `REVISION_UNAVAILABLE`.
+ */
+export function readChanges(
+  engine: EngineReader,
+  { table, prefix }: { readonly table: string; readonly prefix: string },
+  after: Position,
+  { revision, history }: Head,
+): ChangePage {
+  checkNotLost(engine, table, after.revision);
+  const first = after.rowKey === undefined ? after.revision + 1 : after.revision;
+  const compacted = history.tables.get(table)?.compactedRevision ?? 0;
+  if (compacted > 0 && first <= compacted) {
+    const message = `The changes of table ${table} after revision ${after.revision} are no longer available: its history starts after revision ${compacted}. Read the table again and watch from the revision of that read, or raise maxHistoryBytes.`;
+    const details = { table, oldestRevision: compacted, currentRevision: revision };
+    throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+  }
+  const changes: RawChange[] = [];
+  let scanned = 0;
+  let sent = 0;
+  for (const [, row] of scan(engine, table, first)) {
+    const { transactions } = decodeEntry(row);
+    // Every page decodes its whole row, so a large row gets large pages.
+    const maxBytes = Math.max(maxPageBytes, row.length / 8);
+    for (const { revision: at, writes } of transactions) {
+      if (at < first) continue;
+      for (const [rowKey, value = null] of getFinalWrites(writes, prefix)) {
+        if (!isAfter(at, rowKey, after)) continue;
+        sent += measureChange(rowKey, value);
+        const last = changes.at(-1);
+        if (last !== undefined && (sent > maxBytes || changes.length === maxPageChanges))
+          return { changes, revision: last[0], rowKey: last[0] === at ? last[1] : undefined };
+        changes.push([at, rowKey, value]);
+      }
+    }
+    scanned += row.length + rowOverheadBytes;
+    if (scanned > maxScanBytes)
+      return { changes, revision: (transactions.at(-1) as Commit).revision };
+  }
+  return { changes, revision };
+}
+
+/** Whether the change of `rowKey` in `revision` follows a position. */
+export const isAfter = (revision: number, rowKey: string, position: Position): boolean =>
+  revision === position.revision
+    ? position.rowKey !== undefined && rowKey > position.rowKey
+    : revision > position.revision;
+
+/** Returns an upper bound of the encoded size. */
+export const measureChange = (rowKey: string, value: Uint8Array | null): number =>
+  2 * rowKey.length + (value?.length ?? 0) + 16;
+
+/** Returns the last write to each key that starts with `prefix`, in key order. */
+export function getFinalWrites(
+  writes: readonly Write[],
+  prefix: string,
+): [string, Uint8Array | undefined][] {
+  const final = new Map<string, Uint8Array | undefined>();
+  for (const { key, value } of writes) if (key.startsWith(prefix)) final.set(key, value);
+  return [...final].sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+const scan = (
+  engine: EngineReader,
+  table: string,
+  first: number,
+  borrow?: boolean,
+): Iterable<[string, Uint8Array]> =>
+  engine.range(
+    encodeKey("$history", [table, first]),
+    getPrefixRange("$history", [table])[1],
+    false,
+    borrow,
+  );

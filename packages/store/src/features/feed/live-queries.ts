@@ -1,0 +1,355 @@
+import { describeCause, RangeIndex } from "@octopii/common";
+import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import { asBuffer } from "../../data/encoding/rows.js";
+import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { catalogKey } from "../../data/machine/catalog.js";
+import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
+import type { StoreMachine } from "../../data/machine/store-machine.js";
+import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
+import type { Handlers } from "../../execution/executor/handlers.js";
+import type { Reads } from "../../execution/executor/reads.js";
+import type { ReadTransaction } from "../../execution/executor/transaction.js";
+import type { Admission } from "../../schema/admission.js";
+import { schemaKey } from "../../schema/stored-schema.js";
+import type { LiveRequest, RawResult } from "./messages.js";
+import { ReadSet } from "./read-set.js";
+
+/** The dependencies of {@link LiveQueryRunner}. */
+export interface LiveQueryDependencies {
+  readonly machine: StoreMachine;
+  readonly reads: Reads;
+  readonly handlers: Handlers;
+  readonly admission: Admission;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly maxResultBytes: number;
+  /** The limit of the memory that all subscriptions of the node hold. */
+  readonly maxTotalBytes: number;
+  /** Logs a handler's exception, and returns the error. */
+  readonly logFailure: (error: unknown, handler: string) => unknown;
+}
+
+/** One caller's interest in a query. */
+export interface LiveSubscription {
+  readonly query: SharedQuery;
+  readonly request: LiveRequest;
+  /** Called when {@link LiveQueryRunner.read} has something to return. */
+  readonly wake: () => void;
+  /** `new` until a run that started after the subscription has ended. */
+  state: "new" | "unread" | "read";
+}
+
+/** The subscriptions that have the same name and input. */
+interface SharedQuery {
+  readonly id: string;
+  readonly name: string;
+  readonly input: Uint8Array;
+  readonly subscriptions: Set<LiveSubscription>;
+  /** For each range that the last run read, the function that removes it from the index. */
+  ranges: Map<string, () => void>;
+  revision: number;
+  outcome: { readonly result: Uint8Array } | { readonly error: unknown } | null;
+  /** The memory of the last result and its ranges. */
+  bytes: number;
+  /** Since when the runs have lacked an index, on the monotonic clock. */
+  missingSince: number | null;
+}
+
+/** The result of one run of a query, and what would change it. */
+interface Run extends RawResult {
+  readonly ranges: [from: string, to: string][];
+  readonly validUntil: number;
+}
+
+/** After running queries for this long, the node rests as long, so they take half of its time. */
+const maxBusyMs = 5;
+/** How often results that depend on the time are checked. */
+const tickMs = 1_000;
+/** Long enough for a new release to take the leadership and declare its indexes. */
+const maxMissingMs = 10_000;
+/** Roughly the memory of the objects for one subscription or one range. */
+const overheadBytes = 256;
+/** These rows affect a query without being read by it. */
+const globalKeys = [catalogKey, schemaKey];
+
+const isBuiltIn = ({ name }: SharedQuery): boolean => name[0] === "$";
+
+/** Runs each distinct live query of a node again when a row that it has read changes. */
+export class LiveQueryRunner {
+  readonly #dependencies: LiveQueryDependencies;
+  readonly #queries = new Map<string, SharedQuery>();
+  readonly #index = new RangeIndex<[query: SharedQuery, rangeId: string]>();
+  /** The queries that must run, in the order of their turns. */
+  readonly #stale = new Set<SharedQuery>();
+  /** The queries without subscriptions whose ranges are still in the index. */
+  readonly #ended: SharedQuery[] = [];
+  /** The log time at which a result ends without any write, for the queries that have one. */
+  readonly #deadlines = new Map<SharedQuery, number>();
+  #ticker: Timer | null = null;
+  #isScheduled = false;
+  /** The monotonic time at which the node will have rested as long as it has run queries. */
+  #restedAt = -Infinity;
+  #bytes = 0;
+
+  constructor(dependencies: LiveQueryDependencies) {
+    this.#dependencies = dependencies;
+    dependencies.machine.subscribe({
+      onApplied: (entry) => this.#queries.size > 0 && this.#onApplied(entry),
+      onRestored: () => this.#onGlobalChange(),
+    });
+  }
+
+  /**
+   * Starts a subscription, whose first result reads the rows that this node has applied by now.
+   * @throws `BUSY` at the limit of the memory, or as {@link read}.
+   */
+  add(request: LiveRequest, wake: () => void): LiveSubscription {
+    const { name, input } = request;
+    this.#checkCaller(request);
+    this.#reserve(measureRequest(request));
+    const id = `${name}\u0100${asBuffer(input).toString("latin1")}`;
+    const query: SharedQuery = this.#queries.get(id) ?? {
+      id,
+      name,
+      input,
+      subscriptions: new Set(),
+      ranges: new Map(),
+      revision: 0,
+      outcome: null,
+      bytes: 0,
+      missingSince: null,
+    };
+    const subscription: LiveSubscription = { query, request, wake, state: "new" };
+    this.#queries.set(id, query);
+    query.subscriptions.add(subscription);
+    this.#markStale(query);
+    return subscription;
+  }
+
+  remove(subscription: LiveSubscription): void {
+    const { query } = subscription;
+    if (!query.subscriptions.delete(subscription)) return;
+    this.#bytes -= measureRequest(subscription.request);
+    if (query.subscriptions.size > 0) return;
+    this.#bytes -= query.bytes;
+    this.#queries.delete(query.id);
+    this.#stale.delete(query);
+    this.#deadlines.delete(query);
+    this.#updateTicker();
+    // A lost client ends thousands at once, so their ranges are removed in turns.
+    this.#ended.push(query);
+    this.#schedule();
+  }
+
+  /**
+   * Returns the newest result.
+   * @throws the query's error, or `UNAVAILABLE` if the caller needs another node.
+   */
+  read(subscription: LiveSubscription): RawResult {
+    const { request, query } = subscription;
+    const { revision, outcome } = query;
+    this.#checkCaller(request);
+    subscription.state = "read";
+    if (outcome === null || "error" in outcome) throw outcome?.error;
+    if (revision < (request.after?.revision ?? 0)) throw createBehindError();
+    return { revision, result: outcome.result };
+  }
+
+  #reserve(bytes: number): void {
+    const { maxTotalBytes } = this.#dependencies;
+    if (this.#bytes + bytes > maxTotalBytes) {
+      const message = `The inputs and results of this node's live queries would exceed ${maxTotalBytes} bytes. End some, or return smaller results.`;
+      throw new StoreError("OCTOPII_BUSY", message);
+    }
+    this.#bytes += bytes;
+  }
+
+  #checkCaller({ release = {} }: Pick<LiveRequest, "release">): void {
+    if (this.#dependencies.admission.canQuery(release)) return;
+    const message = "This node's code cannot run the live query. Finish the deploy.";
+    throw new StoreError("OCTOPII_UNAVAILABLE", message);
+  }
+
+  #onApplied(entry: StoreEntry): void {
+    if (writesAny(entry, globalKeys)) return this.#onGlobalChange();
+    for (const { writes } of entry.transactions)
+      for (const { key } of writes)
+        for (const [query, rangeId] of this.#index.find(key)) this.#onWrite(query, rangeId);
+  }
+
+  /** Drops a range until its query runs, so that applying does not cost writes times queries. */
+  #onWrite(query: SharedQuery, rangeId: string): void {
+    if (!this.#stale.has(query)) return this.#markStale(query);
+    query.ranges.get(rangeId)?.();
+    query.ranges.delete(rangeId);
+  }
+
+  /** Sends every result again, so that each caller is checked. Callers drop equal results. */
+  #onGlobalChange(): void {
+    for (const query of this.#queries.values()) {
+      for (const subscription of query.subscriptions) subscription.state = "new";
+      this.#markStale(query);
+    }
+  }
+
+  #markStale(query: SharedQuery): void {
+    if (query.subscriptions.size === 0) return;
+    this.#stale.add(query);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#dependencies.scheduler.nextTurn(() => this.#runTurn());
+  }
+
+  #runTurn(): void {
+    const { clock, scheduler } = this.#dependencies;
+    const startedAt = clock.now();
+    const isOver = (): boolean => clock.now() - startedAt >= maxBusyMs;
+    while (this.#ended.length > 0 && !isOver())
+      this.#track(this.#ended.pop() as SharedQuery, [], Infinity);
+    if (this.#stale.size > 0) this.#runStale(isOver);
+    const now = clock.now();
+    // Short turns add up, because every write can cause one.
+    this.#restedAt = Math.max(this.#restedAt, startedAt) + 2 * (now - startedAt);
+    const restMs = this.#restedAt - now;
+    this.#isScheduled = restMs >= maxBusyMs || this.#stale.size + this.#ended.length > 0;
+    if (this.#isScheduled) scheduler.setTimer(restMs, () => this.#runTurn());
+  }
+
+  #runStale(isOver: () => boolean): void {
+    // These need no guard, whose time limit a pause of the process can exceed too.
+    for (const query of this.#stale) {
+      if (!isBuiltIn(query)) break;
+      this.#finish(query, this.#execute(query));
+      if (this.#stale.size === 0 || isOver()) return;
+    }
+    const runs = new Map<SharedQuery, Run | { readonly error: unknown } | null>();
+    let timeout: StoreError | undefined;
+    try {
+      // One write reruns a query on several nodes, so a handler that loops would stop them all.
+      this.#dependencies.handlers.guardQueries(() => {
+        for (const query of this.#stale) {
+          if (isBuiltIn(query)) continue;
+          runs.set(query, null);
+          runs.set(query, this.#execute(query));
+          if (isOver()) break;
+        }
+      });
+    } catch (cause) {
+      const message = `The live query did not return: ${describeCause(cause)}. Check it for an endless loop.`;
+      timeout = new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });
+    }
+    for (const [query, run] of runs) this.#finish(query, run ?? { error: timeout });
+  }
+
+  #finish(query: SharedQuery, run: Run | { readonly error: unknown }): void {
+    const previous = query.outcome;
+    this.#stale.delete(query);
+    let outcome: SharedQuery["outcome"];
+    try {
+      if ("error" in run) throw run.error;
+      const { result, ranges } = run;
+      const bytes = ranges.reduce((sum, range) => sum + measureRange(range), result.length);
+      this.#reserve(bytes - query.bytes);
+      this.#track(query, ranges, run.validUntil);
+      outcome = { result };
+      query.bytes = bytes;
+      query.revision = run.revision;
+      query.missingSince = null;
+    } catch (error) {
+      const isMissing =
+        isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "missing";
+      // A change of the catalog ends the wait for a build.
+      if (isIndexBuilding(error)) return this.#track(query, [], Infinity);
+      if (isMissing) {
+        const now = this.#dependencies.clock.now();
+        query.missingSince ??= now;
+        if (now - query.missingSince < maxMissingMs) return this.#track(query, [], 0);
+      }
+      outcome = { error: this.#dependencies.logFailure(error, `queries.${query.name}`) };
+    }
+    query.outcome = outcome;
+    const isSame =
+      previous !== null &&
+      "result" in previous &&
+      "result" in outcome &&
+      Buffer.compare(previous.result, outcome.result) === 0;
+    for (const subscription of query.subscriptions) {
+      if (isSame && subscription.state !== "new") continue;
+      subscription.state = "unread";
+      subscription.wake();
+    }
+  }
+
+  #execute({ name, input, revision }: SharedQuery): Run | { readonly error: unknown } {
+    const { machine, reads, handlers, admission, maxResultBytes } = this.#dependencies;
+    const rows = new ReadSet(machine.rows);
+    const run = (view: ReadTransaction): Run => {
+      // A node that rebuilds its rows passes through old revisions.
+      if (view.revision < revision) throw createBehindError();
+      const value = handlers.runQuery(view, name, decodeValue(input), () => {
+        view.validUntil = 0;
+      });
+      // A view would keep the encoder's whole buffer alive.
+      const result = encodeValue(value, "The result").slice();
+      if (result.length <= maxResultBytes)
+        return {
+          result,
+          revision: view.revision,
+          ranges: rows.ranges,
+          validUntil: view.validUntil,
+        };
+      const message = `The result of ${name} is ${result.length} bytes, which exceeds maxEntryBytes (${maxResultBytes}). Read it in pages.`;
+      throw new StoreError("OCTOPII_TOO_LARGE", message);
+    };
+    try {
+      this.#checkCaller(admission);
+      return reads.read(run, { rows, catalog: machine.catalog });
+    } catch (error) {
+      return { error };
+    }
+  }
+
+  /** Replaces what makes a query stale: a write to one of `ranges`, or the log time `deadline`. */
+  #track(query: SharedQuery, ranges: readonly [string, string][], deadline: number): void {
+    const tracked = new Map<string, () => void>();
+    for (const [from, to] of ranges) {
+      // The code units of a row key are below 0x100.
+      const id = `${from}\u0100${to}`;
+      if (!tracked.has(id))
+        tracked.set(id, query.ranges.get(id) ?? this.#index.add(from, to, [query, id]));
+    }
+    for (const [id, remove] of query.ranges) if (!tracked.has(id)) remove();
+    query.ranges = tracked;
+    if (deadline < Infinity) this.#deadlines.set(query, deadline);
+    else this.#deadlines.delete(query);
+    this.#updateTicker();
+  }
+
+  #updateTicker(): void {
+    if (this.#deadlines.size === 0) {
+      this.#ticker?.cancel();
+      this.#ticker = null;
+    } else this.#ticker ??= this.#dependencies.scheduler.setTimer(tickMs, () => this.#tick());
+  }
+
+  /** The deletion of an expired row usually comes first, but the leader may have a backlog. */
+  #tick(): void {
+    const now = this.#dependencies.reads.readIfIntact((view) => view.now) ?? Infinity;
+    for (const [query, deadline] of this.#deadlines) if (deadline <= now) this.#markStale(query);
+    this.#ticker = null;
+    this.#updateTicker();
+  }
+}
+
+// Inputs and ranges are also kept as IDs.
+const measureRequest = ({ name, input }: LiveRequest): number =>
+  overheadBytes + 2 * (name.length + input.length);
+const measureRange = ([from, to]: [string, string]): number =>
+  overheadBytes + 2 * (from.length + to.length);
+
+const createBehindError = (): StoreError =>
+  new StoreError("OCTOPII_UNAVAILABLE", "This node is behind the live query's last result.");

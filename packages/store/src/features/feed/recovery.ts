@@ -1,0 +1,49 @@
+import type { Node } from "@octopii/core";
+import { encodeKey } from "../../data/encoding/keys.js";
+import { readValue } from "../../data/encoding/values.js";
+import type { EngineReader } from "../../data/engine/engine.js";
+import { StoreError } from "../../definition/errors.js";
+import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
+
+/** More than a store can commit. Revisions remain safe integers until the year 2255. */
+const revisionsPerMs = 1_000;
+/** More revisions than a survivor can plausibly have missed. It covers a clock that is behind. */
+const minSkippedRevisions = 2 ** 32;
+export const recoveryKey: string = encodeKey("$settings", "recoveryRevision");
+
+/** Whether {@link skipLostRevisions} has yet to commit in this cluster. */
+export const isOtherCluster = (view: ReadTransaction, node: Pick<Node, "clusterId">): boolean =>
+  view.table<number>("$settings").get("clusterId") !== node.clusterId;
+
+/**
+ * After a forced recovery or a restore, skips every revision that the lost entries may have used.
+ * The new revision comes from the time, because a fixed step would repeat if a backup is restored
+ * twice. It must commit before any other write of a new leader.
+ */
+export function skipLostRevisions(
+  tx: Transaction,
+  { clusterId, isRestored }: Pick<Node, "clusterId" | "isRestored">,
+): void {
+  const settings = tx.table<number>("$settings");
+  const stored = settings.get("clusterId");
+  if (clusterId === 0 || stored === clusterId) return;
+  // A backup has no cluster ID if it precedes the first leader's first transaction.
+  if (stored !== undefined || isRestored) {
+    tx.skipToRevision(Math.max(tx.now * revisionsPerMs, tx.revision + minSkippedRevisions));
+    settings.set("recoveryRevision", tx.revision - 1);
+  }
+  settings.set("clusterId", clusterId);
+}
+
+/**
+ * @throws {StoreError} `REVISION_UNAVAILABLE` if a watch at `revision` may have seen lost changes.
+ */
+export function checkNotLost(engine: EngineReader, table: string, revision: number): void {
+  const oldestRevision = readValue<number>(engine, recoveryKey);
+  if (oldestRevision === undefined) return;
+  // Even the survivor's last revision is unsafe: its log may end with entries that never committed.
+  if (revision >= oldestRevision) return;
+  const message = `Revision ${revision} precedes a forced recovery or the restore of a backup, which may have discarded changes. Read the table again and watch from the revision of that read.`;
+  const details = { table, oldestRevision };
+  throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+}

@@ -1,0 +1,121 @@
+import { anArray, aString, checkArgument } from "@octopii/common";
+import type { EnqueueOptions, JobSelection } from "../../definition/jobs.js";
+import type { BuiltIns } from "../../execution/executor/handlers.js";
+import type { Transaction } from "../../execution/executor/transaction.js";
+import type { CallerRelease } from "../../schema/release.js";
+import { type ClaimHost, claimJobs, endAttempt, findLeased, renewLease } from "./claims.js";
+import { isFinished, JobReader, type JobRow, JobWriter } from "./job-rows.js";
+import { Enqueuer, JobCommands, JobQueries } from "./job-table.js";
+import {
+  aLease,
+  aSyncRequest,
+  type Completion,
+  createLeaseLostError,
+  type Lease,
+  listOf,
+  maxResultBytes,
+  maxTypesPerCall,
+  type SyncRequest,
+  type SyncResponse,
+  toCompleted,
+} from "./protocol.js";
+
+/** The dependencies of {@link createJobBuiltIns}. */
+export interface BuiltInHost extends ClaimHost {
+  readonly isOutdated: (worker: CallerRelease) => boolean;
+  readonly runCommand: (tx: Transaction, name: string, input: unknown) => unknown;
+}
+
+const leaseList = listOf(aLease);
+const nameList = listOf(aString, maxTypesPerCall);
+
+/** Returns the commands and queries behind `Store.jobs` and workers. */
+export function createJobBuiltIns(host: BuiltInHost): BuiltIns {
+  const change = (method: "cancel" | "retry" | "delete" | "pause" | "resume") => [
+    `$jobs.${method}`,
+    (tx: Transaction, id: string) => new JobCommands(tx, host)[method](id),
+  ];
+  return {
+    commands: {
+      ...Object.fromEntries(
+        (["cancel", "retry", "delete", "pause", "resume"] as const).map(change),
+      ),
+      "$jobs.enqueue"(tx, call: [name: string, input: unknown, options?: EnqueueOptions]) {
+        checkArgument("jobs.enqueue()", "input", call, anArray);
+        return Enqueuer.run(tx, host, (enqueuer) => enqueuer.enqueue(call[0], call[1], call[2]));
+      },
+      "$jobs.sync": (tx, request: SyncRequest) => sync(tx, host, request),
+      "$jobs.renew"(tx, leases: Lease[]) {
+        checkArgument("renew", "input", leases, leaseList);
+        return JobWriter.run(tx, host.policies, (writer) =>
+          mapUntil(leases, createBudget(writer, host), (lease) => renewLease(writer, host, lease)),
+        );
+      },
+      "$jobs.complete": (tx, completion: Completion) => complete(tx, host, completion),
+    },
+    queries: {
+      "$jobs.get": (view, id: string) => new JobQueries(view, host).get(id),
+      "$jobs.list": (view, selection: JobSelection) => new JobQueries(view, host).list(selection),
+      "$jobs.status": (view) => new JobQueries(view, host).status(),
+      "$jobs.input": (view, id: string) => new JobReader(view).getInput(id),
+      /** Null until the job has finished, so that a live query sends nothing before. */
+      "$jobs.ending"(view, id: string) {
+        const job = new JobReader(view).get(id);
+        if (job === undefined) return undefined;
+        return isFinished(job) ? { state: job.state, result: job.result, error: job.error } : null;
+      },
+      /** For each type, its version if a job can be claimed, and otherwise 0. */
+      "$jobs.claimable"(view, names: string[]) {
+        checkArgument("claimable", "input", names, nameList);
+        const reader = new JobReader(view);
+        const types = names.map((name) => reader.getType(name));
+        return types.map(({ isClaimable, version }) => (isClaimable ? version : 0));
+      },
+    },
+  };
+}
+
+function sync(tx: Transaction, host: BuiltInHost, request: SyncRequest): SyncResponse {
+  checkArgument("sync", "input", request, aSyncRequest);
+  return JobWriter.run(tx, host.policies, (writer) => {
+    const isFull = createBudget(writer, host);
+    const states = mapUntil(request.reports, isFull, (report) => endAttempt(writer, host, report));
+    if (request.claims.length > 0 && host.isOutdated(request.release))
+      return { states, claims: null };
+    const claim = ([name, count]: SyncRequest["claims"][number]) =>
+      claimJobs(writer, host, name, count, isFull);
+    return { states, claims: request.claims.map(claim) };
+  });
+}
+
+/** The job ends first, so that the command can enqueue another with its key or in its group. */
+function complete(tx: Transaction, host: BuiltInHost, completion: Completion): unknown {
+  checkArgument("complete", "input", completion, aLease);
+  const { id, token, progress, command, input } = completion;
+  JobWriter.run(tx, host.policies, (writer) => {
+    const job = findLeased(writer, completion);
+    if (job === undefined || job.isCancelled) throw createLeaseLostError(id, job !== undefined);
+    endAttempt(writer, host, { id, token, progress, outcome: "completed" });
+  });
+  const value = host.runCommand(tx, command, input);
+  const { result, error } = toCompleted(value, Math.min(maxResultBytes, host.maxCallBytes));
+  const change: Partial<JobRow> = { ...(result && { result }), ...(error && { error }) };
+  JobWriter.run(tx, host.policies, (writer) => {
+    // The command may have deleted the job.
+    const job = writer.get(id);
+    if (job !== undefined && value !== undefined) writer.update(id, job, change);
+  });
+  return value;
+}
+
+/** Returns a function that tells whether the writes from now on have reached a call's limit. */
+export function createBudget(writer: JobWriter, { maxCallBytes }: ClaimHost): () => boolean {
+  const end = writer.bytes + maxCallBytes;
+  return () => writer.bytes >= end;
+}
+
+function mapUntil<T, U>(items: readonly T[], isFull: () => boolean, map: (item: T) => U): U[] {
+  const results: U[] = [];
+  for (const item of items) if (!isFull()) results.push(map(item));
+  return results;
+}

@@ -1,0 +1,221 @@
+import { decodeValue } from "../../data/encoding/values.js";
+import { defaultPolicy, type JobPolicy } from "../../definition/job-settings.js";
+import type { JobFailure, JobState } from "../../definition/jobs.js";
+import { countClaimable, type JobRow, type JobWriter, type TypeRow } from "./job-rows.js";
+import { type JobHost, validateJobInput } from "./job-table.js";
+import {
+  type Claim,
+  createResultError,
+  type Lease,
+  type Renewal,
+  type Report,
+} from "./protocol.js";
+import {
+  addStack,
+  describeFailure,
+  getBackoffMs,
+  getCreationTime,
+  otherReleaseDelayMs,
+} from "./tasks.js";
+
+// The life of an attempt on the leader. A claim counts the attempt before it starts, so a job that
+// ends its process cannot repeat without bound.
+
+/** What the leader needs to end attempts. */
+export interface ClaimHost extends JobHost {
+  /** How much one call of a worker may write before it leaves the rest to the next. */
+  readonly maxCallBytes: number;
+  /** Whether the dead letters of timers get a stack. */
+  readonly recordStacks: boolean;
+  /** Whether the cluster has seen a release after the leader's. */
+  readonly isSuperseded: () => boolean;
+}
+
+/** Keeps a claim's response, which is recorded in the log, in proportion to its writes. */
+const maxInlineInputBytes = 512;
+/** A crash also interrupts the jobs beside its cause, so fewer in a row make no dead letter. */
+const maxInterruptions = 3;
+const isolationDelayMs = 1_000;
+const minPostponeMs = 10_000;
+const maxPostponeMs = 600_000;
+/** The claims of each such part of a rate limit's period are recorded as one, at its last time. */
+const slicesPerPeriod = 16;
+
+/** A deploy may have removed the type of a job that is still active or retained. */
+export const findPolicy = ({ policies }: JobHost, name: string): JobPolicy =>
+  policies.get(name) ?? defaultPolicy;
+
+/** Claims up to `count` jobs, and stops once `isFull` returns true. */
+export function claimJobs(
+  writer: JobWriter,
+  host: JobHost,
+  name: string,
+  count: number,
+  isFull: () => boolean,
+): Claim {
+  const { now } = writer.tx;
+  const policy = findPolicy(host, name);
+  const { leaseMs, timeoutMs } = policy;
+  const countLeft = () => countClaimable(writer.getType(name), host.policies.get(name), now);
+  const token = host.random.uint32() * 2 ** 20 + (host.random.uint32() >>> 12);
+  const jobs: Claim["jobs"] = [];
+  for (const id of writer.listFirst(name, "waiting", Math.min(count, countLeft()))) {
+    if (isFull()) break;
+    const job = writer.get(id) as JobRow;
+    if (isLastChance(job, policy, 1) && !isolate(writer, id)) {
+      writer.requeue(id, job, now + isolationDelayMs);
+      continue;
+    }
+    const attempts = job.attempts + 1;
+    const at = now + Math.ceil(leaseMs);
+    writer.update(id, job, { state: "active", at, token, attempts, startedAt: now });
+    const input = writer.getInput(id) as Uint8Array;
+    jobs.push([id, attempts, input.length <= maxInlineInputBytes ? input : null]);
+  }
+  if (jobs.length > 0) recordStarts(writer.editType(name), policy, now, jobs.length);
+  const hasMore = countLeft() > 0;
+  // Workers wait for a change of the type, so it must show what this claim has found.
+  if (writer.getType(name).isClaimable !== hasMore) writer.editType(name);
+  return { name, token, leaseMs, timeoutMs, jobs, hasMore };
+}
+
+/** Whether one more interruption makes a dead letter, after `added` further attempts. */
+const isLastChance = (job: JobRow, { maxAttempts }: JobPolicy, added: number): boolean =>
+  (job.interruptions ?? 0) + 1 >= maxInterruptions && job.attempts + added >= maxAttempts;
+
+/** Only one job at a time has its last chance, so that one's crash does not condemn the others. */
+function isolate(writer: JobWriter, id: string): boolean {
+  const settings = writer.tx.table<string>("$settings");
+  const current = settings.get("isolatedJob");
+  if (current !== undefined && writer.get(current)?.state === "active") return false;
+  settings.set("isolatedJob", id);
+  return true;
+}
+
+function recordStarts(type: TypeRow, { rateLimit }: JobPolicy, now: number, count: number): void {
+  const durationMs = rateLimit?.durationMs ?? 0;
+  type.starts = type.starts.filter(([at]) => at + durationMs > now);
+  if (rateLimit === undefined) return;
+  const getSlice = (at: number): number => Math.floor((at * slicesPerPeriod) / durationMs);
+  const last = type.starts.at(-1);
+  const merged = last && getSlice(last[0]) === getSlice(now) ? type.starts.pop() : undefined;
+  type.starts.push([now, count + (merged?.[1] ?? 0)]);
+}
+
+/** Returns the job if the lease is still its current one. */
+export function findLeased(writer: JobWriter, { id, token }: Lease): JobRow | undefined {
+  const job = writer.get(id);
+  return job?.state === "active" && job.token === token ? job : undefined;
+}
+
+export function renewLease(writer: JobWriter, host: JobHost, lease: Lease): Renewal {
+  const job = findLeased(writer, lease);
+  if (job === undefined) return "lost";
+  const { id, progress } = lease;
+  const at = writer.tx.now + Math.ceil(findPolicy(host, job.name).leaseMs);
+  writer.update(id, job, { at, ...(progress && { progress }) });
+  return job.isCancelled ? "cancelled" : "renewed";
+}
+
+/** Ends an attempt. Returns the job's new state, or null if the lease was lost. */
+export function endAttempt(writer: JobWriter, host: ClaimHost, report: Report): JobState | null {
+  const { id, token, outcome, progress } = report;
+  const job = findLeased(writer, report);
+  if (job === undefined) {
+    // A worker repeats a report whose outcome it does not know.
+    const ended = writer.get(id);
+    return ended?.token === token ? ended.state : null;
+  }
+  const { now } = writer.tx;
+  if (progress !== undefined) job.progress = progress;
+  if (job.isCancelled) writer.finish(id, job, "cancelled");
+  else if (outcome === "postponed") postpone(writer, job, report);
+  else if (outcome === "released" || (outcome === "invalid" && isOtherRelease(writer, host, id))) {
+    job.attempts--;
+    if (outcome === "released") putBack(writer, id, job);
+    else writer.requeue(id, job, now + otherReleaseDelayMs);
+  } else {
+    if (job.interruptions !== undefined) job.interruptions = 0;
+    if (outcome === "completed") complete(writer, host, job, report);
+    else fail(writer, host, job, report);
+  }
+  return job.state;
+}
+
+function complete(writer: JobWriter, host: ClaimHost, job: JobRow, report: Report): void {
+  const { result } = report;
+  const isKept = result !== undefined && result.length <= host.maxCallBytes;
+  const error =
+    result && !isKept ? describeFailure(createResultError(result.length)) : report.error;
+  if (isKept) job.result = result;
+  if (error !== undefined) job.error = error;
+  else if (job.error !== undefined) delete job.error;
+  countAttempt(writer, job, 0);
+  writer.finish(report.id, job, "completed");
+}
+
+function fail(writer: JobWriter, host: ClaimHost, job: JobRow, report: Report): void {
+  const { maxAttempts, retryDelayMs } = findPolicy(host, job.name);
+  const { error, stack, outcome } = report;
+  const isFinal = outcome !== "failed" || job.attempts >= maxAttempts;
+  if (error !== undefined) job.error = isFinal ? addStack(error, stack, host.maxCallBytes) : error;
+  countAttempt(writer, job, 1);
+  if (isFinal) return writer.finish(report.id, job, "failed");
+  const delayMs = report.retryAfterMs ?? getBackoffMs(retryDelayMs, job.attempts, host.random);
+  writer.requeue(report.id, job, writer.tx.now + Math.ceil(delayMs));
+}
+
+/** Each run repeats the handler's requests, so the delay grows with the job's age. */
+function postpone(writer: JobWriter, job: JobRow, { id, error }: Report): void {
+  const { now } = writer.tx;
+  const delayMs = Math.min(Math.max(now - getCreationTime(id), minPostponeMs), maxPostponeMs);
+  job.attempts--;
+  if (error !== undefined) job.error = error;
+  writer.requeue(id, job, now + delayMs);
+}
+
+/** Whether an input that a worker's schema rejected may be valid for another release. */
+function isOtherRelease(writer: JobWriter, host: ClaimHost, id: string): boolean {
+  try {
+    const input = decodeValue(writer.getInput(id) as Uint8Array);
+    validateJobInput(host.jobs, (writer.get(id) as JobRow).name, input);
+    return true;
+  } catch {
+    return host.isSuperseded();
+  }
+}
+
+const leaseExpired: JobFailure = {
+  code: "OCTOPII_STORE_LEASE_LOST",
+  message:
+    "The worker stopped renewing the lease. It crashed, lost its connection, or blocked its event loop for longer than leaseMs.",
+};
+
+/** Ends an attempt whose worker is silent. Returns the job. */
+export function expireLease(writer: JobWriter, host: JobHost, id: string): JobRow {
+  const job = writer.get(id) as JobRow;
+  const policy = findPolicy(host, job.name);
+  const isFinal = isLastChance(job, policy, 0);
+  const interruptions = (job.interruptions ?? 0) + 1;
+  Object.assign(job, { interruptions, error: leaseExpired, token: -1 });
+  countAttempt(writer, job, 1);
+  if (job.isCancelled) writer.finish(id, job, "cancelled");
+  else if (isFinal) writer.finish(id, job, "failed");
+  else if (interruptions === 1) putBack(writer, id, job);
+  else {
+    const delayMs = getBackoffMs(policy.retryDelayMs, interruptions - 1, host.random);
+    writer.requeue(id, job, writer.tx.now + delayMs);
+  }
+  return job;
+}
+
+/** Makes a job waiting again, ahead of the backlog that was enqueued after it. */
+const putBack = (writer: JobWriter, id: string, job: JobRow): void =>
+  writer.requeue(id, job, getCreationTime(id));
+
+function countAttempt(writer: JobWriter, { name, startedAt }: JobRow, failures: number): void {
+  const { totals } = writer.editType(name);
+  totals[0]++;
+  totals[1] += failures;
+  totals[2] += writer.tx.now - (startedAt as number);
+}

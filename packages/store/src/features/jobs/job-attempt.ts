@@ -1,0 +1,197 @@
+import { runDetached } from "@octopii/common";
+import type { Logger, Scheduler, Timer } from "@octopii/interfaces";
+import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import type { ModuleDefinition } from "../../definition/definition.js";
+import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
+import type { JobDefinition, JobState } from "../../definition/jobs.js";
+import type { CommandOptions } from "../../definition/store.js";
+import { validateJobInput } from "./job-table.js";
+import {
+  aRetryDelay,
+  type Claim,
+  type Completion,
+  createLeaseLostError,
+  type Ending,
+  type Lease,
+  maxProgressBytes,
+  type Report,
+  toCompleted,
+} from "./protocol.js";
+import { describeFailure, describeStack } from "./tasks.js";
+
+type Call = (name: string, input: unknown, options?: CommandOptions) => Promise<unknown>;
+
+/** What an attempt needs from its worker. */
+export interface AttemptHost {
+  readonly jobs: ModuleDefinition["jobs"];
+  readonly command: Call;
+  readonly query: Call;
+  /** The `commands` and `queries` of a handler's context. */
+  readonly commands: object;
+  readonly queries: object;
+  /** Returns an object with a function for each command. */
+  readonly bindCommands: (call: Call) => object;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+  readonly recordStacks: boolean;
+  readonly onProgress: () => void;
+  /** Called once, when the attempt no longer occupies a slot. */
+  readonly onEnded: (attempt: JobAttempt) => void;
+}
+
+/** One run of a job's handler in a worker. */
+export class JobAttempt {
+  readonly id: string;
+  readonly claim: Claim;
+  /** The monotonic time at which the lease was last requested or sent for renewal. */
+  renewedAt: number;
+  /** The progress that the leader has not confirmed. */
+  progress: Uint8Array | undefined;
+  /** Null while the attempt occupies a slot. */
+  ending: Ending | null = null;
+  /** Whether the leader no longer considers the attempt active, so that it needs no report. */
+  isSettled = false;
+  readonly #host: AttemptHost;
+  readonly #number: number;
+  readonly #controller = new AbortController();
+  #timer: Timer | undefined;
+  #error: unknown;
+  /** The calls of `complete` that are in flight or have committed. */
+  #completions = 0;
+
+  constructor(host: AttemptHost, claim: Claim, id: string, number: number, sentAt: number) {
+    this.#host = host;
+    this.claim = claim;
+    this.id = id;
+    this.#number = number;
+    this.renewedAt = sentAt;
+  }
+
+  get lease(): Lease {
+    const { id, progress, claim } = this;
+    return progress ? { id, token: claim.token, progress } : { id, token: claim.token };
+  }
+
+  get report(): Report {
+    return Object.assign(this.lease, this.ending as Ending);
+  }
+
+  /** Ends at the timeout even if the handler ignores its signal. Never rejects. */
+  async run(inlineInput: Uint8Array | null): Promise<void> {
+    const { jobs, query, scheduler } = this.#host;
+    const { name, timeoutMs } = this.claim;
+    this.#timer = scheduler.setTimer(timeoutMs, () => {
+      const message = `Job ${name} did not finish within ${timeoutMs} ms. Raise its timeoutMs if it needs longer.`;
+      this.stop("failed", new StoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" }));
+    });
+    let outcome: Ending["outcome"] = "released";
+    try {
+      const bytes = inlineInput ?? ((await query("$jobs.input", this.id)) as Uint8Array);
+      if (inlineInput === null) this.#controller.signal.throwIfAborted();
+      outcome = "invalid";
+      const input = validateJobInput(jobs, name, decodeValue(bytes));
+      outcome = "failed";
+      const job = jobs[name] as JobDefinition;
+      const handler = typeof job === "function" ? job : job.run;
+      const value = await runDetached(handler, input as never, this.#createContext() as never);
+      this.#end(toCompleted(value));
+    } catch (error) {
+      // An input that can never be read must not be claimed again without bound.
+      if (outcome === "released" && isStoreError(error, "OCTOPII_TOO_LARGE")) outcome = "failed";
+      if (isStoreError(error, "OCTOPII_NO_SPACE") || isIndexBuilding(error)) outcome = "postponed";
+      this.#fail(outcome, error);
+    }
+  }
+
+  /** Aborts the signal, and ends the attempt without waiting for its handler. */
+  stop(outcome: "failed" | "released", reason: unknown): void {
+    if (this.ending !== null) return;
+    this.#fail(outcome, reason);
+    this.#controller.abort(reason);
+  }
+
+  /** Handles a refused renewal. The attempt keeps its slot until its handler has stopped. */
+  revoke(isCancelled: boolean): void {
+    // A renewal that overtakes the response to `complete` finds the job completed.
+    if (this.#completions > 0 || this.ending !== null) return;
+    this.#controller.abort(createLeaseLostError(this.id, isCancelled));
+  }
+
+  /** Logs the leader's response to the report, unless the job simply completed. */
+  logReport(state: JobState | null): void {
+    const { logger } = this.#host;
+    const { outcome, error } = this.ending as Ending;
+    if (state === "cancelled" || (outcome === "released" && this.#controller.signal.aborted))
+      return;
+    if (state === "completed" && (error === undefined || outcome !== "completed")) return;
+    const fields = { id: this.id, job: this.claim.name, attempt: this.#number };
+    const failure = { ...fields, error: this.#error ?? error?.message };
+    if (state === null) logger.warn(fields, "Job's result was refused, because its lease ended");
+    else if (state === "failed") logger.error(failure, "Job became a dead letter");
+    else if (state === "completed") logger.warn(failure, "Job completed without its result");
+    else logger.warn(failure, "Job failed and will be retried");
+  }
+
+  #fail(outcome: Ending["outcome"], error: unknown): void {
+    if (this.ending !== null) return;
+    this.#error = error;
+    if (this.isSettled)
+      this.#host.logger.warn({ id: this.id, error }, "Job's handler failed after its completion");
+    const { name, delayMs } = (error instanceof Error ? error : {}) as Record<string, unknown>;
+    const hasDelay = name === "RetryAfterError" && aRetryDelay.accepts(delayMs);
+    this.#end({
+      outcome: name === "UnrecoverableError" ? "unrecoverable" : outcome,
+      error: describeFailure(error),
+      ...(this.#host.recordStacks && { stack: describeStack(error) }),
+      retryAfterMs: hasDelay ? (delayMs as number) : undefined,
+    });
+  }
+
+  #end(ending: Ending): void {
+    if (this.ending !== null) return;
+    this.ending = ending;
+    this.#timer?.cancel();
+    this.#host.onEnded(this);
+  }
+
+  #createContext(): object {
+    const { commands, queries, bindCommands, onProgress } = this.#host;
+    const controller = this.#controller;
+    const complete: Call = (name, input, options) => this.#complete(name, input, options);
+    return {
+      id: this.id,
+      attempt: this.#number,
+      commands,
+      queries,
+      // Both are costly to create, and many handlers use neither.
+      get signal() {
+        return controller.signal;
+      },
+      get complete() {
+        return bindCommands(complete);
+      },
+      updateProgress: (value: unknown): void => {
+        const progress = encodeValue(value, "The progress");
+        if (progress.length > maxProgressBytes) {
+          const message = `The progress has ${progress.length} bytes, which exceeds ${maxProgressBytes}. Store larger values in a table.`;
+          throw new StoreError("OCTOPII_TOO_LARGE", message);
+        }
+        this.progress = progress;
+        onProgress();
+      },
+    };
+  }
+
+  async #complete(command: string, input: unknown, options?: CommandOptions): Promise<unknown> {
+    const completion: Completion = { ...this.lease, command, input };
+    this.#completions++;
+    try {
+      const result = await this.#host.command("$jobs.complete", completion, options);
+      this.isSettled = true;
+      return result;
+    } catch (error) {
+      this.#completions--;
+      throw error;
+    }
+  }
+}

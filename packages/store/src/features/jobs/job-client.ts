@@ -1,0 +1,117 @@
+import { anObject, aSignal, aString, checkArgument, checkOptions } from "@octopii/common";
+import { decodeValue } from "../../data/encoding/values.js";
+import type { ModuleDefinition } from "../../definition/definition.js";
+import { StoreError } from "../../definition/errors.js";
+import type { JobFailure, JobState, WorkerOptions } from "../../definition/jobs.js";
+import type { LiveOptions } from "../../definition/live.js";
+import type { CommandOptions, JobClient } from "../../definition/store.js";
+import type { CallerRelease } from "../../schema/release.js";
+import { type JobConnection, JobWorker } from "./job-worker.js";
+
+/** The result of the query `$jobs.ending` for a finished job. */
+interface Finished {
+  readonly state: JobState;
+  readonly result: Uint8Array | undefined;
+  readonly error: JobFailure | undefined;
+}
+
+/** What the workers of a node share. A client's worker states the release of its definition. */
+interface NodeSettings {
+  readonly release: CallerRelease;
+  readonly closeTimeoutMs: number;
+}
+
+/** Implements `Store.jobs`, and owns the workers that were started through it. */
+export class JobService {
+  readonly #connection: JobConnection;
+  readonly #node: NodeSettings | undefined;
+  readonly #workers = new Set<JobWorker>();
+  #isClosed = false;
+
+  constructor(connection: JobConnection, node?: NodeSettings) {
+    this.#connection = connection;
+    this.#node = node;
+  }
+
+  get hasWorkers(): boolean {
+    return this.#workers.size > 0;
+  }
+
+  get isBusy(): boolean {
+    return [...this.#workers].some((worker) => worker.isBusy);
+  }
+
+  createClient<D extends ModuleDefinition>(): JobClient<D> {
+    const { command, query } = this.#connection;
+    const bind = (call: typeof command, method: string) => call.bind(null, `$jobs.${method}`);
+    const client: Record<keyof JobClient, unknown> = {
+      enqueue: (name: string, input: unknown, options?: object, callOptions?: CommandOptions) =>
+        command("$jobs.enqueue", [name, input, options], callOptions),
+      get: bind(query, "get"),
+      list: bind(query, "list"),
+      status: bind(query, "status").bind(null, undefined),
+      cancel: bind(command, "cancel"),
+      retry: bind(command, "retry"),
+      delete: bind(command, "delete"),
+      pause: bind(command, "pause"),
+      resume: bind(command, "resume"),
+      wait: (id: string, options?: LiveOptions) => this.#wait(id, options),
+      startWorker: (definition: ModuleDefinition, options?: WorkerOptions) => {
+        const worker = this.createWorker(definition, options);
+        worker.start();
+        return worker;
+      },
+    };
+    return client as JobClient<D>;
+  }
+
+  /** Returns a worker that has not started. */
+  createWorker(definition: ModuleDefinition, options: WorkerOptions = {}): JobWorker {
+    checkArgument("jobs.startWorker()", "definition.jobs", definition?.jobs, anObject);
+    if (this.#isClosed) throw new StoreError("OCTOPII_CLOSED", "The node or client is closed.");
+    const { version, release: number } = definition as { version?: number; release?: number };
+    const { release = { version, number }, closeTimeoutMs } = this.#node ?? {};
+    const worker = new JobWorker(definition, options, this.#connection, release, closeTimeoutMs);
+    for (const one of this.#workers) if (one.isStopped) this.#workers.delete(one);
+    this.#workers.add(worker);
+    return worker;
+  }
+
+  /** Closes the workers gracefully. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#workers].map((worker) => worker.close()));
+  }
+
+  /** Closes the workers, and hands their running jobs back at once. */
+  closeNow(): Promise<void> {
+    const closed = this.close();
+    for (const worker of this.#workers) worker.releaseAll();
+    return closed;
+  }
+
+  abandon(): void {
+    this.#isClosed = true;
+    for (const worker of this.#workers) worker.abandon();
+  }
+
+  async #wait(id: string, options: LiveOptions = {}): Promise<unknown> {
+    checkArgument("jobs.wait()", "id", id, aString);
+    checkOptions("jobs.wait()", options, { signal: aSignal });
+    let finished: Finished | null | undefined;
+    for await (const { result } of this.#connection.live("$jobs.ending", id, options)) {
+      finished = result as typeof finished;
+      if (finished !== null) break;
+    }
+    const { state, result, error } = finished ?? {};
+    if (state === "completed" && error === undefined) return result && decodeValue(result);
+    const reasons: Partial<Record<JobState, string>> = {
+      completed: `completed, but its result was not stored: ${error?.message}`,
+      failed: `is a dead letter: ${error?.message}`,
+      cancelled: "was cancelled.",
+    };
+    const reason = state ? reasons[state] : "does not exist, or is past its type's retentionMs.";
+    const details = { id, state, error };
+    throw new StoreError("OCTOPII_STORE_JOB_FAILED", `Job ${id} ${reason}`, { details });
+  }
+}

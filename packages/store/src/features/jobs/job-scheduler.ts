@@ -1,0 +1,204 @@
+import { onAbort } from "@octopii/common";
+import type { Logger, Scheduler, Timer } from "@octopii/interfaces";
+import { decodeKey } from "../../data/encoding/keys.js";
+import type { StoreEntry } from "../../data/machine/entry.js";
+import type { StoreMachine } from "../../data/machine/store-machine.js";
+import type { Executor } from "../../execution/executor/executor.js";
+import type { Reads } from "../../execution/executor/reads.js";
+import type { Transaction } from "../../execution/executor/transaction.js";
+import { createBudget } from "./built-ins.js";
+import { type ClaimHost, expireLease, findPolicy } from "./claims.js";
+import {
+  countClaimable,
+  getCount,
+  JobReader,
+  type JobRow,
+  JobWriter,
+  type TypeRow,
+  typesTable,
+} from "./job-rows.js";
+
+/** The dependencies of a {@link JobScheduler}. */
+export interface JobSchedulerDependencies {
+  readonly jobHost: ClaimHost;
+  readonly machine: StoreMachine;
+  readonly executor: Executor;
+  readonly reads: Reads;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+}
+
+const maxRetainedBytes = 64 * 1024 * 1024;
+/** Collects the deletions of many finished jobs in one entry. */
+const retentionSlackMs = 1_000;
+const maxJobsPerStep = 256;
+/** The interval of the checks while a job is active. */
+const tickMs = 1_000;
+/** A scheduler's timer is monotonic, so it misses a forward step of the clocks. */
+const maxSleepMs = 10_000;
+const retryDelayMs = 250;
+const unclaimedWarningMs = 10_000;
+
+/**
+ * Does on the leader what time does to jobs: it ends delays, leases, rate limits and retention. It
+ * writes only if something is due, and has no timer while nothing can be.
+ */
+export class JobScheduler {
+  readonly #dependencies: JobSchedulerDependencies;
+  readonly #signal: AbortSignal;
+  /** For each type, the log time at which to look at it again. */
+  readonly #checks = new Map<string, number>();
+  /** For each type that waits for a worker, when to warn. Infinity after the warning. */
+  readonly #warnings = new Map<string, number>();
+  /** The types whose transaction is in flight. */
+  readonly #busy = new Set<string>();
+  /**
+   * Since when workers have been able to renew their leases. An election, a pause of this process
+   * or a step of the time restarts it, and no lease ends until its whole duration has passed since.
+   */
+  #steadySince = 0;
+  #checkedAt = -Infinity;
+  #timer: Timer | undefined;
+  #runsAt = Infinity;
+
+  constructor(dependencies: JobSchedulerDependencies, signal: AbortSignal) {
+    this.#dependencies = dependencies;
+    this.#signal = signal;
+  }
+
+  start(): void {
+    const { machine, reads, jobHost } = this.#dependencies;
+    const names = reads.readIfIntact((view) => new JobReader(view).listTypes()) ?? [];
+    if (names.length + jobHost.policies.size === 0) return;
+    for (const name of names) this.#checkAt(name, 0);
+    const onApplied = ({ transactions }: StoreEntry): void => {
+      const keys = new Set<string>();
+      for (const { writes } of transactions)
+        for (const { key } of writes) if (key.startsWith(typesTable)) keys.add(key);
+      for (const key of keys) this.#checkAt(decodeKey(key) as string, 0);
+    };
+    // A leader restores its rows only after it has resigned.
+    const unsubscribe = machine.subscribe({ onApplied, onRestored: () => undefined });
+    onAbort(this.#signal, () => {
+      unsubscribe();
+      this.#timer?.cancel();
+    });
+  }
+
+  #checkAt(name: string, at: number): void {
+    this.#checks.set(name, at);
+    const { executor, scheduler } = this.#dependencies;
+    if (at >= this.#runsAt || this.#signal.aborted) return;
+    this.#timer?.cancel();
+    this.#runsAt = at;
+    const delayMs = Math.min(Math.max(at - executor.now(), 0), maxSleepMs);
+    this.#timer = scheduler.setTimer(delayMs, () => this.#run());
+  }
+
+  #run(): void {
+    const { executor, reads } = this.#dependencies;
+    const now = executor.now();
+    this.#runsAt = Infinity;
+    this.#observe(now);
+    for (const [name, at] of [...this.#checks]) {
+      this.#checks.delete(name);
+      if (this.#busy.has(name)) continue;
+      const check = () => reads.readIfIntact((view) => this.#check(new JobReader(view), name, now));
+      const next = at > now ? at : (check() ?? Infinity);
+      if (next <= now) void this.#advance(name);
+      else if (next < Infinity) this.#checkAt(name, next);
+    }
+  }
+
+  #observe(now: number): void {
+    if (now - this.#checkedAt > 2 * tickMs) this.#steadySince = now;
+    this.#checkedAt = now;
+  }
+
+  /** Returns when the type needs attention. At `now` or earlier, it needs a transaction. */
+  #check(reader: JobReader, name: string, now: number): number {
+    const { jobHost } = this.#dependencies;
+    const { leaseMs, retentionMs, rateLimit } = findPolicy(jobHost, name);
+    const type = reader.getType(name);
+    const isClaimable = countClaimable(type, jobHost.policies.get(name), now) > 0;
+    if (isClaimable !== type.isClaimable || type.retainedBytes > maxRetainedBytes) return now;
+    const findFirst = (state: JobRow["state"]): number =>
+      getCount(type, state) === 0 ? Infinity : reader.findFirstTime(name, state);
+    const isLimited = rateLimit !== undefined && !isClaimable && getCount(type, "waiting") > 0;
+    const windowEnds = isLimited ? type.starts.map(([at]) => at + rateLimit.durationMs) : [];
+    return Math.min(
+      findFirst("delayed"),
+      Math.max(findFirst("active"), this.#steadySince + leaseMs),
+      getCount(type, "active") > 0 ? now + tickMs : Infinity,
+      Math.min(findFirst("completed"), findFirst("cancelled")) + retentionMs + retentionSlackMs,
+      ...windowEnds.filter((at) => at > now),
+      this.#warnIfUnclaimed(name, type, now),
+    );
+  }
+
+  /** Returns when to call it again. */
+  #warnIfUnclaimed(name: string, type: TypeRow, now: number): number {
+    const { jobHost, logger } = this.#dependencies;
+    const waiting = getCount(type, "waiting");
+    const isDefined = jobHost.policies.has(name);
+    if (getCount(type, "active") > 0 || !(type.isClaimable || (waiting > 0 && !isDefined))) {
+      this.#warnings.delete(name);
+      return Infinity;
+    }
+    const warnAt = this.#warnings.get(name) ?? now + unclaimedWarningMs;
+    if (warnAt <= now) {
+      const remedy = `${isDefined ? "Start a worker" : "Deploy a definition"} that has this job type, or cancel its jobs.`;
+      logger.warn({ job: name, waiting, remedy }, "Jobs are waiting, but no worker claims them");
+    }
+    this.#warnings.set(name, warnAt > now ? warnAt : Infinity);
+    return warnAt > now ? warnAt : Infinity;
+  }
+
+  async #advance(name: string): Promise<void> {
+    const { executor, logger } = this.#dependencies;
+    let nextAt = 0;
+    this.#busy.add(name);
+    try {
+      const expired = await executor.submit((tx) => this.#step(tx, name), "jobs");
+      for (const [id, { state, attempts, error }] of expired) {
+        const fields = { id, job: name, attempts, error: error?.message };
+        if (state === "failed") logger.error(fields, "Job became a dead letter");
+        else logger.warn(fields, "Job lost its worker");
+      }
+    } catch (error) {
+      logger.debug({ job: name, error }, "Advancing jobs failed");
+      nextAt = executor.now() + retryDelayMs;
+    }
+    this.#busy.delete(name);
+    this.#checkAt(name, nextAt);
+  }
+
+  /** Does a bounded part of what is due. Returns the jobs whose leases it has ended. */
+  #step(tx: Transaction, name: string): [id: string, job: JobRow][] {
+    const { jobHost } = this.#dependencies;
+    const { leaseMs, retentionMs } = findPolicy(jobHost, name);
+    const { now } = tx;
+    this.#observe(now);
+    return JobWriter.run(tx, jobHost.policies, (writer) => {
+      const isFull = createBudget(writer, jobHost);
+      const forEach = (state: JobRow["state"], until: number, work: (id: string) => void) => {
+        for (const id of writer.listFirst(name, state, maxJobsPerStep, until))
+          if (!isFull()) work(id);
+      };
+      const read = (id: string) => writer.get(id) as JobRow;
+      const expired: [string, JobRow][] = [];
+      const type = writer.editType(name);
+      if (this.#steadySince + leaseMs <= now)
+        forEach("active", now, (id) => expired.push([id, expireLease(writer, jobHost, id)]));
+      forEach("delayed", now, (id) => writer.update(id, read(id), { state: "waiting" }));
+      const until = type.retainedBytes > maxRetainedBytes ? now : now - retentionMs;
+      for (const state of ["cancelled", "completed"] as const)
+        forEach(state, until, (id) => {
+          const job = read(id);
+          const isOver = type.retainedBytes > 0.9 * maxRetainedBytes;
+          if (isOver || job.at <= now - retentionMs) writer.remove(id, job);
+        });
+      return expired;
+    });
+  }
+}

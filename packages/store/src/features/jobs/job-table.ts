@@ -1,0 +1,333 @@
+import {
+  aString,
+  between,
+  checkArgument,
+  checkOptions,
+  findOptionsError,
+  formatValue,
+  integer,
+  oneOf,
+  rule,
+  text,
+} from "@octopii/common";
+import type { Random } from "@octopii/interfaces";
+import { encodeKey } from "../../data/encoding/keys.js";
+import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import type { ModuleDefinition } from "../../definition/definition.js";
+import { StoreError } from "../../definition/errors.js";
+import { yearMs } from "../../definition/job-settings.js";
+import type {
+  EnqueueOptions,
+  Job,
+  JobDefinition,
+  JobPage,
+  JobSelection,
+  JobState,
+  JobTable,
+  JobTypeStatus,
+  ReadonlyJobTable,
+} from "../../definition/jobs.js";
+import { validate } from "../../definition/validate.js";
+import {
+  createClosedError,
+  type ReadTransaction,
+  type Transaction,
+} from "../../execution/executor/transaction.js";
+import {
+  getCount,
+  isFinished,
+  JobReader,
+  type JobRow,
+  JobWriter,
+  jobStates,
+  maxBatchJobs,
+  type NewJob,
+  type Policies,
+  type QueueKey,
+} from "./job-rows.js";
+import { createId, getCreationTime, inputsTable, timerPrefix } from "./tasks.js";
+
+/** What the jobs of a node's transactions need. */
+export interface JobHost {
+  readonly jobs: ModuleDefinition["jobs"];
+  readonly policies: Policies;
+  readonly random: Random;
+  /** Queues the dead letter of a timer as a timer again. Its input still exists. */
+  readonly retryTimer: (tx: Transaction, id: string, command: string, key: string) => void;
+}
+
+const defaultPageJobs = 100;
+const maxPageBytes = 1024 * 1024;
+const aKey = rule(
+  "a well-formed string of 1 to 256 characters",
+  (key) => typeof key === "string" && /^\P{Surrogate}+$/u.test(key) && key.length <= 256,
+);
+const enqueueRules = {
+  delayMs: between(0, 100 * yearMs),
+  priority: integer(-100, 100),
+  deduplicationKey: aKey,
+  group: aKey,
+};
+const aState = oneOf(...jobStates);
+const selectionRules = {
+  name: aString,
+  state: aState,
+  limit: integer(1, 1_000),
+  cursor: text("the cursor of a page", /^-?\d+(,\d+){3}$/),
+};
+
+/**
+ * Returns the input that a job's handler receives.
+ * @throws {StoreError} `UNKNOWN_NAME` or `INVALID_INPUT`.
+ */
+export function validateJobInput(jobs: JobHost["jobs"], name: string, input: unknown): unknown {
+  const job: JobDefinition | undefined = typeof name === "string" ? jobs[name] : undefined;
+  if (job === undefined) throw createUnknownError(name);
+  if (typeof job === "function" || job.input === undefined) return input;
+  return validate(`Job ${name}`, job.input, input);
+}
+
+/** Implements `CommandContext.enqueue`. It holds jobs back, so that they can share a batch. */
+export class Enqueuer {
+  readonly #tx: Transaction;
+  readonly #host: JobHost;
+  #pending: [id: string, job: NewJob, group: string | undefined][] = [];
+  #hasEnded = false;
+
+  private constructor(tx: Transaction, host: JobHost) {
+    this.#tx = tx;
+    this.#host = host;
+  }
+
+  /** Runs `work`, and queues the jobs that it enqueues. The caller rolls back if it throws. */
+  static run<T>(tx: Transaction, host: JobHost, work: (enqueuer: Enqueuer) => T): T {
+    const enqueuer = new Enqueuer(tx, host);
+    try {
+      const result = work(enqueuer);
+      enqueuer.flush();
+      return result;
+    } finally {
+      enqueuer.#pending = [];
+      enqueuer.#hasEnded = true;
+    }
+  }
+
+  enqueue(name: string, input: unknown, options: EnqueueOptions = {}): string {
+    const tx = this.#tx;
+    // The transaction stays open for the other commands of its batch.
+    if (this.#hasEnded) throw createClosedError();
+    validateJobInput(this.#host.jobs, name, input);
+    const invalid = findOptionsError("enqueue()", options, enqueueRules);
+    if (invalid !== null) throw new StoreError("OCTOPII_STORE_INVALID_INPUT", invalid.message);
+    const { delayMs = 0, priority, deduplicationKey: key, group } = options;
+    const bytes = encodeValue(input, `The input of ${name}`);
+    if (key !== undefined || this.#pending.length === maxBatchJobs) this.flush();
+    const existing = key === undefined ? undefined : new JobReader(tx).findByKey(name, key);
+    if (existing !== undefined) return existing;
+    const id = createId(tx.now, this.#host.random);
+    tx.write(encodeKey(inputsTable, id), encodeValue(bytes));
+    const job: NewJob = { name, at: tx.now + Math.ceil(delayMs), attempts: 0 };
+    if (priority) job.priority = priority;
+    if (key !== undefined) job.key = key;
+    this.#pending.push([id, job, group]);
+    return id;
+  }
+
+  /**
+   * Queues the jobs so far. If it throws, they stay held back, so a handler that catches the error
+   * cannot commit without them.
+   */
+  flush(): void {
+    if (this.#pending.length === 0) return;
+    JobWriter.run(this.#tx, this.#host.policies, (writer) => {
+      for (const [id, job, group] of this.#pending) writer.add(id, job, group);
+    });
+    this.#pending = [];
+  }
+}
+
+/** The `jobs` of a query's context. */
+export class JobQueries implements ReadonlyJobTable {
+  protected readonly host: JobHost;
+  readonly #view: ReadTransaction;
+  readonly #enqueuer: Enqueuer | undefined;
+
+  constructor(view: ReadTransaction, host: JobHost, enqueuer?: Enqueuer) {
+    this.host = host;
+    this.#view = view;
+    this.#enqueuer = enqueuer;
+  }
+
+  /** A command sees the jobs that it has enqueued. */
+  protected get view(): ReadTransaction {
+    this.#enqueuer?.flush();
+    return this.#view;
+  }
+
+  get<Result>(id: string): Job<Result> | undefined {
+    checkArgument("jobs.get()", "id", id, aString);
+    const reader = new JobReader(this.view);
+    const row = reader.get(id);
+    return row && (describeJob(reader, id, row).job as Job<Result>);
+  }
+
+  list(selection: JobSelection): JobPage {
+    checkOptions("jobs.list()", selection, selectionRules, "selection");
+    checkArgument("jobs.list()", "selection.name", selection?.name, aString);
+    checkArgument("jobs.list()", "selection.state", selection.state, aState);
+    const { name, state, limit = defaultPageJobs, cursor } = selection;
+    const reader = new JobReader(this.view);
+    const jobs: Job[] = [];
+    let last: string | undefined;
+    let bytes = 0;
+    for (const [position, id, row] of scanQueue(reader, name, state, cursor)) {
+      if (jobs.length === limit) return { jobs, cursor: last };
+      const found = describeJob(reader, id, row);
+      bytes += found.bytes;
+      if (jobs.length > 0 && bytes > maxPageBytes) return { jobs, cursor: last };
+      jobs.push(found.job);
+      last = position;
+    }
+    return { jobs, cursor: undefined };
+  }
+
+  status(): JobTypeStatus[] {
+    // The ages change without a write, so a live query must run again.
+    this.view.validUntil = 0;
+    return readStatus(this.view, this.host.policies.keys());
+  }
+}
+
+/** The `jobs` of a command's context. */
+export class JobCommands extends JobQueries implements JobTable {
+  cancel(id: string): boolean {
+    return this.#change("cancel", id, (writer, job) => {
+      if (isFinished(job)) return false;
+      writer.freeKey(id, job);
+      if (job.state === "active") writer.update(id, job, { isCancelled: true });
+      else writer.finish(id, job, "cancelled");
+      return true;
+    });
+  }
+
+  retry(id: string): boolean {
+    return this.#change("retry", id, (writer, job) => {
+      if (job.state !== "failed") return false;
+      const { name, priority, key, group } = job;
+      const { tx } = writer;
+      writer.remove(id, job, true);
+      const kept = { ...(priority && { priority }), ...(key && { key }) };
+      if (name.startsWith(timerPrefix))
+        this.host.retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
+      else writer.add(id, { name, at: tx.now, attempts: 0, ...kept }, group?.[0]);
+      return true;
+    });
+  }
+
+  delete(id: string): boolean {
+    return this.#change("delete", id, (writer, job) => {
+      if (isFinished(job)) writer.remove(id, job);
+      return isFinished(job);
+    });
+  }
+
+  pause(name: string): void {
+    this.#setPaused(name, true);
+  }
+
+  resume(name: string): void {
+    this.#setPaused(name, false);
+  }
+
+  #setPaused(name: string, isPaused: boolean): void {
+    JobWriter.run(this.view as Transaction, this.host.policies, (writer) => {
+      if (!this.host.policies.has(name)) throw createUnknownError(name);
+      writer.editType(name).isPaused = isPaused;
+    });
+  }
+
+  #change(method: string, id: string, work: (writer: JobWriter, job: JobRow) => boolean): boolean {
+    checkArgument(`jobs.${method}()`, "id", id, aString);
+    return JobWriter.run(this.view as Transaction, this.host.policies, (writer) => {
+      const job = writer.get(id);
+      return job !== undefined && work(writer, job);
+    });
+  }
+}
+
+/** Returns the status of the `defined` types, and of those that have rows. */
+export function readStatus(view: ReadTransaction, defined: Iterable<string>): JobTypeStatus[] {
+  const reader = new JobReader(view);
+  return [...new Set([...defined, ...reader.listTypes()])].sort().map((name) => {
+    const type = reader.getType(name);
+    const counts = Object.fromEntries(jobStates.map((state) => [state, getCount(type, state)]));
+    const [ended, failed, durationMs] = type.totals;
+    const prefix: [string, number] = [name, jobStates.indexOf("waiting")];
+    let oldest = view.now;
+    // The first job of each priority is its oldest.
+    for (let priority: number | undefined = -Infinity; priority !== undefined; ) {
+      const keys: QueueKey[] = reader.queues.keys({ prefix, gt: [...prefix, priority], limit: 1 });
+      oldest = Math.min(oldest, keys[0]?.[3] ?? Infinity);
+      priority = keys[0]?.[2];
+    }
+    return {
+      name,
+      isPaused: type.isPaused,
+      counts: counts as JobTypeStatus["counts"],
+      oldestWaitingMs: view.now - oldest,
+      attempts: { ended, failed, durationMs },
+    };
+  });
+}
+
+/** Yields the jobs of a queue after `cursor`. A position stays valid while other jobs leave. */
+function* scanQueue(
+  reader: JobReader,
+  name: string,
+  state: JobState,
+  cursor = "-101,0,0,-1",
+): Generator<[position: string, id: string, row: JobRow]> {
+  const prefix: [string, number] = [name, jobStates.indexOf(state)];
+  const start = cursor.split(",").map(Number);
+  const after = start.pop() as number;
+  let bound: object = { gte: [...prefix, ...start] };
+  for (;;) {
+    const [batch] = reader.queues.range({ prefix, ...bound, limit: 1 });
+    if (batch === undefined) return;
+    const place = batch.key.slice(2).join(",");
+    const rows = batch.value.map((id) => [id, reader.get(id) as JobRow] as const);
+    for (const [id, row] of rows.sort(([, a], [, b]) => a.sequence - b.sequence))
+      if (place !== start.join(",") || row.sequence > after)
+        yield [`${place},${row.sequence}`, id, row];
+    bound = { gt: batch.key };
+  }
+}
+
+function describeJob(reader: JobReader, id: string, row: JobRow): { job: Job; bytes: number } {
+  const { name, state, attempts, priority = 0, group, key, at, startedAt, error } = row;
+  const { progress, result } = row;
+  const input = reader.getInput(id);
+  const offsetMs = reader.view.timeOffsetMs;
+  const job = {
+    ...{ id, name, state, attempts, priority },
+    input: input && decodeValue(input),
+    enqueuedAt: getCreationTime(id) - offsetMs,
+    ...(group && { group: group[0] }),
+    ...(key !== undefined && { key }),
+    ...(state === "delayed" && { dueAt: at - offsetMs }),
+    ...(startedAt !== undefined && { startedAt: startedAt - offsetMs }),
+    ...(isFinished(row) && { finishedAt: at - offsetMs }),
+    ...(progress && { progress: decodeValue(progress) }),
+    ...(result && { result: decodeValue(result) }),
+    ...(error && { error }),
+  };
+  const values = [input, progress, result, error?.message, error?.stack];
+  const sizes = values.map((one) => one?.length ?? 0);
+  return { job, bytes: sizes.reduce((sum, size) => sum + size) };
+}
+
+const createUnknownError = (name: unknown): StoreError =>
+  new StoreError(
+    "OCTOPII_STORE_UNKNOWN_NAME",
+    `The leader's code has no job named ${formatValue(name)}. Add it to the store's jobs, or finish deploying it.`,
+  );

@@ -1,0 +1,383 @@
+import {
+  arrayOf,
+  aString,
+  between,
+  checkArgument,
+  checkOptions,
+  integer,
+  maxTimerMs,
+  oneOf,
+  PendingWork,
+  settlesWithin,
+  sleep,
+} from "@octopii/common";
+import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
+import { bindAll } from "../../definition/bind-all.js";
+import type { ModuleDefinition } from "../../definition/definition.js";
+import { isStoreError, StoreError } from "../../definition/errors.js";
+import { getPolicy } from "../../definition/job-settings.js";
+import type { JobDefinition, Worker, WorkerOptions } from "../../definition/jobs.js";
+import type { LiveOptions, LiveResult } from "../../definition/live.js";
+import type { CallerRelease } from "../../schema/release.js";
+import { type AttemptHost, JobAttempt } from "./job-attempt.js";
+import {
+  type Claim,
+  createResultError,
+  maxJobsPerCall,
+  type Renewal,
+  type SyncRequest,
+  type SyncResponse,
+} from "./protocol.js";
+import { describeFailure } from "./tasks.js";
+
+/** The node or client through which jobs are used. */
+export interface JobConnection extends Pick<AttemptHost, "command" | "query" | "recordStacks"> {
+  readonly live: (name: string, input: unknown, options: LiveOptions) => AsyncIterable<LiveResult>;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+}
+
+/** What a worker knows about one job type. */
+interface Slots {
+  readonly name: string;
+  free: number;
+  mayHaveJobs: boolean;
+  /** The last result of the live query. */
+  version: number;
+}
+
+const defaultConcurrency = 16;
+const maxConcurrency = 10_000;
+/** A worker without a quorum cannot hand its jobs back, and must still close. */
+const maxReleaseMs = 1_000;
+/** How long a closing worker whose jobs have ended retries their reports. Covers an election. */
+const maxReportMs = 5_000;
+const maxReportBytes = 32 * 1024;
+const renewalsPerLease = 4;
+const progressDelayMs = 100;
+const minRetryDelayMs = 100;
+const maxRetryDelayMs = 2_000;
+/** Elections and deploys also make calls fail, so shorter outages are not logged. */
+const quietFailureMs = 15_000;
+
+const optionRules = {
+  names: arrayOf(aString),
+  concurrency: integer(1, maxConcurrency),
+  closeTimeoutMs: between(0, maxTimerMs),
+};
+
+/**
+ * Runs jobs on a node or a client. A live query tells it when a type has jobs to claim. One call at
+ * a time then reports the attempts that have ended and claims jobs for the free slots.
+ */
+export class JobWorker implements Worker {
+  readonly #connection: JobConnection;
+  readonly #release: CallerRelease;
+  readonly #host: AttemptHost;
+  readonly #types = new Map<string, Slots>();
+  /** The attempts whose leases it renews: from their claim until the leader has their report. */
+  readonly #attempts = new Set<JobAttempt>();
+  readonly #unreported = new Set<JobAttempt>();
+  /** Counts the attempts and the loop of calls. */
+  readonly #work = new PendingWork();
+  /** Counts the attempts that occupy a slot. */
+  readonly #running = new PendingWork();
+  readonly #stopping = new AbortController();
+  readonly #stopped = new AbortController();
+  readonly #closeTimeoutMs: number;
+  #closing: Promise<void> | null = null;
+  #isSyncing = false;
+  #maxReports = maxJobsPerCall;
+  #renewal: { readonly timer: Timer; readonly at: number } | null = null;
+  /** A live query can work while the calls fail, as they do for older code. */
+  readonly #failingSince = new Map<"follow" | "sync", number>();
+
+  /** @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`. */
+  constructor(
+    definition: ModuleDefinition,
+    options: WorkerOptions,
+    connection: JobConnection,
+    release: CallerRelease,
+    defaultCloseTimeoutMs = 30_000,
+  ) {
+    const { jobs } = definition;
+    checkOptions("worker", options, optionRules);
+    const { names = Object.keys(jobs), closeTimeoutMs = defaultCloseTimeoutMs } = options;
+    for (const name of names) {
+      checkArgument("worker", "each of options.names", name, oneOf(...Object.keys(jobs)));
+      const { concurrency } = getPolicy(jobs[name] as JobDefinition);
+      const byDefault = concurrency === Infinity ? defaultConcurrency : concurrency;
+      const free = options.concurrency ?? Math.min(byDefault, maxConcurrency);
+      this.#types.set(name, { name, free, mayHaveJobs: false, version: 0 });
+    }
+    this.#connection = connection;
+    this.#release = release;
+    this.#closeTimeoutMs = closeTimeoutMs;
+    this.#host = {
+      ...connection,
+      jobs,
+      commands: bindAll(definition.commands, connection.command),
+      queries: bindAll(definition.queries, connection.query),
+      bindCommands: (call) => bindAll(definition.commands, call),
+      onProgress: () => this.#renewWithin(progressDelayMs),
+      onEnded: (attempt) => this.#onEnded(attempt),
+    };
+  }
+
+  get isStopped(): boolean {
+    return this.#stopped.signal.aborted;
+  }
+
+  get isBusy(): boolean {
+    return this.#attempts.size > 0;
+  }
+
+  start(): void {
+    if (this.#types.size > 0) void this.#follow();
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Aborts the running jobs and makes no further call. Their leases then expire. */
+  abandon(): void {
+    this.#stopping.abort();
+    this.#stopped.abort();
+    this.#renewal?.timer.cancel();
+    this.releaseAll();
+    for (const attempt of this.#attempts) this.#forget(attempt);
+  }
+
+  async #close(): Promise<void> {
+    const { clock, scheduler } = this.#connection;
+    const waitFor = async (work: PendingWork, timeoutMs: number) =>
+      work.isIdle || settlesWithin(work.waitUntilIdle(), Math.max(0, timeoutMs), scheduler);
+    const deadline = clock.now() + this.#closeTimeoutMs;
+    this.#stopping.abort();
+    await waitFor(this.#running, this.#closeTimeoutMs);
+    await waitFor(this.#work, Math.min(deadline - clock.now(), maxReportMs));
+    this.releaseAll();
+    await waitFor(this.#work, maxReleaseMs);
+    this.abandon();
+  }
+
+  /** Aborts the running jobs and hands them back. */
+  releaseAll(): void {
+    const reason = new StoreError("OCTOPII_CLOSED", "The worker is closing.");
+    for (const attempt of this.#attempts) attempt.stop("released", reason);
+  }
+
+  async #follow(): Promise<void> {
+    const { signal } = this.#stopping;
+    const types = [...this.#types.values()];
+    const names = types.map(({ name }) => name);
+    while (!signal.aborted) {
+      try {
+        for await (const { result } of this.#connection.live("$jobs.claimable", names, {
+          signal,
+        })) {
+          this.#failingSince.delete("follow");
+          for (const [index, type] of types.entries()) {
+            const version = (result as number[])[index] as number;
+            if (version !== type.version) type.mayHaveJobs = version !== 0;
+            type.version = version;
+          }
+          this.#wake();
+        }
+      } catch (error) {
+        await this.#backOff("follow", error, signal);
+      }
+    }
+  }
+
+  async #backOff(loop: "follow" | "sync", error: unknown, signal: AbortSignal): Promise<void> {
+    const { clock, scheduler, logger } = this.#connection;
+    if (signal.aborted) return;
+    const now = clock.now();
+    const since = this.#failingSince.get(loop) ?? now;
+    const failingMs = now - since;
+    this.#failingSince.set(loop, since);
+    if (failingMs >= quietFailureMs) {
+      logger.warn({ error }, "Worker cannot claim or report jobs; retrying");
+      this.#failingSince.set(loop, now + 3 * quietFailureMs);
+    }
+    const delayMs = Math.min(Math.max(Math.abs(failingMs), minRetryDelayMs), maxRetryDelayMs);
+    await sleep(scheduler, delayMs, signal);
+  }
+
+  #wake(): void {
+    if (this.#isSyncing) return;
+    this.#isSyncing = true;
+    this.#work.begin();
+    this.#connection.scheduler.nextTurn(() => void this.#syncAll());
+  }
+
+  async #syncAll(): Promise<void> {
+    const { signal } = this.#stopped;
+    const nextTurn = () => new Promise<void>((done) => this.#connection.scheduler.nextTurn(done));
+    while (!signal.aborted) {
+      const attempts = this.#takeReports();
+      // A report frees a group or a slot of the cluster, which the same call can then claim.
+      const reported = new Set(attempts.map(({ claim }) => claim.name));
+      const types = [...this.#types.values()].filter(
+        ({ name, free, mayHaveJobs }) =>
+          free > 0 && (mayHaveJobs || reported.has(name)) && !this.#stopping.signal.aborted,
+      );
+      if (attempts.length + types.length === 0) break;
+      try {
+        await this.#sync(attempts, types);
+        // Short jobs end in this turn, and their reports then share the next call.
+        await nextTurn();
+      } catch (error) {
+        if (isStoreError(error, "OCTOPII_TOO_LARGE")) this.#shrink(attempts);
+        await this.#backOff("sync", error, attempts.length > 0 ? signal : this.#stopping.signal);
+      }
+    }
+    this.#isSyncing = false;
+    this.#work.end();
+  }
+
+  #takeReports(): JobAttempt[] {
+    const attempts: JobAttempt[] = [];
+    let bytes = 0;
+    for (const attempt of this.#unreported) {
+      if (attempts.length === this.#maxReports || bytes >= maxReportBytes) break;
+      const { result, error, stack } = attempt.ending ?? {};
+      bytes += (result?.length ?? 0) + (error?.message.length ?? 0) + (stack?.length ?? 0);
+      attempts.push(attempt);
+    }
+    return attempts;
+  }
+
+  /** Adapts to a small `maxEntryBytes`: with fewer reports, and then without a result or stack. */
+  #shrink(attempts: readonly JobAttempt[]): void {
+    const [first] = attempts;
+    const result = first?.ending?.result;
+    if (attempts.length > 1) this.#maxReports = attempts.length >> 1;
+    else if (first !== undefined && result !== undefined)
+      first.ending = {
+        outcome: "completed",
+        error: describeFailure(createResultError(result.length)),
+      };
+    else if (first?.ending) first.ending = { ...first.ending, stack: undefined };
+  }
+
+  async #sync(attempts: readonly JobAttempt[], types: readonly Slots[]): Promise<void> {
+    const versions = types.map(({ version }) => version);
+    const request: SyncRequest = {
+      release: this.#release,
+      reports: attempts.map(({ report }) => report),
+      claims: types.map(({ name, free }) => [name, Math.min(free, maxJobsPerCall)]),
+    };
+    const sentAt = this.#connection.clock.now();
+    const response = (await this.#connection.command("$jobs.sync", request)) as SyncResponse;
+    for (const [index, state] of response.states.entries()) {
+      attempts[index]?.logReport(state);
+      this.#forget(attempts[index] as JobAttempt);
+    }
+    if (response.claims === null) {
+      const message = "The worker's code is older than the leader's. Finish the deploy.";
+      throw new StoreError("OCTOPII_UNAVAILABLE", message);
+    }
+    this.#failingSince.delete("sync");
+    for (const [index, claim] of response.claims.entries()) {
+      const type = types[index] as Slots;
+      // A change during the call may be newer than the response.
+      if (type.version === versions[index]) type.mayHaveJobs = claim.hasMore;
+      this.#startAll(type, claim, sentAt);
+    }
+  }
+
+  #startAll(type: Slots, claim: Claim, sentAt: number): void {
+    if (claim.jobs.length === 0 || this.#stopped.signal.aborted) return;
+    // A response may end before the last type, so the next call starts with another.
+    this.#types.delete(type.name);
+    this.#types.set(type.name, type);
+    const now = this.#connection.clock.now();
+    // The lease may have started as soon as the call was sent.
+    this.#renewWithin(Math.max(0, sentAt + claim.leaseMs / renewalsPerLease - now));
+    for (const [id, number, input] of claim.jobs) {
+      const attempt = new JobAttempt(this.#host, claim, id, number, sentAt);
+      type.free--;
+      this.#running.begin();
+      this.#attempts.add(attempt);
+      this.#work.begin();
+      if (this.#stopping.signal.aborted) attempt.stop("released", null);
+      else if (now - sentAt < claim.leaseMs) void attempt.run(input);
+      else void this.#runIfLeased(attempt, input);
+    }
+  }
+
+  /** After a slow claim, another worker may have run the job and the later ones of its group. */
+  async #runIfLeased(attempt: JobAttempt, input: Uint8Array | null): Promise<void> {
+    const renewal = this.#connection.command("$jobs.renew", [attempt.lease], { reserved: true });
+    const [state] = (await renewal.catch(() => [])) as Renewal[];
+    if (state !== "renewed") attempt.stop("released", null);
+    else if (attempt.ending === null) await attempt.run(input);
+  }
+
+  #onEnded(attempt: JobAttempt): void {
+    (this.#types.get(attempt.claim.name) as Slots).free++;
+    this.#running.end();
+    if (attempt.isSettled) this.#forget(attempt);
+    else this.#unreported.add(attempt);
+    this.#wake();
+  }
+
+  #forget(attempt: JobAttempt): void {
+    this.#unreported.delete(attempt);
+    if (this.#attempts.delete(attempt)) this.#work.end();
+  }
+
+  #renewWithin(delayMs: number): void {
+    const { clock, scheduler } = this.#connection;
+    const at = clock.now() + delayMs;
+    if (at >= (this.#renewal?.at ?? Infinity) || this.#stopped.signal.aborted) return;
+    this.#renewal?.timer.cancel();
+    this.#renewal = { at, timer: scheduler.setTimer(delayMs, () => this.#renewDue()) };
+  }
+
+  /** It does not wait for earlier renewals, which may be stuck at a leader that is gone. */
+  #renewDue(): void {
+    const now = this.#connection.clock.now();
+    const due: JobAttempt[] = [];
+    let delayMs = Infinity;
+    this.#renewal = null;
+    for (const attempt of this.#attempts) {
+      if (attempt.isSettled) continue;
+      const intervalMs = attempt.claim.leaseMs / renewalsPerLease;
+      if (attempt.progress !== undefined || now - attempt.renewedAt >= intervalMs / 2) {
+        attempt.renewedAt = now;
+        due.push(attempt);
+      }
+      delayMs = Math.min(delayMs, attempt.renewedAt + intervalMs - now);
+    }
+    while (due.length > 0) void this.#renew(due.splice(0, this.#maxReports));
+    if (delayMs < Infinity) this.#renewWithin(delayMs);
+  }
+
+  async #renew(attempts: readonly JobAttempt[]): Promise<void> {
+    const { command, logger } = this.#connection;
+    const leases = attempts.map(({ lease }) => lease);
+    try {
+      const renewals = (await command("$jobs.renew", leases, { reserved: true })) as Renewal[];
+      for (const [index, renewal] of renewals.entries()) {
+        const attempt = attempts[index] as JobAttempt;
+        if (attempt.progress === leases[index]?.progress) attempt.progress = undefined;
+        if (renewal !== "renewed") attempt.revoke(renewal === "cancelled");
+      }
+      if (renewals.length < attempts.length) await this.#renew(attempts.slice(renewals.length));
+    } catch (error) {
+      if (isStoreError(error, "OCTOPII_TOO_LARGE"))
+        this.#maxReports = Math.max(1, attempts.length >> 1);
+      logger.debug({ error }, "Renewing job leases failed");
+    }
+  }
+}

@@ -1,0 +1,165 @@
+import { anObject, arrayOf, between, integer, type Rule, rule } from "@octopii/common";
+import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { StoreError } from "../../definition/errors.js";
+import { yearMs } from "../../definition/job-settings.js";
+import type { JobFailure, JobState } from "../../definition/jobs.js";
+import { type CallerRelease, isCallerRelease } from "../../schema/release.js";
+import { describeFailure, maxMessageChars, maxStackBytes } from "./tasks.js";
+
+// A worker uses built-in commands and queries, so its calls are batched, retried and deduplicated
+// like any other. Results and progress travel as CBOR, so that a bad one fails only its own job.
+
+export const maxResultBytes: number = 64 * 1024;
+export const maxProgressBytes = 1_024;
+/** The most attempts that one call reports or renews, or claims of one type. */
+export const maxJobsPerCall = 256;
+/** The most job types that one call claims or follows. */
+export const maxTypesPerCall = 4_096;
+
+/** Identifies an attempt to the leader. */
+export interface Lease {
+  readonly id: string;
+  readonly token: number;
+  readonly progress?: Uint8Array | undefined;
+}
+
+/** How an attempt ended. */
+export interface Ending {
+  /**
+   * `released` costs no attempt, nor does `postponed`, for which space or an index was missing.
+   * `invalid` means that the worker's schema rejected the input.
+   */
+  readonly outcome: "completed" | "failed" | "unrecoverable" | "invalid" | "released" | "postponed";
+  readonly result?: Uint8Array | undefined;
+  readonly error?: JobFailure | undefined;
+  /** The leader adds it to `error` if the job becomes a dead letter. */
+  readonly stack?: string | undefined;
+  readonly retryAfterMs?: number | undefined;
+}
+
+export type Report = Lease & Ending;
+
+/** Ends attempts, and claims jobs for the worker's free slots. */
+export interface SyncRequest {
+  readonly release: CallerRelease;
+  readonly reports: readonly Report[];
+  readonly claims: readonly (readonly [name: string, count: number])[];
+}
+
+/** The jobs of one type that a worker has claimed. */
+export interface Claim {
+  readonly name: string;
+  readonly token: number;
+  readonly leaseMs: number;
+  readonly timeoutMs: number;
+  /** A large input is null, and the worker reads it with a query. */
+  readonly jobs: [id: string, attempt: number, input: Uint8Array | null][];
+  /** Whether another claim would return a job. */
+  readonly hasMore: boolean;
+}
+
+export interface SyncResponse {
+  /** For each of the first reports, the job's new state, or null if the lease was lost. */
+  readonly states: (JobState | null)[];
+  /** Null if the worker's code is older than the leader's. */
+  readonly claims: Claim[] | null;
+}
+
+/** The response to the renewal of one lease. */
+export type Renewal = "renewed" | "cancelled" | "lost";
+
+/** Ends an attempt together with a command. */
+export interface Completion extends Lease {
+  readonly command: string;
+  readonly input: unknown;
+}
+
+export const aRetryDelay: Rule = between(0, yearMs);
+
+/** A value that cannot be decoded would fail every page of `jobs.list` that has its job. */
+function isEncoded(value: unknown, maxBytes: number): boolean {
+  if (value === undefined) return true;
+  if (!(value instanceof Uint8Array) || value.length > maxBytes) return false;
+  try {
+    decodeValue(value);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** A failure is stored outside the quota, so it must be small. */
+function isFailure(value: unknown): boolean {
+  const { message, code = "", ...rest } = Object(value);
+  const isShort = (text: unknown) => typeof text === "string" && text.length <= maxMessageChars;
+  return isShort(message) && isShort(code) && Object.keys(rest).length === 0;
+}
+
+/** Bounds the leader's work for one call. */
+export const listOf = (item: Rule, maxLength: number = maxJobsPerCall): Rule => {
+  const list = arrayOf(item);
+  const accepts = (value: unknown) => Object(value).length <= maxLength && list.accepts(value);
+  return rule(`an array of at most ${maxLength} valid items`, accepts);
+};
+
+export const aLease: Rule = rule("a lease", (value) => {
+  const { id, token, progress } = Object(value);
+  return (
+    typeof id === "string" && typeof token === "number" && isEncoded(progress, maxProgressBytes)
+  );
+});
+
+const outcomes = ["completed", "failed", "unrecoverable", "invalid", "released", "postponed"];
+const aReport = rule("a report", (value) => {
+  const { outcome, result, error = { message: "" }, stack = "", retryAfterMs = 0 } = Object(value);
+  return (
+    aLease.accepts(value) &&
+    outcomes.includes(outcome) &&
+    isEncoded(result, maxResultBytes) &&
+    isFailure(error) &&
+    typeof stack === "string" &&
+    Buffer.byteLength(stack) <= maxStackBytes &&
+    aRetryDelay.accepts(retryAfterMs)
+  );
+});
+
+const aCount = integer(1, maxJobsPerCall);
+const aClaim = rule("a claim", (claim) => aCount.accepts(Object(claim)[1]));
+const reportList = listOf(aReport);
+const claimList = listOf(aClaim, maxTypesPerCall);
+
+export const aSyncRequest: Rule = rule("a worker's request", (value) => {
+  const { release, reports, claims } = Object(value);
+  return (
+    anObject.accepts(release) &&
+    isCallerRelease(release) &&
+    reportList.accepts(reports) &&
+    claimList.accepts(claims)
+  );
+});
+
+/** The work is done even if its result cannot be stored, so that is no reason to repeat it. */
+export function toCompleted(value: unknown, maxBytes: number = maxResultBytes): Ending {
+  if (value === undefined) return { outcome: "completed" };
+  try {
+    const result = encodeValue(value, "The result");
+    if (result.length > maxBytes) throw createResultError(result.length);
+    return { outcome: "completed", result };
+  } catch (error) {
+    return { outcome: "completed", error: describeFailure(error) };
+  }
+}
+
+export const createResultError = (bytes: number): StoreError =>
+  new StoreError(
+    "OCTOPII_TOO_LARGE",
+    `The result has ${bytes} bytes, but the limit is ${maxResultBytes} or a quarter of maxEntryBytes. Store it in a table.`,
+  );
+
+export const createLeaseLostError = (id: string, isCancelled: boolean): StoreError =>
+  new StoreError(
+    "OCTOPII_STORE_LEASE_LOST",
+    isCancelled
+      ? `Job ${id} was cancelled. Stop working on it.`
+      : `This attempt of job ${id} has ended, or its lease has expired. Stop working on it. If the handler blocks the event loop, raise the job's leaseMs.`,
+  );

@@ -1,0 +1,80 @@
+import { getErrorCode, getMessageWithCause } from "@octopii/common";
+import type { Random } from "@octopii/interfaces";
+import { isStoreError } from "../../definition/errors.js";
+import { maxRetryDelayMs } from "../../definition/job-settings.js";
+import type { JobFailure } from "../../definition/jobs.js";
+
+// What jobs share with timers, whose dead letters are failed jobs.
+
+/**
+ * An id to its encoded input. A change of state does not rewrite the input, so it cannot exceed the
+ * size limit of a transaction.
+ */
+export const inputsTable = "$taskInputs";
+/** Precedes the command's name in the type of a timer's dead letter. */
+export const timerPrefix = "timer:";
+/** How long work waits if only another release may be able to run it. */
+export const otherReleaseDelayMs = 10_000;
+
+export const maxMessageChars = 1_000;
+export const maxStackBytes = 2_048;
+const timeDigits = 12;
+const idBytes = Buffer.alloc(18);
+
+/**
+ * Returns the log time followed by 96 random bits. A counter would repeat after a backup is
+ * restored, and another system would then drop a new job as a duplicate.
+ */
+export function createId(now: number, random: Random): string {
+  let at = idBytes.writeUIntBE(now, 0, timeDigits / 2);
+  while (at < idBytes.length) at = idBytes.writeUInt32BE(random.uint32(), at);
+  return idBytes.toString("hex");
+}
+
+export const getCreationTime = (id: string): number => Number.parseInt(id.slice(0, timeDigits), 16);
+
+/** Returns the delay after `attempts` have failed: exponential backoff with jitter. */
+export function getBackoffMs(retryDelayMs: number, attempts: number, random: Random): number {
+  const delayMs = Math.min(retryDelayMs * 2 ** (attempts - 1), maxRetryDelayMs);
+  return Math.ceil(delayMs * (1 - random.uint32() / 2 ** 33));
+}
+
+/** Returns bounded, encodable text for any thrown value. */
+export function describeFailure(error: unknown): JobFailure {
+  const clip = (text: string): string => Buffer.from(text.slice(0, maxMessageChars)).toString();
+  try {
+    const code = getErrorCode(error);
+    const message = clip(getMessageWithCause(error));
+    return typeof code === "string" ? { message, code: clip(code) } : { message };
+  } catch {
+    return { message: "The thrown value cannot be converted to a string." };
+  }
+}
+
+/** Returns the first frames of a thrown value's stack that fit in {@link maxStackBytes}. */
+export function describeStack(error: unknown): string | undefined {
+  try {
+    // The store's wrapper does not show where the command threw.
+    const isWrapped = isStoreError(error, "OCTOPII_STORE_HANDLER_FAILED");
+    const { stack, message } = Object((isWrapped && error.cause) || error);
+    const frames: string[] = [];
+    let bytes = 0;
+    // The message may quote another stack.
+    for (const [, frame] of stack.replace(message, "").matchAll(/^ +(at .*)/gm)) {
+      const encoded = Buffer.from(frame);
+      bytes += encoded.length + 1;
+      if (bytes > maxStackBytes) break;
+      frames.push(encoded.toString());
+    }
+    return frames.join("\n") || undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Leaves the stack out if it exceeds `maxBytes`, so that the dead letter fits in an entry. */
+export const addStack = (
+  failure: JobFailure,
+  stack: string | undefined,
+  maxBytes: number,
+): JobFailure => (stack && Buffer.byteLength(stack) <= maxBytes ? { ...failure, stack } : failure);

@@ -1,0 +1,73 @@
+import { types } from "node:util";
+import { aString, boolean, checkArgument, checkOptions, rule } from "@octopii/common";
+import type { Random } from "@octopii/interfaces";
+import { encodeValue } from "../../data/encoding/values.js";
+import { maxReservedInputBytes, reservedIdSuffix } from "../../data/machine/data-size.js";
+import type { TimerOptions } from "../../definition/timers.js";
+import type { Transaction } from "../../execution/executor/transaction.js";
+import { createId, inputsTable } from "../jobs/tasks.js";
+import { getQueue, type Task, type TaskKey, tasksTable, timersTable } from "./queue.js";
+
+const timerRules = {
+  key: aString,
+  reserved: boolean,
+  afterMs: rule("a finite number", Number.isFinite),
+  at: rule("a Date or milliseconds since the epoch", (value) =>
+    Number.isFinite(types.isDate(value) ? value.getTime() : value),
+  ),
+};
+const oneDueTime = rule("an object with a key and either afterMs or at", (value) => {
+  const { key, afterMs, at } = Object(value);
+  return key !== undefined && (afterMs === undefined) !== (at === undefined);
+});
+
+/** Stores a timer, replacing the one with the same key. The caller has validated the command. */
+export function scheduleTimer(
+  tx: Transaction,
+  random: Random,
+  timer: TimerOptions,
+  command: string,
+  input: unknown,
+): void {
+  checkOptions("schedule()", timer, timerRules, "timer");
+  checkArgument("schedule()", "timer", timer, oneDueTime);
+  const { key } = timer;
+  const date = timer.at === undefined ? {} : { at: Math.ceil(Number(timer.at)) };
+  const dueAt = date.at === undefined ? tx.now + (timer.afterMs ?? 0) : date.at + tx.timeOffsetMs;
+  const task = { name: command, key, attempts: 0, ...date };
+  const queue = getQueue(task);
+  const bytes = encodeValue(input, `The input of ${command}`);
+  // A handler that catches an error from here must not commit half of a timer.
+  tx.attempt(() => {
+    cancelTimer(tx, key);
+    const isReserved =
+      timer.reserved === true && bytes.length <= maxReservedInputBytes && isEmpty(tx, queue);
+    const id = createId(tx.now, random) + (isReserved ? reservedIdSuffix : "");
+    const taskKey: TaskKey = [queue, Math.ceil(dueAt), id];
+    tx.table<TaskKey>(timersTable).set(key, taskKey);
+    tx.table<Uint8Array>(inputsTable).set(id, bytes);
+    tx.table<Task, TaskKey>(tasksTable).set(taskKey, task);
+  });
+}
+
+/** Deletes a timer, and returns whether it existed. */
+export function cancelTimer(tx: Transaction, key: string): boolean {
+  checkArgument("cancel()", "key", key, aString);
+  const timers = tx.table<TaskKey>(timersTable);
+  const taskKey = timers.get(key);
+  if (taskKey === undefined) return false;
+  return tx.attempt(() => {
+    tx.table<Task, TaskKey>(tasksTable).delete(taskKey);
+    tx.table(inputsTable).delete(taskKey[2]);
+    return timers.delete(key);
+  });
+}
+
+/** Queues a dead letter again. It does not get its key back, which a newer timer may have. */
+export function retryTimer(tx: Transaction, id: string, command: string, key: string): void {
+  const task = { name: command, key, attempts: 0 };
+  tx.table<Task, TaskKey>(tasksTable).set([getQueue(task), tx.now, id], task);
+}
+
+const isEmpty = (tx: Transaction, queue: string): boolean =>
+  tx.table<Task, TaskKey>(tasksTable).keys({ prefix: [queue], limit: 1 }).length === 0;

@@ -1,0 +1,53 @@
+import type { ClientDependencies } from "@octopii/core/client";
+import { defaultPageRows } from "../../data/tables/row-range.js";
+import type { AdminClient, RowPage } from "../../definition/admin.js";
+import { isStoreError } from "../../definition/errors.js";
+import { editCommand } from "../../execution/requests/batch.js";
+import { createTimerClient } from "../../features/timers/timer-client.js";
+import { type ConnectOptions, openConnection } from "../../remote/client/connect.js";
+import type { SizeStep } from "./read-rows.js";
+
+/**
+ * Creates a client that inspects and repairs any store. It accepts every schema version unless
+ * `options.version` is given. Reading needs only the `read-only` role.
+ * @throws {TypeError} as `connect`.
+ */
+export function connectAdmin(
+  options: ConnectOptions,
+  dependencies: Partial<ClientDependencies> = {},
+): AdminClient {
+  const { live: _, ...connection } = openConnection({ version: "any", ...options }, dependencies);
+  const { command, query } = connection;
+  return {
+    ...connection,
+    timers: createTimerClient(command, query),
+    describe: (limits) => query("$data.describe", undefined, limits) as never,
+    get: (table, key, limits) => query("$data.get", [table, key], limits) as never,
+    async scan(selection, limits) {
+      for (let request = selection; ; ) {
+        try {
+          return (await query("$data.scan", request, limits)) as RowPage;
+        } catch (error) {
+          // Rows that each fit in a response may together exceed its bytes or its items.
+          const limit = (request?.limit ?? defaultPageRows) >> 1;
+          if (limit === 0 || !isStoreError(error) || !/^The result /.test(error.message))
+            throw error;
+          request = { ...selection, limit };
+        }
+      }
+    },
+    edit: (edits, limits) => command(editCommand, edits, limits) as never,
+    check: (edits, limits) => query("$data.check", edits, limits) as never,
+    async measure(table, index, limits) {
+      const size = { rows: 0, bytes: 0 };
+      let next: string | undefined;
+      do {
+        const step = (await query("$data.measure", [table, index, next], limits)) as SizeStep;
+        size.rows += step[0];
+        size.bytes += step[1];
+        next = step[2];
+      } while (next !== undefined);
+      return size;
+    },
+  };
+}

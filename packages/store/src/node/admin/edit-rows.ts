@@ -1,0 +1,154 @@
+import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import {
+  anObject,
+  anything,
+  aString,
+  describeCause,
+  findOptionsError,
+  rule,
+} from "@octopii/common";
+import { decodeStored } from "../../data/encoding/expiry.js";
+import { decodeKey, encodeKey, formatKey } from "../../data/encoding/keys.js";
+import {
+  findOwner,
+  isExclusive,
+  isPresent,
+  toIndexEntry,
+} from "../../data/tables/index-entries.js";
+import type { EditCheck, RowEdit } from "../../definition/admin.js";
+import type { Tables } from "../../definition/context.js";
+import { isStoreError, StoreError, StoreRejection } from "../../definition/errors.js";
+import type { Key } from "../../definition/table.js";
+import { aTtl } from "../../definition/ttl-rule.js";
+import { shorten } from "../../definition/validate.js";
+import { Overlay } from "../../execution/executor/overlay.js";
+import {
+  OverlayTransaction,
+  type ReadTransaction,
+  type Transaction,
+} from "../../execution/executor/transaction.js";
+import { createRowReader } from "./read-rows.js";
+
+const maxEdits = 1_000;
+const editRules = {
+  table: aString,
+  key: anything,
+  value: anything,
+  ttlMs: aTtl,
+  expiresAt: rule("a time", (value) => typeof value === "number" && !Number.isNaN(value)),
+  expected: anObject,
+};
+
+/** Implements `AdminClient.edit`. The caller rolls back if it throws. */
+export function editRows(tx: Transaction, tables: Tables, edits: readonly RowEdit[]): number {
+  validateList(edits);
+  const { writeCount } = tx;
+  for (const [position, edit] of edits.entries()) {
+    try {
+      validateEdit(tx, tables, edit);
+      const { table, key, expected } = edit;
+      const value = expected && tx.table<unknown, Key>(table).get(key);
+      if (expected !== undefined && !isDeepStrictEqual(value, expected.value)) {
+        const message = `Row ${formatKey(key)} of table ${table} does not have the expected value. Read it again.`;
+        throw new StoreRejection("CONDITION_FAILED", { position, value }, message);
+      }
+      applyEdit(tx, tables, edit);
+    } catch (error) {
+      if (!isStoreError(error, "OCTOPII_STORE_INVALID_VALUE")) throw error;
+      const message = `Row ${formatKey(edit.key)} is invalid. ${error.message}`;
+      throw new StoreError(error.code, message, { details: { ...error.details, position } });
+    }
+  }
+  return tx.writeCount === writeCount ? tx.revision - 1 : tx.revision;
+}
+
+/** Implements `AdminClient.check`. It tries each edit on an overlay that it then discards. */
+export function checkEdits(
+  view: ReadTransaction,
+  tables: Tables,
+  edits: readonly RowEdit[],
+  maxBytes: number,
+): EditCheck[] {
+  validateList(edits);
+  const overlay = new Overlay({ rows: view.reader, catalog: view.catalog });
+  return edits.map((edit) => {
+    const tx = new OverlayTransaction(overlay, view.now, view.revision, maxBytes);
+    try {
+      validateEdit(tx, tables, edit);
+      // Whether another row's entry is in the way depends on the edits before this one.
+      for (let owner = tryEdit(tx, tables, edit); owner !== undefined; ) {
+        tx.table<unknown, Key>(edit.table).delete(owner);
+        owner = tryEdit(tx, tables, edit);
+      }
+      return { uniqueEntries: [...listUniqueEntries(view, tx, edit)] };
+    } catch (error) {
+      if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;
+      return {
+        error: isStoreError(error) ? error.message : describeCause(error),
+        uniqueEntries: [],
+      };
+    } finally {
+      overlay.clear();
+    }
+  });
+}
+
+/** Returns the key of a row that has one of the edit's unique entries, if it therefore failed. */
+function tryEdit(tx: Transaction, tables: Tables, edit: RowEdit): Key | undefined {
+  try {
+    applyEdit(tx, tables, edit);
+    return undefined;
+  } catch (error) {
+    if (error instanceof StoreRejection && error.code === "UNIQUE_VIOLATION") return error.data.key;
+    throw error;
+  }
+}
+
+function* listUniqueEntries(
+  before: ReadTransaction,
+  after: ReadTransaction,
+  { table, key }: RowEdit,
+): Generator<EditCheck["uniqueEntries"][number]> {
+  const rowKey = encodeKey(table, key);
+  const stored = after.reader.get(rowKey);
+  if (stored === undefined) return;
+  for (const index of before.catalog.tables.get(table)?.indexes ?? []) {
+    const entry = index.isUnique && toIndexEntry(table, index, rowKey, decodeStored(stored));
+    if (!entry || entry instanceof Error || !isExclusive(index, entry.values)) continue;
+    const id = createHash("sha256").update(entry.key, "latin1").digest("base64url").slice(0, 22);
+    const owner = findOwner(before, table, entry.key);
+    const isTaken = owner !== undefined && owner !== rowKey && isPresent(before, owner);
+    yield { index: index.name, id, ...(isTaken && { owner: decodeKey(owner) }) };
+  }
+}
+
+function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
+  const { table, key, value, expiresAt } = edit;
+  const rows = tx.table<unknown, Key>(table, tables[table]);
+  const ttlMs = expiresAt === undefined ? edit.ttlMs : expiresAt + tx.timeOffsetMs - tx.now;
+  if (value === undefined || (ttlMs !== undefined && ttlMs <= 0)) rows.delete(key);
+  else rows.set(key, value, { ttlMs });
+}
+
+function validateList(edits: unknown): void {
+  if (!Array.isArray(edits) || edits.length > maxEdits)
+    throw invalid(`The edits must be an array of at most ${maxEdits}. Send them in batches.`);
+}
+
+/** The rows of a table that the code no longer defines can only be deleted. */
+function validateEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
+  const error = findOptionsError("edit()", edit ?? null, editRules);
+  if (error !== null) throw invalid(error.message);
+  const { table, value } = edit;
+  if (table?.[0] === "$" || tables[table]?.isSystem)
+    throw invalid(`${shorten(table)} is a system table, which is read-only.`);
+  if (Object.hasOwn(tables, table)) return;
+  createRowReader(tx, tables).validateTable(table);
+  if (value === undefined) return;
+  const message = `The leader's code does not define the table ${table}, so its rows can only be deleted.`;
+  throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+}
+
+const invalid = (message: string): StoreError =>
+  new StoreError("OCTOPII_STORE_INVALID_INPUT", message);

@@ -1,0 +1,172 @@
+import { CoreError, readBackupState, type StorageDependencies, verifyBackup } from "@octopii/core";
+import { systemScheduler } from "@octopii/system";
+import { decodeStored, getExpiry } from "../../data/encoding/expiry.js";
+import { decodeKey, encodeKey, getTableName, indexTablePrefix } from "../../data/encoding/keys.js";
+import { readValue } from "../../data/encoding/values.js";
+import type { Engine, EngineReader } from "../../data/engine/engine.js";
+import { memoryEngine } from "../../data/engine/memory-engine.js";
+import { catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
+import { readSnapshot } from "../../data/machine/snapshot.js";
+import { type Head, headKey } from "../../data/machine/store-machine.js";
+import { toRowKey } from "../../data/tables/index-entries.js";
+import type { BackupReader, RowPage, RowSelection, TableSize } from "../../definition/admin.js";
+import type { Key } from "../../definition/table.js";
+import { ReadView } from "../../execution/executor/transaction.js";
+import { RowReader } from "./read-rows.js";
+
+type StoredRow = [rowKey: string, stored: Uint8Array];
+type ReadRows = () => AsyncIterable<StoredRow[]>;
+
+/** More than a page holds. */
+const maxWindowBytes = 2 * 1024 * 1024;
+
+/**
+ * Opens a store's backup file without a cluster or the store's code. It also shows the rows that
+ * have expired since.
+ * @throws {CoreError} `BACKUP_INVALID`, or `STATE_MACHINE_MISMATCH` if it is not of a store.
+ */
+export async function openBackup(
+  path: string,
+  dependencies: StorageDependencies = {},
+): Promise<BackupReader> {
+  const { stateMachine } = await verifyBackup(path, dependencies);
+  if (!stateMachine?.startsWith("store/")) {
+    const message = `${path} is a backup of ${stateMachine ?? "an unnamed state machine"}, which has no tables. Use a backup of a store.`;
+    throw new CoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
+  }
+  const { scheduler = systemScheduler } = dependencies;
+  const readRows = () => readSnapshot(readBackupState(path, dependencies), scheduler);
+  const backup = new Backup(readRows, await summarize(readRows));
+  return {
+    describe: async () => ({
+      name: stateMachine.slice("store/".length),
+      revision: backup.view().revision,
+      tables: backup.reader().describe([...backup.sizes.keys()]),
+      commands: [],
+      queries: [],
+    }),
+    async measure(table, index) {
+      const [from] = backup.reader().getRange(table, index);
+      return backup.sizes.get(getTableName(from)) ?? { rows: 0, bytes: 0 };
+    },
+    get: (table, key) => backup.get(table, key),
+    scan: (selection) => backup.scan(selection),
+    rows: (tables) => backup.rows(tables),
+  };
+}
+
+interface Summary {
+  /** By table. That of an index counts only its entries. */
+  readonly sizes: ReadonlyMap<string, TableSize>;
+  /** The head and the settings, which every read needs. */
+  readonly settings: readonly StoredRow[];
+}
+
+async function summarize(readRows: ReadRows): Promise<Summary> {
+  const sizes = new Map<string, { rows: number; bytes: number }>();
+  const settings: StoredRow[] = [];
+  for await (const batch of readRows())
+    for (const [rowKey, stored] of batch) {
+      const table = getTableName(rowKey);
+      if (table === "$settings" || rowKey === headKey) settings.push([rowKey, stored.slice()]);
+      if (table.startsWith(indexTablePrefix) && rowKey[table.length + 1] !== "e") continue;
+      const size = sizes.get(table) ?? { rows: 0, bytes: 0 };
+      sizes.set(table, size);
+      size.rows++;
+      size.bytes += rowKey.length + stored.length;
+    }
+  return { sizes, settings };
+}
+
+/** Copies the few rows that a call needs into an engine, and reads them as a node would. */
+class Backup {
+  readonly sizes: Summary["sizes"];
+  readonly #settings: Summary["settings"];
+  readonly #readRows: ReadRows;
+
+  constructor(readRows: ReadRows, { sizes, settings }: Summary) {
+    this.sizes = sizes;
+    this.#settings = settings;
+    this.#readRows = readRows;
+  }
+
+  view(rows: EngineReader = this.#load([])): ReadView {
+    const { revision = 0 } = readValue<Head>(rows, headKey) ?? {};
+    return new ReadView({ rows, catalog: decodeCatalog(rows.get(catalogKey)) }, 0, revision);
+  }
+
+  reader(rows?: EngineReader): RowReader {
+    return new RowReader(this.view(rows), (table) => this.sizes.has(table));
+  }
+
+  async get(table: string, key: Key): ReturnType<BackupReader["get"]> {
+    this.reader().validateTable(table);
+    const rowKey = encodeKey(table, key);
+    const rows = await this.#readWindow([rowKey, `${rowKey}\0`, false], 1);
+    return this.reader(this.#load(rows)).get(table, key);
+  }
+
+  async scan(selection: RowSelection): Promise<RowPage> {
+    // A run without rows validates the selection, and shows which row keys it covers.
+    const empty = this.#load([]);
+    let range: Parameters<EngineReader["range"]> | undefined;
+    const probe: EngineReader = {
+      get: (key) => empty.get(key),
+      range(...bounds) {
+        range ??= bounds;
+        return [];
+      },
+    };
+    const page = this.reader(probe).scan(selection);
+    if (range === undefined) return page;
+    const { table, index, limit = 100 } = selection;
+    const rows = await this.#readWindow(range, limit + 1);
+    if (index !== undefined) {
+      const wanted = new Set(rows.map(([, pointer]) => toRowKey(table, pointer)));
+      for await (const batch of this.#readRows())
+        for (const [key, stored] of batch) if (wanted.has(key)) rows.push([key, stored.slice()]);
+    }
+    return this.reader(this.#load(rows)).scan(selection);
+  }
+
+  async *rows(tables?: readonly string[]): ReturnType<BackupReader["rows"]> {
+    for (const table of tables ?? []) this.reader().validateTable(table);
+    const { timeOffsetMs } = this.view();
+    for await (const batch of this.#readRows())
+      for (const [rowKey, stored] of batch) {
+        const table = getTableName(rowKey);
+        if (!(tables?.includes(table) ?? table[0] !== "$")) continue;
+        const row = { table, key: decodeKey(rowKey), value: decodeStored(stored) };
+        const expiresAt = getExpiry(stored) - timeOffsetMs;
+        yield expiresAt === Infinity ? row : { ...row, expiresAt };
+      }
+  }
+
+  /** Returns the first rows of a range, or its last ones if `reverse` is set. */
+  async #readWindow(
+    [from, to, reverse]: Parameters<EngineReader["range"]>,
+    limit: number,
+  ): Promise<StoredRow[]> {
+    const rows: StoredRow[] = [];
+    let bytes = 0;
+    const measure = (index: number): number => rows.at(index)?.[1].length ?? 0;
+    // The row after a page decides whether it has a cursor, so the rows at the ends do not count.
+    const isFull = () =>
+      rows.length > limit || bytes - measure(0) - measure(1) - measure(-1) > maxWindowBytes;
+    for await (const batch of this.#readRows())
+      for (const [rowKey, stored] of batch) {
+        if (rowKey < from) continue;
+        if (rowKey >= to || (!reverse && isFull())) return rows;
+        rows.push([rowKey, stored.slice()]);
+        bytes += stored.length;
+        while (reverse && isFull()) bytes -= (rows.shift() as StoredRow)[1].length;
+      }
+    return rows;
+  }
+
+  #load(rows: readonly StoredRow[]): Engine {
+    const engine = memoryEngine();
+    for (const [rowKey, stored] of [...this.#settings, ...rows]) engine.put(rowKey, stored);
+    return engine;
+  }
+}

@@ -1,0 +1,165 @@
+import { anything, aString, boolean, checkArgument, checkOptions, integer } from "@octopii/common";
+import {
+  decodeKey,
+  encodeKey,
+  endOfKeys,
+  getPrefixRange,
+  getTableName,
+} from "../../data/encoding/keys.js";
+import type { EngineReader } from "../../data/engine/engine.js";
+import type { StoredIndex } from "../../data/machine/catalog.js";
+import { getEntryPrefix, getIndexStatus } from "../../data/tables/index-entries.js";
+import { RowIndex } from "../../data/tables/row-index.js";
+import { maxReadRows } from "../../data/tables/row-range.js";
+import type { Row, RowPage, RowSelection, TableDescription } from "../../definition/admin.js";
+import type { Tables } from "../../definition/context.js";
+import { StoreError } from "../../definition/errors.js";
+import type { Key } from "../../definition/table.js";
+import { shorten } from "../../definition/validate.js";
+import type { ReadTransaction } from "../../execution/executor/transaction.js";
+
+/** One step of measuring a table or an index. `next` is the row key at which to continue. */
+export type SizeStep = [rows: number, bytes: number, next: string | undefined];
+
+/** The others have no CBOR values, or have the results of other callers' commands. */
+const visibleSystemTables = /^\$(job\w*|task\w*|timers|settings|attempts)$/;
+const maxStepRows = 8_192;
+const maxStepBytes = 4 * 1024 * 1024;
+
+const selectionRules = {
+  ...{ table: aString, index: aString, cursor: aString, reverse: boolean },
+  ...{ prefix: anything, gt: anything, gte: anything, lt: anything, lte: anything },
+  limit: integer(1, 1_000),
+};
+
+const isVisible = (table: string): boolean => table[0] !== "$" || visibleSystemTables.test(table);
+
+/** Returns the names of the tables that have rows. */
+export function listStoredTables(reader: EngineReader): string[] {
+  const names: string[] = [];
+  for (let from = ""; ; ) {
+    const [first] = reader.range(from, endOfKeys, false, true);
+    if (first === undefined) return names;
+    names.push(getTableName(first[0]));
+    from = getPrefixRange(getTableName(first[0]))[1];
+  }
+}
+
+/** Reads rows for an operator. It takes indexes from the catalog, so it needs no definition. */
+export class RowReader {
+  readonly #view: ReadTransaction;
+  readonly #hasTable: (table: string) => boolean;
+
+  /** @param hasTable - Whether a table exists although it may have no rows. */
+  constructor(view: ReadTransaction, hasTable: (table: string) => boolean) {
+    this.#view = view;
+    this.#hasTable = hasTable;
+  }
+
+  describe(names: readonly string[], tables?: Tables): TableDescription[] {
+    const view = this.#view;
+    const describeIndex = (table: string, index: StoredIndex) => {
+      const { name, fields, isUnique } = index;
+      return { name, fields, isUnique, ...getIndexStatus(view, table, index) };
+    };
+    return [...new Set(names)]
+      .filter(isVisible)
+      .sort()
+      .map((name) => ({
+        name,
+        isSystem: name[0] === "$" || tables?.[name]?.isSystem === true,
+        indexes:
+          view.catalog.tables.get(name)?.indexes.map((one) => describeIndex(name, one)) ?? [],
+      }));
+  }
+
+  get(table: string, key: Key): Row | undefined {
+    this.validateTable(table);
+    const value = this.#view.table<unknown, Key>(table).get(key);
+    return value === undefined ? undefined : this.#toRow(table, key, value);
+  }
+
+  scan(selection: RowSelection): RowPage {
+    checkOptions("scan()", selection, selectionRules, "selection");
+    const { table, index, cursor, ...bounds } = selection;
+    this.validateTable(table);
+    // A scan also passes the expired rows that are not deleted yet.
+    this.#view.rowsLeft = maxReadRows;
+    const page =
+      index === undefined
+        ? this.#scanKeys(table, bounds, cursor)
+        : new RowIndex(table, this.#view, this.#findIndex(table, index)).page({
+            ...bounds,
+            cursor,
+          });
+    const rows = page.entries.map(({ key, value }) => this.#toRow(table, key, value));
+    return { rows, cursor: page.cursor };
+  }
+
+  /** Returns the row keys `from <= rowKey < to` of a table, or of the entries of its index. */
+  getRange(table: string, index: string | undefined): [from: string, to: string] {
+    this.validateTable(table);
+    if (index === undefined) return getPrefixRange(table);
+    const from = getEntryPrefix(this.#findIndex(table, index).id);
+    return [from, from + endOfKeys];
+  }
+
+  measure(table: string, index: string | undefined, start = ""): SizeStep {
+    checkArgument("measure()", "start", start, aString);
+    const [first, to] = this.getRange(table, index);
+    const from = start > first ? start : first;
+    let [rows, bytes] = [0, 0];
+    for (const [key, value] of from < to ? this.#view.reader.range(from, to, false, true) : []) {
+      if (rows === maxStepRows || bytes >= maxStepBytes) return [rows, bytes, key];
+      rows++;
+      bytes += key.length + value.length;
+    }
+    return [rows, bytes, undefined];
+  }
+
+  /** @throws {StoreError} `UNKNOWN_NAME`. */
+  validateTable(table: string): void {
+    checkArgument("The call", "table", table, aString);
+    if (/^\$?[\w.-]{1,64}$/.test(table) && isVisible(table)) {
+      if (this.#hasTable(table)) return;
+      const [first] = this.#view.reader.range(...getPrefixRange(table), false, true);
+      if (first !== undefined) return;
+    }
+    const message = `The store has no table named "${shorten(table)}". List its tables with "octopii data tables".`;
+    throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+  }
+
+  #scanKeys(table: string, bounds: object, cursor: string | undefined) {
+    const after = cursor === undefined ? undefined : decodeCursor(table, cursor);
+    const page = this.#view.table<unknown, Key>(table).page({ ...bounds, cursor: after });
+    const rowKey = page.cursor === undefined ? undefined : encodeKey(table, page.cursor);
+    return { ...page, cursor: rowKey && Buffer.from(rowKey, "latin1").toString("base64url") };
+  }
+
+  #findIndex(table: string, name: string): StoredIndex {
+    const { indexes = [] } = this.#view.catalog.tables.get(table) ?? {};
+    // During a deploy that changes an index, the old and the new one have the same name.
+    const named = indexes.filter((index) => index.name === name);
+    const found = named.findLast(({ state }) => state === "ready") ?? named.at(-1);
+    if (found !== undefined) return found;
+    const names = indexes.map((index) => index.name).join(", ") || "none";
+    const message = `Table ${table} has no index named "${shorten(String(name))}". Its indexes are: ${names}.`;
+    throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
+  }
+
+  #toRow(table: string, key: Key, value: unknown): Row {
+    const expiresAt = this.#view.table<unknown, Key>(table).getExpiry(key) as number;
+    return expiresAt === Infinity ? { key, value } : { key, value, expiresAt };
+  }
+}
+
+/** Returns the reader for a node whose code defines `tables`. */
+export const createRowReader = (view: ReadTransaction, tables: Tables): RowReader =>
+  new RowReader(view, (table) => Object.hasOwn(tables, table));
+
+function decodeCursor(table: string, cursor: string): Key {
+  const rowKey = Buffer.from(cursor, "base64url").toString("latin1");
+  if (rowKey.startsWith(`${table}\0`) && rowKey.length > table.length + 1) return decodeKey(rowKey);
+  const message = `The cursor is not from table ${table}. Start again at the first page.`;
+  throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+}

@@ -1,0 +1,342 @@
+import { getErrorMessage, onAbort, PendingWork, toHex } from "@octopii/common";
+import { RetryState } from "@octopii/core/client";
+import type { Clock, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
+import { isStoreError, StoreError, toStoreError } from "../../definition/errors.js";
+import { isStoreRejection } from "../../definition/store.js";
+import {
+  type Batch,
+  type BatchResponse,
+  type Call,
+  getCallSize,
+  getResponseSize,
+  isFailure,
+  maxBatchBytes,
+  maxBatchCalls,
+  type Result,
+  unpack,
+} from "../../execution/requests/batch.js";
+import { decodeError } from "../../execution/requests/wire-error.js";
+
+/**
+ * Makes one attempt. An error's `outcome` is `failed` only if the batch can no longer run.
+ * `TOO_LARGE` refers to the first call alone.
+ */
+export type SendBatch = (batch: Batch, timeoutMs: number) => Promise<BatchResponse>;
+
+export interface BatcherDependencies {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+}
+
+interface PendingCall {
+  readonly call: Call;
+  readonly signal: AbortSignal | undefined;
+  readonly resolve: (value: unknown) => void;
+  readonly reject: (error: unknown) => void;
+  readonly stopListening: (() => void) | undefined;
+}
+
+/** Calls that share a deadline, from the turn in which they are made until they settle. */
+interface Group {
+  calls: PendingCall[];
+  /** The calls and bytes that the group counts against the limits until it ends. */
+  count: number;
+  bytes: number;
+  readonly deadline: number;
+  /** A later retry could still be in flight at the deadline, which makes `failed` `unknown`. */
+  readonly lastRetryAt: number;
+  timer: Timer | null;
+  retryTimer: Timer | null;
+  /** Null until `calls` have been sent. */
+  batch: Batch | null;
+  isSending: boolean;
+  /** The history of the attempts to send `batch`. */
+  retries: RetryState;
+  /** The attempts that had no response, including those of the group's earlier batches. */
+  lostAttempts: number;
+  /** Doubles when it expires, so that a slow batch can finish. */
+  attemptTimeoutMs: number;
+}
+
+const maxPendingCalls = 100_000;
+const maxPendingBytes = 256 * 1024 * 1024;
+/**
+ * Further batches wait here, so that one batcher's backlog cannot fill the RPC connection that it
+ * shares with the others. The bytes are what the leader has in flight in the log, or for queries
+ * the responses that a node has to queue.
+ */
+const maxSendingBatches = 512;
+const maxSendingBytes = 4 * 1024 * 1024;
+/** The delay before a batch whose time the leader did not accept is sent with the store time. */
+const correctedTimeDelayMs = 50;
+/** About one election. A node that has lost power closes no connections. */
+const firstAttemptTimeoutMs = 2_000;
+const maxRetryMarginMs = 250;
+
+/**
+ * Sends the calls of each event-loop turn in batches, and retries a batch until its deadline. This
+ * is the only retry loop of a store call. It is safe because the leader deduplicates batches.
+ */
+export class Batcher {
+  readonly #send: SendBatch;
+  readonly #isReadOnly: boolean;
+  readonly #maxBytes: number;
+  readonly #maxSendingBytes: number;
+  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
+  readonly #idPrefix: string;
+  /** The groups that still accept calls, by timeout. */
+  readonly #open = new Map<number, Group>();
+  readonly #groups = new Set<Group>();
+  /** The groups that wait for room among the batches in flight, in order. */
+  readonly #waiting = new Set<Group>();
+  readonly #work = new PendingWork();
+  #sequence = 0;
+  #pendingCalls = 0;
+  #pendingBytes = 0;
+  #sendingBatches = 0;
+  #sendingBytes = 0;
+  /** The expected size of a response to queries. It rises at once and falls gradually. */
+  #responseBytes = 0;
+  /** The store time minus the monotonic clock, as of the last response. */
+  #timeOffset: number;
+  #isClosed = false;
+
+  /**
+   * @param isReadOnly - Whether the calls are queries, whose outcome is never `unknown`.
+   * @param frameBytes - The size of the largest batch. An RPC connection queues four of them.
+   */
+  constructor(
+    send: SendBatch,
+    isReadOnly: boolean,
+    frameBytes: number,
+    { clock, scheduler, random }: BatcherDependencies,
+  ) {
+    this.#send = send;
+    this.#isReadOnly = isReadOnly;
+    this.#maxBytes = Math.min(maxBatchBytes, frameBytes);
+    this.#maxSendingBytes = Math.min(maxSendingBytes, frameBytes);
+    this.#clock = clock;
+    this.#scheduler = scheduler;
+    this.#idPrefix = toHex(random.bytes(12));
+    this.#timeOffset = clock.wallTime() - clock.now();
+  }
+
+  /** @throws {StoreError} `CLOSED` or `BUSY`, synchronously. */
+  add(call: Call, timeoutMs: number, signal: AbortSignal | undefined): Promise<unknown> {
+    if (this.#isClosed) throw createClosedError("failed");
+    if (this.#pendingCalls >= maxPendingCalls || this.#pendingBytes >= maxPendingBytes) {
+      const message = `${this.#pendingCalls} calls with ${this.#pendingBytes} bytes are pending. Wait for some of them, then retry.`;
+      throw new StoreError("OCTOPII_BUSY", message);
+    }
+    const bytes = getCallSize(call);
+    const open = this.#open.get(timeoutMs);
+    const hasRoom = open && open.count < maxBatchCalls && open.bytes + bytes <= this.#maxBytes;
+    const group = hasRoom ? open : this.#openGroup(timeoutMs);
+    group.bytes += bytes;
+    this.#pendingBytes += bytes;
+    this.#pendingCalls++;
+    group.count++;
+    return new Promise((resolve, reject) => {
+      const stopListening = signal && onAbort(signal, reject);
+      group.calls.push({ call, signal, resolve, reject, stopListening });
+    });
+  }
+
+  /** Rejects later calls, and resolves when the pending ones have settled. */
+  drain(): Promise<void> {
+    this.#isClosed = true;
+    return this.#work.waitUntilIdle();
+  }
+
+  /** Rejects the pending calls and all later ones. */
+  close(): void {
+    this.#isClosed = true;
+    for (const group of this.#groups) this.#end(group, createClosedError(this.#getOutcome(group)));
+  }
+
+  #openGroup(timeoutMs: number): Group {
+    const group: Group = {
+      calls: [],
+      count: 0,
+      bytes: 0,
+      deadline: this.#clock.now() + timeoutMs,
+      lastRetryAt: this.#clock.now() + Math.max(0.9 * timeoutMs, timeoutMs - maxRetryMarginMs),
+      timer: this.#scheduler.setTimer(timeoutMs, () => this.#timeOut(group, timeoutMs)),
+      retryTimer: null,
+      batch: null,
+      isSending: false,
+      retries: new RetryState(true),
+      lostAttempts: 0,
+      attemptTimeoutMs: firstAttemptTimeoutMs,
+    };
+    this.#open.set(timeoutMs, group);
+    this.#groups.add(group);
+    this.#work.begin();
+    this.#scheduler.nextTurn(() => {
+      if (this.#open.get(timeoutMs) === group) this.#open.delete(timeoutMs);
+      this.#enqueue(group);
+    });
+    return group;
+  }
+
+  #enqueue(group: Group): void {
+    this.#waiting.add(group);
+    this.#sendWaiting();
+  }
+
+  #sendWaiting(): void {
+    for (const group of this.#waiting) {
+      // Two batches are in flight even with the largest responses, so both sides stay busy.
+      const bytes = Math.max(group.bytes, Math.min(this.#responseBytes, this.#maxSendingBytes / 2));
+      const isFull =
+        this.#sendingBatches >= maxSendingBatches ||
+        (this.#sendingBatches > 0 && this.#sendingBytes + bytes > this.#maxSendingBytes);
+      if (isFull) return;
+      this.#waiting.delete(group);
+      this.#sendingBatches++;
+      this.#sendingBytes += bytes;
+      void this.#attempt(group).then(() => {
+        this.#sendingBatches--;
+        this.#sendingBytes -= bytes;
+        this.#sendWaiting();
+      });
+    }
+  }
+
+  async #attempt(group: Group): Promise<void> {
+    const startedAt = this.#clock.now();
+    if (!this.#groups.has(group) || startedAt >= group.deadline) return;
+    group.batch ??= this.#createBatch(group, startedAt);
+    if (group.calls.length === 0) return this.#end(group, null);
+    const timeoutMs = Math.min(group.attemptTimeoutMs, group.deadline - startedAt);
+    const batch = group.lostAttempts > 0 ? { ...group.batch, isSuspect: true } : group.batch;
+    group.isSending = true;
+    try {
+      const response = await this.#send(batch, timeoutMs);
+      group.isSending = false;
+      if (this.#groups.has(group)) this.#receive(group, response);
+    } catch (error) {
+      group.isSending = false;
+      if (!this.#groups.has(group)) return;
+      const delayMs = group.retries.recordFailure(error);
+      if (!group.retries.mayHaveRun && isStoreError(error, "OCTOPII_TOO_LARGE"))
+        return this.#rejectFirst(group, error);
+      if (delayMs === null) return this.#end(group, toStoreError(error, this.#getOutcome(group)));
+      if (Object(error).outcome !== "failed") group.lostAttempts++;
+      // Queries commit nothing, so only their caller can bound the nodes that they end.
+      if (this.#isReadOnly && group.lostAttempts > 1)
+        return this.#end(group, createLostError(error));
+      if (this.#isReadOnly && group.lostAttempts > 0) group.attemptTimeoutMs = Infinity;
+      if (this.#clock.now() - startedAt >= 0.75 * timeoutMs) group.attemptTimeoutMs *= 2;
+      this.#retry(group, delayMs);
+    }
+  }
+
+  #rejectFirst(group: Group, error: unknown): void {
+    const first = group.calls.shift();
+    first?.stopListening?.();
+    first?.reject(error);
+    group.batch = null;
+    this.#enqueue(group);
+  }
+
+  #retry(group: Group, delayMs: number): void {
+    // A batch that cannot have run is replaced, which drops aborted calls and renews its time.
+    if (!group.retries.mayHaveRun) group.batch = null;
+    if (!group.retries.mayHaveRun && this.#clock.now() + delayMs > group.lastRetryAt) return;
+    group.retryTimer = this.#scheduler.setTimer(delayMs, () => this.#enqueue(group));
+  }
+
+  #createBatch(group: Group, now: number): Batch {
+    group.calls = group.calls.filter(({ signal }) => !signal?.aborted);
+    return {
+      id: this.#idPrefix + (this.#sequence++).toString(36),
+      time: Math.ceil(now + this.#timeOffset),
+      calls: group.calls.map(({ call }) => call),
+    };
+  }
+
+  #receive(group: Group, response: BatchResponse): void {
+    const { time, results } = response;
+    if (this.#isReadOnly) {
+      const bytes = results === null ? this.#maxSendingBytes : getResponseSize(response);
+      this.#responseBytes = Math.max(bytes, this.#responseBytes >> 1);
+      if (results === null) return this.#enqueue(group);
+    }
+    this.#timeOffset = time - this.#clock.now();
+    if (results === null) {
+      if (group.retries.mayHaveRun) this.#end(group, createExpiredError(group.retries.lastError));
+      else this.#retry(group, correctedTimeDelayMs);
+      return;
+    }
+    for (const [index, pending] of group.calls.splice(0, results.length).entries())
+      settle(pending, results[index]);
+    group.batch = null;
+    if (group.calls.length === 0) return this.#end(group, null);
+    group.retries = new RetryState(true);
+    this.#enqueue(group);
+  }
+
+  #timeOut(group: Group, timeoutMs: number): void {
+    if (this.#open.get(timeoutMs) === group) this.#open.delete(timeoutMs);
+    const { lastError: cause } = group.retries;
+    const outcome = this.#getOutcome(group);
+    const why = cause === undefined ? "" : ` The last attempt failed: ${getErrorMessage(cause)}`;
+    const remedy = outcome === "failed" ? "Nothing was changed." : mayHaveRunRemedy;
+    const message = `The call did not finish within ${timeoutMs} ms. ${remedy}${why}`;
+    this.#end(group, new StoreError("OCTOPII_TIMEOUT", message, { outcome, cause }));
+  }
+
+  #getOutcome({ isSending, retries }: Group): Outcome {
+    if (this.#isReadOnly) return "failed";
+    return isSending ? "unknown" : retries.outcome;
+  }
+
+  /** Rejects the calls that are left with `error`. */
+  #end(group: Group, error: unknown): void {
+    this.#waiting.delete(group);
+    if (this.#groups.delete(group)) this.#work.end();
+    this.#pendingCalls -= group.count;
+    this.#pendingBytes -= group.bytes;
+    group.timer?.cancel();
+    group.retryTimer?.cancel();
+    for (const { reject, stopListening } of group.calls) {
+      stopListening?.();
+      reject(error);
+    }
+  }
+}
+
+function settle({ resolve, reject, stopListening }: PendingCall, result: Result): void {
+  stopListening?.();
+  try {
+    if (!isFailure(result)) return resolve(unpack(result));
+    const error = result[1] ?? decodeError(result[0]);
+    reject(isStoreRejection(error) ? error : toStoreError(error, "failed"));
+  } catch (error) {
+    // The call ran, but its result cannot be decoded.
+    reject(toStoreError(error, "unknown"));
+  }
+}
+
+const mayHaveRunRemedy =
+  "The command may have been applied. Read the state, or use an idempotencyKey to retry safely.";
+
+const createExpiredError = (cause: unknown): StoreError =>
+  new StoreError(
+    "OCTOPII_TIMEOUT",
+    `The retry arrived after the record of the request may have expired. ${mayHaveRunRemedy}`,
+    { outcome: "unknown", cause },
+  );
+
+const createLostError = (cause: unknown): StoreError =>
+  new StoreError(
+    "OCTOPII_UNAVAILABLE",
+    `Two attempts had no response, so the query is not sent again: it may end or block the nodes that run it. Check their logs. The last attempt failed: ${getErrorMessage(cause)}`,
+    { cause },
+  );
+
+const createClosedError = (outcome: Outcome): StoreError =>
+  new StoreError("OCTOPII_CLOSED", "The node or client is closed.", { outcome });

@@ -1,0 +1,139 @@
+import {
+  aSignal,
+  between,
+  boolean,
+  checkOptions,
+  defaultMaxEntryBytes,
+  maxTimerMs,
+  oneOf,
+  type Rules,
+  rule,
+} from "@octopii/common";
+import type { Consistency } from "@octopii/core/client";
+import { StoreError } from "../../definition/errors.js";
+import type { CommandOptions, QueryOptions } from "../../definition/store.js";
+import {
+  type BatchResponse,
+  type Call,
+  getSize,
+  maxIdempotencyKeyChars,
+  pack,
+  safeBatchBytes,
+} from "../../execution/requests/batch.js";
+import type { BatchRequest } from "../rpc/protocol.js";
+import { Batcher, type BatcherDependencies } from "./batcher.js";
+
+/** The options that a node and a client share with core. */
+export interface CallerOptions {
+  readonly requestTimeoutMs?: number | undefined;
+  readonly maxEntryBytes?: number | undefined;
+}
+
+/** The defaults of core. */
+export const defaultRequestTimeoutMs = 10_000;
+
+const callRules = { timeoutMs: between(0, Number.MAX_SAFE_INTEGER), signal: aSignal };
+const queryRules: Rules<QueryOptions> = {
+  ...callRules,
+  consistency: oneOf("linearizable", "lease", "stale"),
+};
+const commandRules: Rules<CommandOptions> = {
+  ...callRules,
+  reserved: boolean,
+  idempotencyKey: rule(
+    `a well-formed string of 1 to ${maxIdempotencyKeyChars} characters`,
+    (key) =>
+      typeof key === "string" &&
+      key !== "" &&
+      key.length <= maxIdempotencyKeyChars &&
+      !/\p{Surrogate}/u.test(key),
+  ),
+};
+
+export function createInputTooLargeError([name, input]: Call, maxBytes: number): StoreError {
+  const message = `The input of ${name} is ${getSize(input)} bytes, which exceeds maxEntryBytes (${maxBytes}). Split it across several calls.`;
+  return new StoreError("OCTOPII_TOO_LARGE", message);
+}
+
+/** Validates and encodes the calls of one node or client, and batches those of each kind. */
+export class Caller {
+  readonly #batchers: Readonly<Record<Consistency | "command" | "reserved", Batcher>>;
+  readonly #requestTimeoutMs: number;
+  readonly #maxInputBytes: number;
+
+  constructor(
+    send: (request: BatchRequest, timeoutMs: number) => Promise<BatchResponse>,
+    options: CallerOptions,
+    dependencies: BatcherDependencies,
+  ) {
+    this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
+    this.#maxInputBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
+    const frameBytes = this.#maxInputBytes + safeBatchBytes;
+    const forQueries = (consistency: Consistency) =>
+      new Batcher(
+        (batch, timeoutMs) => send({ ...batch, consistency }, timeoutMs),
+        true,
+        frameBytes,
+        dependencies,
+      );
+    this.#batchers = {
+      command: new Batcher(send, false, frameBytes, dependencies),
+      reserved: new Batcher(
+        (batch, timeoutMs) => send({ ...batch, isReserved: true }, timeoutMs),
+        false,
+        frameBytes,
+        dependencies,
+      ),
+      linearizable: forQueries("linearizable"),
+      lease: forQueries("lease"),
+      stale: forQueries("stale"),
+    };
+  }
+
+  command(name: string, input: unknown, options?: CommandOptions): Promise<unknown> {
+    try {
+      if (options !== undefined) checkOptions(`commands.${name}()`, options, commandRules);
+      const batcher = this.#batchers[options?.reserved ? "reserved" : "command"];
+      return this.#add(batcher, name, input, options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  query(name: string, input: unknown, options?: QueryOptions): Promise<unknown> {
+    try {
+      if (options !== undefined) checkOptions(`queries.${name}()`, options, queryRules);
+      return this.#add(
+        this.#batchers[options?.consistency ?? "linearizable"],
+        name,
+        input,
+        options,
+      );
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** Rejects later calls, and resolves when the pending ones have settled. */
+  async drain(): Promise<void> {
+    await Promise.all(Object.values(this.#batchers).map((batcher) => batcher.drain()));
+  }
+
+  close(): void {
+    for (const batcher of Object.values(this.#batchers)) batcher.close();
+  }
+
+  #add(batcher: Batcher, name: string, input: unknown, options?: CommandOptions): Promise<unknown> {
+    options?.signal?.throwIfAborted();
+    const packed = pack(input, "The input");
+    if (getSize(packed) > this.#maxInputBytes)
+      throw createInputTooLargeError([name, packed], this.#maxInputBytes);
+    const timeoutMs = Math.min(options?.timeoutMs ?? this.#requestTimeoutMs, maxTimerMs);
+    const key = options?.idempotencyKey;
+    return batcher.add(
+      key === undefined ? [name, packed] : [name, packed, key],
+      timeoutMs,
+      options?.signal,
+    );
+  }
+}

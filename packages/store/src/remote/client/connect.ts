@@ -1,0 +1,310 @@
+import { withCertificateReload } from "@octopii/certificates";
+import {
+  adaptLogger,
+  anObject,
+  aPath,
+  arrayOf,
+  between,
+  boolean,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  createDefaultLogger,
+  getErrorMessage,
+  integer,
+  maxTimerMs,
+  oneOf,
+  parseAddress,
+  type Rules,
+  rule,
+  text,
+  withMethods,
+} from "@octopii/common";
+import {
+  type Client,
+  type ClientDependencies,
+  type ClientOptions,
+  createClient,
+  createTransport,
+  type TransportName,
+} from "@octopii/core/client";
+import type { Clock, TlsCredentials, Transport } from "@octopii/interfaces";
+import type { Method } from "@octopii/rpc";
+import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import type { AdminClient } from "../../definition/admin.js";
+import type { ModuleDefinition } from "../../definition/definition.js";
+import { StoreError, toStoreError } from "../../definition/errors.js";
+import type { LiveOptions, LiveResult } from "../../definition/live.js";
+import type { CallOptions, Store } from "../../definition/store.js";
+import {
+  type BatchResponse,
+  getResponseSize,
+  largeResponseBytes,
+} from "../../execution/requests/batch.js";
+import { subscribe, watch } from "../../features/feed/iterators.js";
+import { JobService } from "../../features/jobs/job-client.js";
+import type { CallerRelease } from "../../schema/release.js";
+import {
+  type BatchRequest,
+  commandMethod,
+  fromReply,
+  handlerStatsMethod,
+  inputLimitMethod,
+  mayEditMethod,
+  queryMethod,
+} from "../rpc/protocol.js";
+import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
+import { BulkRoute } from "./bulk-route.js";
+import { Caller } from "./caller.js";
+import { isSmall, takeFitting } from "./input-limit.js";
+import { createRemoteFeed, toAttemptError } from "./remote-feed.js";
+
+/**
+ * Options of {@link connect}. One of `certificates`, `dev` and `credentials` is required, unless a
+ * transport is passed in.
+ */
+export interface ConnectOptions extends ClientOptions, CertificateOptions {
+  /**
+   * The store's name. Nodes of another store then fail calls with `STATE_MACHINE_MISMATCH`.
+   * Default: any.
+   */
+  readonly name?: string;
+  /**
+   * The definition's `version` that this client was written for. Its calls wait for the migration
+   * to that version, and fail with `SCHEMA_MISMATCH` after a later one. The type of a definition
+   * above version 1 requires it. `any` turns the check off, for a client that uses only a module
+   * that the migrations leave alone. Default: 1, as in `defineStore`.
+   */
+  readonly version?: number | "any";
+  /** Calls wait until the leader's definition has at least this `release`. Default: 0. */
+  readonly release?: number;
+  /** The client's certificate, its private key and the authorities that it trusts. */
+  readonly credentials?: TlsCredentials;
+  /** The protocols to dial. Default: `auto`, which prefers QUIC and falls back to TCP. */
+  readonly transport?: TransportName;
+  /** As the option of a node, for this client's workers. */
+  readonly recordStacks?: boolean;
+}
+
+/** Longer than any handler's name. */
+const maxNameChars = 128;
+const maxCachedMethods = 1_024;
+
+const addressList = arrayOf(
+  rule("host:port", (one) => typeof one === "string" && parseAddress(one, { minPort: 1 }) !== null),
+);
+const addresses = rule(
+  "an array of at least one host:port",
+  (value) => addressList.accepts(value) && (value as unknown[]).length > 0,
+);
+const optionRules: Rules<ConnectOptions> = {
+  addresses,
+  requestTimeoutMs: between(0, Number.MAX_SAFE_INTEGER),
+  connectTimeoutMs: between(1, maxTimerMs),
+  maxEntryBytes: integer(1),
+  name: text("the name of a store", /^[\w.-]{1,64}$/),
+  version: rule('a positive integer or "any"', (one) => one === "any" || integer(1).accepts(one)),
+  release: integer(0),
+  certificates: aPath,
+  dev: boolean,
+  recordStacks: boolean,
+  credentials: anObject,
+  transport: oneOf("auto", "quic", "tcp"),
+};
+const aDirectory = rule("a directory (or set dev: true for a single local node)", aPath.accepts);
+const aTransport = withMethods("a transport", "connect", "close");
+
+/**
+ * Creates a client of a store. It needs only the definition's type: `connect<typeof shop>(...)`.
+ * It loads its certificates and connects on the first call, and fails over between `addresses`.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if an option is invalid.
+ */
+export function connect<D extends ModuleDefinition>(
+  options: ConnectOptions &
+    (D extends { readonly version: infer V }
+      ? 1 extends V
+        ? { version?: V | "any" }
+        : { version: V | "any" }
+      : unknown),
+  dependencies?: Partial<ClientDependencies>,
+): Store<D>;
+export function connect<D extends ModuleDefinition>(
+  options: ConnectOptions,
+  dependencies: Partial<ClientDependencies> = {},
+): Store<D> {
+  const { command, query, live, watch, jobs, close } = openConnection(options, dependencies);
+  return {
+    commands: createCallers(command),
+    queries: createCallers(query),
+    live: createCallers(live),
+    ...{ watch, jobs, close },
+    [Symbol.asyncDispose]: close,
+  } as Store<D>;
+}
+
+/** A client's calls, by name. */
+export interface Connection
+  extends Pick<
+    AdminClient,
+    "command" | "query" | "watch" | "jobs" | "mayEdit" | "handlerStats" | "close"
+  > {
+  readonly live: (name: string, input: unknown, options: LiveOptions) => AsyncIterable<LiveResult>;
+}
+
+/** @throws as {@link connect}. */
+export function openConnection(
+  options: ConnectOptions,
+  dependencies: Partial<ClientDependencies>,
+): Connection {
+  checkOptions("connect()", options, optionRules);
+  checkArgument("connect()", "options.addresses", options?.addresses, addresses);
+  checkDependencies("connect()", dependencies, { transport: aTransport });
+  if (!dependencies.transport && !options.dev && !options.credentials)
+    checkArgument("connect()", "options.certificates", options.certificates, aDirectory);
+  const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
+  const system = { clock, scheduler, random };
+  const opening = openClient(options, { ...system, ...pickGiven(dependencies) });
+  // Each call reports a failure to load the certificates.
+  opening.catch(() => undefined);
+  const { version = 1 } = options;
+  const release = { version: version === "any" ? undefined : version, number: options.release };
+  const caller = new Caller(createSender(opening, options.name, release, clock), options, system);
+  const watches = createRemoteFeed(opening, options, system, release);
+  const live = createRemoteFeed(opening, options, system, release);
+  const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
+  const follow = subscribe.bind(null, live);
+  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
+  const { recordStacks = true } = options;
+  const jobs = new JobService({ ...system, command, query, live: follow, logger, recordStacks });
+  const close = async (): Promise<void> => {
+    const workersClosed = jobs.close();
+    if (jobs.hasWorkers) await workersClosed;
+    for (const feed of [watches, live]) feed.close("The client is closed.");
+    caller.close();
+    return opening.then(
+      async ({ client, bulk }) => void (await Promise.all([bulk?.client.close(), client.close()])),
+      () => undefined,
+    );
+  };
+  return {
+    ...{ command, query, close },
+    live: follow,
+    watch: watch.bind(null, watches) as Connection["watch"],
+    jobs: jobs.createClient(),
+    mayEdit: (limits) => callAnyNode(opening, mayEditMethod, limits),
+    handlerStats: (limits) => callAnyNode(opening, handlerStatsMethod, limits),
+  };
+}
+
+async function callAnyNode<T>(
+  opening: Promise<Routes>,
+  method: Method<null, T>,
+  limits: CallOptions | undefined,
+): Promise<T> {
+  const { client } = await opening;
+  const answer = client.call(method, null, { ...limits, idempotent: true });
+  return answer.catch((error) => Promise.reject(toStoreError(toAttemptError(error), "failed")));
+}
+
+const pickGiven = ({ transport, logger }: Partial<ClientDependencies>) => ({
+  ...(transport && { transport }),
+  ...(logger && { logger }),
+});
+
+interface Routes {
+  readonly client: Client;
+  readonly bulk: BulkRoute | undefined;
+}
+
+async function openClient(
+  options: ConnectOptions,
+  dependencies: Partial<ClientDependencies> & { readonly clock: Clock },
+): Promise<Routes> {
+  const { name, version, release, recordStacks, ...shared } = options;
+  const { certificates, dev, credentials, transport: _, ...rest } = shared;
+  try {
+    const transport = dependencies.transport ?? (await openTransport(options, dependencies));
+    const create = (transport: Transport) => createClient(rest, { ...dependencies, transport });
+    const bulk = transport.tcp && new BulkRoute(create(transport.tcp), dependencies.clock);
+    return { client: create(transport), bulk };
+  } catch (cause) {
+    const message = `The client cannot connect with these credentials: ${getErrorMessage(cause)}`;
+    throw new StoreError("OCTOPII_IDENTITY_REJECTED", message, { cause });
+  }
+}
+
+async function openTransport(
+  options: ConnectOptions,
+  { logger }: Partial<ClientDependencies>,
+): Promise<Transport> {
+  const { certificates, transport: kind = "auto" } = options;
+  const credentials = (options.credentials ?? (await loadCredentials(options))) as TlsCredentials;
+  const logging = { ...(logger && { logger }) };
+  const transport = createTransport({ transport: kind, credentials }, logging);
+  if (options.credentials || options.dev || certificates === undefined) return transport;
+  return withCertificateReload(transport, { certificates, credentials, ...logging });
+}
+
+function createSender(
+  opening: Promise<Routes>,
+  store: string | undefined,
+  release: CallerRelease,
+  clock: Clock,
+) {
+  let opened: Awaited<typeof opening> | undefined;
+  let nodeLimit: number | null = null;
+  return async (request: BatchRequest, timeoutMs: number): Promise<BatchResponse> => {
+    opened ??= await opening;
+    const { client, bulk } = opened;
+    let { calls } = request;
+    const isQuery = request.consistency !== undefined;
+    const deadline = clock.now() + timeoutMs;
+    try {
+      // A query is repeated only once, and the idle route may still lead to the node that was lost.
+      const needsProbe = bulk !== undefined && isQuery && request.isSuspect === true;
+      if (needsProbe) nodeLimit = await fetchInputLimit(client, timeoutMs);
+      if (!isSmall(calls)) {
+        nodeLimit ??= await fetchInputLimit(client, timeoutMs);
+        calls = takeFitting(calls, nodeLimit);
+      }
+      const limits = { timeoutMs: Math.max(1, deadline - clock.now()), retry: false };
+      const sent = { ...request, calls, store, release };
+      if (!isQuery) return fromReply(await client.call(commandMethod, sent, limits));
+      const query = (route: Client) => route.call(queryMethod, sent, limits);
+      const response = fromReply(await ((needsProbe ? null : bulk?.send(query)) ?? query(client)));
+      if (getResponseSize(response) >= largeResponseBytes) bulk?.open();
+      return response;
+    } catch (error) {
+      // The next node may have another limit.
+      nodeLimit = null;
+      throw toAttemptError(error);
+    }
+  };
+}
+
+/** The batch has not been sent yet, so a failure leaves it `failed`. */
+const fetchInputLimit = (client: Client, timeoutMs: number): Promise<number> =>
+  client.call(inputLimitMethod, null, { timeoutMs, retry: false }).catch((error: unknown) => {
+    throw toStoreError(toAttemptError(error), "failed");
+  });
+
+/** The client does not know the names of the handlers, so every property is one. */
+function createCallers(call: (name: string, input: unknown, options: never) => unknown): object {
+  const methods = new Map<string, unknown>();
+  return new Proxy(Object.create(null), {
+    get(_target, name) {
+      // `await` and `JSON.stringify` look for these methods.
+      if (typeof name === "symbol" || name === "then" || name === "toJSON") return undefined;
+      let method = methods.get(name);
+      if (method === undefined) {
+        method = call.bind(null, toEncodable(name));
+        if (methods.size < maxCachedMethods) methods.set(name, method);
+      }
+      return method;
+    },
+  });
+}
+
+/** A name that no handler can have must fail as unknown, and not make its batch unencodable. */
+const toEncodable = (name: string): string =>
+  name.slice(0, maxNameChars).replace(/\p{Surrogate}/gu, "\ufffd");

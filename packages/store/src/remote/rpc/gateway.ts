@@ -1,0 +1,216 @@
+import { type Consistency, CoreError, isCoreError, type Node, toRpcError } from "@octopii/core";
+import type { Clock, Scheduler } from "@octopii/interfaces";
+import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
+import { formatKey } from "../../data/encoding/keys.js";
+import { isStoreError, StoreError } from "../../definition/errors.js";
+import {
+  type BatchResponse,
+  type Call,
+  editCommand,
+  getSize,
+  largeResponseBytes,
+  type Packed,
+  pack,
+  type Result,
+  unpack,
+} from "../../execution/requests/batch.js";
+import { encodeError } from "../../execution/requests/wire-error.js";
+import type { CallerRelease } from "../../schema/release.js";
+import {
+  type BatchReply,
+  type BatchRequest,
+  checkStoreName,
+  commandMethod,
+  fromReply,
+  inputLimitMethod,
+  mayEditMethod,
+  queryMethod,
+  toErrorReply,
+} from "./protocol.js";
+
+/** Runs a query's handler against the committed tables. */
+export type RunQuery = (name: string, input: unknown) => unknown;
+
+/** The operations that a node runs locally. */
+export interface LocalStore {
+  readonly name: string;
+  readonly cluster: Node;
+  readonly maxEntryBytes: number;
+  /** Whether this node leads and is ready for commands. */
+  isExecuting(): boolean;
+  /** Resolves when this new leader is ready for commands, or after a short time. */
+  waitUntilExecuting(timeoutMs: number): Promise<void>;
+  /** Runs commands. Rejects unless this node executes them. */
+  execute(batch: BatchRequest): Promise<BatchResponse>;
+  /** Makes one attempt to catch up until reads have the given consistency. */
+  barrier(consistency: Consistency, timeoutMs: number): Promise<unknown>;
+  /** Returns null if this node's code cannot serve the caller. Valid until the next `await`. */
+  getQueryRunner(caller: CallerRelease, isSuspect?: boolean): RunQuery | null;
+}
+
+/**
+ * Once a response has this size, the remaining queries of its batch are sent again. Once the bulk
+ * reads of a turn have it, other queries yield to the event loop, which also serves the writes.
+ */
+const maxQueryResponseBytes = 1024 * 1024;
+/** Queries that have run for this long count like a response of that size. */
+const maxQueryRunMs = 20;
+const maxLoggedEdits = 20;
+
+/**
+ * Runs a batch on this node or has core forward it to the leader, once. The node or client that
+ * made the calls retries it. Core has already checked the permission of a remote caller.
+ */
+export class Gateway {
+  readonly #local: LocalStore;
+  readonly #scheduler: Scheduler;
+  readonly #clock: Clock;
+  /** The bulk reads of this turn. A reader is a connection, or undefined for this node. */
+  #bulk: { bytes: number; readonly readers: Set<unknown>; readonly ended: Promise<void> } | null =
+    null;
+
+  constructor(
+    local: LocalStore,
+    router: RpcRouter,
+    { clock, scheduler }: { clock: Clock; scheduler: Scheduler },
+  ) {
+    this.#local = local;
+    this.#scheduler = scheduler;
+    this.#clock = clock;
+    for (const method of [commandMethod, queryMethod])
+      router.handle(method, (request, context) =>
+        // An error that names the cause must reach the client before its own deadline.
+        this.send(request, 0.9 * context.remainingMs(), context).catch(toErrorReply),
+      );
+    router.handle(inputLimitMethod, () => local.maxEntryBytes);
+    router.handle(mayEditMethod, (_, { peer }) => {
+      try {
+        local.cluster.checkPermission(peer, "edit");
+        return true;
+      } catch (error) {
+        if (isCoreError(error, "OCTOPII_PERMISSION_DENIED")) return false;
+        throw toRpcError(error);
+      }
+    });
+  }
+
+  /** @param context - The RPC that carries the batch; undefined for this node's own calls. */
+  send(request: BatchRequest, timeoutMs: number, context?: RpcContext): Promise<BatchResponse> {
+    const local = this.#local;
+    const { consistency } = request;
+    try {
+      checkStoreName(request.store, local.name);
+      if (consistency === undefined && context !== undefined)
+        for (const [name, input] of request.calls)
+          if (name === editCommand) local.cluster.authorizeEdit(context, describeEdits(input));
+      if (consistency === undefined && local.isExecuting()) return local.execute(request);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    const options = { timeoutMs, context };
+    if (consistency === undefined)
+      return this.#runOnLeader(commandMethod, request, options, async (leftMs) => {
+        await local.waitUntilExecuting(leftMs);
+        return local.execute(request);
+      });
+    const query = (leftMs: number) => this.#query(request, consistency, leftMs, context);
+    return query(timeoutMs).then(
+      (response) => response ?? this.#runOnLeader(queryMethod, request, options, query),
+    );
+  }
+
+  async #runOnLeader(
+    method: Method<BatchRequest, BatchReply>,
+    request: BatchRequest,
+    options: { timeoutMs: number; context: RpcContext | undefined },
+    run: (timeoutMs: number) => Promise<BatchResponse | null>,
+  ): Promise<BatchResponse> {
+    const { cluster } = this.#local;
+    const runHere = async ({ timeoutMs }: { timeoutMs: number }): Promise<BatchResponse> => {
+      const response = cluster.isLeader ? await run(timeoutMs) : null;
+      if (response !== null) return response;
+      if (cluster.status().role === "stopped")
+        throw new CoreError("OCTOPII_CLOSED", "The node is closing, or has stopped.");
+      const message = `Node ${cluster.id} knows no leader that can run the call. Check that a majority of the nodes is running.`;
+      throw new CoreError("OCTOPII_UNAVAILABLE", message);
+    };
+    return fromReply(
+      await cluster.runOnLeader(method, request, runHere, {
+        ...options,
+        // A caller repeats a query that had no response only once, and a deploy may move the
+        // leadership twice in a row. A query therefore waits for the old leader's response.
+        idempotent: request.consistency === undefined,
+        reserved: request.isReserved === true,
+      }),
+    );
+  }
+
+  async #query(
+    { calls, isSuspect, release = {} }: BatchRequest,
+    consistency: Consistency,
+    timeoutMs: number,
+    context: RpcContext | undefined,
+  ): Promise<BatchResponse | null> {
+    await this.#local.barrier(consistency, timeoutMs);
+    while (this.#bulk !== null && this.#bulk.bytes >= maxQueryResponseBytes) {
+      const { readers, ended } = this.#bulk;
+      // Every batch waits, or this node's own caller would resend its batch within the same turn.
+      await ended;
+      // A reader's backlog stays with it. Here, it would be answered faster than it can be sent.
+      if (readers.has(context?.connection)) return { time: 0, results: null };
+    }
+    const run = this.#local.getQueryRunner(release, isSuspect);
+    if (run === null) return null;
+    const results: Result[] = [];
+    const deadline = this.#clock.now() + maxQueryRunMs;
+    let bytes = 0;
+    for (const call of calls) {
+      const result = this.#runQuery(run, call);
+      bytes += getSize(result);
+      if (results.length > 0 && bytes > this.#local.maxEntryBytes) break;
+      results.push(result);
+      if (this.#clock.now() >= deadline) bytes += maxQueryResponseBytes;
+      if (bytes >= maxQueryResponseBytes) break;
+    }
+    if (bytes >= largeResponseBytes) this.#countBulkRead(context?.connection, bytes);
+    return { time: 0, results };
+  }
+
+  #countBulkRead(reader: unknown, bytes: number): void {
+    if (this.#bulk === null) {
+      const ended = new Promise<void>((resolve) =>
+        this.#scheduler.nextTurn(() => {
+          this.#bulk = null;
+          resolve();
+        }),
+      );
+      this.#bulk = { bytes: 0, readers: new Set(), ended };
+    }
+    this.#bulk.bytes += bytes;
+    this.#bulk.readers.add(reader);
+  }
+
+  #runQuery(run: RunQuery, [name, input]: Call): Result {
+    const { maxEntryBytes } = this.#local;
+    try {
+      const result = pack(run(name, unpack(input)), "The result");
+      if (getSize(result) <= maxEntryBytes) return result;
+      const message = `The result of ${name} is ${getSize(result)} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Read it in pages.`;
+      throw new StoreError("OCTOPII_TOO_LARGE", message);
+    } catch (error) {
+      // The rows are damaged. Failing the batch makes the caller retry it.
+      if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;
+      return [encodeError(error), error];
+    }
+  }
+}
+
+/** Returns what the audit record says about an operator's edits. It has no values. */
+function describeEdits(input: Packed): object {
+  const edits = [unpack(input)].flat();
+  const rows = edits.slice(0, maxLoggedEdits).map((edit) => {
+    const { table, key, value } = Object(edit);
+    return `${value === undefined ? "delete" : "set"} ${formatKey(table)} ${formatKey(key)}`;
+  });
+  return { count: edits.length, rows };
+}

@@ -1,0 +1,166 @@
+import { type Consistency, toRpcError } from "@octopii/core/client";
+import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
+import { StoreError } from "../../definition/errors.js";
+import type { HandlerStats, HandlerTotals } from "../../definition/operations.js";
+import {
+  type Batch,
+  type BatchResponse,
+  type Call,
+  isFailure,
+  maxBatchCalls,
+  maxIdempotencyKeyChars,
+} from "../../execution/requests/batch.js";
+import { decodeError, encodeError } from "../../execution/requests/wire-error.js";
+import { type CallerRelease, isCallerRelease } from "../../schema/release.js";
+import { decodeMessage, encodeMessage } from "./batch-codec.js";
+
+/** A batch on the wire. */
+export interface BatchRequest extends Batch {
+  /** The name of the store that the caller expects. */
+  readonly store?: string | undefined;
+  /** The caller's release. If it is absent, the node checks no release or schema version. */
+  readonly release?: CallerRelease | undefined;
+  /** Set if the calls are queries. */
+  readonly consistency?: Consistency | undefined;
+}
+
+/** A response, or the encoded error of the whole batch. */
+export type BatchReply = BatchResponse | Uint8Array;
+
+/** The permission depends on the method, so a batch of the other kind is malformed. */
+const defineBatchMethod = (name: string, isQuery: boolean): Method<BatchRequest, BatchReply> =>
+  defineMethod(`octopii-store.v1.${name}`, {
+    request: { encode: encodeRequest, decode: (message) => decodeRequest(message, isQuery) },
+    response: { encode: encodeReply, decode: decodeReply },
+  });
+
+/** Runs a batch of commands. A follower forwards it to the leader. */
+export const commandMethod: Method<BatchRequest, BatchReply> = defineBatchMethod("command", false);
+
+/** Runs a batch of queries. A node whose code cannot serve the caller forwards it. */
+export const queryMethod: Method<BatchRequest, BatchReply> = defineBatchMethod("query", true);
+
+/** Returns the node's `maxEntryBytes`. */
+export const inputLimitMethod: Method<null, number> = defineMethod("octopii-store.v1.input-limit", {
+  request: cborCodec<null>(),
+  response: cborCodec<number>(),
+});
+
+/** Returns whether the caller may edit rows. */
+export const mayEditMethod: Method<null, boolean> = defineMethod("octopii-store.v1.may-edit", {
+  request: cborCodec<null>(),
+  response: cborCodec<boolean>(),
+});
+
+/** Returns the totals of every member's handlers. */
+export const handlerStatsMethod: Method<null, HandlerStats> = defineMethod(
+  "octopii-store.v1.handler-stats",
+  { request: cborCodec<null>(), response: cborCodec<HandlerStats>() },
+);
+
+/** Returns the totals of the node's own handlers. */
+export const handlerTotalsMethod: Method<null, HandlerTotals[]> = defineMethod(
+  "octopii-store.v1.handler-totals",
+  { request: cborCodec<null>(), response: cborCodec<HandlerTotals[]>() },
+);
+
+/** @throws {StoreError} `STATE_MACHINE_MISMATCH` if the caller expects another store. */
+export function checkStoreName(expected: string | undefined, name: string): void {
+  if (expected === undefined || expected === name) return;
+  const message = `The call is meant for the store "${expected}", but this node runs "${name}". Check the addresses.`;
+  throw new StoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
+}
+
+/**
+ * Encodes one of the store's own errors for a remote caller, with its details and causes.
+ * @throws {RpcError} for an error that the store shares with core, so that a client can fail over.
+ */
+export function toErrorReply(error: unknown): Uint8Array {
+  const converted = toRpcError(error);
+  if (converted !== error) throw converted;
+  return encodeError(error);
+}
+
+/** Returns the response, or throws the error in the reply. */
+export function fromReply<Response>(reply: Response | Uint8Array): Response {
+  if (reply instanceof Uint8Array) throw decodeError(reply);
+  return reply;
+}
+
+/** The header lists a call's name only where it differs from the previous call's. */
+type Labels = [index: number, name: string, idempotencyKey?: string][];
+
+function encodeRequest(request: BatchRequest): Uint8Array {
+  const { id, time, calls, store, release = {}, consistency, isReserved, isSuspect } = request;
+  const labels: Labels = [];
+  for (const [index, [name, , key]] of calls.entries()) {
+    if (key !== undefined) labels.push([index, name, key]);
+    else if (name !== labels.at(-1)?.[1]) labels.push([index, name]);
+  }
+  // Every call pays for decoding the header, so it has no names, and ends at its last value.
+  const header: unknown[] = [id, time, labels, release.version, store, release.number];
+  header.push(release.fingerprint, consistency, isReserved || undefined, isSuspect || undefined);
+  while (header.at(-1) === undefined) header.pop();
+  return encodeMessage(
+    header,
+    calls.map((call) => call[1]),
+  );
+}
+
+function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
+  const [header, inputs] = decodeMessage(message, maxBatchCalls);
+  const [
+    id,
+    time,
+    labels,
+    version,
+    store,
+    number,
+    fingerprint,
+    consistency,
+    isReserved,
+    isSuspect,
+  ] = Array.isArray(header) ? header : [];
+  const release = { version, number, fingerprint };
+  const isValid =
+    isText(id, 64) &&
+    Number.isSafeInteger(time) &&
+    (store === undefined || isText(store, 64)) &&
+    isCallerRelease(release) &&
+    (isQuery
+      ? ["linearizable", "lease", "stale"].includes(consistency)
+      : consistency === undefined) &&
+    Array.isArray(labels) &&
+    labels.every(isLabel) &&
+    labels[0]?.[0] === 0 &&
+    inputs.length > 0 &&
+    !inputs.some(isFailure);
+  if (!isValid) throw new TypeError("The batch is malformed.");
+  let next = 0;
+  const calls = inputs.map((input, index) => {
+    const key = labels[next]?.[0] === index ? labels[next++][2] : undefined;
+    return [labels[next - 1][1], input, key] as Call;
+  });
+  const flags = { isReserved: isReserved === true, isSuspect: isSuspect === true };
+  return { id, time, calls, ...flags, store, release, consistency };
+}
+
+function encodeReply(reply: BatchReply): Uint8Array {
+  if (reply instanceof Uint8Array) return encodeMessage(reply, []);
+  return encodeMessage(reply.time, reply.results ?? []);
+}
+
+function decodeReply(message: Uint8Array): BatchReply {
+  const [header, results] = decodeMessage(message, maxBatchCalls);
+  if (header instanceof Uint8Array) return header;
+  if (typeof header !== "number") throw new TypeError("The response is malformed.");
+  return { time: header, results: results.length === 0 ? null : results };
+}
+
+const isText = (value: unknown, maxChars: number): boolean =>
+  typeof value === "string" && value.length <= maxChars;
+
+const isLabel = (label: unknown): boolean =>
+  Array.isArray(label) &&
+  typeof label[1] === "string" &&
+  (label[2] === undefined || isText(label[2], maxIdempotencyKeyChars));

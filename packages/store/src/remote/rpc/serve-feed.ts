@@ -1,0 +1,80 @@
+import type { Node } from "@octopii/core";
+import { cborCodec, defineStream, type RpcRouter, type StreamMethod } from "@octopii/rpc";
+import { maxKeyBytes } from "../../data/encoding/keys.js";
+import { encodeError } from "../../execution/requests/wire-error.js";
+import {
+  type FeedCommand,
+  type FeedMessage,
+  maxLiveInputBytes,
+  type OpenSession,
+} from "../../features/feed/messages.js";
+import { isCallerRelease } from "../../schema/release.js";
+import { checkStoreName, toErrorReply } from "./protocol.js";
+
+/** A command on the wire. One that opens a watch names the store that the caller expects. */
+export type WatchRequest = FeedCommand & { readonly store?: string | undefined };
+
+/** Carries a client's watches or live queries. Bytes are an error, which ends the stream. */
+export const watchMethod: StreamMethod<WatchRequest, FeedMessage | Uint8Array> = defineStream(
+  "octopii-store.v1.watch",
+  {
+    request: cborCodec({ check: checkRequest }),
+    response: cborCodec<FeedMessage | Uint8Array>(),
+    cancelOnClose: true,
+  },
+);
+
+/** Serves remote watches and live queries. */
+export function serveFeed(
+  router: RpcRouter,
+  open: OpenSession,
+  { name, cluster }: { readonly name: string; readonly cluster: Node },
+): void {
+  async function* accept(requests: AsyncIterable<WatchRequest>): AsyncGenerator<FeedCommand> {
+    for await (const request of requests) {
+      checkStoreName(request.store, name);
+      yield request;
+    }
+  }
+  router.handleStream(watchMethod, async function* (requests, { peer, signal }) {
+    try {
+      for await (const message of open(accept(requests), signal)) {
+        // A watch can outlive the caller's permission.
+        cluster.checkPermission(peer, "query");
+        yield message.type === "error"
+          ? { ...message, error: encodeError(message.error) }
+          : message;
+      }
+    } catch (error) {
+      yield toErrorReply(error);
+    }
+  });
+}
+
+const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
+const isKey = (text: unknown): boolean => typeof text === "string" && text.length <= maxKeyBytes;
+
+function checkRequest(value: unknown): WatchRequest {
+  const { type, id, credit, table, prefix, name, input, after, store, release } = Object(value);
+  const isOpen =
+    type === "open" &&
+    isCount(credit) &&
+    typeof table === "string" &&
+    table.length <= 64 &&
+    isKey(prefix) &&
+    prefix.startsWith(`${table}\0`);
+  const isSubscribe =
+    type === "subscribe" &&
+    isKey(name) &&
+    input instanceof Uint8Array &&
+    input.length <= maxLiveInputBytes;
+  const isValid =
+    isCount(id) &&
+    isCallerRelease(release) &&
+    (store === undefined || isKey(store)) &&
+    (after === undefined ||
+      (isCount(after?.revision) && (after.rowKey === undefined || isKey(after.rowKey)))) &&
+    (isOpen || isSubscribe || type === "credit" || type === "close");
+  if (!isValid) throw new TypeError("The watch request is malformed.");
+  return value as WatchRequest;
+}
