@@ -95,8 +95,9 @@ async function callWorker(
         cause: error,
       });
     }
-    // Node.js 20 turns a DataCloneError into an empty object when it crosses threads.
-    if (isDeepStrictEqual(error, {})) {
+    // A DataCloneError does not survive the way back from the thread. Node.js 20 turns it into an
+    // empty object, and later versions into an Error without a message.
+    if (isDeepStrictEqual(error, {}) || (error instanceof Error && error.message === "")) {
       throw new DOMException(
         `The result of "${name}" could not be cloned. Return plain data without functions or symbols.`,
         "DataCloneError",
