@@ -1,12 +1,13 @@
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { join } from "node:path";
 import { defineConfig } from "vitest/config";
-import { checkQuic } from "./tools/suite/check-quic.js";
+import { checkQuic, titleWithoutQuic } from "./tools/suite/check-quic.js";
 import { slowTests } from "./tools/suite/slow-tests.js";
 
 /** Package names resolve to their `src` folders, so tests need no build. */
 const packages = readdirSync(new URL("./packages", import.meta.url)).join("|");
-const source = (path: string) => new URL(`./packages/${path}`, import.meta.url).pathname;
+const source = (path: string) => join(import.meta.dirname, "packages", path);
 
 const resolve = {
   alias: [
@@ -48,7 +49,7 @@ export default defineConfig({
     // One worker per core, plus one to use the time that tests spend waiting. The default leaves a
     // core idle, which halves the speed on two cores.
     maxWorkers: availableParallelism() + 1,
-    ...(!hasQuic && { testNamePattern: /^(?!.*\bquic\b)/i }),
+    ...(!hasQuic && { testNamePattern: titleWithoutQuic }),
     projects: [
       // Test files share processes and loaded modules. Isolating them took a third of the run time.
       {

@@ -1,3 +1,6 @@
+/** Matches the full titles of the tests that run without the QUIC binary. */
+export const titleWithoutQuic = /^(?!.*\bquic\b)/i;
+
 /**
  * Returns whether the native QUIC binary loads, and prints the reason for skipping if it does not.
  * @throws if it does not load although `OCTOPII_TEST_REQUIRE_QUIC` is set.

@@ -17,6 +17,8 @@ export interface Part {
 /** A tally with a description of each failure. */
 export interface Counts extends Tally {
   readonly failures: readonly unknown[];
+  /** The number of tests that could not run on this machine, by reason. */
+  readonly skipReasons?: Readonly<Record<string, number>>;
 }
 
 /** Runs a part. One that crashes, writes no counts or runs no tests has at least one failure. */

@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import type { Reporter, SerializedError, TestModule, Vitest } from "vitest/node";
+import type { Reporter, SerializedError, TestCase, TestModule, Vitest } from "vitest/node";
+import { titleWithoutQuic } from "./check-quic.js";
 import type { Counts } from "./run-part.js";
 
 /**
@@ -28,6 +29,7 @@ function countResults(
 ): Counts {
   let passed = 0;
   const failures: string[] = [];
+  const skipped: Record<string, number> = {};
   for (const module of modules) {
     const file = basename(module.moduleId);
     for (const _ of module.children.allTests("passed")) passed += 1;
@@ -36,9 +38,21 @@ function countResults(
       failures.push(formatFailure(`${file}: ${test.fullName}`, test.result().errors));
     if (failures.length === before && !module.ok())
       failures.push(formatFailure(file, module.errors()));
+    // A failed hook skips the tests behind it, and has been counted above.
+    for (const test of module.ok() ? module.children.allTests("skipped") : []) {
+      const reason = findSkipReason(test);
+      if (reason !== undefined) skipped[reason] = (skipped[reason] ?? 0) + 1;
+      else failures.push(`${file}: ${test.fullName}: skipped without a reason. Call skip(reason).`);
+    }
   }
   for (const error of unhandled) failures.push(formatFailure("outside of any test", [error]));
-  return { passed, failed: failures.length, failures };
+  return { passed, failed: failures.length, failures, skipReasons: skipped };
+}
+
+function findSkipReason(test: TestCase): string | undefined {
+  const result = test.result();
+  if (result.state === "skipped" && result.note !== undefined) return result.note;
+  return titleWithoutQuic.test(test.fullName) ? undefined : "The QUIC binary is missing.";
 }
 
 function formatFailure(

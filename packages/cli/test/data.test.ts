@@ -10,7 +10,7 @@ import { exportCluster } from "../src/data/export.js";
 import { importRows } from "../src/data/import.js";
 import { application, type RunningApplication, startApplication } from "./support/application.js";
 import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { octopii, readBuffered } from "./support/in-process.js";
 import { start } from "./support/program.js";
 
 const directory = temporaryDirectory();
@@ -240,7 +240,7 @@ describe("octopii data export", () => {
       await expect(exportCluster(target, [], call)).rejects.toThrow("changed during the export");
     expect(readFileSync(file, "utf8")).toBe("old");
     expect(readdirSync(directory).filter((name) => name.endsWith(".partial"))).toEqual([]);
-    expect(String(call.stdout.read())).toMatch(/The export is incomplete.\n$/);
+    expect(readBuffered(call.stdout)).toMatch(/The export is incomplete.\n$/);
   });
 
   it.for(["SIGTERM", "SIGHUP"] as const)(

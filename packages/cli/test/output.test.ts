@@ -5,6 +5,7 @@ import { describe, expect, it } from "vitest";
 import type { Io } from "../src/command.js";
 import { run } from "../src/program.js";
 import { temporaryDirectory } from "./support/directories.js";
+import { readBuffered } from "./support/in-process.js";
 import { checkBuild, program } from "./support/program.js";
 
 const directory = temporaryDirectory();
@@ -15,7 +16,7 @@ async function helpInto(code: string): Promise<{ code: number; stderr: string }>
   });
   const stderr = new PassThrough();
   const io = { stdout, stderr, stdin: new PassThrough(), env: {} } as unknown as Io;
-  return { code: await run(["--help"], io), stderr: String(stderr.read() ?? "") };
+  return { code: await run(["--help"], io), stderr: readBuffered(stderr) };
 }
 
 describe("a failed write to stdout", () => {

@@ -1,6 +1,6 @@
 import { chownSync, mkdirSync, renameSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it, vi } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { giveToDirectoryOwner } from "../src/ownership.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
@@ -28,7 +28,9 @@ function createServiceDirectory(name: string): (file: string) => string {
   return (file) => join(root, name, file);
 }
 
-describe.skipIf(process.geteuid?.() !== 0)("a directory's owner that races with root", () => {
+describe("a directory's owner that races with root", () => {
+  beforeEach(({ skip }) => skip(process.geteuid?.() !== 0, "It needs root."));
+
   it("does not get the authority's key by renaming it to the certificate", async () => {
     const at = createServiceDirectory("init");
     hooks.afterRename = (from) => {

@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { writeFileAtomic } from "../src/files.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
@@ -39,7 +39,9 @@ async function setUp(name: string) {
   return { at, certs, config, getAccess };
 }
 
-describe.skipIf(process.geteuid?.() !== 0)("a command that root runs", () => {
+describe("a command that root runs", () => {
+  beforeEach(({ skip }) => skip(process.geteuid?.() !== 0, "It needs root."));
+
   it("gives new certificates to the owner of their directory, but not the authority's key", async () => {
     const { getAccess } = await setUp("issue");
     for (const path of ["etc", "etc/tls", "etc/tls/authority.pem", "ca/authority.pem"])

@@ -322,7 +322,8 @@ test("holds a worker thread's lock until the thread exits", {
   expect(await readdir(directory)).toEqual([]);
 });
 
-test.runIf(process.platform === "linux")("takes over the lock of a zombie process", async () => {
+test("takes over the lock of a zombie process", async ({ skip }) => {
+  skip(process.platform !== "linux", "It needs Linux.");
   // The shell execs a program that never reaps its child.
   const parent = spawn("sh", ["-c", "sleep 60 & echo $!; exec sleep 60"]);
   const pollStat = (pid: number | undefined) =>

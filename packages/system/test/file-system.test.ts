@@ -115,7 +115,8 @@ describe("files", () => {
     await expect(file.size()).rejects.toMatchObject(closed);
   });
 
-  test.runIf(process.platform === "linux")("sets O_DSYNC only for durable writes", async () => {
+  test("sets O_DSYNC only for durable writes", async ({ skip }) => {
+    skip(process.platform !== "linux", "It needs Linux.");
     const readOpenFlags = async (path: string): Promise<number | null> => {
       for (const descriptor of await readdir("/proc/self/fdinfo")) {
         const target = spawnSync("readlink", [`/proc/${process.pid}/fd/${descriptor}`], {
@@ -145,7 +146,8 @@ describe("files", () => {
     await plain.close();
   });
 
-  test.runIf(process.platform === "linux")("reports a full disk with ENOSPC", async () => {
+  test("reports a full disk with ENOSPC", async ({ skip }) => {
+    skip(process.platform !== "linux", "It needs Linux.");
     const file = await fileSystem.open("/dev/full", { mode: "readWrite" });
     await expect(file.write([bytes("x")], 0)).rejects.toMatchObject({ code: "ENOSPC" });
     await file.close();
@@ -153,18 +155,16 @@ describe("files", () => {
 });
 
 describe("directories", () => {
-  test.runIf(process.platform === "linux")(
-    "rejects instead of hanging when a directory cannot be created",
-    async () => {
-      await expect(fileSystem.makeDirectory("/proc/octopii/data")).rejects.toMatchObject({
-        code: "ENOENT",
-      });
-      await expect(fileSystem.makeDirectory("/dev/null")).rejects.toMatchObject({ code: "EEXIST" });
-      await expect(fileSystem.makeDirectory("/dev/null/data")).rejects.toMatchObject({
-        code: "ENOTDIR",
-      });
-    },
-  );
+  test("rejects instead of hanging when a directory cannot be created", async ({ skip }) => {
+    skip(process.platform !== "linux", "It needs Linux.");
+    await expect(fileSystem.makeDirectory("/proc/octopii/data")).rejects.toMatchObject({
+      code: "ENOENT",
+    });
+    await expect(fileSystem.makeDirectory("/dev/null")).rejects.toMatchObject({ code: "EEXIST" });
+    await expect(fileSystem.makeDirectory("/dev/null/data")).rejects.toMatchObject({
+      code: "ENOTDIR",
+    });
+  });
 
   test("creates directories that other users cannot enter", async () => {
     await fileSystem.makeDirectory(`${directory}/a/b`);

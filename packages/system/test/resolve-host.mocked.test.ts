@@ -50,7 +50,9 @@ beforeEach(() => {
   lookup.mockReset().mockImplementation((_host, _options, done) => respond(done));
 });
 
-describe.skipIf(process.platform !== "linux")("systemResolveHost", () => {
+describe("systemResolveHost", () => {
+  beforeEach(({ skip }) => skip(process.platform !== "linux", "It needs Linux."));
+
   it.each([null, serverFailure])(
     "blocks no thread on a name that DNS fails on (%s)",
     async (code) => {

@@ -92,29 +92,27 @@ function dialFrom(localPort: number, host: string, port: number): Promise<Socket
 
 describe("connecting", () => {
   // Other systems have only one loopback address by default.
-  it.runIf(process.platform === "linux")(
-    "distinguishes connections from one port to two addresses of a listener",
-    async () => {
-      const { listener, accepted } = await nodes.listening({}, "0.0.0.0:0");
-      const port = Number(listener.address.split(":").at(-1));
-      const first = await dialFrom(0, "127.0.0.1", port);
-      const second = await dialFrom(first.localPort ?? 0, "127.0.0.2", port);
-      // Both handshakes run concurrently.
-      const peers = await Promise.all(
-        [first, second].map(async (tcp, i) =>
-          RawPeer.handshake(
-            listener.address,
-            (await getNodeOptions(nodes.cluster, 2 + i)).credentials,
-            {},
-            tcp,
-          ),
+  it("distinguishes connections from one port to two addresses of a listener", async ({ skip }) => {
+    skip(process.platform !== "linux", "It needs Linux.");
+    const { listener, accepted } = await nodes.listening({}, "0.0.0.0:0");
+    const port = Number(listener.address.split(":").at(-1));
+    const first = await dialFrom(0, "127.0.0.1", port);
+    const second = await dialFrom(first.localPort ?? 0, "127.0.0.2", port);
+    // Both handshakes run concurrently.
+    const peers = await Promise.all(
+      [first, second].map(async (tcp, i) =>
+        RawPeer.handshake(
+          listener.address,
+          (await getNodeOptions(nodes.cluster, 2 + i)).credentials,
+          {},
+          tcp,
         ),
-      );
-      await until(() => accepted.length === 2);
-      expect(accepted.map(({ peer }) => peer.nodeId).toSorted()).toEqual([2, 3]);
-      for (const peer of peers) peer.destroy();
-    },
-  );
+      ),
+    );
+    await until(() => accepted.length === 2);
+    expect(accepted.map(({ peer }) => peer.nodeId).toSorted()).toEqual([2, 3]);
+    for (const peer of peers) peer.destroy();
+  });
 
   it("reaches a listener on [::] over both IPv4 and IPv6", async () => {
     const { listener, accepted } = await nodes.listening({}, "[::]:0");

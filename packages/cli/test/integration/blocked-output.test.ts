@@ -2,7 +2,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, constants, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { temporaryDirectory } from "../support/directories.js";
 import { octopii } from "../support/in-process.js";
 import { checkBuild, eventually, program } from "../support/program.js";
@@ -34,7 +34,11 @@ function startBlocked(args: readonly string[], pipe: number, stderr: number | "p
   return run;
 }
 
-describe.skipIf(process.platform === "win32")("blocked output", { timeout: 120_000 }, () => {
+describe("blocked output", { timeout: 120_000 }, () => {
+  beforeEach(({ skip }) =>
+    skip(process.platform === "win32", "Windows has no named pipes in the file system."),
+  );
+
   it("delays neither a timeout nor SIGTERM, and SIGHUP does not stop the node", async () => {
     const pipe = openFullPipe();
     const { client, port, configure } = await createSingleNode(directory);

@@ -14,7 +14,7 @@ import { createCoordinator } from "@octopii/coordination";
 import { createHttpHandler, serveHttp } from "@octopii/http";
 import { type AdminClient, type JobTypeStatus, startNode } from "@octopii/store";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { connectAdminClient, readClientConfig } from "../../src/config/client-config.js";
 import { serveDashboard } from "../../src/dev/dashboard.js";
@@ -192,7 +192,9 @@ describe("the server of octopii dashboard", () => {
   });
 });
 
-describe.skipIf(executablePath === undefined)("the data pages in Chromium", () => {
+describe("the data pages in Chromium", () => {
+  beforeEach(({ skip }) => skip(executablePath === undefined, "Chromium is not installed."));
+
   it("pages through a table, looks up keys and indexes, and follows changes", async () => {
     const page = await open(url);
     await goTo(page, "Tables");

@@ -1,6 +1,13 @@
 import { PassThrough } from "node:stream";
 import { run } from "../../src/program.js";
 
+/** Returns the text that is buffered in a stream. Since Node.js 26, `read()` returns one chunk. */
+export function readBuffered(stream: PassThrough): string {
+  const chunks: Buffer[] = [];
+  for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) chunks.push(chunk);
+  return Buffer.concat(chunks).toString();
+}
+
 /** Runs the program in this process. */
 export function octopii(
   ...args: string[]
@@ -18,8 +25,8 @@ export async function octopiiWithInput(
   const code = await run(args, io);
   return {
     code,
-    stdout: String(streams.stdout.read() ?? ""),
-    stderr: String(streams.stderr.read() ?? ""),
+    stdout: readBuffered(streams.stdout),
+    stderr: readBuffered(streams.stderr),
   };
 }
 

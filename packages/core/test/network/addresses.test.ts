@@ -4,7 +4,7 @@ import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octo
 import type { ResolvedHost, ResolveHost } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { isAddress } from "../../src/types/node-options.js";
 
 const hasLoopbackRange = process.platform === "linux";
@@ -26,10 +26,12 @@ const resolveTo =
   async () => [toResolved(first), ...others.map(toResolved)];
 const onConnection = (): void => undefined;
 
-describe.skipIf(!hasLoopbackRange).each([
+describe.each([
   ["QUIC", createQuicTransport],
   ["TCP", createTcpTransport],
 ] as const)("addresses on %s", (name, createTransport) => {
+  beforeEach(({ skip }) => skip(!hasLoopbackRange, "Only Linux routes 127.0.0.2 by default."));
+
   function create(resolveHost?: ResolveHost) {
     const transport = createTransport(options, resolveHost && { resolveHost });
     onTestFinished(() => transport.close());

@@ -7,7 +7,7 @@ import type { Identify, TlsCredentials, Transport } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import { findCredentialProblems } from "../../src/network/certificates/credentials.js";
 import { resolveNodeOptions } from "../../src/server/options/resolve-options.js";
 import {
@@ -256,7 +256,9 @@ async function expectOutcomes(
 const connected = /^connected$/;
 const rejected = /_PEER_REJECTED: /;
 
-describe.skipIf(!hasOpenssl)("QUIC and TCP", () => {
+describe("QUIC and TCP", () => {
+  beforeEach(({ skip }) => skip(!hasOpenssl, "OpenSSL 3 is not installed."));
+
   it.each(Object.entries(valid))("accept credentials with %s", async (_name, create) => {
     const credentials = create();
     await expectOutcomes(

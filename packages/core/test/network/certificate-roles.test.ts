@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { identifyForCluster } from "@octopii/certificates";
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import { hasOpenssl, issueWithOpenssl } from "../support/openssl.js";
 
 if (!hasOpenssl) console.warn("Skipping the certificate roles: OpenSSL 3 is not installed.");
@@ -18,7 +18,9 @@ function identify(uris: readonly string[]) {
   return identifyForCluster({ cluster: "reef" })([new X509Certificate(certificate).raw]);
 }
 
-describe.skipIf(!hasOpenssl)("a client certificate issued with openssl", () => {
+describe("a client certificate issued with openssl", () => {
+  beforeEach(({ skip }) => skip(!hasOpenssl, "OpenSSL 3 is not installed."));
+
   it.each([
     ["admin", "admin"],
     ["client", "read-write"],

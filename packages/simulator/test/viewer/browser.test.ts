@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { explain, type SimulateOptions, simulate } from "../../src/index.js";
 import { chromium, visit } from "./chromium.js";
 
@@ -55,9 +55,12 @@ const [first, second] = [...document.querySelectorAll("#groups label")].map((lab
 return { ...seen, flips: rows().join(), gaps: String((second[0].left - first[1].right) / (second[1].left - second[0].right)) };
 `;
 
-describe.runIf(chromium !== undefined)("trace viewer in a browser", () => {
+describe("trace viewer in a browser", () => {
+  beforeEach(({ skip }) => skip(chromium === undefined, "Chromium is not installed."));
+
   let seen: Record<string, string> = {};
   beforeAll(async () => {
+    if (chromium === undefined) return;
     const { page } = await explain(options, await simulate(options), 0);
     seen = await visit(page, reader);
   }, 180_000);

@@ -1,4 +1,5 @@
 import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { describe, expect, test } from "vitest";
 import type { TraceRecord } from "../../src/index.js";
@@ -33,7 +34,7 @@ describe("determinism", () => {
   });
 
   test("repeats a run in processes with other hash seeds, heaps and time zones", async () => {
-    const child = new URL("./scenario-child.ts", import.meta.url).pathname;
+    const child = fileURLToPath(new URL("./scenario-child.ts", import.meta.url));
     const inChild = async (flags: readonly string[], zone: string): Promise<ScenarioResult> => {
       const { stdout } = await run(process.execPath, [...flags, "--import", "tsx", child, "4"], {
         env: { ...process.env, TZ: zone },
