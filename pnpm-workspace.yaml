@@ -19,6 +19,7 @@ catalog:
   "@opentelemetry/sdk-trace-node": 2.12.2
   "@peculiar/x509": 2.2.0
   "@trpc/server": 11.37.2
+  "@types/cross-spawn": 6.0.6
   "@types/express": 5.0.6
   "@types/express-session": 1.19.0
   "@types/node": 20.19.43
@@ -28,6 +29,7 @@ catalog:
   cbor-x: 1.6.9
   commander: 14.0.3
   croner: 11.2.0
+  cross-spawn: 7.0.6
   dependency-cruiser: 17.4.3
   diff: 10.0.1
   esbuild: 0.27.7
@@ -63,6 +65,7 @@ catalog:
   typedoc: 0.28.20
   typedoc-plugin-markdown: 4.14.1
   typescript: 6.0.3
+  typescript-native: npm:typescript@7.1.2
   uplot: 1.6.32
   valibot: 1.6.0
   vitepress: 1.6.4

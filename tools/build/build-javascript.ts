@@ -1,8 +1,8 @@
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
+import { spawn } from "cross-spawn";
 import { repositoryRoot } from "../shared/root.js";
-import { createToolEnvironment, toolPath } from "../shared/run.js";
+import { createToolEnvironment } from "../shared/run.js";
 
 /**
  * Builds the JavaScript of `target` and its dependencies, or of all packages. Prints a line to
@@ -11,7 +11,7 @@ import { createToolEnvironment, toolPath } from "../shared/run.js";
 export async function buildJavaScript(target?: string): Promise<void> {
   const filter = target === undefined ? [] : [`--filter=${target}...`];
   const args = ["run", "build", "--concurrency=100%", "--log-order=stream", ...filter];
-  const turbo = spawn(toolPath("turbo"), args, {
+  const turbo = spawn("turbo", args, {
     cwd: repositoryRoot,
     env: createToolEnvironment(),
     stdio: ["ignore", "pipe", "pipe"],

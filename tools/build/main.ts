@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { parseCommandLine } from "../shared/command-line.js";
 import { repositoryRoot } from "../shared/root.js";
-import { run, toolPath } from "../shared/run.js";
+import { run } from "../shared/run.js";
 import { listPackages } from "../shared/workspace.js";
 import { buildJavaScript } from "./build-javascript.js";
 import { prune } from "./prune.js";
@@ -22,8 +22,9 @@ const packages = listPackages(repositoryRoot);
 
 async function buildDeclarations(): Promise<void> {
   console.error("Building the type declarations");
-  const args = ["-b", "--pretty", "false", ...packages.map(({ directory }) => directory)];
-  const { code } = await run(toolPath("tsc"), args, { output: "stderr", timeoutMs: 10 * 60_000 });
+  const compiler = join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
+  const args = [compiler, "-b", "--pretty", "false", ...packages.map(({ directory }) => directory)];
+  const { code } = await run(process.execPath, args, { output: "stderr", timeoutMs: 10 * 60_000 });
   if (code !== 0) process.exit(1);
 }
 

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describeFailure, run, toolPath } from "../shared/run.js";
+import { describeFailure, run } from "../shared/run.js";
 import { compileExample, type Example } from "./example.js";
 
 /** Runs an example in its directory. Returns why it failed, or null if it passed. */
@@ -27,5 +27,5 @@ function prepareCommand(example: Example, timeoutMs: number): [command: string, 
   const config = { cacheDir: ".vite", test: { include: [example.file], testTimeout: timeoutMs } };
   const configFile = join(example.directory, "docs-check.config.js");
   writeFileSync(configFile, `export default ${JSON.stringify(config)};`);
-  return [toolPath("vitest"), ["run", "--config", configFile, "--configLoader", "native"]];
+  return ["vitest", ["run", "--config", configFile, "--configLoader", "native"]];
 }

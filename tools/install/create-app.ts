@@ -25,7 +25,7 @@ reportErrors(() => {
   console.log(`
 Created ${project.directory}. Next:
 
-  cd ${path}
+  cd ${/^[\w./\\:-]+$/.test(path) ? path : `"${path}"`}
   ${project.manager} run dev   # runs three nodes
   ${project.manager} test      # simulates them under faults`);
 });

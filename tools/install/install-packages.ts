@@ -1,6 +1,6 @@
-import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join, resolve, sep } from "node:path";
+import spawn from "cross-spawn";
 import { parseDocument } from "yaml";
 import { callerDirectory, repositoryRoot } from "../shared/root.js";
 import { scriptCommand } from "../shared/run.js";
@@ -53,16 +53,16 @@ function detectManager(directory: string): string {
  */
 export function installPackages({ directory, manager }: Project, wanted: Selection): string[] {
   const selection = selectPackages(directory, wanted);
-  console.error("Building the packages. The first build takes about a minute.");
+  console.error("Building the packages.");
   const [node, args] = scriptCommand("tools/build/main.ts");
-  const build = spawnSync(node, args, { cwd: repositoryRoot, encoding: "utf8" });
+  const build = spawn.sync(node, args, { cwd: repositoryRoot, encoding: "utf8" });
   if (build.status !== 0) throw new Error(`The build failed:\n${build.error ?? build.stderr}`);
   vendorPackages(directory, selection);
   if (manager === "pnpm" && selection.has("@octopii/store-lmdb"))
     declineInstallScripts(findWorkspaceRoot(directory) ?? directory, ["lmdb", "msgpackr-extract"]);
 
   const options = manager === "npm" ? ["--no-audit", "--no-fund"] : ["--no-frozen-lockfile"];
-  const { status, error } = spawnSync(manager, ["install", ...options], {
+  const { status, error } = spawn.sync(manager, ["install", ...options], {
     cwd: directory,
     env: createUserEnvironment(),
     stdio: "inherit",

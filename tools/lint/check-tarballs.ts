@@ -9,7 +9,7 @@ import { publint } from "publint";
 import { formatMessage } from "publint/utils";
 import { prune } from "../build/prune.js";
 import { repositoryRoot } from "../shared/root.js";
-import { describeFailure, run, toolPath } from "../shared/run.js";
+import { describeFailure, run } from "../shared/run.js";
 import { listPublicPackages, type Manifest, type WorkspacePackage } from "../shared/workspace.js";
 import { extractTarball, inspectContents } from "./tarball-contents.js";
 
@@ -44,7 +44,7 @@ async function checkPackage(pkg: WorkspacePackage, scratch: string): Promise<str
     ...messages.map(
       (message) => `publint: ${formatMessage(message, manifest, { color: false }) ?? message.code}`,
     ),
-    ...(await runCheck("attw", toolPath("attw"), [path, ...attwOptions], repositoryRoot)),
+    ...(await runCheck("attw", "attw", [path, ...attwOptions], repositoryRoot)),
   ];
 }
 

@@ -1,7 +1,7 @@
 /** Kills mutants with unit tests. */
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
-import { run, toolPath } from "../shared/run.js";
+import { run } from "../shared/run.js";
 import { getTestFolder, type Mutant } from "./mutant.js";
 
 /** The result of running a package's tests without a mutant. */
@@ -82,7 +82,7 @@ async function runTests(
   rmSync(reportFile, { force: true });
   // Use one worker, because the sandboxes already run in parallel.
   const { output, timedOut, elapsedMs } = await run(
-    toolPath("vitest"),
+    "vitest",
     ["run", ...args, "--maxWorkers=1", "--reporter=json", `--outputFile=${reportFile}`],
     { output: "capture", timeoutMs, cwd: sandbox },
   );

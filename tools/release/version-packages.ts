@@ -1,6 +1,5 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { toolPath } from "../shared/run.js";
 import { listPublicPackages } from "../shared/workspace.js";
 import { runStep } from "./run-step.js";
 
@@ -15,7 +14,7 @@ export async function versionPackages(root: string): Promise<string> {
     .sort()
     .map((name) => readFileSync(join(root, ".changeset", name), "utf8"))
     .map((text) => text.replace(/^---\n[\s\S]*?^---\n/m, "").trim());
-  if (summaries.length > 0) await runStep({ cwd: root }, toolPath("changeset"), "version");
+  if (summaries.length > 0) await runStep({ cwd: root }, "changeset", "version");
 
   const versions = new Set(listPublicPackages(root).map(({ manifest }) => manifest.version));
   const [version] = versions;

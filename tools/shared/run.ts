@@ -1,5 +1,6 @@
-import { type ChildProcess, type StdioOptions, spawn } from "node:child_process";
+import type { ChildProcess, StdioOptions } from "node:child_process";
 import { delimiter, join } from "node:path";
+import spawn from "cross-spawn";
 import { repositoryRoot } from "./root.js";
 
 /** The result of a command. `code` is null if the command was killed or could not start. */
@@ -25,12 +26,14 @@ export interface RunOptions {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-/** Returns an environment that disables telemetry, update checks and colors. */
+/**
+ * Returns an environment that has the programs of the root `devDependencies` on its PATH, and that
+ * disables telemetry, update checks and colors.
+ */
 export function createToolEnvironment(): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = {
     ...process.env,
-    // oxlint looks up its type checker in the PATH, which lacks this folder outside pnpm.
-    PATH: `${toolPath("")}${delimiter}${process.env.PATH ?? ""}`,
+    PATH: [join(repositoryRoot, "node_modules", ".bin"), process.env.PATH].join(delimiter),
     DO_NOT_TRACK: "1",
     TURBO_TELEMETRY_DISABLED: "1",
     TURBO_NO_UPDATE_NOTIFIER: "1",
@@ -41,11 +44,6 @@ export function createToolEnvironment(): NodeJS.ProcessEnv {
   return environment;
 }
 
-/** Returns the path of an executable from the root `devDependencies`. */
-export function toolPath(name: string): string {
-  return join(repositoryRoot, "node_modules", ".bin", name);
-}
-
 /** Returns the command line that runs a TypeScript file of this repository. */
 export function scriptCommand(path: string, ...args: string[]): [command: string, args: string[]] {
   return [process.execPath, ["--import", "tsx", join(repositoryRoot, path), ...args]];
@@ -53,6 +51,7 @@ export function scriptCommand(path: string, ...args: string[]): [command: string
 
 /** The delay between SIGTERM and SIGKILL. */
 const graceMs = 5_000;
+const hasProcessGroups = process.platform !== "win32";
 const live = new Set<ChildProcess>();
 let watching = false;
 let stopping = false;
@@ -60,7 +59,8 @@ let stopping = false;
 function signalTree(child: ChildProcess, signal: NodeJS.Signals): void {
   if (child.pid === undefined) return;
   try {
-    process.kill(-child.pid, signal);
+    if (hasProcessGroups) process.kill(-child.pid, signal);
+    else spawn.sync("taskkill", ["/pid", String(child.pid), "/t", "/f"]);
   } catch {
     child.kill(signal);
   }
@@ -107,7 +107,7 @@ export function run(
     cwd: options.cwd ?? repositoryRoot,
     env: { ...createToolEnvironment(), ...options.env },
     stdio,
-    detached: true,
+    detached: hasProcessGroups,
   });
   live.add(child);
   const chunks: Buffer[] = [];

@@ -1,25 +1,29 @@
-/** `pnpm test` and `pnpm test:full`: run their parts in order and add up the counts. */
+/** `pnpm test`, `test:full`, `test:long` and `check`: run their parts in order and add up the counts. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
 import { formatSeconds, formatTally, reportTally } from "../shared/tally.js";
-import { listFastParts, listFullParts } from "./parts.js";
+import { tiers } from "./parts.js";
 import { runPart } from "./run-part.js";
 
 const directory = mkdtempSync(join(tmpdir(), "octopii-test-"));
 process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
-const parts = (process.argv.includes("--full") ? listFullParts : listFastParts)(directory);
+// The scripts in package.json pass the tier first. The help text below depends on it.
+const tier = process.argv[2] === "--tier" ? (process.argv[3] ?? "") : "fast";
+const parts = tiers[tier]?.(directory) ?? exitWithUsageError(`Unknown tier "${tier}".`);
 const names = parts.map(({ name }) => name);
 
 const { positionals } = parseCommandLine(
   `Usage: pnpm test [PART...]        the fast tests and checks
        pnpm test:full [PART...]   the slow remainder; needs the npm registry
+       pnpm test:long [PART...]   long fuzz tests, mutants and simulations
+       pnpm check                 all static checks
 
 Runs the named parts, or all of them: ${names.join(", ")}.
 
 The last line is "N passed, N failed". The exit code is 0 if tests ran and none failed.`,
-  { full: { type: "boolean" } },
+  { tier: { type: "string" } },
   true,
 );
 for (const name of positionals)
@@ -44,6 +48,8 @@ for (const part of parts) {
   summary.push(
     `${counts.failed === 0 ? "ok     " : "FAILED "} ${name} ${time}   ${formatTally(counts)}`,
   );
+  for (const [reason, count] of Object.entries(counts.skipReasons ?? {}))
+    summary.push(`  skipped ${count}: ${reason}`);
   // Repeat the failures, so that they appear in the last lines of a CI log.
   for (const failure of counts.failures)
     summary.push(

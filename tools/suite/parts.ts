@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
-import { toolPath } from "../shared/run.js";
 import { readJson } from "../shared/workspace.js";
 import type { Part } from "./run-part.js";
 
@@ -25,12 +24,37 @@ const testsWithoutQuic = [
 /** The part `node` needs no other program, so some cases run on every machine. */
 const etcdApiParts = ["differential", "kubernetes", "node"];
 
-/** Returns the parts of `pnpm test`, in order. They write their counts to `directory`. */
-export function listFastParts(directory: string): Part[] {
+/** The tests that generate many more cases if `OCTOPII_TEST_LONG` is set. */
+const longTests = [
+  "packages/core/test/storage/disk-errors.test.ts",
+  "packages/etcd/test/simulation",
+  "packages/raft/test/fuzz",
+  "packages/raft/test/property",
+  "packages/simulator/test/nemesis",
+  "packages/simulator/test/octopii",
+  "packages/transport-quic/test/abuse.test.ts",
+  "packages/transport-quic/test/streams.test.ts",
+  "packages/transport-tcp/test/simulation",
+  "packages/walrus/test/fuzz",
+  "packages/walrus/test/octopii-scenarios.test.ts",
+  "packages/walrus/test/real-processes.test.ts",
+];
+
+/** Lists the parts of each tier, in order. They write their counts to `directory`. */
+export const tiers: Readonly<Record<string, (directory: string) => Part[]>> = {
+  check: () => [createTurboPart(listChecks())],
+  fast: listFastParts,
+  full: listFullParts,
+  long: listLongParts,
+};
+
+function listChecks(): string[] {
   const { scripts } = readJson<{ scripts: object }>(join(repositoryRoot, "package.json"));
-  const checks = Object.keys(scripts).filter(
-    (name) => name.startsWith("check:") && !slowChecks.includes(name),
-  );
+  return Object.keys(scripts).filter((name) => name.startsWith("check:"));
+}
+
+function listFastParts(directory: string): Part[] {
+  const checks = listChecks().filter((name) => !slowChecks.includes(name));
   return [
     createTurboPart(["build", ...checks]),
     createVitestPart(directory, "tests", { OCTOPII_TEST_TIER: "fast" }),
@@ -40,7 +64,7 @@ export function listFastParts(directory: string): Part[] {
 }
 
 /** Returns the parts of `pnpm test:full`, which does not repeat those of `pnpm test`. */
-export function listFullParts(directory: string): Part[] {
+function listFullParts(directory: string): Part[] {
   const withoutQuic = {
     OCTOPII_TEST_REQUIRE_QUIC: "",
     NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "hide-quic.cjs"))}`,
@@ -56,16 +80,25 @@ export function listFullParts(directory: string): Part[] {
   ];
 }
 
+function listLongParts(directory: string): Part[] {
+  const simulation = ["--profile", "nightly", "--seeds", "100000", "--minutes", "25"];
+  return [
+    createVitestPart(directory, "tests", { OCTOPII_TEST_LONG: "1" }, ...longTests),
+    { name: "mutation", command: ["pnpm", "mutation", "--by", "simulator", "--min-score", "95"] },
+    createScriptPart(directory, "sim", "sim", ...simulation, "--report", ".cache/sim-failures"),
+  ];
+}
+
 /** Returns the command line that runs Vitest and writes its counts to `countsFile`. */
 export function createVitestCommand(countsFile: string, ...args: string[]): string[] {
   const reporter = join(import.meta.dirname, "tally-reporter.ts");
   const options = ["--reporter=dot", `--reporter=${reporter}`, `--outputFile.tally=${countsFile}`];
-  return [toolPath("vitest"), "run", ...options, ...args];
+  return ["vitest", "run", "--silent=passed-only", ...options, ...args];
 }
 
 function createTurboPart(tasks: readonly string[]): Part {
   const options = ["--concurrency=100%", "--continue", "--output-logs=new-only"];
-  return { name: "check", command: [toolPath("turbo"), "run", ...tasks, ...options] };
+  return { name: "check", command: ["turbo", "run", ...tasks, ...options] };
 }
 
 function createVitestPart(

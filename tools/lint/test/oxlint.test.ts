@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
-import { run, toolPath } from "../../shared/run.js";
+import { run } from "../../shared/run.js";
 
 const library = "packages/raft/src";
 const tests = "packages/raft/test";
@@ -60,7 +60,7 @@ beforeAll(async () => {
     writeFileSync(join(cwd, path), `${text}\nexport {};\n`);
   }
   const args = ["--type-aware", "--format=json"];
-  const result = await run(toolPath("oxlint"), args, { output: "capture", timeoutMs: 60_000, cwd });
+  const result = await run("oxlint", args, { output: "capture", timeoutMs: 60_000, cwd });
   ({ diagnostics } = JSON.parse(result.stdout));
   return () => rmSync(cwd, { recursive: true });
 }, 90_000);

@@ -20,11 +20,13 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 describe("runPart", () => {
+  const exitWith = (code: number) => [process.execPath, "-e", `process.exit(${code})`];
+
   /** Runs a part that writes `counts`, unless they are null, and exits with `code`. */
   function runFake(counts: object | null, code: number): Promise<Counts> {
     const file = join(directory, "counts.json");
     if (counts !== null) writeFileSync(file, JSON.stringify(counts));
-    return runPart({ name: "part", command: ["sh", "-c", `exit ${code}`], countsFile: file });
+    return runPart({ name: "part", command: exitWith(code), countsFile: file });
   }
 
   it.each([
@@ -42,30 +44,36 @@ describe("runPart", () => {
   );
 
   it("treats a part without counts as a single test", async () => {
-    expect(await runPart({ name: "a", command: ["true"] })).toMatchObject({ passed: 1, failed: 0 });
-    expect(await runPart({ name: "b", command: ["false"] })).toMatchObject({
+    expect(await runPart({ name: "a", command: exitWith(0) })).toMatchObject({
+      passed: 1,
+      failed: 0,
+    });
+    expect(await runPart({ name: "b", command: exitWith(1) })).toMatchObject({
       passed: 0,
       failed: 1,
     });
   });
 });
 
-it("counts load errors and unhandled rejections of Vitest as failures", async () => {
+it("counts load errors, unhandled rejections and unexplained skips as failures", async () => {
   const sources = [
     `it("a", () => {}); it("b", () => expect(1).toBe(2));`,
     `throw new Error("no such thing");`,
     `it("c", () => void Promise.reject(new Error("stray")));`,
+    `it("d", ({ skip }) => skip("It needs root.")); it.skipIf(true)("e", () => {});`,
   ];
   for (const [index, source] of sources.entries())
     writeFileSync(join(directory, `${index}.test.mjs`), source);
   const file = join(directory, "counts.json");
   const [command = "", ...args] = createVitestCommand(file, "--globals");
   await run(command, args, { output: "capture", timeoutMs: 25_000, cwd: directory });
-  const { passed, failures } = readJson<Counts>(file);
+  const { passed, failures, skipReasons } = readJson<Counts>(file);
   expect(passed).toBe(2);
+  expect(skipReasons).toEqual({ "It needs root.": 1 });
   expect(failures.toSorted()).toEqual([
     expect.stringMatching(/^0\.test\.mjs: b: expected 1 to be 2/),
     "1.test.mjs: no such thing",
+    "3.test.mjs: e: skipped without a reason. Call skip(reason).",
     "outside of any test: stray",
   ]);
 });
@@ -78,20 +86,21 @@ it("leaves fast tests in every package that has tests", () => {
 });
 
 it.each([
-  ["echo 5 passed, 0 failed", "echo 7 passed, 0 failed", "12 passed, 0 failed", 0],
+  ["echo 5 passed, 0 failed", "echo 7 passed, 0 failed", "13 passed, 0 failed", 0],
   [
     "echo 5 passed, 2 failed; echo noise; exit 1",
     "echo 7 passed, 0 failed",
-    "12 passed, 2 failed",
+    "13 passed, 2 failed",
     1,
   ],
-  ["echo 5 passed, 0 failed", "echo 7 passed, 0 failed; exit 1", "12 passed, 1 failed", 1],
-  ["echo 5 passed, 0 failed", "true", "5 passed, 1 failed", 1],
+  ["echo 5 passed, 0 failed", "echo 7 passed, 0 failed; exit 1", "13 passed, 1 failed", 1],
+  ["echo 5 passed, 0 failed", "true", "6 passed, 1 failed", 1],
 ])(".ci/run sums up the tiers `%s` and `%s`", (fast, full, last, code) => {
   const writeScript = (name: string, text: string) =>
     writeFileSync(join(directory, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   cpSync(join(repositoryRoot, ".ci"), join(directory, ".ci"), { recursive: true });
   writeScript(".ci/install-tools", "exit 1");
+  writeScript(".ci/as-newcomer", "echo 1 passed, 0 failed");
   writeScript("npx", `case $3 in test) ${fast};; test:full) ${full};; esac`);
   const env = { PATH: `${directory}:${process.env.PATH}` };
   const { stdout, status } = spawnSync(join(directory, ".ci/run"), { encoding: "utf8", env });
