@@ -140,7 +140,7 @@ describe("frame encoding", () => {
 });
 
 describe("error numbers", () => {
-  it("match docs/reference/lane-format.md and default to REJECTED", () => {
+  it("match packages/shipping-lane/FORMAT.md and default to REJECTED", () => {
     expect(
       Array.from({ length: 13 }, (_, at) => toFailureCode(at + 1).replace("OCTOPII_LANE_", "")),
     ).toEqual([

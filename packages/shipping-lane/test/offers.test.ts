@@ -321,7 +321,7 @@ interface OfferFields {
 }
 
 /**
- * Encodes an offer independently of the implementation, following docs/reference/lane-format.md.
+ * Encodes an offer independently of the implementation, following packages/shipping-lane/FORMAT.md.
  */
 function offerFrame({
   name = "x",

@@ -9,7 +9,7 @@ import { WorkloadRun } from "./support/workload-run.js";
 import { smallLog, workloads } from "./support/workloads.js";
 
 /*
- * Reads logs with an independent reader written from docs/reference/walrus-format.md alone. If the
+ * Reads logs with an independent reader written from packages/walrus/FORMAT.md alone. If the
  * two disagree, either the document or the code is wrong.
  */
 

@@ -1,7 +1,7 @@
 /**
  * The protocol name of transfer streams, including the format version. Each transfer uses one
  * bidirectional stream, opened by the sender. A frame is a u32 length (not counting itself), a kind
- * byte and a body. Integers are little-endian. See docs/reference/lane-format.md.
+ * byte and a body. Integers are little-endian. See packages/shipping-lane/FORMAT.md.
  */
 export const laneProtocol = "octopii/shipping-lane/1";
 

@@ -15,7 +15,7 @@ const retryMs = 20;
 const electionWindowMs = 1_000;
 /** How many commits a fault waits for its member to acknowledge a new entry. */
 const maxCommitsToWait = 20;
-/** Source: docs/reference/walrus-format.md. */
+/** Source: packages/walrus/FORMAT.md. */
 const segmentHeaderBytes = 64;
 const frameHeaderBytes = 48;
 

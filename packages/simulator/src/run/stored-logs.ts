@@ -45,7 +45,7 @@ export async function readStoredLog(
 
 /**
  * Whether a record with this payload (and index, if given) would survive a power failure. Source:
- * docs/reference/walrus-format.md.
+ * packages/walrus/FORMAT.md.
  */
 export function holdsRecord(disk: SimulatedDisk, payload: Uint8Array, index?: Index): boolean {
   if (index === undefined) return disk.containsDurable(logDirectory, payload);

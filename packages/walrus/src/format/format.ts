@@ -1,5 +1,5 @@
 /**
- * Constants of the file format, which `docs/reference/walrus-format.md` specifies. All integers are
+ * Constants of the file format, which `packages/walrus/FORMAT.md` specifies. All integers are
  * little-endian.
  */
 

@@ -8,7 +8,7 @@ import {
   type Xxh64,
 } from "./segment.js";
 
-/** A topic as docs/reference/walrus-format.md defines it. */
+/** A topic as packages/walrus/FORMAT.md defines it. */
 export interface FormatTopic {
   readonly name: string;
   first: number;

@@ -1,5 +1,5 @@
 /*
- * A reader written from docs/reference/walrus-format.md alone. It imports nothing from the package,
+ * A reader written from packages/walrus/FORMAT.md alone. It imports nothing from the package,
  * to show that the document is enough to read a log in any language. This file decodes segments,
  * frames and records; log.ts interprets them.
  */
