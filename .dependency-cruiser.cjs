@@ -1,6 +1,5 @@
 /**
- * The dependency rules, which `pnpm check:imports` enforces. docs/architecture.md explains them,
- * and tools/lint/test/dependency-rules.test.ts shows that each one fires.
+ * The dependency rules, which `pnpm check:imports` enforces. docs/architecture.md explains them.
  */
 
 /**

@@ -1,15 +1,13 @@
 /** `pnpm check:imports`: enforces the rules in .dependency-cruiser.cjs. */
-import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { cruise, type ICruiseResult, type IFlattenedRuleSet } from "dependency-cruiser";
 import { isTypeScript, listFiles } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 import { listEntries, listPackages, toSourcePath } from "../shared/workspace.js";
 
 /** An import that a rule forbids. */
-export interface Violation {
+interface Violation {
   readonly rule: string;
   readonly from: string;
   readonly to: string;
@@ -19,7 +17,7 @@ export interface Violation {
 }
 
 /** The result of checking all imports. */
-export interface DependencyReport {
+interface DependencyReport {
   readonly violations: Violation[];
   /**
    * TypeScript files that dependency-cruiser skipped, and whose imports are therefore unchecked.
@@ -48,16 +46,15 @@ function createSourceAliases(root: string): Record<string, string> {
 }
 
 /** Checks every import below `root` against the dependency rules. */
-export async function inspectImports(root: string): Promise<DependencyReport> {
+async function inspectImports(root: string): Promise<DependencyReport> {
   const { forbidden, options } = createRequire(import.meta.url)(
     join(repositoryRoot, ".dependency-cruiser.cjs"),
   );
-  const present = topFolders.filter((folder) => existsSync(join(root, folder)));
-  const sources = present.flatMap((folder) => listFiles(root, folder, isTypeScript));
+  const sources = topFolders.flatMap((folder) => listFiles(root, folder, isTypeScript));
   const ruleSet: IFlattenedRuleSet = { forbidden };
   const resolve = { ...options.enhancedResolveOptions, alias: createSourceAliases(root) };
   const reply = await cruise(
-    present,
+    topFolders,
     { ...options, baseDir: root, validate: true, ruleSet },
     resolve,
   );
@@ -94,4 +91,4 @@ async function main(): Promise<void> {
   if (violations.length + unread.length > 0 || imports === 0) process.exitCode = 1;
 }
 
-if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) await main();
+await main();

@@ -102,7 +102,6 @@ export const slowTests: readonly string[] = [
   "tools/docs/test/operations",
   "tools/docs/test/scenarios",
   "tools/install/test/",
-  "tools/lint/test/",
   "tools/mutation/test/simulator",
   "tools/release/test/",
   "tools/suite/test/",
