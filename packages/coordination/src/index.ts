@@ -1,5 +1,6 @@
 /**
- * A key-value store, leases, locks, leader election and cron jobs on `@octopii/store`.
+ * A key-value store, leases, locks, leader election, cron jobs, topics and rate limits on
+ * `@octopii/store`.
  *
  * @packageDocumentation
  */

@@ -2,7 +2,11 @@ import { Cron } from "croner";
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** Whether an expression names its hours. Others, such as `0 * * * *`, keep their interval. */
+/**
+ * Whether an expression runs at specific hours of the day, like `30 2 * * *` or `@daily`. Those
+ * follow the local clock across a daylight saving change. Others, like `0 * * * *`, keep running at
+ * the same interval.
+ */
 function hasFixedHours(expression: string): boolean {
   const fields = expression.trim().toLowerCase().split(/\s+/);
   if (fields.length === 1) return fields[0] !== "@hourly" && fields[0]?.startsWith("@") === true;
@@ -12,8 +16,9 @@ function hasFixedHours(expression: string): boolean {
 /**
  * Adapts croner to milliseconds since the epoch. No result depends on the current time.
  *
- * croner repeats or drops some listed times when the clocks change. A schedule with fixed hours
- * therefore runs in UTC on local wall times, which this class converts to instants.
+ * croner repeats or drops some times at a daylight saving change. For a schedule with fixed hours,
+ * croner therefore works in UTC on wall times (local clock readings treated as if they were UTC),
+ * and this class converts its results to real instants.
  */
 export class Schedule {
   readonly #cron: Cron;
@@ -37,13 +42,17 @@ export class Schedule {
       const next = this.#cron.nextRun(new Date(wallTime))?.getTime();
       if (next === undefined) return null;
       const instant = this.#toInstant(next);
-      // During a repeated hour, the first occurrence of a later wall time has already passed.
+      // When the clocks go back, an hour occurs twice, and `instant` is in its first occurrence. If
+      // `time` is in the second, that run is in the past, so look for the next one.
       if (instant > time) return instant;
       wallTime = next;
     }
   }
 
-  /** Returns the last time up to `now`, given an earlier one. Bisects, as a gap can be years. */
+  /**
+   * Returns the last scheduled time that is not after `now`. `due` is a scheduled time in the past.
+   * Uses binary search, because years of runs may lie between the two.
+   */
   getLatest(due: number, now: number): number {
     let latest = due;
     let end = now;
@@ -57,7 +66,10 @@ export class Schedule {
     }
   }
 
-  /** Returns the first occurrence of a wall time, or the end of the gap that skips it. */
+  /**
+   * Converts a wall time to milliseconds since the epoch. If the clocks go back and it occurs
+   * twice, returns the first. If they jump forward over it, returns the moment of the jump.
+   */
   #toInstant(wallTime: number): number {
     const before = this.#getOffset(wallTime - dayMs);
     const after = this.#getOffset(wallTime + dayMs);

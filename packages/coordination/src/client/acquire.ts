@@ -27,8 +27,10 @@ function toMismatchError({ subject, claim }: Request, { data }: LockMismatch): C
 }
 
 /**
- * Waits until a new lease holds the lock. The lease is granted before it joins the queue, so
- * revoking it both removes the waiter and rejects a request to join that is still in flight.
+ * Creates a lease, adds it to the lock's queue, and waits until it holds the lock.
+ *
+ * The lease is created by a separate command so that cancellation is safe: revoking it removes the
+ * waiter from the queue, and makes a `lockEnqueue` command that is still in flight fail.
  * @returns Undefined if the claim has `wait: false` and would have to wait.
  */
 export async function acquire(
@@ -68,7 +70,8 @@ export async function acquire(
         signal.throwIfAborted();
         if (getErrorCode(error) === "LOCK_MISMATCH")
           throw toMismatchError(request, error as LockMismatch);
-        // A waiter whose lease has ended joins the queue again.
+        // If the lease merely expired or was revoked while waiting, the loop joins the queue again
+        // with a new lease. Any other error goes to the caller.
         if (isCoordinationError(error) && error.details.reason === "failed") throw error.cause;
         if (!isCoordinationError(error) && !isLeaseNotFound(error)) throw error;
       }
@@ -79,7 +82,10 @@ export async function acquire(
   }
 }
 
-/** Joins the queue. Returns the grant once the lock is held and the lease is fresh. */
+/**
+ * Joins the queue, and waits until the lock is granted and the lease has enough time left to use
+ * it. Returns undefined if the claim has `wait: false` and the lock is taken.
+ */
 async function waitForTurn(
   host: Host,
   { claim }: Request,
@@ -100,7 +106,8 @@ async function waitForTurn(
       const accept = (granted: Grant): void => {
         if (granted.token !== 0 && keeper.isFresh) resolve(granted);
       };
-      // Keep-alives report the token too, so a stalled watch cannot block the queue.
+      // The grant normally arrives through the watch below. Responses to keep-alives carry it too,
+      // so that a client with a stalled watch does not hold the lock without knowing it.
       keeper.onRenewed = accept;
       onAbort(signal, reject);
       watchClaim(host, [claim.name, position], signal, accept).then(

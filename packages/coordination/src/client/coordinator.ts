@@ -30,7 +30,7 @@ import type {
 } from "./types.js";
 
 const defaultTtlMs = 10_000;
-/** An attempt that does not wait for a holder must not wait forever for the cluster either. */
+/** The default timeout of `tryLock` and its variants, which would otherwise hang in an outage. */
 const defaultTryTimeoutMs = 10_000;
 const maxRevocationsInFlight = 256;
 const acquireRules = { ttlMs: aTtl, timeoutMs: positive(maxTimerMs), signal: aSignal };
@@ -93,7 +93,8 @@ async function grantLease(host: Host, options: LeaseOptions = {}): Promise<Lease
   if (keepAlive) {
     keeper.keepAlive();
   } else {
-    // The keys of this lease outlive the coordinator, but its timer must not.
+    // Closing the coordinator only stops the local deadline timer. It does not revoke this lease,
+    // so the keys remain until the TTL has passed.
     const unlink = onAbort(host.closed, () => keeper.end("released"));
     onAbort(keeper.signal, unlink);
     if (host.closed.aborted) keeper.end("released");
@@ -135,7 +136,11 @@ function createLocks(
   };
 }
 
-/** @returns Undefined only if `claim.wait` is false. For a semaphore, the lock has a `slot`. */
+/**
+ * Acquires a lock, a permit or a leadership, and returns the object that the application holds.
+ * @param method - The name of the public method. `campaign` selects the namespace of elections.
+ * @returns Undefined only if `claim.wait` is false. For a semaphore, the lock has a `slot`.
+ */
 async function hold(
   host: Host,
   method: string,

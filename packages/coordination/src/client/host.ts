@@ -14,7 +14,10 @@ export interface Host {
   readonly closed: AbortSignal;
   /** The revocations that `close()` waits for. */
   readonly revocations: Set<Promise<unknown>>;
-  /** Limits the revocations in flight, because keep-alives wait in the same queues. */
+  /**
+   * Limits the revocations in flight. They share the store's request queues with keep-alives, so
+   * releasing many locks at once could otherwise make other leases expire.
+   */
   readonly revocationPermits: Semaphore;
 }
 
@@ -24,7 +27,7 @@ export const retryDelayMs = 100;
 export const isTransient = (error: unknown): boolean =>
   isRetryable(error, true) ||
   Object(error).outcome === "unknown" ||
-  // A lease must outlast a time in which the nodes refuse new connections.
+  // The nodes are at their connection limit. That can pass, so it must not end a lease.
   isStoreError(error, "OCTOPII_TOO_MANY_CLIENTS");
 
 export const isLeaseNotFound = (error: unknown): boolean =>
@@ -48,7 +51,7 @@ export async function retry<T>(
   }
 }
 
-/** Aborts `controller` with the first of `signals`. Returns a function that unlinks them. */
+/** Aborts `controller` when any of `signals` aborts. Returns a function that unlinks them. */
 export function linkSignals(
   controller: AbortController,
   ...signals: readonly (AbortSignal | undefined)[]
@@ -62,7 +65,10 @@ export function linkSignals(
   };
 }
 
-/** Yields a row and then its changes. Reads it again if the watch fails. Throws once aborted. */
+/**
+ * Yields the current state of a claim and then each change, with undefined for a missing row. If
+ * the watch fails transiently, starts again with a new read. Throws when `signal` aborts.
+ */
 export async function* followClaim(
   host: Host,
   signal: AbortSignal,

@@ -2,7 +2,7 @@ import { toEntry } from "../module/keys.js";
 import type { CoordinationStore } from "./host.js";
 import type { KeyValue, WatchOptions } from "./types.js";
 
-/** The store validates the arguments, so a call adds no check of its own. */
+/** Maps the key-value API to the module's handlers, whose schemas validate the arguments. */
 export function createKeyValue(store: CoordinationStore): KeyValue {
   const { commands, queries } = store;
   return {

@@ -13,7 +13,8 @@ const reasons = {
 };
 
 /**
- * The holder trusts a lease for a little less than its TTL, because clocks run at different rates.
+ * The client considers a lease expired after this fraction of its TTL. The margin makes the holder
+ * stop before the leader expires the lease, even if the holder's clock runs slightly slower.
  */
 const trustedFraction = 0.98;
 
@@ -29,7 +30,10 @@ export class LeaseKeeper {
   readonly #controller = new AbortController();
   /** When the last acknowledged keep-alive or the grant was sent, on the monotonic clock. */
   #sentAt: number;
-  /** Set while the deadline applies. A waiter has none, so it keeps its place during an outage. */
+  /**
+   * Ends the lease locally when no keep-alive was acknowledged within the TTL. Not set while the
+   * lease waits for a lock, so that the waiter keeps its place in the queue during an outage.
+   */
   #deadlineTimer: Timer | undefined;
   #removeCloseListener: (() => void) | undefined;
   #revocation: Promise<void> | undefined;
@@ -43,7 +47,10 @@ export class LeaseKeeper {
     this.#sentAt = sentAt;
   }
 
-  /** @param subject - Starts an error message, such as `Lock "jobs"`. */
+  /**
+   * Creates a lease on the cluster. Call `keepAlive()` to start renewing it.
+   * @param subject - Starts an error message, such as `Lock "jobs"`.
+   */
   static async grant(
     host: Host,
     subject: string,
@@ -68,7 +75,7 @@ export class LeaseKeeper {
     else void this.#renewRepeatedly();
   }
 
-  /** Aborts `signal` at the deadline from now on. */
+  /** From now on, aborts `signal` if the TTL passes without an acknowledged keep-alive. */
   enforceDeadline(): void {
     if (this.signal.aborted) return;
     this.#deadlineTimer = this.#host.scheduler.setTimer(this.#getRemainingMs(), () => {
@@ -95,7 +102,10 @@ export class LeaseKeeper {
     );
   }
 
-  /** Aborts `signal` before it sends the revocation, so the next holder starts only afterwards. */
+  /**
+   * Revokes the lease on the cluster. Aborts `signal` first, so that this holder is notified before
+   * the next one can get the lock. After a rejection, another call tries again.
+   */
   revoke(): Promise<void> {
     this.end("released");
     this.#revocation ??= this.#queueRevocation().catch((error: unknown) => {
@@ -105,7 +115,7 @@ export class LeaseKeeper {
     return this.#revocation;
   }
 
-  /** Revokes the lease if possible. Otherwise it expires. */
+  /** Like `revoke()`, but never rejects. A lease that cannot be revoked expires after its TTL. */
   async release(): Promise<void> {
     const { revocations } = this.#host;
     const done = this.revoke().catch(() => undefined);
@@ -147,7 +157,10 @@ export class LeaseKeeper {
     }
   }
 
-  /** Waits for a permit for at most the TTL, because the other leases may retry for longer. */
+  /**
+   * Sends the revocation once the limit on concurrent revocations allows it. After one TTL it sends
+   * regardless, because the revocations ahead of it may have much longer TTLs to retry for.
+   */
   async #queueRevocation(): Promise<void> {
     const { clock, scheduler, revocationPermits: permits } = this.#host;
     const deadline = clock.now() + this.#ttlMs;
@@ -157,7 +170,8 @@ export class LeaseKeeper {
       () => true,
       () => false,
     );
-    // A free permit is taken at once, so a store that closes next still sends the revocation.
+    // Skip the await if a permit was free. The command is then submitted synchronously, so it is
+    // sent even if the application closes the store in its next statement.
     const hasPermit = permits.waiting === 0 || (await permit);
     timer.cancel();
     try {

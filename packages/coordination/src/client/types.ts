@@ -22,7 +22,10 @@ export interface WatchOptions<Progress extends boolean = false> {
   readonly prefix?: string;
   /** Starts with the changes after this revision. Default: the current revision. */
   readonly afterRevision?: number | undefined;
-  /** Starts within `afterRevision`, after the change of this key. */
+  /**
+   * Resumes in the middle of a transaction: also yields the changes of `afterRevision` itself that
+   * follow this key. Pass the key of the last event that was processed.
+   */
   readonly afterKey?: string | undefined;
   /** Also yields the store's progress reports, which have no key. Default: false. */
   readonly progress?: Progress | undefined;
@@ -71,7 +74,7 @@ export interface KeyValue {
 }
 
 interface Ownership extends AsyncDisposable {
-  /** Aborts with `NOT_HELD` when ownership is released or may be lost. It never resumes. */
+  /** Aborts with `NOT_HELD` when ownership is released or may be lost. The loss is permanent. */
   readonly signal: AbortSignal;
   /**
    * Throws `NOT_HELD` if `signal` has aborted, or if the TTL has passed on the monotonic clock
@@ -101,7 +104,10 @@ export interface Lease extends Ownership {
 export interface AcquireOptions {
   /** How long ownership lasts without a keep-alive, at least 100. Default: 10,000. */
   readonly ttlMs?: number | undefined;
-  /** How long to wait before rejecting with `TIMEOUT`. Default: no limit, or 10,000 for a try. */
+  /**
+   * How long to wait before rejecting with `TIMEOUT`. Default: no limit, or 10,000 for `tryLock`
+   * and the other methods whose names start with `try`.
+   */
   readonly timeoutMs?: number | undefined;
   /** Stops waiting, and rejects with the signal's reason. Has no effect once acquired. */
   readonly signal?: AbortSignal | undefined;
@@ -114,7 +120,7 @@ export interface Lock extends Ownership {
    * rejects lower tokens guarantees exclusion, because a process can pause after any check.
    */
   readonly token: number;
-  /** Passes the lock on. Never rejects: if the cluster is unreachable, the lock expires. */
+  /** Releases the lock. Never rejects: if the cluster is unreachable, the lock expires. */
   release(): Promise<void>;
 }
 
@@ -194,7 +200,8 @@ export interface Coordinator extends AsyncDisposable {
     options?: { readonly signal?: AbortSignal | undefined },
   ): AsyncIterable<Leader | undefined>;
   /**
-   * Releases all locks, leaderships and kept-alive leases, and rejects waiters. Keeps the store.
+   * Releases all locks, leaderships and kept-alive leases, and rejects pending acquisitions. Does
+   * not close the node or client that was passed to `createCoordinator`.
    */
   close(): Promise<void>;
 }

@@ -61,7 +61,7 @@ export type CronJobs<Commands, Jobs = unknown> = {
 interface Job {
   readonly name: string;
   readonly isCommand: boolean;
-  /** Differs when a deploy changes the job's times. */
+  /** The expression and the time zone. Compared with the stored one to detect a new schedule. */
   readonly source: string;
   readonly schedule: Schedule;
   readonly missed: NonNullable<CronJob["missed"]>;
@@ -70,21 +70,32 @@ interface Job {
 /** The times from `from` up to, but not including, `to`. */
 type Period = readonly [from: number, to: number];
 
+/**
+ * The stored progress of one cron job.
+ *
+ * `startedAt`, `missed` and `done` handle a leader whose clock was far ahead. When an operator
+ * resets the store time afterwards, the job must run the times that it jumped over, but must not
+ * repeat those that it ran early.
+ */
 interface JobRow {
   readonly source: string;
+  /** The next scheduled time, or null if the schedule has ended. */
   readonly next: number | null;
-  /** No run precedes this time. */
+  /** The store time at which the job was added. No earlier time has run. */
   readonly startedAt: number;
-  /** Times that were missed and did not run. A reset of the store time may return to them. */
+  /** A period whose runs were skipped. They run after all if the store time is set back. */
   readonly missed: Period;
-  /** After a reset of the store time, the future times that may have run already. */
+  /** Set by a reset of the store time: a period to skip, because it may have run already. */
   readonly done?: Period;
 }
 
 type CronTables = { cronJobs: TableDefinition<JobRow, string> };
 type Context = CommandContext<CronTables>;
 
-/** An empty period long ago. It is as large as a real one, so that no tick grows the data. */
+/**
+ * An empty period in the distant past. Its numbers encode to as many bytes as real times, so
+ * recording a missed period does not grow the row, which would fail at the store's size quota.
+ */
 const nothingMissed: Period = [-(2 ** 40), -(2 ** 40)];
 const maxLatenessMs = 60_000;
 const jobRules = { schedule: aString, timeZone: aString, missed: oneOf("latest", "all", "skip") };
@@ -130,7 +141,7 @@ function parseJob(definition: StoreDefinition, name: string, job: CronJob): Job 
     const isCommand = name in definition.commands;
     if (!isCommand && !(name in definition.jobs))
       throw new Error("the store has no command or job type with this name");
-    // croner would use the time zone of whichever machine leads.
+    // Given an empty time zone, croner uses the machine's, which can differ between leaders.
     if (timeZone === "") throw new Error("the time zone is empty");
     const source = `${schedule} ${timeZone}`;
     return { name, isCommand, source, schedule: new Schedule(schedule, timeZone), missed };
@@ -142,6 +153,7 @@ function parseJob(definition: StoreDefinition, name: string, job: CronJob): Job 
 
 const getTimerKey = (name: string): string => `coordination/cron/${name}`;
 
+/** Stores `time` as the next run and sets the timer. A time within `row.done` moves past it. */
 function setNext(context: Context, job: Job, row: JobRow, time: number | null): void {
   const { name, source, schedule } = job;
   const { done } = row;
@@ -153,7 +165,10 @@ function setNext(context: Context, job: Job, row: JobRow, time: number | null): 
 
 const includes = ([from, to]: Period, time: number): boolean => from <= time && time < to;
 
-/** Makes the stored jobs match the new leader's code. Every deploy includes an election. */
+/**
+ * Adds, updates and deletes stored cron jobs to match this node's definition. It runs after each
+ * election, which is enough because new code takes effect only when a node that has it is elected.
+ */
 function reconcile(context: Context, jobs: ReadonlyMap<string, Job>): void {
   const { db, now } = context;
   for (const key of db.cronJobs.keys().filter((key) => !jobs.has(key))) {
@@ -171,7 +186,11 @@ function reconcile(context: Context, jobs: ReadonlyMap<string, Job>): void {
   }
 }
 
-/** After a reset of the store time, returns to the times that are ahead again and have not run. */
+/**
+ * Detects that the store time was set back, to before the job was added or before the end of its
+ * missed period. If so, moves `next` back to the first future time that has not run, and records
+ * the times that may have run in `done`. Otherwise returns the row unchanged.
+ */
 function rewind(row: JobRow, { schedule }: Job, now: number): JobRow {
   const { source, next, startedAt, missed, done } = row;
   const period: Period = now < startedAt ? [now, startedAt + 1] : missed;
@@ -189,8 +208,10 @@ function rewind(row: JobRow, { schedule }: Job, now: number): JobRow {
 }
 
 /**
- * Records missed times. A reset can return to a period for as long after its end as the period is
- * long, so the row keeps the one for which that ends last.
+ * Records a period whose runs were skipped. The row has room for one, so it keeps the period that
+ * stays useful longer. If a period was skipped because the clock jumped ahead by its length, a
+ * reset moves the time back by that length. That lands inside the period until the store time
+ * reaches `to + (to - from)`.
  */
 function addMissed(row: JobRow, missed: Period): JobRow {
   const getReach = ([from, to]: Period): number => 2 * to - from;
@@ -198,7 +219,10 @@ function addMissed(row: JobRow, missed: Period): JobRow {
   return isKept || missed[0] >= missed[1] ? row : { ...row, missed };
 }
 
-/** Starts a due run as its own timer, so that a job that throws does not stop its schedule. */
+/**
+ * Handles a cron job's timer: starts the run that is due, and schedules the next tick. The run gets
+ * a timer and thus a transaction of its own, so a command that throws cannot stop the schedule.
+ */
 function tick(context: Context, job: Job | undefined): void {
   const { db, now } = context;
   const row = job && db.cronJobs.get(job.name);
@@ -211,7 +235,8 @@ function tick(context: Context, job: Job | undefined): void {
     return setNext(context, job, addMissed(row, [due, limit]), schedule.getNext(limit));
   }
   const scheduledAt = missed === "latest" ? schedule.getLatest(due, now) : due;
-  // At the quota, one run starts. If it cannot commit, the next tick waits with it.
+  // `reserved` lets this timer be written when the store has just reached its size quota. If the
+  // run then cannot commit for lack of space, the next tick waits too, so runs do not pile up.
   const timer = { key: `${getTimerKey(name)}/${scheduledAt}`, at: scheduledAt, reserved: true };
   if (row.done === undefined || !includes(row.done, scheduledAt)) {
     if (job.isCommand) passRun(scheduledAt, (run) => context.schedule(timer, name, run));
@@ -220,7 +245,10 @@ function tick(context: Context, job: Job | undefined): void {
   setNext(context, job, addMissed(row, [due, scheduledAt]), schedule.getNext(scheduledAt));
 }
 
-/** A job need not know its time, so its schema may reject that field, or any input. */
+/**
+ * Calls `start` with the first input that the handler's schema accepts: `{ scheduledAt }`, `{}` or
+ * undefined. A handler that does not use the time may have a schema that rejects the field.
+ */
 function passRun(scheduledAt: number, start: (run: unknown) => unknown): void {
   let firstError: unknown;
   for (const run of [{ scheduledAt }, {}, undefined]) {

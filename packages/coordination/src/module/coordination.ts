@@ -32,7 +32,10 @@ import type {
   Transaction,
 } from "./types.js";
 
-/** The declared signatures, if the handlers have them. Otherwise using the result is an error. */
+/**
+ * Checks at compile time that the handlers match the hand-written {@link CoordinationTypes}. If one
+ * does not, this type is `unknown`, and the return statement of `coordination()` fails to compile.
+ */
 type Checked<Types> = Types extends {
   readonly [Part in "commands" | "queries"]: {
     readonly [Name in keyof CoordinationTypes[Part]]: { run: CoordinationTypes[Part][Name] };
@@ -46,7 +49,8 @@ type Checked<Types> = Types extends {
  * `include` of a store. Their names start with `kv`, `lease` or `lock`.
  */
 export function coordination(): ModuleDefinition<CoordinationTypes> {
-  // An imported lease would have no timer, and an imported holder would have an old fencing token.
+  // Imports of data leave system tables alone. An imported lease would have no timer to expire it,
+  // and an imported lock holder would have an outdated fencing token.
   const isSystem = true;
   const tables: CoordinationTables = {
     kv: table(),
@@ -58,7 +62,8 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
   };
   const key = toSchema<string>(aKey);
   const lease = toSchema<number>(aLeaseId);
-  // Without its timers, the lock of a dead process would never pass to a waiter.
+  // Operators cannot cancel the timers that run these commands. Without those timers, the lock of a
+  // dead process would never pass to a waiter.
   const protectsTimers = true;
   const module = defineModule({
     tables,

@@ -12,7 +12,7 @@ import {
   rule,
 } from "@octopii/common";
 
-/** Returns what is wrong with a value, or undefined. */
+/** Returns an error message if `value` is invalid. `path` names the value in that message. */
 type Check = (value: unknown, path: string) => string | undefined;
 
 interface Schema<Input> {
@@ -38,21 +38,24 @@ const textOfBytes = (maxBytes: number): Rule =>
 export const aKey: Rule = textOfBytes(maxKeyBytes);
 export const aName: Rule = textOfBytes(256);
 export const aTtl: Rule = integer(100, maxTimerMs);
-/** One row has a bit for each slot, so the size is limited. */
+/** Limited because the semaphore's row in `lockHolders` has a bitmap with one bit per permit. */
 export const aSemaphoreSize: Rule = integer(1, 10_000);
 export const aLeaseId: Rule = integer(1);
 const aValue: Rule = rule(
   "a string or a Uint8Array",
   (value) => typeof value === "string" || aUint8Array.accepts(value),
 );
-/** The transaction that ends one holder's lease copies the next one's value, and must not fail. */
+/**
+ * The value that a candidate publishes in an election. It is kept small because the transaction
+ * that ends one leader's lease copies the next leader's value, and must never exceed a size limit.
+ */
 export const aClaimValue: Rule = rule(
   "a string or a Uint8Array of at most 4096 bytes",
   (value) => aValue.accepts(value) && Buffer.byteLength(value as string) <= 4096,
 );
 const aRevision = optional(integer(0));
 
-/** Makes a Standard Schema, because a remote caller can send any input. */
+/** Wraps a check as a Standard Schema, which the store uses to validate a handler's input. */
 export function toSchema<Input>(expects: Rule | Check): Schema<Input> {
   const check = toCheck(expects);
   const validate = (value: unknown): { value: Input } | { issues: { message: string }[] } => {
@@ -108,7 +111,10 @@ const checkComparisonFields = objectOf({
   ...comparedFields,
 });
 
-/** Without a field, as in `{ key, version: entry?.version }`, a comparison would always be true. */
+/**
+ * Requires at least one field to compare. Otherwise `{ key, version: entry?.version }` would
+ * compare nothing when `entry` is undefined, and always be true.
+ */
 const checkComparison: Check = (value, path) => {
   const names = Object.keys(comparedFields);
   const isEmpty = names.every((name) => Object(value)[name] === undefined);
@@ -148,7 +154,10 @@ const claimFields = {
 const checkLockClaim = objectOf({ ...claimFields, value: aClaimValue });
 const checkModeClaim = objectOf({ ...claimFields, value: oneOf("") });
 
-/** A claim with a mode has no value, because one transaction can grant many such claims. */
+/**
+ * Requires an empty value in the claims of semaphores and read-write locks, which have a `mode`.
+ * One transaction can grant many of them, and their values could make it too large.
+ */
 export const checkClaim: Check = (value, path) =>
   (Object(value).mode === undefined ? checkLockClaim : checkModeClaim)(value, path);
 
@@ -169,7 +178,7 @@ export const checkRange: Check = objectOf({
   limit: optional(integer(1, 1_000)),
 });
 
-/** Keeps `{ prefix: undefined }` from deleting every key. */
+/** Requires a prefix or a bound, so that `{ prefix: undefined }` cannot delete every key. */
 export const checkBoundedRange: Check = (value, path) => {
   const { prefix, gt, gte, lt, lte } = Object(value);
   if ((prefix ?? gt ?? gte ?? lt ?? lte) !== undefined) return checkRange(value, path);

@@ -16,7 +16,10 @@ import type {
 export type Context = CommandContext<CoordinationTables>;
 type ReadContext = QueryContext<CoordinationTables>;
 
-/** Keeps a bulk deletion, with the old values that the change feed records, within one entry. */
+/**
+ * The most bytes of keys and values that one transaction deletes. The change feed records the old
+ * values, and the transaction must fit in one log entry.
+ */
 const maxDeletedBytes = 128 * 1024;
 /** An upper estimate of what deleting a key writes besides the key and its value. */
 const deletionOverheadBytes = 128;
@@ -68,6 +71,7 @@ export function deleteKeys(context: Context, keys: readonly string[]): number {
   let bytes = 0;
   for (const [index, key] of keys.entries()) {
     const value = context.db.kv.get(key)?.[0] ?? "";
+    // The key counts four times: in `kv`, in `leaseKeys`, and in the change history of each.
     bytes += deletionOverheadBytes + 4 * Buffer.byteLength(key) + Buffer.byteLength(value);
     if (index > 0 && bytes > maxDeletedBytes) return index;
     deleteKey(context, key);
@@ -98,6 +102,7 @@ export function runTransaction(
       hasWritten = true;
     }
   }
+  // `context.revision` is the revision that this transaction gets only if it writes.
   return { succeeded, revision: hasWritten ? context.revision : context.revision - 1, results };
 }
 

@@ -1,13 +1,19 @@
 import type { Context } from "./keys.js";
 import type { LeaseClockRow } from "./types.js";
 
-// Leases run on lease time, which is the store time minus the time without a leader. No client can
-// renew a lease during that time. A new leader cannot tell when the previous one stopped, so while
-// there are leases, the leader writes checkpoints. Time after the last one does not count.
+// Leases are measured in lease time: the store time minus all periods without a leader. Clients
+// cannot renew during such a period, so counting it would expire the leases of healthy clients.
+//
+// A new leader does not know when the previous one stopped. While leases exist, the leader
+// therefore writes the current time to a checkpoint row at intervals. The next leader treats all
+// time since the last checkpoint as downtime.
 
 const timerKey = "coordination/lease-clock";
 const minIntervalMs = 100;
-/** The interval grows with the age of the leases, so a long TTL needs few checkpoints. */
+/**
+ * Each checkpoint interval is this much longer than the previous one, so that leases with a long
+ * TTL need few writes. Granting or renewing a lease shortens the interval again if necessary.
+ */
 const intervalGrowth = 1.125;
 
 const readClock = ({ db, now }: Context): LeaseClockRow =>
@@ -17,7 +23,10 @@ const readClock = ({ db, now }: Context): LeaseClockRow =>
 export const getLeaseTime = (context: Context): number =>
   context.now - readClock(context).downtimeMs;
 
-/** Returns the lease time, and makes checkpoints frequent enough for a lease that starts now. */
+/**
+ * Returns the lease time for a lease that is granted or renewed now. Also shortens the checkpoint
+ * interval to a fraction of `ttlMs`, because a failover extends a lease by up to one interval.
+ */
 export function startLeaseTime(context: Context, ttlMs: number): number {
   const { downtimeMs, intervalMs } = readClock(context);
   if (intervalMs === 0 || intervalMs > Math.max(ttlMs / 4, 2 * minIntervalMs))
@@ -32,7 +41,10 @@ export function checkpointLeaseTime(context: Context): void {
   writeCheckpoint(context, downtimeMs, hasLeases(context) ? nextMs : 0);
 }
 
-/** Continues from the last checkpoint, after an election or a reset of the store time. */
+/**
+ * Makes the lease time continue from the last checkpoint, by counting the time since then as
+ * downtime. Runs after an election, and after an operator resets the store time.
+ */
 export function resumeLeaseTime(context: Context): void {
   const { downtimeMs, checkpointAt } = readClock(context);
   const intervalMs = hasLeases(context) ? minIntervalMs : 0;

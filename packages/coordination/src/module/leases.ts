@@ -18,7 +18,8 @@ export function grantLease(context: Context, ttlMs: number): number {
 }
 
 /**
- * Renews a lease, usually with one write. Its timer moves only when it fires.
+ * Renews a lease. To save writes, this leaves the expiry timer at the old deadline. When the timer
+ * fires, `expireLease` finds the renewal and schedules the timer again.
  * @returns The fencing token if the lease holds a lock, otherwise 0.
  */
 export function renewLease(context: Context, lease: number): Grant | LeaseNotFound {
@@ -39,7 +40,10 @@ export function expireLease(context: Context, lease: number): void {
   else scheduleExpiry(context, lease, remainingMs);
 }
 
-/** Ends a lease. If its keys do not fit in one transaction, its timer deletes the others. */
+/**
+ * Ends a lease, releases its lock and deletes its keys. If the keys do not fit in one transaction,
+ * returns `more: true` and schedules the expiry timer to delete the rest.
+ */
 export function revokeLease(context: Context, lease: number): { more: boolean } {
   const { db } = context;
   const row = db.leases.get(lease);

@@ -15,7 +15,10 @@ import type {
 /** Keeps a transaction small when a writer's release admits many readers. */
 const maxGrantsPerTransaction = 100;
 
-/** Claims can share a queue only if this is equal. */
+/**
+ * Maps a mode to its kind of lock. All claims on one name must be of the same kind: plain locks,
+ * readers and writers, or permits of semaphores of one size.
+ */
 const getKind = (mode: ClaimMode | undefined): unknown => (mode === "write" ? "read" : mode);
 
 /** Whether a claim can hold the lock together with the current holders. */
@@ -25,7 +28,10 @@ function hasRoom(holder: HolderRow | undefined, mode: ClaimMode | undefined): bo
   return mode === "read" && holder.group.mode === "read";
 }
 
-/** Selects the claims after those of a group of holders. */
+/**
+ * Returns the range of `lockClaims` that follows the holders of a semaphore or read-write lock. For
+ * a plain lock, the range is the whole queue.
+ */
 const selectWaiters = (name: string, holder: HolderRow | undefined) => ({
   prefix: [name] as [string],
   gt: [name, holder?.group?.lastPosition ?? 0] as ClaimKey,
@@ -84,8 +90,9 @@ export function removeClaim(context: Context, key: ClaimKey): void {
 }
 
 /**
- * Grants the lock to the first waiters while it has room, and leaves a long run of them to a timer.
- * Each waiter watches only its own row, so no other waiter wakes up.
+ * Grants the lock to waiters in queue order, until one has to keep waiting. After
+ * `maxGrantsPerTransaction` grants, a timer continues in a new transaction. Each waiter watches
+ * only its own row, so a grant wakes no other waiter.
  */
 export function grantWaiters(context: Context, name: string): void {
   const { db } = context;
@@ -104,8 +111,10 @@ export function grantWaiters(context: Context, name: string): void {
 }
 
 /**
- * Gives a claim its token, and returns the lock's new row in `lockHolders`. The value and the mode
- * move to that row, which frees more bytes than the token takes. Growth would fail at the quota.
+ * Gives a claim its fencing token, and returns the row that the caller must write to `lockHolders`.
+ *
+ * The value and the mode are removed from the claim, which frees more bytes than the token takes. A
+ * handover must not grow the data, or it would fail while the store is at its size quota.
  */
 function grantClaim(
   { db, revision: token }: Context,

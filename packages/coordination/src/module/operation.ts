@@ -15,11 +15,16 @@ interface Handler<Context, Input> {
   readonly run: (context: Context, input: Input) => unknown;
 }
 
-/** The result is a promise for a node or a client, so each caller declares its overloads. */
+/**
+ * A method of a topic or a rate limiter. It returns a value when `target` is a handler's context,
+ * and a promise when it is a node or a client. `never` makes it assignable to both overloads.
+ */
 type Operation = (target: object, input: unknown, options?: object) => never;
 
 /**
- * Returns a function that runs a handler in the transaction of a context, or calls it on a store.
+ * Turns a handler into a method such as `topic.append(target, input)`. If `target` is a handler's
+ * context, the method validates the input and runs in that transaction. If it is a node or a
+ * client, the method calls the command or query named `MODULE.VERB`.
  * @param module - The prefix of the handler's name. The module has a table of this name.
  */
 export function toOperation<Context, Input>(
@@ -41,7 +46,7 @@ export function toOperation<Context, Input>(
   };
 }
 
-/** Returns the function of a node or a client that calls a handler. */
+/** Returns `store[kind][name]`, or a function that rejects if the store lacks that handler. */
 export function getCaller(
   store: object,
   kind: "commands" | "queries" | "live",

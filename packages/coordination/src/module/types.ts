@@ -96,7 +96,10 @@ export type EntryRow = readonly [
   lease: number,
 ];
 
-/** A {@link KeyPage} as it is sent. Field names in each entry would cost more than its data. */
+/**
+ * The wire form of a {@link KeyPage}: `rows[i]` belongs to `keys[i]`. This avoids repeating the
+ * field names, which are often larger than an entry's data.
+ */
 export interface RowPage extends Omit<KeyPage, "entries"> {
   readonly keys: string[];
   readonly rows: EntryRow[];
@@ -112,18 +115,18 @@ export type ClaimMode = "read" | "write" | number;
 export interface Grant {
   /** The revision at which the lock was granted, or 0 while waiting. */
   readonly token: number;
-  /** Set for a holder of a semaphore. */
+  /** The number of the permit, from 0 to the size minus 1. Set only for a holder of a semaphore. */
   readonly slot?: number;
 }
 
 /** A holder of a lock, or a waiter. */
 export interface Claim extends Grant {
-  /** Once the lock is granted, only its row in `lockHolders` has the value and the mode. */
+  /** The value of a waiter. A grant empties it, and moves it and `mode` to `lockHolders`. */
   readonly value: Value;
   readonly mode?: ClaimMode;
 }
 
-/** The latest holder of a lock. The row exists while the lock has any claim. */
+/** The value and token of a lock's most recent grant. The row exists while the lock is held. */
 export interface HolderRow extends Leader {
   /** All holders of a semaphore or a read-write lock. */
   readonly group?: {
@@ -138,9 +141,9 @@ export interface HolderRow extends Leader {
 
 interface LeaseRow {
   readonly ttlMs: number;
-  /** In lease time. */
+  /** The time of the grant or the last keep-alive, in lease time (see lease-clock.ts). */
   readonly renewedAt: number;
-  /** Each acquisition has its own lease, so a lease has at most one claim. */
+  /** The lease's place in the queue of a lock. Each acquisition has a lease of its own. */
   readonly claim?: ClaimKey;
   /** Set while the keys of an ended lease are being deleted. */
   readonly ended?: true;
@@ -187,7 +190,10 @@ export interface ClaimInput {
   readonly wait?: boolean | undefined;
 }
 
-/** The rejection of a claim of another kind or size than the holders, which have `mode`. */
+/**
+ * The rejection of a claim whose kind of lock or semaphore size differs from that of the current
+ * holders. `mode` is the mode of the holders.
+ */
 export type LockMismatch = StoreRejection<"LOCK_MISMATCH", { mode: ClaimMode | undefined }>;
 
 /** The result of the `lockEnqueue` command. */

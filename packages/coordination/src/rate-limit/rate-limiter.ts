@@ -59,9 +59,11 @@ export interface RateLimiter extends ModuleDefinition {
 }
 
 /**
- * The state at the last write. `debt` is the missing tokens times `intervalMs`, which keeps it an
- * integer. For a monthly quota, that exceeds the safe range of a number. The row has no timestamp:
- * its age follows from what is left of `ttlMs`, and a reset of the store time preserves that.
+ * The stored form of a bucket, as of its last write. The row expires when the bucket is full again.
+ * - `debt` is the number of missing tokens times `intervalMs`, so that each millisecond refills a
+ *   whole number. It is a bigint because a monthly quota can exceed the safe integers.
+ * - `ttlMs` is the TTL that the row was written with. The row's age is `ttlMs` minus its remaining
+ *   TTL. Unlike a timestamp, that stays correct when an operator resets the store time.
  */
 type Bucket = [debt: bigint, intervalMs: number, ttlMs: number];
 
@@ -99,7 +101,8 @@ export function rateLimiter(name: string, options: RateLimiterOptions): RateLimi
     const bucket = buckets.get(key);
     if (bucket === undefined) return 0n;
     const ageMs = bucket[2] - ((buckets.getExpiry(key) as number) - context.now);
-    // The row may have been written with other options.
+    // A deploy may have changed the options since the row was written. Convert its debt to the
+    // current interval, and cap it at the current burst.
     const written = divideUp(BigInt(bucket[0]) * debtPerToken, BigInt(bucket[1]));
     const debt = (written < maxDebt ? written : maxDebt) - BigInt(ageMs) * refillPerMs;
     return debt > 0n ? debt : 0n;

@@ -1,10 +1,14 @@
 import { StoreError } from "@octopii/store";
 
-/** With these limits, every page fits in the result of a query, so no message blocks a reader. */
+/**
+ * Limits a message's size and nesting so that every page is a valid query result. A message that
+ * could be stored but not returned would block its readers forever.
+ */
 export const maxMessageBytes: number = 1024 * 1024;
 const maxDepth = 64;
+/** The estimated size of each value within a message, not counting its text or bytes. */
 const partBytes = 8;
-/** Roughly the key of a message, and what the quota adds for each row. */
+/** The estimated overhead of a message: its key, and the store's fixed charge for each row. */
 const rowBytes = 64;
 
 /**

@@ -17,14 +17,17 @@ import type {
 } from "./types.js";
 
 /**
- * The last key has all that the next append needs, so an append writes only its message.
- * `totalBytes` is the size of this message and of those before it.
+ * The stored form of a {@link MessageHeader}, which is the key of the message's row. An append
+ * derives the next header from the last key, so it need not write a separate counter.
  */
 type MessageKey = [offset: number, totalBytes: number, time: number];
 
 /**
- * `first` is the offset after the last trimmed message. The messages before `resetEnd` precede a
- * reset of the store time to `resetAt`.
+ * The keys of a topic's state table:
+ * - `first`: the offset of the oldest message that has not been trimmed.
+ * - `resetAt`: the time to which an operator last set the store time back.
+ * - `resetEnd`: the end offset at that moment. Earlier messages may be dated in the future, so
+ *   retention treats them as appended no later than `resetAt`.
  */
 type StateKey = "first" | "resetEnd" | "resetAt";
 
@@ -33,12 +36,13 @@ export interface FollowedPage<Value> extends TopicPage<Value> {
   readonly rest: TopicStart;
 }
 
+// The most that one transaction trims. A timer continues with the rest.
 const maxTrimmedMessages = 2_000;
 const maxTrimmedBytes = 4 * 1024 * 1024;
 const maxTrimStepBytes = 64 * 1024;
 const minTrimIntervalMs = 1_000;
 
-/** The transactions of one topic. Their inputs are valid. */
+/** Implements the commands and queries of one topic. The callers have validated the inputs. */
 export class TopicLog {
   /** The name of the table of messages, and the prefix of all other names. */
   readonly id: string;
@@ -46,7 +50,7 @@ export class TopicLog {
   readonly #topic: string;
   readonly #maxAgeMs: number;
   readonly #maxBytes: number;
-  /** One append in this many bytes trims for all of them. */
+  /** An append trims only when the total size crosses a multiple of this, to trim in batches. */
   readonly #trimStepBytes: number;
 
   constructor(topic: string, { schema, maxAgeMs, maxBytes }: TopicOptions<unknown>) {
@@ -88,7 +92,8 @@ export class TopicLog {
   read(context: QueryContext, range: TopicRange = {}): TopicPage<unknown> {
     const { first, end, position } = this.getOffsets(context, range.consumer);
     const { after } = range;
-    // A message that reuses the offset of a lost one has a later time.
+    // Restoring a backup loses recent messages, and new ones then reuse their offsets. Compare the
+    // time to verify that the message at this offset is still the one that the reader saw.
     if (after && after.offset >= first && this.#getTime(context, after.offset) !== after.time)
       throw context.reject("OFFSET_LOST", { topic: this.#topic, offset: after.offset });
     const from = after ? after.offset + 1 : (range.from ?? position ?? first);
@@ -133,7 +138,10 @@ export class TopicLog {
     this.#consumers(context).set(consumer, offset);
   }
 
-  /** Deletes a bounded number of messages, and sets the timer. It never grows the data. */
+  /**
+   * Deletes a batch of the messages that exceed `maxAgeMs` or `maxBytes`, and schedules the next
+   * trim. It never grows the data, so it also works when the store is at its size quota.
+   */
   trim(context: CommandContext): void {
     const last = this.#getLast(context);
     if (last === undefined) return;
@@ -163,7 +171,10 @@ export class TopicLog {
     this.#scheduleTrim(context, afterMs);
   }
 
-  /** Applies the retention of a new leader's code, and limits ages after a reset of the time. */
+  /**
+   * Runs after an election or a reset of the store time. Records a reset if the last message is
+   * dated in the future. Then schedules a trim, because the retention options may have changed.
+   */
   resume(context: CommandContext): void {
     const last = this.#getLast(context);
     if (last === undefined) return;
@@ -209,7 +220,10 @@ export class TopicLog {
   }
 }
 
-/** Reads the keys in small pages, because even an undecoded row counts toward a handler's reads. */
+/**
+ * Yields the keys from offset `from`. The pages are small because the caller usually stops early,
+ * and each fetched row counts toward the handler's read limit, even if only its key is used.
+ */
 function* iterateKeys(messages: Table<unknown, MessageKey>, from: number): Generator<MessageKey> {
   let cursor: MessageKey | undefined;
   do {

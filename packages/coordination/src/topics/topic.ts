@@ -95,7 +95,10 @@ export function topic<Value>(name: string, options: TopicOptions<Value> = {}): T
   };
 }
 
-/** Reads the messages from the table. A live query of the bounds only wakes the reader. */
+/**
+ * Yields the stored messages page by page, and then waits for more. A live query of the topic's
+ * offsets signals new messages, which are fetched with ordinary queries at the reader's pace.
+ */
 async function* follow<Value>(id: string, store: object, options: TopicStart & LiveOptions) {
   checkOptions("follow()", options, startRules);
   const { signal, ...start } = options;
@@ -114,7 +117,8 @@ async function* follow<Value>(id: string, store: object, options: TopicStart & L
   yield* readPage();
   const bounds = getCaller(store, "live", `${id}.getOffsets`)(undefined, call);
   for await (const { result } of bounds as AsyncIterable<LiveResult<TopicOffsets>>) {
-    // Either the result is older than the last page, or messages were lost and this read throws.
+    // The topic appears to end before the reader's position. Either this live result is stale and
+    // the read is harmless, or a restore lost messages and the read rejects to report that.
     if (result.end < next) yield* readPage();
     while (next < result.end) yield* readPage();
   }

@@ -31,7 +31,7 @@ export interface TopicMessage<Value> {
 /** Where to start. Give at most one of the three. Default: the oldest retained message. */
 export interface TopicStart {
   readonly from?: number | undefined;
-  /** Starts after this message, and checks that a restore has not lost it. */
+  /** Starts after this message. Rejects with `OFFSET_LOST` if restoring a backup has lost it. */
   readonly after?: { readonly offset: number; readonly time: number } | undefined;
   /** Starts at this consumer's position, if it has one. */
   readonly consumer?: string | undefined;
