@@ -21,10 +21,9 @@ export type {
   Semaphore,
   WatchOptions,
 } from "./client/types.js";
-export { type CronJob, type CronJobs, type CronRun, withCron } from "./cron/with-cron.js";
+export { type CronJob, type CronRun, withCron } from "./cron/with-cron.js";
 export { CoordinationError, type CoordinationErrorCode, isCoordinationError } from "./errors.js";
 export { coordination, coordinationStore } from "./module/coordination.js";
-export type { AnyCommandContext, AnyContext, AnyStore } from "./module/targets.js";
 export type {
   Comparison,
   CoordinationTypes,

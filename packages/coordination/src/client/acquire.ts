@@ -4,7 +4,7 @@ import type { ClaimInput, ClaimKey, ClaimMode, Grant, LockMismatch } from "../mo
 import { followClaim, type Host, isLeaseNotFound, linkSignals, retry } from "./host.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 
-interface Request {
+interface AcquireRequest {
   readonly claim: Omit<ClaimInput, "lease">;
   /** Starts an error message, such as `Lock "jobs"`. */
   readonly subject: string;
@@ -21,7 +21,10 @@ function describeKind(mode: ClaimMode | undefined): string {
   return typeof mode === "number" ? `a semaphore of size ${mode}` : "a read-write lock";
 }
 
-function toMismatchError({ subject, claim }: Request, { data }: LockMismatch): CoordinationError {
+function toMismatchError(
+  { subject, claim }: AcquireRequest,
+  { data }: LockMismatch,
+): CoordinationError {
   const message = `${subject} was requested as ${describeKind(claim.mode)}, but is in use as ${describeKind(data.mode)}. Make all callers agree, or use another name.`;
   return new CoordinationError("OCTOPII_COORDINATION_LOCK_MISMATCH", message);
 }
@@ -35,7 +38,7 @@ function toMismatchError({ subject, claim }: Request, { data }: LockMismatch): C
  */
 export async function acquire(
   host: Host,
-  request: Request,
+  request: AcquireRequest,
 ): Promise<{ keeper: LeaseKeeper; grant: Grant } | undefined> {
   const { subject, ttlMs, timeoutMs } = request;
   const controller = new AbortController();
@@ -88,7 +91,7 @@ export async function acquire(
  */
 async function waitForTurn(
   host: Host,
-  { claim }: Request,
+  { claim }: AcquireRequest,
   keeper: LeaseKeeper,
   cancelled: AbortSignal,
 ): Promise<Grant | undefined> {

@@ -14,19 +14,21 @@ import type { ModuleDefinition, Store } from "@octopii/store";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { CoordinationError } from "../errors.js";
 import { aClaimValue, aName, aSemaphoreSize, aTtl } from "../module/inputs.js";
+import { toEntry } from "../module/keys.js";
 import type { ClaimInput, CoordinationTypes, Leader } from "../module/types.js";
 import { acquire } from "./acquire.js";
 import { type CoordinationStore, followClaim, type Host, linkSignals } from "./host.js";
-import { createKeyValue } from "./key-value.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 import type {
   AcquireOptions,
   Coordinator,
   CoordinatorDependencies,
+  KeyValue,
   Lease,
   LeaseOptions,
   Lock,
   Permit,
+  WatchOptions,
 } from "./types.js";
 
 const defaultTtlMs = 10_000;
@@ -66,7 +68,7 @@ export function createCoordinator<D extends ModuleDefinition<CoordinationTypes>>
     ...createLocks(host),
     async campaign(name, value, options) {
       checkArgument("campaign()", "value", value, aClaimValue);
-      const held = await hold(host, "campaign", name, { value }, options);
+      const held = await acquireLock(host, "campaign", name, { value }, options);
       const { release, ...leadership } = held as Lock;
       return { ...leadership, resign: release };
     },
@@ -112,20 +114,20 @@ function createLocks(
   host: Host,
 ): Pick<Coordinator, "lock" | "tryLock" | "semaphore" | "readWriteLock"> {
   return {
-    lock: (name, options) => hold(host, "lock", name, {}, options) as Promise<Lock>,
-    tryLock: (name, options) => hold(host, "tryLock", name, { wait: false }, options),
+    lock: (name, options) => acquireLock(host, "lock", name, {}, options) as Promise<Lock>,
+    tryLock: (name, options) => acquireLock(host, "tryLock", name, { wait: false }, options),
     semaphore(name, size) {
       checkArgument("semaphore()", "name", name, aName);
       checkArgument("semaphore()", "size", size, aSemaphoreSize);
       const take = (method: string, wait: boolean) => (options?: AcquireOptions) =>
-        hold(host, method, name, { mode: size, wait }, options) as Promise<Permit>;
+        acquireLock(host, method, name, { mode: size, wait }, options) as Promise<Permit>;
       return { acquire: take("acquire", true), tryAcquire: take("tryAcquire", false) };
     },
     readWriteLock(name) {
       checkArgument("readWriteLock()", "name", name, aName);
       const take =
         (method: string, mode: "read" | "write", wait: boolean) => (options?: AcquireOptions) =>
-          hold(host, method, name, { mode, wait }, options) as Promise<Lock>;
+          acquireLock(host, method, name, { mode, wait }, options) as Promise<Lock>;
       return {
         read: take("read", "read", true),
         write: take("write", "write", true),
@@ -141,7 +143,7 @@ function createLocks(
  * @param method - The name of the public method. `campaign` selects the namespace of elections.
  * @returns Undefined only if `claim.wait` is false. For a semaphore, the lock has a `slot`.
  */
-async function hold(
+async function acquireLock(
   host: Host,
   method: string,
   name: string,
@@ -199,4 +201,34 @@ async function* observe(
   } finally {
     unlink();
   }
+}
+
+/** Maps the key-value API to the module's handlers, whose schemas validate the arguments. */
+function createKeyValue(store: CoordinationStore): KeyValue {
+  const { commands, queries } = store;
+  return {
+    get: (key, options) => queries.kvGet(key, options),
+    put(key, value, options) {
+      if (!("lease" in Object(options))) return commands.kvPut({ key, value }, options);
+      const { lease, ...rest } = options ?? {};
+      return commands.kvPut({ key, value, lease }, rest);
+    },
+    delete: (key, options) => commands.kvDelete(key, options),
+    async range(range, options) {
+      const { keys, rows, cursor, revision } = await queries.kvRange(range ?? {}, options);
+      const entries = rows.map((row, index) => toEntry(keys[index] as string, row));
+      return { entries, cursor, revision };
+    },
+    deleteRange: (range, options) => commands.kvDeleteRange(range, options),
+    transaction: (transaction, options) => commands.kvTransaction(transaction, options),
+    watch(options?: WatchOptions<boolean>) {
+      const changes = store.watch("kv", options);
+      return (async function* () {
+        for await (const { revision, key, value } of changes)
+          yield key === undefined
+            ? { revision }
+            : { revision, key, entry: value && toEntry(key, value) };
+      })() as AsyncIterable<never>;
+    },
+  };
 }

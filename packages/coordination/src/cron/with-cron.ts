@@ -40,15 +40,15 @@ export interface CronRun {
   readonly scheduledAt: number;
 }
 
-type Accepts<Handler> = Handler | { run: Handler };
-type CronCommand = Accepts<(context: never, input: CronRun) => unknown>;
-type CronJobType = Accepts<(input: CronRun, context: never) => unknown>;
+type HandlerOrConfig<Handler> = Handler | { run: Handler };
+type CronCommand = HandlerOrConfig<(context: never, input: CronRun) => unknown>;
+type CronJobType = HandlerOrConfig<(input: CronRun, context: never) => unknown>;
 
 /**
  * Schedules by the name of a command or a job type, which must accept a {@link CronRun}. A name
  * that is both means the command.
  */
-export type CronJobs<Commands, Jobs = unknown> = {
+type CronJobs<Commands, Jobs = unknown> = {
   readonly [Name in keyof Commands | keyof Jobs]?: Name extends keyof Commands
     ? Commands[Name] extends CronCommand
       ? CronJob
@@ -58,7 +58,7 @@ export type CronJobs<Commands, Jobs = unknown> = {
       : never;
 };
 
-interface Job {
+interface ParsedJob {
   readonly name: string;
   readonly isCommand: boolean;
   /** The expression and the time zone. Compared with the stored one to detect a new schedule. */
@@ -68,7 +68,14 @@ interface Job {
 }
 
 /** The times from `from` up to, but not including, `to`. */
-type Period = readonly [from: number, to: number];
+interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
+type StoredPeriod = readonly [from: number, to: number];
+
+const decodePeriod = ([from, to]: StoredPeriod): Period => ({ from, to });
 
 /**
  * The stored progress of one cron job.
@@ -84,9 +91,9 @@ interface JobRow {
   /** The store time at which the job was added. No earlier time has run. */
   readonly startedAt: number;
   /** A period whose runs were skipped. They run after all if the store time is set back. */
-  readonly missed: Period;
+  readonly missed: StoredPeriod;
   /** Set by a reset of the store time: a period to skip, because it may have run already. */
-  readonly done?: Period;
+  readonly done?: StoredPeriod;
 }
 
 type CronTables = { cronJobs: TableDefinition<JobRow, string> };
@@ -96,7 +103,7 @@ type Context = CommandContext<CronTables>;
  * An empty period in the distant past. Its numbers encode to as many bytes as real times, so
  * recording a missed period does not grow the row, which would fail at the store's size quota.
  */
-const nothingMissed: Period = [-(2 ** 40), -(2 ** 40)];
+const nothingMissed: StoredPeriod = [-(2 ** 40), -(2 ** 40)];
 const maxLatenessMs = 60_000;
 const jobRules = { schedule: aString, timeZone: aString, missed: oneOf("latest", "all", "skip") };
 
@@ -112,7 +119,7 @@ export function withCron<D extends StoreDefinition>(
   checkArgument("withCron()", "definition", definition, anObject);
   checkArgument("withCron()", "definition.commands", definition.commands, anObject);
   checkArgument("withCron()", "jobs", jobs, anObject);
-  const byName = new Map<string, Job>();
+  const byName = new Map<string, ParsedJob>();
   for (const [name, job] of Object.entries(jobs as Record<string, CronJob | undefined>))
     if (job !== undefined) byName.set(name, parseJob(definition, name, job));
   const tables: CronTables = { cronJobs: { ...table(), isSystem: true } };
@@ -125,7 +132,7 @@ export function withCron<D extends StoreDefinition>(
         protectsTimers: true,
       },
       cronEnqueue(context: Context, [name, scheduledAt]: [string, number]) {
-        if (byName.has(name)) passRun(scheduledAt, (run) => context.enqueue(name, run));
+        if (byName.has(name)) startRun(scheduledAt, (run) => context.enqueue(name, run));
       },
     },
     onElected: (context) => reconcile(context, byName),
@@ -133,7 +140,7 @@ export function withCron<D extends StoreDefinition>(
   return { ...definition, ...defineModule({ include: [definition, module] }) };
 }
 
-function parseJob(definition: StoreDefinition, name: string, job: CronJob): Job {
+function parseJob(definition: StoreDefinition, name: string, job: CronJob): ParsedJob {
   checkOptions("withCron()", job, jobRules, `jobs.${name}`);
   const { schedule, timeZone = "UTC", missed = "latest" } = job;
   checkArgument("withCron()", `jobs.${name}.schedule`, schedule, text("a cron expression"));
@@ -154,22 +161,22 @@ function parseJob(definition: StoreDefinition, name: string, job: CronJob): Job 
 const getTimerKey = (name: string): string => `coordination/cron/${name}`;
 
 /** Stores `time` as the next run and sets the timer. A time within `row.done` moves past it. */
-function setNext(context: Context, job: Job, row: JobRow, time: number | null): void {
+function setNext(context: Context, job: ParsedJob, row: JobRow, time: number | null): void {
   const { name, source, schedule } = job;
-  const { done } = row;
-  const next = done && time !== null && includes(done, time) ? schedule.getNext(done[1] - 1) : time;
+  const done = row.done && decodePeriod(row.done);
+  const next = done && time !== null && includes(done, time) ? schedule.getNext(done.to - 1) : time;
   context.db.cronJobs.set(name, { ...row, source, next });
   if (next === null) context.cancel(getTimerKey(name));
   else context.schedule({ key: getTimerKey(name), at: next }, "cronTick", name);
 }
 
-const includes = ([from, to]: Period, time: number): boolean => from <= time && time < to;
+const includes = ({ from, to }: Period, time: number): boolean => from <= time && time < to;
 
 /**
  * Adds, updates and deletes stored cron jobs to match this node's definition. It runs after each
  * election, which is enough because new code takes effect only when a node that has it is elected.
  */
-function reconcile(context: Context, jobs: ReadonlyMap<string, Job>): void {
+function reconcile(context: Context, jobs: ReadonlyMap<string, ParsedJob>): void {
   const { db, now } = context;
   for (const key of db.cronJobs.keys().filter((key) => !jobs.has(key))) {
     db.cronJobs.delete(key);
@@ -191,13 +198,14 @@ function reconcile(context: Context, jobs: ReadonlyMap<string, Job>): void {
  * missed period. If so, moves `next` back to the first future time that has not run, and records
  * the times that may have run in `done`. Otherwise returns the row unchanged.
  */
-function rewind(row: JobRow, { schedule }: Job, now: number): JobRow {
-  const { source, next, startedAt, missed, done } = row;
-  const period: Period = now < startedAt ? [now, startedAt + 1] : missed;
-  if (now >= period[1]) return row;
-  const end = Math.max(next ?? Number.MAX_SAFE_INTEGER, done?.[1] ?? 0);
-  const from = done && done[1] > now ? Math.min(period[1], done[0]) : period[1];
-  const first = schedule.getNext(Math.max(now, period[0] - 1));
+function rewind(row: JobRow, { schedule }: ParsedJob, now: number): JobRow {
+  const { source, next, startedAt, missed } = row;
+  const done = row.done && decodePeriod(row.done);
+  const notRun = now < startedAt ? { from: now, to: startedAt + 1 } : decodePeriod(missed);
+  if (now >= notRun.to) return row;
+  const end = Math.max(next ?? Number.MAX_SAFE_INTEGER, done?.to ?? 0);
+  const from = done && done.to > now ? Math.min(notRun.to, done.from) : notRun.to;
+  const first = schedule.getNext(Math.max(now, notRun.from - 1));
   return {
     source,
     next: first,
@@ -214,16 +222,16 @@ function rewind(row: JobRow, { schedule }: Job, now: number): JobRow {
  * reaches `to + (to - from)`.
  */
 function addMissed(row: JobRow, missed: Period): JobRow {
-  const getReach = ([from, to]: Period): number => 2 * to - from;
-  const isKept = getReach(row.missed) > getReach(missed);
-  return isKept || missed[0] >= missed[1] ? row : { ...row, missed };
+  const getUsefulUntil = ({ from, to }: Period): number => 2 * to - from;
+  const isKept = getUsefulUntil(decodePeriod(row.missed)) > getUsefulUntil(missed);
+  return isKept || missed.from >= missed.to ? row : { ...row, missed: [missed.from, missed.to] };
 }
 
 /**
  * Handles a cron job's timer: starts the run that is due, and schedules the next tick. The run gets
  * a timer and thus a transaction of its own, so a command that throws cannot stop the schedule.
  */
-function tick(context: Context, job: Job | undefined): void {
+function tick(context: Context, job: ParsedJob | undefined): void {
   const { db, now } = context;
   const row = job && db.cronJobs.get(job.name);
   if (job === undefined || row === undefined || row.next === null) return;
@@ -232,24 +240,26 @@ function tick(context: Context, job: Job | undefined): void {
   if (due > now) return setNext(context, job, row, due);
   if (missed === "skip" && due < now - maxLatenessMs) {
     const limit = now - maxLatenessMs;
-    return setNext(context, job, addMissed(row, [due, limit]), schedule.getNext(limit));
+    const skipped = addMissed(row, { from: due, to: limit });
+    return setNext(context, job, skipped, schedule.getNext(limit));
   }
   const scheduledAt = missed === "latest" ? schedule.getLatest(due, now) : due;
   // `reserved` lets this timer be written when the store has just reached its size quota. If the
   // run then cannot commit for lack of space, the next tick waits too, so runs do not pile up.
   const timer = { key: `${getTimerKey(name)}/${scheduledAt}`, at: scheduledAt, reserved: true };
-  if (row.done === undefined || !includes(row.done, scheduledAt)) {
-    if (job.isCommand) passRun(scheduledAt, (run) => context.schedule(timer, name, run));
+  if (row.done === undefined || !includes(decodePeriod(row.done), scheduledAt)) {
+    if (job.isCommand) startRun(scheduledAt, (run) => context.schedule(timer, name, run));
     else context.schedule(timer, "cronEnqueue", [name, scheduledAt]);
   }
-  setNext(context, job, addMissed(row, [due, scheduledAt]), schedule.getNext(scheduledAt));
+  const updated = addMissed(row, { from: due, to: scheduledAt });
+  setNext(context, job, updated, schedule.getNext(scheduledAt));
 }
 
 /**
  * Calls `start` with the first input that the handler's schema accepts: `{ scheduledAt }`, `{}` or
  * undefined. A handler that does not use the time may have a schema that rejects the field.
  */
-function passRun(scheduledAt: number, start: (run: unknown) => unknown): void {
+function startRun(scheduledAt: number, start: (run: unknown) => unknown): void {
   let firstError: unknown;
   for (const run of [{ scheduledAt }, {}, undefined]) {
     try {

@@ -36,7 +36,7 @@ import type {
  * Checks at compile time that the handlers match the hand-written {@link CoordinationTypes}. If one
  * does not, this type is `unknown`, and the return statement of `coordination()` fails to compile.
  */
-type Checked<Types> = Types extends {
+type CheckedModule<Types> = Types extends {
   readonly [Part in "commands" | "queries"]: {
     readonly [Name in keyof CoordinationTypes[Part]]: { run: CoordinationTypes[Part][Name] };
   };
@@ -102,7 +102,7 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
     },
     onElected: resumeLeaseTime,
   });
-  return module as unknown as Checked<NonNullable<typeof module.types>>;
+  return module as unknown as CheckedModule<NonNullable<typeof module.types>>;
 }
 
 /** A store with only {@link coordination}. `octopii node` and `octopii dev` run it. */

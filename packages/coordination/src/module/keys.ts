@@ -47,13 +47,15 @@ export function putKey(context: Context, input: PutInput): number | LeaseNotFoun
     const row = db.leases.get(lease);
     if (row === undefined || row.ended) return context.reject("LEASE_NOT_FOUND", { lease });
   }
-  const previous = db.kv.get(key);
-  const previousLease = previous?.[4] ?? 0;
+  const previous = getKey(context, key);
+  const previousLease = previous?.lease ?? 0;
   if (previousLease !== lease) {
     if (previousLease !== 0) db.leaseKeys.delete([previousLease, key]);
     if (lease !== 0) db.leaseKeys.set([lease, key], true);
   }
-  db.kv.set(key, [value, previous?.[1] ?? revision, revision, (previous?.[3] ?? 0) + 1, lease]);
+  const createRevision = previous?.createRevision ?? revision;
+  const version = (previous?.version ?? 0) + 1;
+  db.kv.set(key, [value, createRevision, revision, version, lease]);
   return revision;
 }
 
@@ -70,7 +72,7 @@ export function deleteKey(context: Context, key: string): KeyValueEntry | undefi
 export function deleteKeys(context: Context, keys: readonly string[]): number {
   let bytes = 0;
   for (const [index, key] of keys.entries()) {
-    const value = context.db.kv.get(key)?.[0] ?? "";
+    const value = getKey(context, key)?.value ?? "";
     // The key counts four times: in `kv`, in `leaseKeys`, and in the change history of each.
     bytes += deletionOverheadBytes + 4 * Buffer.byteLength(key) + Buffer.byteLength(value);
     if (index > 0 && bytes > maxDeletedBytes) return index;
@@ -89,7 +91,7 @@ export function runTransaction(
   context: Context,
   { compare = [], success = [], failure = [] }: Transaction,
 ): TransactionResult | LeaseNotFound {
-  const succeeded = compare.every((one) => isTrue(one, getKey(context, one.key)));
+  const succeeded = compare.every((one) => evaluateComparison(one, getKey(context, one.key)));
   const results: (KeyValueEntry | undefined)[] = [];
   let hasWritten = false;
   for (const operation of succeeded ? success : failure) {
@@ -116,7 +118,7 @@ const operators = {
 const toBytes = (value: Value): Uint8Array =>
   typeof value === "string" ? Buffer.from(value) : value;
 
-function isTrue(comparison: Comparison, entry: KeyValueEntry | undefined): boolean {
+function evaluateComparison(comparison: Comparison, entry: KeyValueEntry | undefined): boolean {
   const accepts = operators[comparison.operator ?? "="];
   for (const field of ["version", "createRevision", "modRevision", "lease"] as const) {
     const expected = comparison[field];

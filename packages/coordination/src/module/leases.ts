@@ -50,7 +50,7 @@ export function revokeLease(context: Context, lease: number): { more: boolean } 
   if (row === undefined) return { more: false };
   if (row.claim !== undefined) removeClaim(context, row.claim);
   const { entries, cursor } = db.leaseKeys.page({ prefix: [lease] });
-  const keys = entries.map(({ key }) => key[1]);
+  const keys = entries.map(({ key: [, leasedKey] }) => leasedKey);
   const more = deleteKeys(context, keys) < keys.length || cursor !== undefined;
   if (more) {
     db.leases.set(lease, { ttlMs: row.ttlMs, renewedAt: row.renewedAt, ended: true });

@@ -50,8 +50,9 @@ export function enqueueClaim(context: Context, input: ClaimInput): ClaimResult {
   const row = db.leases.get(lease);
   if (row === undefined || row.ended) return reject("LEASE_NOT_FOUND", { lease });
   if (row.claim !== undefined) {
-    if (row.claim[0] !== name) throw new Error(`Lease ${lease} already belongs to another lock.`);
-    return { position: row.claim[1], ...getGrant(context, row.claim) };
+    const [claimedName, position] = row.claim;
+    if (claimedName !== name) throw new Error(`Lease ${lease} already belongs to another lock.`);
+    return { position, ...getGrant(context, row.claim) };
   }
   const holder = db.lockHolders.get([name]);
   if (holder !== undefined && getKind(holder.group?.mode) !== getKind(mode))
@@ -126,7 +127,8 @@ function grantClaim(
   const slot = typeof mode === "number" ? findFreeSlot(slots) : undefined;
   db.lockClaims.set(key, slot === undefined ? { value: "", token } : { value: "", token, slot });
   if (mode === undefined) return { value, token };
-  const group = { mode, count: count + 1, lastPosition: key[1], slots: toggleSlot(slots, slot) };
+  const [, lastPosition] = key;
+  const group = { mode, count: count + 1, lastPosition, slots: toggleSlot(slots, slot) };
   return { value, token, group };
 }
 

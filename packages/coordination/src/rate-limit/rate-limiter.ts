@@ -8,8 +8,12 @@ import {
   table,
 } from "@octopii/store";
 import { aName, objectOf, toSchema } from "../module/inputs.js";
-import { aModuleName, toOperation } from "../module/operation.js";
-import type { AnyCommandContext, AnyStore } from "../module/targets.js";
+import {
+  type AnyCommandContext,
+  type AnyStore,
+  aModuleName,
+  toOperation,
+} from "../module/operation.js";
 
 /** The rate of a limiter. All values are positive integers. */
 export interface RateLimiterOptions {
@@ -100,10 +104,11 @@ export function rateLimiter(name: string, options: RateLimiterOptions): RateLimi
     const buckets = getBuckets(context);
     const bucket = buckets.get(key);
     if (bucket === undefined) return 0n;
-    const ageMs = bucket[2] - ((buckets.getExpiry(key) as number) - context.now);
+    const [storedDebt, storedIntervalMs, ttlMs] = bucket;
+    const ageMs = ttlMs - ((buckets.getExpiry(key) as number) - context.now);
     // A deploy may have changed the options since the row was written. Convert its debt to the
     // current interval, and cap it at the current burst.
-    const written = divideUp(BigInt(bucket[0]) * debtPerToken, BigInt(bucket[1]));
+    const written = divideUp(BigInt(storedDebt) * debtPerToken, BigInt(storedIntervalMs));
     const debt = (written < maxDebt ? written : maxDebt) - BigInt(ageMs) * refillPerMs;
     return debt > 0n ? debt : 0n;
   }

@@ -1,11 +1,11 @@
 import {
   type CommandContext,
   type QueryContext,
+  StoreError,
   type Table,
   type Tables,
   table,
 } from "@octopii/store";
-import { maxMessageBytes, measureMessage } from "./measure-message.js";
 import type {
   TopicCommit,
   TopicOffsets,
@@ -16,11 +16,23 @@ import type {
   TopicStart,
 } from "./types.js";
 
+interface MessageHeader {
+  readonly offset: number;
+  /** A running total: the estimated size of this message and of those before it. */
+  readonly totalBytes: number;
+  /** The store time of the append. */
+  readonly time: number;
+}
+
 /**
  * The stored form of a {@link MessageHeader}, which is the key of the message's row. An append
  * derives the next header from the last key, so it need not write a separate counter.
  */
 type MessageKey = [offset: number, totalBytes: number, time: number];
+
+function decodeHeader([offset, totalBytes, time]: MessageKey): MessageHeader {
+  return { offset, totalBytes, time };
+}
 
 /**
  * The keys of a topic's state table:
@@ -41,6 +53,17 @@ const maxTrimmedMessages = 2_000;
 const maxTrimmedBytes = 4 * 1024 * 1024;
 const maxTrimStepBytes = 64 * 1024;
 const minTrimIntervalMs = 1_000;
+
+/**
+ * Limits a message's size and nesting so that every page is a valid query result. A message that
+ * could be stored but not returned would block its readers forever.
+ */
+const maxMessageBytes = 1024 * 1024;
+const maxDepth = 64;
+/** The estimated size of each value within a message, not counting its text or bytes. */
+const partBytes = 8;
+/** The estimated overhead of a message: its key, and the store's fixed charge for each row. */
+const rowBytes = 64;
 
 /** Implements the commands and queries of one topic. The callers have validated the inputs. */
 export class TopicLog {
@@ -76,7 +99,7 @@ export class TopicLog {
     const messages = this.#messages(context);
     const last = this.#getLast(context);
     const end = this.#getEnd(context, last);
-    const before = last?.[1] ?? 0;
+    const before = last?.totalBytes ?? 0;
     let after = before;
     const offsets = values.map((value, index) => {
       after += measureMessage(this.#topic, value);
@@ -100,10 +123,11 @@ export class TopicLog {
     if (from < first) throw context.reject("OFFSET_TRIMMED", { topic: this.#topic, first });
     if (from > end) throw context.reject("OFFSET_AHEAD", { topic: this.#topic, end });
     const { entries } = this.#messages(context).page({ gte: [from], limit: range.limit });
-    const maxTotalBytes = (entries[0]?.key[1] ?? 0) + maxMessageBytes;
-    const messages = entries
-      .filter(({ key }) => key[1] <= maxTotalBytes)
-      .map(({ key, value }) => ({ offset: key[0], time: key[2], value }));
+    const rows = entries.map(({ key, value }) => ({ header: decodeHeader(key), value }));
+    const maxTotalBytes = (rows[0]?.header.totalBytes ?? 0) + maxMessageBytes;
+    const messages = rows
+      .filter(({ header }) => header.totalBytes <= maxTotalBytes)
+      .map(({ header, value }) => ({ offset: header.offset, time: header.time, value }));
     return { messages, next: from + messages.length };
   }
 
@@ -152,9 +176,9 @@ export class TopicLog {
     let startBytes: number | undefined;
     let afterMs = Infinity;
     for (const key of iterateKeys(messages, first)) {
-      const [offset, totalBytes, time] = key;
+      const { offset, totalBytes, time } = decodeHeader(key);
       const dueAt = (offset < resetEnd ? Math.min(time, resetAt) : time) + this.#maxAgeMs;
-      const isKept = dueAt > context.now && last[1] - totalBytes < this.#maxBytes;
+      const isKept = dueAt > context.now && last.totalBytes - totalBytes < this.#maxBytes;
       startBytes ??= totalBytes;
       if (
         isKept ||
@@ -178,8 +202,8 @@ export class TopicLog {
   resume(context: CommandContext): void {
     const last = this.#getLast(context);
     if (last === undefined) return;
-    if (last[2] > context.now) {
-      this.#state(context).set("resetEnd", last[0] + 1);
+    if (last.time > context.now) {
+      this.#state(context).set("resetEnd", last.offset + 1);
       this.#state(context).set("resetAt", context.now);
     }
     if (Math.min(this.#maxAgeMs, this.#maxBytes) < Infinity) this.#scheduleTrim(context, 0);
@@ -196,15 +220,17 @@ export class TopicLog {
   }
 
   #getTime(context: QueryContext, offset: number): number | undefined {
-    return this.#messages(context).keys({ prefix: [offset], limit: 1 })[0]?.[2];
+    const [key] = this.#messages(context).keys({ prefix: [offset], limit: 1 });
+    return key && decodeHeader(key).time;
   }
 
-  #getLast(context: QueryContext): MessageKey | undefined {
-    return this.#messages(context).keys({ reverse: true, limit: 1 })[0];
+  #getLast(context: QueryContext): MessageHeader | undefined {
+    const [key] = this.#messages(context).keys({ reverse: true, limit: 1 });
+    return key && decodeHeader(key);
   }
 
-  #getEnd(context: QueryContext, last: MessageKey | undefined): number {
-    return last === undefined ? this.#getFirst(context) : last[0] + 1;
+  #getEnd(context: QueryContext, last: MessageHeader | undefined): number {
+    return last === undefined ? this.#getFirst(context) : last.offset + 1;
   }
 
   #messages({ db }: QueryContext): Table<unknown, MessageKey> {
@@ -231,4 +257,30 @@ function* iterateKeys(messages: Table<unknown, MessageKey>, from: number): Gener
     yield* page.keys;
     cursor = page.cursor;
   } while (cursor !== undefined);
+}
+
+/**
+ * Estimates the stored size of a message, which is cheaper than encoding it a second time.
+ * @throws {StoreError} `TOO_LARGE`.
+ */
+function measureMessage(topic: string, message: unknown): number {
+  let bytes = rowBytes;
+  const add = (value: unknown, depth: number): void => {
+    bytes += partBytes;
+    if (typeof value === "string") bytes += Buffer.byteLength(value);
+    else if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) bytes += value.byteLength;
+    else if (typeof value === "object" && value !== null && depth <= maxDepth) {
+      if (Symbol.iterator in value) for (const part of value as unknown[]) add(part, depth + 1);
+      else
+        for (const key in value) {
+          bytes += key.length;
+          add((value as Record<string, unknown>)[key], depth + 1);
+        }
+    }
+    if (bytes <= maxMessageBytes && depth <= maxDepth) return;
+    const problem = `A message of topic ${topic} exceeds ${maxMessageBytes} bytes or ${maxDepth} levels. Store the data in a table, and append its key.`;
+    throw new StoreError("OCTOPII_TOO_LARGE", problem);
+  };
+  add(message, 0);
+  return bytes;
 }
