@@ -17,8 +17,8 @@ export type Context = CommandContext<CoordinationTables>;
 type ReadContext = QueryContext<CoordinationTables>;
 
 /**
- * The most bytes of keys and values that one transaction deletes. The change feed records the old
- * values, and the transaction must fit in one log entry.
+ * The most bytes of keys and values that one transaction deletes. This keeps its writes within one
+ * log entry, and bounds the time spent reading the old values.
  */
 const maxDeletedBytes = 128 * 1024;
 /** An upper estimate of what deleting a key writes besides the key and its value. */
@@ -73,7 +73,6 @@ export function deleteKeys(context: Context, keys: readonly string[]): number {
   let bytes = 0;
   for (const [index, key] of keys.entries()) {
     const value = getKey(context, key)?.value ?? "";
-    // The key counts four times: in `kv`, in `leaseKeys`, and in the change history of each.
     bytes += deletionOverheadBytes + 4 * Buffer.byteLength(key) + Buffer.byteLength(value);
     if (index > 0 && bytes > maxDeletedBytes) return index;
     deleteKey(context, key);
