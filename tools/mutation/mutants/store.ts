@@ -13,8 +13,8 @@ export const storeMutants: readonly Mutant[] = [
     file: "packages/store/src/execution/executor/executor.ts",
     patches: [
       {
-        find: "job.hasThrown = false;",
-        replace: "job.hasThrown = false; job.resolve(job.result as never);",
+        find: "queued.hasThrown = false;",
+        replace: "queued.hasThrown = false; queued.resolve(queued.result as never);",
       },
     ],
     profile: "store-leaders",
@@ -141,7 +141,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "serve the executor's lanes without charging them",
     file: "packages/store/src/execution/executor/executor.ts",
-    patches: [{ find: "this.#queue.charge(job, cost);", replace: "" }],
+    patches: [{ find: "this.#queue.charge(queued, cost);", replace: "" }],
     tests: ["executor"],
   },
   {
@@ -166,7 +166,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "run a command on older code than its caller's",
-    file: "packages/store/src/schema/admission.ts",
+    file: "packages/store/src/schema/release-gate.ts",
     patches: [
       {
         find: "if (!isNewer(caller, this.release, this.#engine)) return null;",

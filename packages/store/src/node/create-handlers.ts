@@ -7,7 +7,7 @@ import type { ClaimHost } from "../features/jobs/claims.js";
 import { Enqueuer, JobCommands, JobQueries } from "../features/jobs/job-table.js";
 import { createTimerBuiltIns } from "../features/timers/built-ins.js";
 import { cancelTimer, retryTimer, scheduleTimer } from "../features/timers/schedule.js";
-import type { Admission } from "../schema/admission.js";
+import type { ReleaseGate } from "../schema/release-gate.js";
 import { createDataBuiltIns } from "./admin/built-ins.js";
 
 /** Keeps the transactions of workers short. */
@@ -18,10 +18,10 @@ export function createHandlers(
   definition: StoreDefinition,
   {
     random,
-    admission,
+    releaseGate,
     maxEntryBytes,
     recordStacks = false,
-  }: { random: Random; admission: Admission; maxEntryBytes: number; recordStacks?: boolean },
+  }: { random: Random; releaseGate: ReleaseGate; maxEntryBytes: number; recordStacks?: boolean },
   guard: GuardDependencies,
 ): { handlers: Handlers; jobHost: ClaimHost } {
   const { jobs } = definition;
@@ -32,7 +32,7 @@ export function createHandlers(
     retryTimer,
     recordStacks,
     maxCallBytes: Math.min(maxJobCallBytes, maxEntryBytes / 4),
-    isSuperseded: () => admission.isSuperseded,
+    isSuperseded: () => releaseGate.isSuperseded,
   };
   const handlers: Handlers = new Handlers(
     definition,
@@ -58,7 +58,7 @@ export function createHandlers(
         createDataBuiltIns(definition, maxEntryBytes),
         createJobBuiltIns({
           ...jobHost,
-          isOutdated: (worker) => admission.isOutdated(worker),
+          isOutdated: (worker) => releaseGate.isOutdated(worker),
           runCommand: (tx, name, input) => handlers.runOwnCommand(tx, name, input),
         }),
         createTimerBuiltIns(definition.commands),

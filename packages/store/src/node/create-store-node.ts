@@ -37,9 +37,9 @@ import {
   queryMethod,
 } from "../remote/rpc/protocol.js";
 import { watchMethod } from "../remote/rpc/serve-feed.js";
-import { Admission } from "../schema/admission.js";
 import { IndexBuilder, type IndexBuilderDependencies } from "../schema/index-builder.js";
 import { getRelease } from "../schema/release.js";
+import { ReleaseGate } from "../schema/release-gate.js";
 import { announceMethod, reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
 import { createHandlers } from "./create-handlers.js";
 import { createFailureLog } from "./failure-log.js";
@@ -81,11 +81,11 @@ export function createStoreNode<D extends StoreDefinition>(
   const caller = serveCalls(definition, options, { ...parts, metrics: storeMetrics });
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
   const live = subscribe.bind(null, parts.feed.live);
-  const { clock, scheduler, logger, admission } = parts;
+  const { clock, scheduler, logger, releaseGate } = parts;
   const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
   const jobs = new JobService(
     { command, query, live, clock, scheduler, logger, recordStacks: parts.jobHost.recordStacks },
-    { release: admission.release, closeTimeoutMs: closeTimeoutMs / 2 },
+    { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 },
   );
   const worker = workerOptions && jobs.createWorker(definition, workerOptions);
   const shutdown: Shutdown = new Shutdown({ ...parts, caller, jobs }, closeTimeoutMs);
@@ -166,12 +166,12 @@ function createParts(
   });
   const reads = new Reads(machine, cluster, storeClock);
   const release = getRelease(definition);
-  const admission = new Admission(release, machine.rows);
+  const releaseGate = new ReleaseGate(release, machine.rows);
   const limits = { maxEntryBytes: executor.maxEntryBytes, recordStacks };
   const guard = { clock, runContained };
-  const bound = createHandlers(definition, { ...limits, random, admission }, guard);
+  const bound = createHandlers(definition, { ...limits, random, releaseGate }, guard);
   const system = { clock, scheduler, random, logger, logFailure: createFailureLog(clock, logger) };
-  const host = { ...system, definition, admission, machine, executor, reads, ...bound };
+  const host = { ...system, definition, releaseGate, machine, executor, reads, ...bound };
   const feed = createLocalFeed(definition, cluster, host, options);
   const schema: SchemaMigrator = new SchemaMigrator(
     { ...host, release, cluster, engine: machine.rows },

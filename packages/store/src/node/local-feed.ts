@@ -30,13 +30,13 @@ export function createLocalFeed(
   parts: Omit<LiveQueryDependencies, "maxResultBytes" | "maxTotalBytes">,
   options: CallerOptions,
 ): LocalFeed {
-  const { machine, clock, scheduler, admission } = parts;
+  const { machine, clock, scheduler, releaseGate } = parts;
   const engine = machine.rows;
   const feed = new Feed({
     engine,
     clock,
     scheduler,
-    admission,
+    releaseGate,
     hasTable: (name) => name in definition.tables,
     getHead: () => machine.head,
     catchUp: (timeoutMs) => cluster.query(new Uint8Array(0), { timeoutMs }),
@@ -56,7 +56,7 @@ export function createLocalFeed(
     watches.closed.throwIfAborted();
     yield* new FeedSession(feed, runner, { clock, scheduler }).run(commands, signal);
   };
-  const { release } = admission;
+  const { release } = releaseGate;
   const { requestTimeoutMs: timeoutMs = defaultRequestTimeoutMs } = options;
   const createClient = () => new FeedClient({ clock, scheduler, timeoutMs, open, release });
   const watches: FeedClient = createClient();

@@ -22,8 +22,8 @@ import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.j
 import type { BatchRequest } from "../remote/rpc/protocol.js";
 import { serveFeed } from "../remote/rpc/serve-feed.js";
 import { serveHandlerStats } from "../remote/rpc/serve-handler-stats.js";
-import type { Admission } from "../schema/admission.js";
 import { hasIndexes } from "../schema/declare-indexes.js";
+import type { ReleaseGate } from "../schema/release-gate.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { Leadership } from "./leadership.js";
 import type { LocalFeed } from "./local-feed.js";
@@ -39,7 +39,7 @@ interface Parts extends BatcherDependencies {
   readonly reads: Reads;
   readonly leadership: Leadership;
   readonly schema: SchemaMigrator;
-  readonly admission: Admission;
+  readonly releaseGate: ReleaseGate;
   readonly feed: LocalFeed;
   readonly metrics: StoreMetrics;
 }
@@ -56,10 +56,10 @@ function guardQueries(run: RunQuery, { handlers, clock }: Parts): RunQuery {
 
 /** Responds to a batch of commands that this node's code must not run, or returns null. */
 function refuseBatch(parts: Parts, batch: BatchRequest): Promise<BatchResponse> | null {
-  const { executor, reads, leadership, admission, clock } = parts;
+  const { executor, reads, leadership, releaseGate, clock } = parts;
   const { release = {} } = batch;
-  const isCurrent = leadership.isExecuting && release.version === admission.release.version;
-  const obsolete = isCurrent ? null : admission.findObsoleteError(release);
+  const isCurrent = leadership.isExecuting && release.version === releaseGate.release.version;
+  const obsolete = isCurrent ? null : releaseGate.findObsoleteError(release);
   if (obsolete !== null) {
     // Recording the refusal also settles earlier attempts, so the caller's outcome is `failed`.
     const refuse = (): never => {
@@ -67,7 +67,7 @@ function refuseBatch(parts: Parts, batch: BatchRequest): Promise<BatchResponse> 
     };
     return executor.submit((tx) => runBatch(tx, batch, refuse, clock));
   }
-  const newer = leadership.isExecuting ? admission.findNewerError(release) : null;
+  const newer = leadership.isExecuting ? releaseGate.findNewerError(release) : null;
   if (newer === null) return null;
   // An earlier attempt may have run on newer code.
   const response = reads.read((view) => findResponse(view, batch));
@@ -80,7 +80,7 @@ export function serveCalls(
   options: CallerOptions,
   parts: Parts,
 ): Caller {
-  const { cluster, executor, handlers, reads, leadership, schema, admission, clock } = parts;
+  const { cluster, executor, handlers, reads, leadership, schema, releaseGate, clock } = parts;
   const { machine, logFailure } = parts;
   const runCommand: RunCommand = (tx, command, input) => {
     try {
@@ -123,17 +123,17 @@ export function serveCalls(
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner(caller, isSuspect) {
       // The code of a deploy may declare an index that the leader has not added, or has removed.
-      if (admission.canQuery(caller) && hasIndexes(machine.catalog, tables))
+      if (releaseGate.canQuery(caller) && hasIndexes(machine.catalog, tables))
         return isSuspect ? guardQueries(runQuery, parts) : runQuery;
       if (cluster.isLeader)
-        throw schema.explain() ?? admission.findNewerError(caller) ?? createNotLeaderError();
+        throw schema.explain() ?? releaseGate.findNewerError(caller) ?? createNotLeaderError();
       return null;
     },
   };
   const gateway = new Gateway(local, parts.router, parts);
   serveFeed(parts.router, parts.feed.open, local);
   serveHandlerStats(parts.router, cluster, handlers);
-  const { release } = admission;
+  const { release } = releaseGate;
   return new Caller(
     (request, timeoutMs) => gateway.send({ ...request, release }, timeoutMs),
     options,

@@ -13,7 +13,7 @@ import { stableLeaderMs } from "./release-history.js";
 /** The dependencies of an {@link IndexBuilder}. */
 export interface IndexBuilderDependencies {
   readonly definition: StoreDefinition;
-  readonly admission: { readonly release: Release };
+  readonly releaseGate: { readonly release: Release };
   readonly machine: StoreMachine;
   readonly executor: Submitter;
   readonly reads: Reads;
@@ -26,7 +26,7 @@ export interface IndexBuilderDependencies {
 const retryMs = 1_000;
 const progressLogMs = 10_000;
 /** Every node applies a step, so the leader rests for longer than it has worked. */
-const restPerStepMs = 4;
+const restToWorkRatio = 4;
 
 /** Makes the cluster's indexes follow the leader's code. */
 export class IndexBuilder {
@@ -45,9 +45,9 @@ export class IndexBuilder {
 
   /** Runs before a leader's first command, which then finds a small table's indexes ready. */
   prepare(tx: Transaction): void {
-    const { definition, admission, machine } = this.#dependencies;
-    const isOlder = isCatalogNewer(tx.catalog, admission.release, machine.rows);
-    declareIndexes(tx, definition.tables, isOlder ? null : admission.release);
+    const { definition, releaseGate, machine } = this.#dependencies;
+    const isOlder = isCatalogNewer(tx.catalog, releaseGate.release, machine.rows);
+    declareIndexes(tx, definition.tables, isOlder ? null : releaseGate.release);
     // An index that this step finishes is logged as ready too.
     for (const [table, { id, name }] of listUnready(tx.catalog))
       this.#logged.set(id, { fields: { table, index: name }, state: "", at: 0 });
@@ -61,8 +61,8 @@ export class IndexBuilder {
 
   /** Builds and deletes indexes in the background until `signal` aborts. */
   async lead(signal: AbortSignal): Promise<void> {
-    const { definition, admission, machine, executor, reads, scheduler } = this.#dependencies;
-    const { release } = admission;
+    const { definition, releaseGate, machine, executor, reads, scheduler } = this.#dependencies;
+    const { release } = releaseGate;
     void this.#run(signal);
     if (!reads.readIfIntact(({ catalog }) => isCatalogNewer(catalog, release, machine.rows)))
       return;
@@ -92,7 +92,7 @@ export class IndexBuilder {
             const startedAt = clock.now();
             const reason = buildIndexes(tx);
             const stepMs = clock.now() - startedAt;
-            return [reason, reason !== null && tx.bytes === 0 ? retryMs : restPerStepMs * stepMs];
+            return [reason, reason !== null && tx.bytes === 0 ? retryMs : restToWorkRatio * stepMs];
           }, "indexes");
       } catch (error) {
         if (!signal.aborted) logger.warn({ error }, "Building an index failed; retrying");

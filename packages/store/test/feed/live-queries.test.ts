@@ -8,7 +8,7 @@ import { encodeEntry } from "../../src/data/machine/entry.js";
 import { LiveQueryRunner, type LiveSubscription } from "../../src/features/feed/live-queries.js";
 import { defineStore, table } from "../../src/index.js";
 import { createHandlers } from "../../src/node/create-handlers.js";
-import { Admission } from "../../src/schema/admission.js";
+import { ReleaseGate } from "../../src/schema/release-gate.js";
 import { asClient, startCounter } from "../remote/support.js";
 import { startCluster } from "../support/cluster.js";
 import { createManualLog } from "../support/manual-log.js";
@@ -90,14 +90,14 @@ function createRunner(maxTotalBytes = Infinity) {
       byCity: ({ db }) => db.people.by.city.count(),
     },
   });
-  const admission = new Admission({ version: 1, number: 0, fingerprint: "" }, log.machine.rows);
-  const host = { random: systemRandom, admission, maxEntryBytes: 2 ** 20 };
+  const releaseGate = new ReleaseGate({ version: 1, number: 0, fingerprint: "" }, log.machine.rows);
+  const host = { random: systemRandom, releaseGate, maxEntryBytes: 2 ** 20 };
   const { handlers } = createHandlers(module, host, guard);
   const runner = new LiveQueryRunner({
     ...log,
     handlers,
     clock,
-    admission,
+    releaseGate,
     scheduler: {
       nextTurn: (resume) => void rests.push([0, resume]),
       setTimer(delayMs, resume) {

@@ -22,7 +22,7 @@ import {
 } from "./transaction.js";
 
 /** The limit of each lane. */
-const maxQueuedJobs = 65_536;
+const maxQueuedTransactions = 65_536;
 /** With `targetEntryBytes`, these bound the overlay. */
 const maxEntriesInFlight = 16;
 const maxBytesInFlight = 16 * 1024 * 1024;
@@ -30,7 +30,7 @@ const maxBytesInFlight = 16 * 1024 * 1024;
 const targetEntryBytes = 256 * 1024;
 const maxTurnMs = 10;
 /** The least share of a turn that a job is charged. */
-const minJobCost = 1 / 4_096;
+const minTransactionCost = 1 / 4_096;
 const clockPollMs = 2;
 
 /** The dependencies of an {@link Executor}. */
@@ -47,7 +47,7 @@ export interface ExecutorDependencies {
   readonly random: Random;
 }
 
-interface Job extends Queued<Job> {
+interface QueuedTransaction extends Queued<QueuedTransaction> {
   readonly work: (tx: Transaction) => unknown;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
@@ -59,7 +59,7 @@ interface Job extends Queued<Job> {
 /** An entry and the jobs that wait for it. */
 interface PendingEntry extends StoreEntry {
   readonly transactions: EntryTransaction[];
-  readonly jobs: Job[];
+  readonly waiters: QueuedTransaction[];
   revision: number;
   requests: RequestSummary;
   bytes: number;
@@ -74,7 +74,7 @@ interface PendingEntry extends StoreEntry {
 export class Executor implements Submitter {
   readonly #dependencies: ExecutorDependencies;
   readonly #overlay: Overlay;
-  readonly #queue = new FairQueue<Job>();
+  readonly #queue = new FairQueue<QueuedTransaction>();
   readonly #inFlight: PendingEntry[] = [];
   /** Null while this node does not execute. */
   #idPrefix: string | null = null;
@@ -131,7 +131,7 @@ export class Executor implements Submitter {
     const createError = (outcome: Outcome): StoreError =>
       new StoreError("OCTOPII_CLOSED", "The node is closed.", { outcome });
     this.#failQueue(() => createError("failed"));
-    for (const job of this.#drop(0)) job.reject(createError("unknown"));
+    for (const queued of this.#drop(0)) queued.reject(createError("unknown"));
   }
 
   submit<T>(work: (tx: Transaction) => T, lane?: string): Promise<T> {
@@ -146,8 +146,8 @@ export class Executor implements Submitter {
     lane = "system",
   ): void {
     if (this.#idPrefix === null) reject(createNotLeaderError());
-    else if (this.#queue.getLaneLength(lane) >= maxQueuedJobs) {
-      const message = `${maxQueuedJobs} commands are waiting on the leader. Retry later.`;
+    else if (this.#queue.getLaneLength(lane) >= maxQueuedTransactions) {
+      const message = `${maxQueuedTransactions} commands are waiting on the leader. Retry later.`;
       reject(new StoreError("OCTOPII_BUSY", message));
     } else {
       this.#queue.push({
@@ -189,16 +189,16 @@ export class Executor implements Submitter {
     let entry = entries[0] as PendingEntry;
     // A transaction that does not fit starts a second entry, which ends the turn.
     do {
-      const job = this.#queue.shift() as Job;
-      const tx = this.#run(job, entry);
+      const queued = this.#queue.shift() as QueuedTransaction;
+      const tx = this.#run(queued, entry);
       const startedAt = now;
       now = clock.now();
       // A turn ends when its time or its entry is used up.
-      const cost = Math.max((now - startedAt) / maxTurnMs, tx.bytes / maxBytes, minJobCost);
-      this.#queue.charge(job, cost);
+      const cost = Math.max((now - startedAt) / maxTurnMs, tx.bytes / maxBytes, minTransactionCost);
+      this.#queue.charge(queued, cost);
       if (tx.writes.length > 0) {
         const bytes = transactionHeaderBytes + tx.bytes;
-        if (entry.bytes + bytes > maxBytes && entry.jobs.length > 0) {
+        if (entry.bytes + bytes > maxBytes && entry.waiters.length > 0) {
           entry = this.#openEntry(entry.time);
           entries.push(entry);
         }
@@ -210,7 +210,7 @@ export class Executor implements Submitter {
         entry.bytes += bytes;
         entry.growthBytes += tx.growthBytes;
       }
-      entry.jobs.push(job);
+      entry.waiters.push(queued);
     } while (this.#queue.length > 0 && entries.length === 1 && now < deadline);
     // Also propose an entry without writes: applying it validates what its jobs read.
     for (const one of entries) this.#propose(one);
@@ -226,7 +226,7 @@ export class Executor implements Submitter {
       revision: last.revision,
       requests: last.requests,
       transactions: [],
-      jobs: [],
+      waiters: [],
       bytes: maxEntryHeaderBytes,
       growthBytes: 0,
     };
@@ -234,13 +234,13 @@ export class Executor implements Submitter {
     return entry;
   }
 
-  #run(job: Job, { time, revision, requests }: PendingEntry): OverlayTransaction {
+  #run(queued: QueuedTransaction, { time, revision, requests }: PendingEntry): OverlayTransaction {
     const maxBytes =
       this.#dependencies.maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
     const isLimited =
       this.#dependencies.hasQuota === true ||
-      this.#getNoSpaceReason(job.lane, 0, Infinity) !== null;
-    const getNoSpaceReason = isLimited ? this.#getNoSpaceReason.bind(this, job.lane) : null;
+      this.#getNoSpaceReason(queued.lane, 0, Infinity) !== null;
+    const getNoSpaceReason = isLimited ? this.#getNoSpaceReason.bind(this, queued.lane) : null;
     const tx = new OverlayTransaction(
       this.#overlay,
       time,
@@ -250,21 +250,21 @@ export class Executor implements Submitter {
     );
     tx.requests = requests;
     try {
-      job.result = job.work(tx);
-      job.hasThrown = false;
+      queued.result = queued.work(tx);
+      queued.hasThrown = false;
     } catch (error) {
       tx.rollBack(0);
-      job.result = error;
-      job.hasThrown = true;
+      queued.result = error;
+      queued.hasThrown = true;
     }
     if (tx.isTorn) {
       tx.rollBack(0);
       this.#rebuildOverlay();
-      job.result = new StoreError(
+      queued.result = new StoreError(
         "OCTOPII_UNAVAILABLE",
         "The leader paused during a write. Retry.",
       );
-      job.hasThrown = true;
+      queued.hasThrown = true;
     }
     tx.close();
     return tx;
@@ -310,19 +310,19 @@ export class Executor implements Submitter {
     else
       for (const { writes } of entry.transactions)
         for (const write of writes) this.#overlay.remove(write);
-    for (const job of entry.jobs) {
-      if (job.hasThrown) job.reject(job.result);
-      else job.resolve(job.result as never);
+    for (const queued of entry.waiters) {
+      if (queued.hasThrown) queued.reject(queued.result);
+      else queued.resolve(queued.result as never);
     }
     this.#schedule();
   }
 
   /** Forgets the entries from `index` on, which build on each other, and returns their jobs. */
-  #drop(index: number): Job[] {
-    const jobs = this.#inFlight.splice(index).flatMap((entry) => entry.jobs);
+  #drop(index: number): QueuedTransaction[] {
+    const waiters = this.#inFlight.splice(index).flatMap((entry) => entry.waiters);
     this.#rebuildOverlay();
     this.#schedule();
-    return jobs;
+    return waiters;
   }
 
   #rebuildOverlay(): void {
@@ -332,8 +332,8 @@ export class Executor implements Submitter {
   }
 
   /** Puts jobs that are known to have had no effect at the front of their lanes. */
-  #requeue(jobs: Job[]): void {
-    for (const job of jobs.reverse()) this.#queue.unshift(job);
+  #requeue(waiters: QueuedTransaction[]): void {
+    for (const queued of waiters.reverse()) this.#queue.unshift(queued);
     if (this.#idPrefix === null) this.#failQueue(createNotLeaderError);
     this.#schedule();
   }
@@ -342,12 +342,13 @@ export class Executor implements Submitter {
   #abandon(index: number, outcome: Outcome, cause: unknown): void {
     const advice = outcome === "failed" ? "Retry it." : "It may have been applied.";
     const message = `The leader could not commit the command: ${describeCause(cause)}. ${advice}`;
-    for (const job of this.#drop(index))
-      job.reject(new StoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause }));
+    for (const queued of this.#drop(index))
+      queued.reject(new StoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause }));
   }
 
   #failQueue(createError: () => StoreError): void {
-    for (let job = this.#queue.shift(); job; job = this.#queue.shift()) job.reject(createError());
+    for (let queued = this.#queue.shift(); queued; queued = this.#queue.shift())
+      queued.reject(createError());
   }
 }
 

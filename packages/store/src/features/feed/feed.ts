@@ -3,7 +3,7 @@ import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { EngineReader } from "../../data/engine/engine.js";
 import type { Head } from "../../data/machine/store-machine.js";
 import { StoreError } from "../../definition/errors.js";
-import type { Admission } from "../../schema/admission.js";
+import type { ReleaseGate } from "../../schema/release-gate.js";
 import {
   type ChangePage,
   type Commit,
@@ -22,7 +22,7 @@ export interface FeedDependencies {
   readonly engine: EngineReader;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly admission: Admission;
+  readonly releaseGate: ReleaseGate;
   hasTable(name: string): boolean;
   getHead(): Head;
   /** Resolves when this node has applied every entry that was committed before the call. */
@@ -96,10 +96,10 @@ export class Feed {
 
   /**
    * Returns the next page, which may be empty.
-   * @throws {StoreError} `REVISION_UNAVAILABLE`, or as {@link Admission.checkWatch}.
+   * @throws {StoreError} `REVISION_UNAVAILABLE`, or as {@link ReleaseGate.checkWatch}.
    */
   read(subscription: Subscription): ChangePage {
-    const { engine, admission, getHead } = this.#dependencies;
+    const { engine, releaseGate, getHead } = this.#dependencies;
     const head = getHead();
     const { revision } = head;
     // A restore replaces the rows some time before it ends.
@@ -110,7 +110,7 @@ export class Feed {
       return { ...this.#getPosition(subscription), changes };
     }
     // A migration step returns every watch to the history, so none passes it without this check.
-    admission.checkWatch(request.release ?? {}, request.table, position.revision);
+    releaseGate.checkWatch(request.release ?? {}, request.table, position.revision);
     // A node that rebuilds its state passes through old revisions.
     const page =
       revision < position.revision
@@ -136,9 +136,9 @@ export class Feed {
    * @throws {StoreError} `UNKNOWN_NAME`, `REVISION_UNAVAILABLE`, or `UNAVAILABLE` without a quorum.
    */
   async findStart({ table, after, release = {} }: FeedRequest): Promise<Position> {
-    const { admission, hasTable } = this.#dependencies;
+    const { releaseGate, hasTable } = this.#dependencies;
     // A watch runs no handler, so old code can serve a new table.
-    if (!hasTable(table) && !admission.mayLackTables(release)) {
+    if (!hasTable(table) && !releaseGate.mayLackTables(release)) {
       const message = `This node has no table named "${table}". Check the name, or finish deploying the code that defines it.`;
       throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
     }
@@ -146,7 +146,7 @@ export class Feed {
     if (after === undefined && !this.#hasCaughtUp) await this.#confirm();
     if (after === undefined) {
       const revision = this.#dependencies.getHead().revision;
-      admission.checkWatch(release, table, revision);
+      releaseGate.checkWatch(release, table, revision);
       return { revision };
     }
     if (after.revision > this.#dependencies.getHead().revision) await this.catchUp();

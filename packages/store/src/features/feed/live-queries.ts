@@ -9,7 +9,7 @@ import { isIndexBuilding, isStoreError, StoreError } from "../../definition/erro
 import type { Handlers } from "../../execution/executor/handlers.js";
 import type { Reads } from "../../execution/executor/reads.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
-import type { Admission } from "../../schema/admission.js";
+import type { ReleaseGate } from "../../schema/release-gate.js";
 import { schemaKey } from "../../schema/stored-schema.js";
 import type { LiveRequest, RawResult } from "./messages.js";
 import { ReadSet } from "./read-set.js";
@@ -19,7 +19,7 @@ export interface LiveQueryDependencies {
   readonly machine: StoreMachine;
   readonly reads: Reads;
   readonly handlers: Handlers;
-  readonly admission: Admission;
+  readonly releaseGate: ReleaseGate;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly maxResultBytes: number;
@@ -165,7 +165,7 @@ export class LiveQueryRunner {
   }
 
   #checkCaller({ release = {} }: Pick<LiveRequest, "release">): void {
-    if (this.#dependencies.admission.canQuery(release)) return;
+    if (this.#dependencies.releaseGate.canQuery(release)) return;
     const message = "This node's code cannot run the live query. Finish the deploy.";
     throw new StoreError("OCTOPII_UNAVAILABLE", message);
   }
@@ -285,7 +285,7 @@ export class LiveQueryRunner {
   }
 
   #execute({ name, input, revision }: SharedQuery): Run | { readonly error: unknown } {
-    const { machine, reads, handlers, admission, maxResultBytes } = this.#dependencies;
+    const { machine, reads, handlers, releaseGate, maxResultBytes } = this.#dependencies;
     const rows = new ReadSet(machine.rows);
     const run = (view: ReadTransaction): Run => {
       // A node that rebuilds its rows passes through old revisions.
@@ -306,7 +306,7 @@ export class LiveQueryRunner {
       throw new StoreError("OCTOPII_TOO_LARGE", message);
     };
     try {
-      this.#checkCaller(admission);
+      this.#checkCaller(releaseGate);
       return reads.read(run, { rows, catalog: machine.catalog });
     } catch (error) {
       return { error };

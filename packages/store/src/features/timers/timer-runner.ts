@@ -10,7 +10,7 @@ import type { Executor } from "../../execution/executor/executor.js";
 import type { Handlers } from "../../execution/executor/handlers.js";
 import type { Reads } from "../../execution/executor/reads.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import type { Admission } from "../../schema/admission.js";
+import type { ReleaseGate } from "../../schema/release-gate.js";
 import type { ClaimHost } from "../jobs/claims.js";
 import { otherReleaseDelayMs } from "../jobs/tasks.js";
 import {
@@ -47,7 +47,7 @@ const maxStopMs = 500;
 /** The dependencies of a {@link TimerRunner}. */
 interface TimerDependencies {
   readonly jobHost: ClaimHost;
-  readonly admission: Pick<Admission, "isSuperseded">;
+  readonly releaseGate: Pick<ReleaseGate, "isSuperseded">;
   readonly machine: StoreMachine;
   readonly executor: Executor;
   readonly handlers: Handlers;
@@ -303,8 +303,8 @@ export class TimerRunner {
 
   /** @param task - Counts the failed attempt. */
   #fail(tx: Transaction, key: TaskKey, task: Task, error: unknown): Failure | undefined {
-    const { admission, logger, jobHost } = this.#dependencies;
-    if (!admission.isSuperseded || this.#accepts(task, readInput(tx, key[2])))
+    const { releaseGate, logger, jobHost } = this.#dependencies;
+    if (!releaseGate.isSuperseded || this.#accepts(task, readInput(tx, key[2])))
       return recordFailure(tx, key, task, error, this.#options, jobHost);
     const uncounted = { ...task, attempts: task.attempts - 1 };
     moveTask(tx, key, [getQueue(task), tx.now + otherReleaseDelayMs, key[2]], uncounted);

@@ -5,7 +5,7 @@ import { isNewer, readReleases } from "./release-history.js";
 import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
 
 /** Decides which callers this node's code and rows may serve (invariant: no older code). */
-export class Admission {
+export class ReleaseGate {
   readonly release: Release;
   readonly #engine: EngineReader;
 
