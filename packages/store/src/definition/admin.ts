@@ -15,7 +15,10 @@ export interface Row {
 /** A table and its indexes. */
 export interface TableDescription {
   readonly name: string;
-  /** Whether it is read-only. A backup knows that only of the names that start with `$`. */
+  /**
+   * Whether operators cannot edit it. A backup does not contain the store's definition, so there it
+   * is true only for names that start with `$`.
+   */
   readonly isSystem: boolean;
   readonly indexes: readonly (IndexDefinition & IndexStatus)[];
 }
@@ -24,7 +27,7 @@ export interface TableDescription {
 export interface StoreDescription {
   readonly name: string;
   readonly revision: number;
-  /** Those of the node's code, and those that have rows. */
+  /** The tables that the node's definition declares, and any others that contain rows. */
   readonly tables: readonly TableDescription[];
   /** Empty for a backup, which has no code. */
   readonly commands: readonly string[];
@@ -38,7 +41,9 @@ export interface TableSize {
   readonly bytes: number;
 }
 
-/** Selects rows by key, or by the values of an index. Prefix and bounds are then arrays. */
+/**
+ * Selects rows by key, or by an index. With `index`, the prefix and bounds are arrays of values.
+ */
 export interface RowSelection extends Selection<unknown, unknown, string> {
   readonly table: string;
   readonly index?: string | undefined;
@@ -59,7 +64,9 @@ export interface RowPage {
 export interface DataReader {
   /** Lists the tables with their indexes, and the handlers. */
   describe(options?: CallOptions): Promise<StoreDescription>;
-  /** Reads the whole table or index in small steps, which need not be at one revision. */
+  /**
+   * Returns the size of a table or index. It scans in steps, so concurrent writes may affect it.
+   */
   measure(table: string, index?: string, options?: CallOptions): Promise<TableSize>;
   /** Returns undefined if the row does not exist. */
   get(table: string, key: Key, options?: CallOptions): Promise<Row | undefined>;
@@ -81,20 +88,20 @@ export interface RowEdit {
   readonly value?: unknown;
   /** As in `Table.set`. */
   readonly ttlMs?: number | undefined;
-  /** Replaces `ttlMs` with a store time, or Infinity. A time that has passed deletes the row. */
+  /** An alternative to `ttlMs`: a store time, or Infinity. A past time deletes the row. */
   readonly expiresAt?: number | undefined;
   /** The value that the row must have. `{ value: undefined }` requires that it does not exist. */
   readonly expected?: { readonly value: unknown } | undefined;
 }
 
-/** What would happen to one edit on its own. */
+/** The result of validating one edit, independently of the other edits in the call. */
 export interface EditCheck {
   /** Why it would fail. Undefined if it is valid. */
   readonly error?: string;
-  /** The entries of unique indexes that the row would take. */
+  /** The entries that the row would have in unique indexes, to detect conflicts between edits. */
   readonly uniqueEntries: readonly {
     readonly index: string;
-    /** The same for two rows exactly if they cannot both exist. */
+    /** Identifies the entry. Two different rows with the same `id` violate the index. */
     readonly id: string;
     /** The key of another row that has the entry now. */
     readonly owner?: Key;
@@ -115,7 +122,7 @@ export interface AdminClient extends DataReader {
    * @throws {StoreError} `PERMISSION_DENIED`, `UNKNOWN_NAME`, `INVALID_VALUE`, or as a command.
    */
   edit(edits: readonly RowEdit[], options?: CommandOptions): Promise<number>;
-  /** Validates up to 1,000 edits, without their conditions, and changes nothing. */
+  /** Validates up to 1,000 edits without applying them. Ignores their `expected` values. */
   check(edits: readonly RowEdit[], options?: CallOptions): Promise<EditCheck[]>;
   /** Whether this client's certificate may call {@link edit}. */
   mayEdit(options?: CallOptions): Promise<boolean>;
@@ -125,7 +132,7 @@ export interface AdminClient extends DataReader {
   query(name: string, input: unknown, options?: QueryOptions): Promise<unknown>;
   readonly jobs: JobClient;
   readonly timers: TimerClient;
-  /** Returns the totals of every member, and waits at most a second for one that is down. */
+  /** Returns each member's call statistics. Waits at most a second for a member that is down. */
   handlerStats(options?: CallOptions): Promise<HandlerStats>;
   close(): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** Returns an object that has a function for each of the `handlers`, which passes on its name. */
+/** Returns an object with a method for each key of `handlers`, which calls `call(key, ...args)`. */
 export function bindAll(
   handlers: object,
   call: (name: string, input: unknown, options?: never) => unknown,

@@ -37,8 +37,9 @@ type Jobs<Context, Schemas> = {
 };
 
 /**
- * TypeScript infers names and schemas before it checks any handler. The parameter of a plain
- * function is inferred only afterwards, so it cannot appear in the context.
+ * The input types that `schedule` and `enqueue` accept for the handlers of the same definition.
+ * Only an input with a schema is typed. TypeScript infers the parameter of a plain function after
+ * it has fixed the context's type, so such an input is `unknown`.
  */
 type SchemaInputs<Names extends string, Schemas> = {
   [Name in Names]: Schemas extends Record<Name, StandardSchema<infer Input, unknown>>
@@ -58,7 +59,10 @@ type ContextOf<M, T, CN extends string, CS, JN extends string, JS> = CommandCont
 
 type OutputOf<Schema> = Schema extends StandardSchema<unknown, infer Output> ? Output : never;
 
-/** `T`, or never if it is `any`. The tuples also contain the type of an erroneous expression. */
+/**
+ * `T`, or never if `T` is `any` or `unknown`. Wrapping both sides in tuples makes this work for the
+ * type of an expression that has a compile error too, which would otherwise spread to the result.
+ */
 type Known<T> = [unknown] extends [T] ? never : T;
 
 type MistakeIf<T, Forbidden, Message> = [Extract<Known<T>, Forbidden>] extends [never]
@@ -89,8 +93,9 @@ type Mistakes<Part extends string, H, OtherContext = never> = {
 type OrUnknown<Message> = [Message] extends [never] ? unknown : Message;
 
 /**
- * Describes the mistakes in a definition's handlers. TypeScript checks `this` before the arguments,
- * so it reports this sentence instead of the type of the whole definition.
+ * A string literal type that describes the mistakes in a definition's handlers, or `unknown` if
+ * there are none. It is the `this` type of `defineStore` and `defineModule`. TypeScript checks
+ * `this` first, so its error shows this short sentence instead of the type of the whole definition.
  */
 type Checked<C, Q> = OrUnknown<
   Mistakes<"commands", C> | Mistakes<"queries", Q, { enqueue: unknown }>
@@ -136,9 +141,9 @@ export interface StoreOptions<M, T, C, Q, CN extends string, CS, QS, JN extends 
   /** The schema version, a positive integer. Default: 1. */
   readonly version?: number;
   /**
-   * A number that grows with each build. No call runs on a lower release than its caller's. Nodes
-   * detect changed handlers and schemas without it, but not a change in a function that a handler
-   * calls. Default: 0.
+   * A build number that you increase with each deploy. A call never runs on a node with a lower
+   * release than its caller. Without it, nodes still detect changes in the source text of handlers
+   * and schemas, but not in the functions that handlers call. Default: 0.
    */
   readonly release?: number;
   /**

@@ -20,12 +20,16 @@ export interface TableDefinition<Value = unknown, K extends Key = Key, Indexes =
   readonly schema: StandardSchema | undefined;
   readonly ttlMs: number | undefined;
   readonly indexes: readonly IndexDefinition[];
-  /** For a module whose rows are valid only with its timers. Operators then cannot change them. */
+  /**
+   * Prevents operators from editing or importing the table's rows. Modules set it for internal
+   * state that must stay consistent with their timers, such as leases.
+   */
   readonly isSystem?: boolean;
   /** Carries the types. It does not exist at run time. */
   readonly types?: { readonly value: Value; readonly key: K; readonly indexes: Indexes };
 }
 
+/** Types whose properties cannot be indexed, so a field path does not descend into them. */
 type Opaque = IndexValue | bigint | ArrayBufferView | Iterable<unknown>;
 
 /** The paths of the fields that can be indexed, up to four levels deep. */

@@ -14,7 +14,7 @@ export type Handler<Context> =
        * together. If it throws, its writes are rolled back, and each call runs alone.
        */
       readonly runAll?: (context: Context, inputs: never[]) => number[];
-      /** For a module that depends on this command's timers. Operators then cannot change them. */
+      /** Prevents operators from cancelling, retrying or pausing timers that run this command. */
       readonly protectsTimers?: boolean;
       /**
        * Lets a command run while the store is full although it grows the data. It is for deletions
@@ -25,8 +25,9 @@ export type Handler<Context> =
 
 /**
  * One bounded step of a migration. Returns the cursor of the next step, or undefined or null when
- * done. A step fails if it returns a boolean or an earlier cursor, or if 16 steps in a row use the
- * same rows. The store may run a step and roll it back, to find that out.
+ * done. To stop endless migrations, a step fails if it returns a boolean or an earlier cursor, or
+ * if 16 steps in a row access the same rows. The store may run steps ahead and roll them back to
+ * detect this before anything commits.
  */
 export type Migration<T = Tables, Context = CommandContext<T>> = (
   context: Context,

@@ -62,8 +62,8 @@ export const isIndexBuilding = (error: unknown): boolean =>
   isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "building";
 
 /**
- * Converts the error that ends a call or a watch. An error of core keeps its code, if the store
- * shares it.
+ * Converts the final error of a call or a watch to a StoreError. Keeps the code if it is one of
+ * {@link StoreErrorCode}, and otherwise uses `OCTOPII_INTERNAL`.
  * @param outcome - The outcome of the whole call, which accounts for its earlier attempts.
  */
 export function toStoreError(cause: unknown, outcome: Outcome): StoreError {

@@ -8,8 +8,8 @@ const hasFields = (value: unknown): value is Fields =>
   (Array.isArray(value) || [Object.prototype, null].includes(Object.getPrototypeOf(value)));
 
 /**
- * Returns the path of a field that a schema discarded without reading it. A field that the schema
- * reads, for example to rename it, is known to the schema.
+ * Returns the path of an input field that a schema silently stripped, or undefined. A field that is
+ * missing from the output but that the schema did read, for example to rename it, does not count.
  */
 export function findDroppedField(
   schema: StandardSchema,
@@ -27,6 +27,7 @@ export function findDroppedField(
   return unread.values().next().value;
 }
 
+/** Whether every field of `input`, at any depth, is also present in `output`. */
 function isKept(input: unknown, output: unknown): boolean {
   if (input === output) return true;
   if (input instanceof Map || input instanceof Set)
@@ -41,6 +42,9 @@ function isKept(input: unknown, output: unknown): boolean {
   return true;
 }
 
+/**
+ * Deep-copies `value`. The path of each field is in `unread` until the field's getter is called.
+ */
 function track(value: unknown, path: string[], unread: Set<string[]>): unknown {
   const trackAt = (item: unknown, key: unknown) => track(item, [...path, String(key)], unread);
   if (value instanceof Map) return new Map([...value].map(([k, item]) => [k, trackAt(item, k)]));
@@ -67,7 +71,7 @@ function track(value: unknown, path: string[], unread: Set<string[]>): unknown {
   return copy;
 }
 
-/** Reads the fields that the schema passed through to its output. */
+/** Reads every field of a schema's output, so that fields it passed through count as read. */
 function readAll(value: unknown, seen: Set<unknown>): void {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || seen.has(value))
     return;

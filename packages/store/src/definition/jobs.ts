@@ -1,6 +1,6 @@
 import type { StandardSchema } from "@octopii/rpc";
 
-/** The settings of a job type. The leader's values apply. */
+/** The settings of a job type. If the nodes' definitions differ, the leader's settings apply. */
 export interface JobSettings {
   /** The attempts before a job becomes a dead letter. Default: 10. */
   readonly maxAttempts?: number;
@@ -16,8 +16,8 @@ export interface JobSettings {
   /** At most `max` attempts are claimed in any period of `durationMs`. Default: no limit. */
   readonly rateLimit?: { readonly max: number; readonly durationMs: number };
   /**
-   * How long a worker may be silent before its jobs run again. It must exceed the time for which a
-   * handler blocks the event loop. At least 1,000. Default: 5,000.
+   * How long a worker can go without renewing its lease before its jobs are run again. It must
+   * exceed the time for which a handler blocks the event loop. At least 1,000. Default: 5,000.
    */
   readonly leaseMs?: number;
   /**
@@ -39,7 +39,7 @@ export type JobDefinition =
 export interface EnqueueOptions {
   /** The time before the job may start. Default: 0. */
   readonly delayMs?: number | undefined;
-  /** An integer from -100 to 100. Lower ones of a type start first. Default: 0. */
+  /** An integer from -100 to 100. Within a job type, lower numbers start first. Default: 0. */
   readonly priority?: number | undefined;
   /**
    * Until a job of the type with this key finishes or is cancelled, `enqueue` adds nothing and
@@ -69,7 +69,7 @@ export type JobState =
   | "cancelled"
   | "failed";
 
-/** The id of a job, which is never reused. Its type carries that of the job's result. */
+/** The id of a job, which is never reused. `Result` gives `wait` and `get` their result type. */
 export type JobId<Result = unknown> = string & { readonly "~result"?: [Result] };
 
 /** Why an attempt failed. The message includes its causes and has at most 1,000 characters. */
@@ -77,8 +77,8 @@ export interface JobFailure {
   readonly message: string;
   readonly code?: string;
   /**
-   * The frames of the error's stack, one on each line, in at most 2,048 bytes. Only a dead letter
-   * has them, and none does if `random` is injected, because paths would make simulations differ.
+   * The frames of the error's stack, one on each line, in at most 2,048 bytes. Stored only for dead
+   * letters, and only if the option `recordStacks` is on.
    */
   readonly stack?: string;
 }
@@ -158,14 +158,14 @@ export interface JobTable extends ReadonlyJobTable {
    */
   cancel(id: string): boolean;
   /**
-   * Queues a dead letter again, with the same id and no attempts, at the end of its group. Returns
-   * whether it was one.
+   * Queues a failed job again at the end of its group, with the same id and its attempts reset to
+   * 0. Returns false if no failed job has this id.
    */
   retry(id: string): boolean;
   /** Deletes a finished job, and returns whether there was one. */
   delete(id: string): boolean;
   /**
-   * Stops the claims of a type. Its active jobs continue.
+   * Stops workers from starting jobs of this type until `resume`. Active jobs continue.
    * @throws {StoreError} `UNKNOWN_NAME`.
    */
   pause(name: string): void;
@@ -182,8 +182,8 @@ export interface WorkerOptions {
    */
   readonly concurrency?: number;
   /**
-   * How long `close()` lets running jobs finish. Default: 30,000; on a node, half of the node's
-   * `closeTimeoutMs`, which starts to count only afterwards.
+   * How long `close()` lets running jobs finish. Default: 30,000 on a client, and half of the
+   * node's `closeTimeoutMs` on a node. The node's own timeout starts after its workers have closed.
    */
   readonly closeTimeoutMs?: number;
 }
@@ -191,19 +191,19 @@ export interface WorkerOptions {
 /** Claims and runs jobs until it is closed. */
 export interface Worker {
   /**
-   * Stops claiming, and waits for the running jobs. After `closeTimeoutMs` it aborts them and hands
-   * them back, which costs no attempt. It never rejects.
+   * Stops claiming jobs, and waits for the running ones. After `closeTimeoutMs` it aborts them and
+   * returns them to the queue, without counting the attempt. It never rejects.
    */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Thrown by a job's handler, makes the job a dead letter without further attempts. */
+/** Throw it from a job's handler to make the job a dead letter without further attempts. */
 export class UnrecoverableError extends Error {
   override readonly name = "UnrecoverableError" as const;
 }
 
-/** Thrown by a job's handler, replaces the backoff before the next attempt, if one is left. */
+/** Throw it from a job's handler to set the delay before the next attempt, if one is left. */
 export class RetryAfterError extends Error {
   override readonly name = "RetryAfterError" as const;
   readonly delayMs: number;

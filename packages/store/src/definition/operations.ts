@@ -1,8 +1,14 @@
 import type { CommandOptions, QueryOptions } from "./store.js";
 
-/** A timer that has not fired yet. Its dead letter is a failed job of the type `timer:COMMAND`. */
+/**
+ * A timer that has not fired yet. If all of its attempts fail, it becomes a dead letter, which is
+ * listed as a failed job of the type `timer:COMMAND`.
+ */
 export interface PendingTimer {
-  /** Absent for a dead letter that was queued again, because a newer timer may have its key. */
+  /**
+   * Absent if the timer is a retried dead letter. It gives up its key, so that it cannot replace a
+   * newer timer that has the same key.
+   */
   readonly key?: string;
   readonly command: string;
   readonly input: unknown;
@@ -36,9 +42,9 @@ export interface TimerStatus {
   readonly isPaused: boolean;
   /** Whether a module depends on them, so that they cannot be cancelled, retried or paused. */
   readonly isProtected: boolean;
-  /** Counting stops at 10,000. */
+  /** The number of pending timers, capped at 10,000. */
   readonly pending: number;
-  /** The store time of the first one. Absent if none is pending. */
+  /** The store time at which the next timer is due. Absent if none is pending. */
   readonly nextDueAt?: number;
 }
 
@@ -60,7 +66,7 @@ export interface TimerClient {
    * @throws {StoreError} `UNKNOWN_NAME`.
    */
   pause(command: string, options?: CommandOptions): Promise<void>;
-  /** The timers that became due in the meantime fire in order. */
+  /** Undoes `pause`. The timers that became due in the meantime fire in order. */
   resume(command: string, options?: CommandOptions): Promise<void>;
 }
 
@@ -70,13 +76,16 @@ export interface HandlerTotals {
   readonly name: string;
   /** The runs of the handler, including those of timers and live queries, and the failed ones. */
   readonly calls: number;
-  /** The calls that threw or had an invalid input. A failure to commit is not the handler's. */
+  /** The calls that threw or had an invalid input. Failures to commit are not counted. */
   readonly errors: number;
   /** The calls that ended with a `StoreRejection`. They are not errors. */
   readonly rejections: number;
   /** The total time in the handler, which excludes queues and replication. */
   readonly durationMs: number;
-  /** The calls that took up to each of `boundsMs` and more than the previous, and then the rest. */
+  /**
+   * A histogram of durations, not cumulative. `buckets[i]` counts the calls that took more than
+   * `boundsMs[i - 1]` and at most `boundsMs[i]`. The last bucket counts all slower calls.
+   */
   readonly buckets: readonly number[];
 }
 
@@ -87,7 +96,7 @@ export interface HandlerStats {
   /** Every member. Compute rates for each one, because a restart resets its totals. */
   readonly nodes: readonly {
     readonly id: number;
-    /** Those that it has run. Undefined if the node did not respond. */
+    /** The handlers that this node has run at least once. Undefined if it did not respond. */
     readonly handlers: readonly HandlerTotals[] | undefined;
   }[];
 }

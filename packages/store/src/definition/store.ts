@@ -104,7 +104,7 @@ export interface JobContext<Commands = unknown, Queries = unknown> {
   readonly attempt: number;
   /** Aborted at the timeout, when the job is cancelled or loses its lease, and on `close()`. */
   readonly signal: AbortSignal;
-  /** A job may run more than once, so these may too. */
+  /** The store's commands. A retried job calls them again; use `complete` to commit only once. */
   readonly commands: Callers<Commands, CommandOptions>;
   readonly queries: Callers<Queries, QueryOptions>;
   /**
@@ -129,7 +129,10 @@ export type JobInputOf<J> = J extends { input: StandardSchema<infer Input, unkno
       : [input: Input]
     : never;
 
-/** The jobs of a store. A method that `JobTable` also has is one command or query that calls it. */
+/**
+ * The jobs of a store. Methods without a description here run the method of the same name in
+ * `JobTable`, as a command or query of their own.
+ */
 export interface JobClient<D extends ModuleDefinition = ModuleDefinition> {
   /**
    * Stores a job, and resolves with its id when a quorum has persisted it.

@@ -49,8 +49,9 @@ export interface Page<Value, K extends Key = string, Cursor = K> {
 /**
  * The rows of a table, in the order of its keys or of an index. Expired rows are left out.
  *
- * One call of a handler may read 20,000 rows. Each KiB of a value counts as another row, up to
- * 2,000, and a row that is not decoded as a tenth. Further reads throw a StoreError `TOO_LARGE`.
+ * One call of a handler may read 20,000 rows. Each KiB of a value counts as an extra row, up to
+ * 2,000 per value. Methods that do not decode values, such as `keys` and `count`, are charged a
+ * tenth as much. Reading beyond the limit throws a StoreError `TOO_LARGE`.
  */
 export interface OrderedRows<Value, K extends Key, Options, Cursor> {
   /** Returns all selected rows. */
@@ -79,7 +80,7 @@ export type IndexOptions<Values> = Selection<Leading<Values>, Leading<Values>, s
 export interface IndexStatus {
   /** Only a `ready` index can be read. A `failed` one becomes ready when its rows are fixed. */
   readonly state: "building" | "ready" | "failed";
-  /** The rows that the build has passed so far. 0 once the index is ready. */
+  /** The number of rows that the build has scanned so far. 0 once the index is ready. */
   readonly scannedRows: number;
   /** Up to ten of the rows that keep the index from becoming ready. */
   readonly problems: readonly {

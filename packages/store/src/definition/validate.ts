@@ -5,7 +5,10 @@ import { StoreError } from "./errors.js";
 import { findDroppedField } from "./find-dropped-field.js";
 
 const maxIssues = 10;
-/** Stripping the field would lose it silently if newer code sent it (invariant: no older code). */
+/**
+ * An unknown field is rejected, not stripped. During a deploy it may come from newer code, and
+ * stripping it would silently lose data (invariant: no older code).
+ */
 const unknownFieldMessage = "Unknown field. Remove it, or deploy a schema that has it";
 const maxIssueChars = 200;
 
@@ -15,7 +18,8 @@ export const isThenable = (value: unknown): boolean =>
 /** @throws {StoreError} `INVALID_DEFINITION` if `result` is a promise. */
 export function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {
   if (!isThenable(result)) return result as T;
-  // The rest of the handler fails on its closed context, which must not end the process.
+  // The async handler keeps running, and throws when it next uses its closed context. Catch that,
+  // because an unhandled rejection would end the process.
   Promise.resolve(result).catch(() => undefined);
   throw createAsyncError(subject);
 }
@@ -45,6 +49,6 @@ export function validate(
   throw new StoreError(`OCTOPII_STORE_${code}`, message, { details: { issues } });
 }
 
-/** Truncation may split a surrogate pair, which CBOR cannot encode. */
+/** Truncates text for an error. Drops unpaired surrogates, which CBOR cannot encode. */
 export const shorten = (text: string): string =>
   sanitizeText(text, maxIssueChars).replace(/\p{Surrogate}/gu, "");

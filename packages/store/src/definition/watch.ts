@@ -23,7 +23,10 @@ export interface WatchOptions<K extends Key = Key, Progress extends boolean = fa
   readonly prefix?: KeyPrefix<K>;
   /** Starts after this revision. Default: the revision that the serving node has applied. */
   readonly afterRevision?: number | undefined;
-  /** Starts within `afterRevision`, after the change with this key. */
+  /**
+   * Resumes in the middle of a command's changes: also yields the changes of `afterRevision` itself
+   * that follow this key. Pass the key of the last change that was processed.
+   */
   readonly afterKey?: K | undefined;
   /**
    * Also yields a {@link WatchProgress} about once a second while only other rows change, so that a

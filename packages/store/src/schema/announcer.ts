@@ -5,8 +5,8 @@ import type { NodeId, Scheduler } from "@octopii/interfaces";
 const retryDelayMs = 250;
 
 /**
- * Announces this node's release to each new leader, until the leader has accepted it. A cluster
- * sends no announcements while its leader has the newest code.
+ * Sends this node's release to each new leader, so that a leader with older code can hand over. It
+ * repeats the announcement until the leader responds that its own code is at least as new.
  */
 export class Announcer {
   readonly #id: NodeId;
@@ -34,7 +34,7 @@ export class Announcer {
     if (leaderId === 0 || leaderId === this.#id || this.#isClosed) return;
     this.#controller = new AbortController();
     const { signal } = this.#controller;
-    // Raft emits the event in the middle of a step, and must not be called from it.
+    // Defer the call. Raft emits this event while it processes a message, and is not reentrant.
     this.#scheduler.nextTurn(() => void this.#repeat(leaderId, signal));
   }
 

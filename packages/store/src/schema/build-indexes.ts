@@ -17,7 +17,7 @@ import { addEntry, writeRow } from "../data/tables/write-row.js";
 import { isStoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 
-/** One step takes a few milliseconds on every node. */
+/** Limits one step of a build, so that running or applying it takes only a few milliseconds. */
 const maxStepRows = 500;
 const maxStepReadBytes = 1024 * 1024;
 
@@ -41,8 +41,9 @@ export function hasIndexWork(access: RowAccess): boolean {
 }
 
 /**
- * Does a bounded part of the work on removed and unfinished indexes. Writes maintain an index from
- * its declaration on, so the build needs one pass over the table, and never blocks them.
+ * Runs one bounded step of deleting removed indexes and building new ones. Ordinary writes update
+ * an index from the moment it is declared, so the build needs only one pass over the existing rows,
+ * and writes can continue between its steps.
  * @returns Why the build has to wait for space, or null.
  */
 export function buildIndexes(tx: Transaction): string | null {
@@ -132,7 +133,10 @@ function indexRow(
   return !(entry instanceof Error) && addEntry(tx, table, index, rowKey, entry) === null;
 }
 
-/** Indexes the rows that have been fixed, up to the first that has not. Returns the new state. */
+/**
+ * Retries the rows that the scan could not index, and stops at the first that still fails. Returns
+ * the index's new state.
+ */
 function retryProblems(tx: Transaction, table: string, index: StoredIndex): StoredIndex["state"] {
   const rowKeys = listProblems(tx, table, index.id, maxStepRows);
   let readBytes = 0;
@@ -146,7 +150,9 @@ function retryProblems(tx: Transaction, table: string, index: StoredIndex): Stor
   return rowKeys.length < maxStepRows ? "ready" : index.state;
 }
 
-/** Writes the catalog once. A copy for each of many indexes would not fit in a log entry. */
+/**
+ * Updates all states in one write of the catalog. A write per index could overflow the log entry.
+ */
 function setStates(tx: Transaction, states: ReadonlyMap<number, StoredIndex["state"]>): void {
   for (const [id, state] of states) if (state === "ready") tx.write(getProgressKey(id), undefined);
   updateCatalog(tx, (catalog) => {

@@ -5,7 +5,7 @@ import { isMatching, type StoredSchema } from "./stored-schema.js";
 /** A node's release, and the schema versions that it can migrate. */
 export interface CodeReport extends Release {
   readonly id: NodeId;
-  /** The oldest version from which it has every migration. */
+  /** The oldest schema version from which the node has all migrations up to its own version. */
   readonly migratesFrom: number;
   /** Whether a migration has failed in this process since it last served. */
   readonly hasFailed: boolean;
@@ -14,8 +14,11 @@ export interface CodeReport extends Release {
 }
 
 /**
- * Returns the voters that should lead, or none if no reachable voter can use the data.
- * @param reports - Those of the reachable voters.
+ * Returns the voters that should lead, or none if no reachable voter can use the data. It prefers
+ * those that can migrate to a version that a majority runs, then those that match the stored
+ * version.
+ * @param reports - One report from each reachable voter.
+ * @param voters - The number of all voters, including unreachable ones.
  */
 export function chooseLeaders(
   stored: StoredSchema,
@@ -36,7 +39,7 @@ export function chooseLeaders(
   const preferences = [
     chooseUpgraders(newer.filter((one) => !one.hasFailed)),
     reports.filter((one) => isMatching(stored, one.version)),
-    // The failure may be temporary, and nothing else can serve.
+    // As a last resort, use nodes whose migration has failed, because a retry may succeed.
     chooseUpgraders(newer),
   ];
   return preferences.find((choice) => choice.length > 0) ?? [];

@@ -17,8 +17,8 @@ export const hasIndexes = (catalog: Catalog, tables: Tables): boolean =>
 
 /**
  * Adds the missing indexes of a leader's code to the catalog.
- * @param owner - If given, this release also removes the indexes that it does not declare. Older
- *   code that leads during a deploy must not, because the newer code needs them.
+ * @param owner - The leader's release, which also removes the indexes that it does not declare.
+ *   Pass null if older code leads during a deploy, so that the newer code's indexes are kept.
  */
 export function declareIndexes(access: RowAccess, tables: Tables, owner: Release | null): void {
   updateCatalog(access, (catalog) => {

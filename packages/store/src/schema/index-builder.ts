@@ -25,10 +25,13 @@ export interface IndexBuilderDependencies {
 /** How often a failed index, or a build that lacks space, is checked. */
 const retryMs = 1_000;
 const progressLogMs = 10_000;
-/** Every node applies a step, so the leader rests for longer than it has worked. */
+/**
+ * After each step of a build, the leader pauses for this multiple of the step's duration. That
+ * leaves time for other work, also on the followers, which must apply each step too.
+ */
 const restToWorkRatio = 4;
 
-/** Makes the cluster's indexes follow the leader's code. */
+/** Runs on the leader. Builds the indexes that its definition declares, and deletes the others. */
 export class IndexBuilder {
   readonly #dependencies: IndexBuilderDependencies;
   /** What was last logged about each unfinished index, by its ID. */
@@ -36,25 +39,29 @@ export class IndexBuilder {
     number,
     { fields: Record<string, string>; state: string; at: number }
   >();
-  /** The leadership for which a build loop is in progress. */
+  /** The signal of the running build loop, to avoid starting a second in the same leadership. */
   #running: AbortSignal | null = null;
 
   constructor(dependencies: IndexBuilderDependencies) {
     this.#dependencies = dependencies;
   }
 
-  /** Runs before a leader's first command, which then finds a small table's indexes ready. */
+  /**
+   * Declares this code's indexes and runs the first build step. It runs before a new leader's first
+   * command, so the indexes of a small table are ready for that command.
+   */
   prepare(tx: Transaction): void {
     const { definition, releaseGate, machine } = this.#dependencies;
     const isOlder = isCatalogNewer(tx.catalog, releaseGate.release, machine.rows);
     declareIndexes(tx, definition.tables, isOlder ? null : releaseGate.release);
-    // An index that this step finishes is logged as ready too.
+    // Register the indexes first, so that "Index is ready" is logged even if this step finishes
+    // them.
     for (const [table, { id, name }] of listUnready(tx.catalog))
       this.#logged.set(id, { fields: { table, index: name }, state: "", at: 0 });
     try {
       tx.attempt(() => buildIndexes(tx));
     } catch (error) {
-      // A build must not keep every leader from serving.
+      // Only log the error. Throwing would keep this leader, and each later one, from serving.
       this.#dependencies.logger.warn({ error }, "Building an index failed; retrying");
     }
   }
@@ -66,7 +73,8 @@ export class IndexBuilder {
     void this.#run(signal);
     if (!reads.readIfIntact(({ catalog }) => isCatalogNewer(catalog, release, machine.rows)))
       return;
-    // Newer code would have taken the leadership by then, so it has been rolled back.
+    // A newer release has declared its indexes. If this node still leads after `stableLeaderMs`,
+    // assume that the release was rolled back, since it would have taken over, and remove them.
     await sleep(scheduler, stableLeaderMs, signal);
     if (signal.aborted) return;
     try {

@@ -8,21 +8,25 @@ import type { Handlers } from "../execution/executor/handlers.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { removeUndeclared } from "./declare-indexes.js";
 
-/** So many steps in a row on exactly the same rows make no progress. A few may be phases. */
+/**
+ * A migration fails as stuck after this many steps in a row access exactly the same rows. A few
+ * repeats are allowed, because a migration may process the same rows in several phases.
+ */
 const maxRepeatedSteps = 16;
 const attemptName = "migration";
 
-/** What the steps so far have done, as hashes. It is stored, so that the next leader has it too. */
+/** The state for detecting an endless migration. It is stored, so that it survives a failover. */
 interface Progress {
   readonly steps: number;
   /**
-   * The first cursor, which a migration that starts over returns again, and that of the last step
-   * whose number is a power of two, which any other cycle returns again (Brent's algorithm).
+   * The hashes of two earlier cursors. A step that returns either again is in a loop. One is the
+   * first cursor, which catches a migration that starts over. The other is from the last step whose
+   * number is a power of two, which eventually catches any cycle (Brent's algorithm).
    */
   readonly cursors: readonly string[];
-  /** The keys and ranges that the last step read and wrote. */
+  /** A hash of the keys and ranges that the last step read and wrote. */
   readonly rows: string;
-  /** How many steps in a row have used those. */
+  /** The number of consecutive steps that had this same `rows` hash. */
   readonly repeats: number;
 }
 
@@ -39,7 +43,10 @@ export class MigrationRun {
   readonly #handlers: Handlers;
   #interruptions: number;
 
-  /** Commit `tx` before the first step. A step that ends a leader is the next leader's first. */
+  /**
+   * Records the attempt in `tx`, which must commit before the first step. If a step crashes the
+   * leader, the next leader starts with that step, so repeated crashes are counted here.
+   */
   constructor(tx: Transaction, version: number, definition: StoreDefinition, handlers: Handlers) {
     const migration = definition.migrations[version] as Migration;
     this.version = version;
@@ -68,7 +75,7 @@ export class MigrationRun {
   }
 
   #runChecked(tx: Transaction, cursor: unknown): unknown {
-    // An index of the old version may reject the new rows.
+    // Drop the indexes that the new code lacks first, because they might reject migrated rows.
     updateCatalog(tx, (catalog) => removeUndeclared(catalog, this.#definition.tables));
     const next = this.#run(tx, cursor);
     const progress = getProgress(tx).get("");
@@ -83,7 +90,7 @@ export class MigrationRun {
     const isLast = this.version === this.#definition.version;
     const keys: string[] = [];
     const cursor = tx.observe(
-      // The keys of new timers and jobs are random.
+      // Ignore system tables. New timers and jobs have random keys, which would look like progress.
       (key) => key[0] !== "$" && keys.push(key),
       () => this.#handlers.runMigration(tx, subject, this.#migration, previous, isLast),
     );
@@ -107,7 +114,10 @@ export class MigrationRun {
     return cursor;
   }
 
-  /** Runs the next steps while they repeat, and rolls them back, to fail before any commits. */
+  /**
+   * Runs the following steps for as long as they access the same rows, and then rolls them back. A
+   * stuck migration thus fails before it commits the same change to those rows many times.
+   */
   #lookAhead(tx: Transaction, next: unknown): void {
     try {
       tx.attempt(() => {
@@ -117,7 +127,8 @@ export class MigrationRun {
         throw rollBack;
       });
     } catch (error) {
-      // Any other failure belongs to a later step, or comes from running several together.
+      // Ignore other errors. They either recur when that step really runs, or were caused by
+      // running several steps in one transaction.
       if (error instanceof NoProgressError) throw error;
     }
   }

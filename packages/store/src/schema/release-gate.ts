@@ -4,7 +4,11 @@ import type { CallerRelease, Release } from "./release.js";
 import { isNewer, readReleases } from "./release-history.js";
 import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
 
-/** Decides which callers this node's code and rows may serve (invariant: no older code). */
+/**
+ * Compares a caller's release with this node's code and the stored schema, to decide whether the
+ * node may serve it. During a rolling deploy, a call must not run on code that is older than its
+ * caller's (invariant: no older code).
+ */
 export class ReleaseGate {
   readonly release: Release;
   readonly #engine: EngineReader;
@@ -19,14 +23,16 @@ export class ReleaseGate {
     return readReleases(this.#engine).at(-1)?.[0] !== this.release.fingerprint;
   }
 
-  /** Whether a worker's code is older than this node's, so that it may not know a job's input. */
+  /** Whether a worker runs older code than this node, and so may not understand a job's input. */
   isOutdated(worker: CallerRelease): boolean {
     const own = this.release;
     const { version = own.version, number = own.number, fingerprint = own.fingerprint } = worker;
     return isNewer(own, { version, number, fingerprint }, this.#engine);
   }
 
-  /** Returns the final error for a caller whose version the rows have left behind. */
+  /**
+   * Returns `SCHEMA_MISMATCH` if the data was migrated past the caller's version, otherwise null.
+   */
   findObsoleteError({ version }: CallerRelease): StoreError | null {
     return findObsoleteError(readSchema(this.#engine), version);
   }
@@ -43,8 +49,9 @@ export class ReleaseGate {
   }
 
   /**
-   * Whether this node's handlers may read its rows for a caller. A client may depend on anything
-   * that the leader's code has, so older code does not serve it.
+   * Whether this node may run a caller's queries. Its code must match the stored schema version and
+   * be no older than the caller's. A remote client sends no fingerprint to compare, so for a client
+   * the code must also be no older than the leader's.
    * @throws {StoreError} `SCHEMA_MISMATCH`.
    */
   canQuery(caller: CallerRelease): boolean {
@@ -56,7 +63,10 @@ export class ReleaseGate {
     return !isNewer(caller, this.release, this.#engine);
   }
 
-  /** Whether a client may know tables that this node's code lacks. */
+  /**
+   * Whether the caller is a remote client that may be newer than this node. A table that this node
+   * does not know may then be valid, so a watch on it must not fail with `UNKNOWN_NAME`.
+   */
   mayLackTables(caller: CallerRelease): boolean {
     if (caller.fingerprint !== undefined) return false;
     return this.#isBehind(readSchema(this.#engine)) || isNewer(caller, this.release, this.#engine);
@@ -84,6 +94,7 @@ export class ReleaseGate {
     throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
   }
 
+  /** Whether the last leader that served has newer code than this node. */
   #isBehind(stored: StoredSchema | undefined): boolean {
     return stored?.leader !== undefined && isNewer(stored.leader, this.release, this.#engine);
   }

@@ -5,12 +5,13 @@ import type { Transaction } from "../execution/executor/transaction.js";
 import type { CallerRelease, Release } from "./release.js";
 
 /**
- * The releases in the order in which the cluster first saw them. `handovers` counts how often older
- * code has given a release the leadership since that release last led without a failure.
+ * The releases in the order in which the cluster first saw them. `handovers` counts the transfers
+ * of leadership to a release from older code. It is reset when the release leads for
+ * `stableLeaderMs` or shuts down cleanly, so a high count means that the release keeps crashing.
  */
 export type ReleaseHistory = readonly (readonly [fingerprint: string, handovers: number])[];
 
-/** A release that leads for this long has not failed. */
+/** A release that has led for this long is considered stable. */
 export const stableLeaderMs: number = 10 * 60_000;
 const maxReleases = 64;
 const rowKey = encodeKey("$settings", "releases");
@@ -26,8 +27,8 @@ export const getHandovers = (
 ): number | undefined => history.find(([one]) => one === fingerprint)?.[1];
 
 /**
- * Whether `a` is newer than `b`: by version, then by number, then by history. A release that the
- * cluster has not seen yet is the newest.
+ * Whether `a` is newer than `b`. Compares the schema versions, then the release numbers, then the
+ * order in which the cluster first saw the fingerprints. An unseen fingerprint is the newest.
  */
 export function isNewer(a: CallerRelease, b: Release, engine: EngineReader): boolean {
   const { version = b.version, number = 0, fingerprint = b.fingerprint } = a;
@@ -39,7 +40,7 @@ export function isNewer(a: CallerRelease, b: Release, engine: EngineReader): boo
   return order.includes(b.fingerprint) && order.indexOf(fingerprint) > order.indexOf(b.fingerprint);
 }
 
-/** Appends a release unless it is known. The leader's own release is never evicted. */
+/** Appends a new release to the history. If that is full, evicts the oldest but the leader's. */
 export function addRelease(tx: Transaction, release: Release, leader: Release): void {
   const settings = tx.table<ReleaseHistory>("$settings");
   const history = [...(settings.get("releases") ?? [])];

@@ -7,10 +7,14 @@ export interface Release {
   readonly version: number;
   /** The definition's `release`. */
   readonly number: number;
+  /** A hash of the definition's handlers, schemas and tables. See {@link getRelease}. */
   readonly fingerprint: string;
 }
 
-/** What a caller states about its code. A client has no fingerprint, because its build differs. */
+/**
+ * The release that a caller sends with its calls. Only nodes send a fingerprint: a remote client is
+ * built separately, so its hash would not match that of any node.
+ */
 export type CallerRelease = { readonly [Key in keyof Release]?: Release[Key] | undefined };
 
 /** Whether a decoded value is a {@link CallerRelease}, or undefined. */
@@ -70,7 +74,8 @@ function describeSchema(schema: { readonly "~standard": object }): string {
 function stringify(root: unknown): string {
   const seen = new Map<unknown, number>();
   return JSON.stringify(root, (key, value) => {
-    // A default may be the time or a random ID, which differs between processes.
+    // Leave default values out of the fingerprint. One that is the current time or a random ID
+    // would give the same code a different fingerprint in each process.
     if (key === "default" || key === "defaultValue") return true;
     if (typeof value === "function" || typeof value === "bigint" || value instanceof RegExp)
       return String(value);

@@ -52,26 +52,30 @@ export const announceMethod: Method<CodeReport, boolean> = defineMethod(
   { request: cborCodec<CodeReport>(), response: cborCodec<boolean>() },
 );
 
-/** How often a leader that cannot serve checks the voters, and how long a leader waits for them. */
+/** The interval and the timeout of a leader's requests for the voters' releases. */
 const pollMs = 500;
 const transferTimeoutMs = 3_000;
-/** A voter that misses a few polls is not a reason to fail requests. */
+/** Polls before reporting `SCHEMA_MISMATCH`, so that a brief outage of a voter fails no calls. */
 const maxQuietPolls = 4;
-/** A transfer suspends commands, so a serving leader does not repeat a failed one at once. */
+/** The delay before retrying a leadership transfer, because each attempt suspends commands. */
 const transferBackoffMs = 5_000;
-/** How often older code hands over to a release that keeps losing the leadership. */
+/** After this many handovers to a release that keeps losing the leadership, older code keeps it. */
 const maxHandovers = 5;
 
 /**
- * Moves leadership to the newest code that can use the stored data, and runs migrations. Every node
- * stays eligible in elections, because the only one with the whole log may have the wrong code.
- * Serving leaders hand over only upwards in one replicated order, so they cannot form a cycle.
+ * Moves leadership to the newest code that can use the stored data, and runs migrations.
+ *
+ * It transfers leadership after an election instead of restricting who may be elected, because the
+ * only node with the whole log may have the wrong code. A serving leader hands over only to a newer
+ * release. All nodes use the same replicated order of releases, so handovers cannot form a cycle.
  */
 export class SchemaMigrator {
   readonly #dependencies: SchemaDependencies;
   readonly #version: number;
   #migratesFrom: number;
+  /** The last error of a migration on this node. Cleared when the node serves as the leader. */
   #failure: StoreError | null = null;
+  /** The error that callers get while this leader cannot serve without an operator's help. */
   #problem: StoreError | null = null;
   #transfers = 0;
   readonly #announcer: Announcer;
@@ -103,14 +107,17 @@ export class SchemaMigrator {
     this.#announcer.observe(event);
   }
 
-  /** Stops asking for the leadership. Giving it up in this way is not a failure of the release. */
+  /**
+   * Stops announcing this node's release. On a leader, also resets the release's handover count, so
+   * that a clean shutdown is not counted as a crash.
+   */
   close(): Promise<void> {
     this.#isClosing = true;
     this.#announcer.close();
     return this.#clearHandovers();
   }
 
-  /** Whether this node's handlers may read its rows. */
+  /** Whether the stored schema version is that of this node's code, with no partial migration. */
   get isMatching(): boolean {
     const stored = readSchema(this.#dependencies.engine);
     return stored === undefined || isMatching(stored, this.#version);
@@ -127,25 +134,29 @@ export class SchemaMigrator {
   }
 
   /**
-   * Resolves when this new leader may run handlers, or with null when `signal` aborts.
-   * @param onMatch - Runs in the transaction that finds the schema matching. Gives the result.
+   * Prepares a new leader: migrates the data, or hands over to a voter whose code can use it.
+   * @param onMatch - Runs in the transaction that finds that the stored schema matches this code.
+   * @returns The result of `onMatch`, or null if `signal` aborts first.
    */
   async prepare<T>(signal: AbortSignal, onMatch: (tx: Transaction) => T): Promise<T | null> {
     const { engine, executor, release } = this.#dependencies;
     try {
-      // Another voter may still have the last leader's code, on which clients depend.
+      // The previous leader had newer code, which clients may already depend on. Before serving,
+      // try to hand over to another voter that has it.
       const last = readSchema(engine)?.leader;
       if (last !== undefined && this.isMatching && isNewer(last, release, engine))
         await this.#handOver(signal);
       for (let polls = 0; !signal.aborted; polls++) {
-        // A transaction, because the predecessor check validates what it reads.
+        // Read the schema in a transaction. A new leader may not have applied all earlier entries,
+        // and the executor runs a transaction again if it read an outdated state.
         const stored = await executor.submit((tx) => this.#claim(tx) ?? { result: onMatch(tx) });
         if ("result" in stored) return stored.result;
         const reports = await this.#poll(signal);
         const leaders = this.#choose(stored, reports);
         if (leaders.some(({ id }) => id === this.#dependencies.cluster.id)) {
           if (await this.#migrate(signal)) continue;
-          // After the first failure, another node may still be able to serve.
+          // Fail calls only if this node (`reports[0]`) had failed before and was chosen again.
+          // After its first failure, the next poll may find another node that can serve.
           if (reports[0]?.hasFailed) this.#problem = this.#failure;
         } else if (leaders.length > 0) await this.#transfer(leaders, signal);
         else if (polls >= maxQuietPolls) this.#reportMismatch(stored, reports);
@@ -173,7 +184,7 @@ export class SchemaMigrator {
     const { engine, executor, release } = this.#dependencies;
     if (this.#leading.aborted) return;
     if (!engine.readIfIntact(() => getHandovers(readReleases(engine), release))) return;
-    // If the leadership ends first, the count stays.
+    // This fails if the leadership ends first. The count then keeps its value until the next reset.
     await executor.submit((tx) => setHandovers(tx, release, 0)).catch(() => undefined);
   }
 
@@ -204,7 +215,8 @@ export class SchemaMigrator {
     const newest = newer.filter((one) => !newer.some((other) => isNewer(other, one, engine)));
     const [target] = newest;
     if (target === undefined || signal.aborted || this.#isClosing) return false;
-    // Count first, because the target may end its process as soon as it leads.
+    // Commit the count before the transfer, because the target may crash as soon as it leads. If
+    // this node still leads afterwards, the transfer failed, and the count is restored.
     const count = getHandovers(readReleases(engine), target) ?? 0;
     await executor.submit((tx) => setHandovers(tx, target, count + 1));
     await this.#transfer(newest, signal);
@@ -212,7 +224,10 @@ export class SchemaMigrator {
     return true;
   }
 
-  /** False also for a release that has not been announced, because it has no position yet. */
+  /**
+   * Whether a release is below `maxHandovers`. False if it is not in the release history yet,
+   * because it has no agreed place in the order of releases until it is announced.
+   */
   #hasHandoversLeft(report: CodeReport): boolean {
     const { engine, logger } = this.#dependencies;
     const handovers = getHandovers(readReleases(engine), report);
@@ -227,14 +242,18 @@ export class SchemaMigrator {
     return false;
   }
 
-  /** Returns null if the data matches this code, which a new store does. */
+  /**
+   * If the store is new or its schema matches this code, records this release as the leader's and
+   * returns null. Otherwise returns the stored schema.
+   */
   #claim(tx: Transaction): StoredSchema | null {
     const { release, definition } = this.#dependencies;
     const stored = getSchema(tx);
     if (stored !== undefined && !isMatching(stored, this.#version)) return stored;
     const { version, minCallerVersion } = definition;
     addRelease(tx, release, release);
-    // A migration step clears `leader`.
+    // Skip the write if this release is already recorded. That is never so after a migration, whose
+    // steps clear `leader`, so the write below always clears `isMigrating`.
     if (stored?.leader?.fingerprint === release.fingerprint) return null;
     setSchema(tx, {
       version,
@@ -269,7 +288,10 @@ export class SchemaMigrator {
     return true;
   }
 
-  /** Runs a step of `run`. If the next migration is another, begins that one and returns it. */
+  /**
+   * Runs one step of `run`. If `run` is missing or has finished its version, returns a new run for
+   * the next version instead, which the caller passes to the next call.
+   */
   #step(tx: Transaction, run?: MigrationRun): "more" | "done" | MigrationRun | StoreError {
     const { definition, handlers } = this.#dependencies;
     const stored = getSchema(tx) as StoredSchema;
@@ -331,7 +353,7 @@ export class SchemaMigrator {
   async #transfer(leaders: CodeReport[], signal: AbortSignal): Promise<void> {
     const { cluster, logger } = this.#dependencies;
     if (signal.aborted) return;
-    // Takes turns, because one of them may be too far behind.
+    // Rotate through the candidates, because a transfer to one that lags far behind keeps failing.
     const { id, version, fingerprint } = leaders[this.#transfers++ % leaders.length] as CodeReport;
     this.#problem = null;
     logger.info(

@@ -22,7 +22,7 @@ export interface StoredSchema {
 
 export const schemaKey: string = encodeKey("$settings", "schema");
 
-/** Whether the handlers of a version may use the data. */
+/** Whether the data has exactly this schema version, and is not partly migrated to the next. */
 export const isMatching = (stored: StoredSchema, version: number): boolean =>
   stored.version === version && stored.cursor === undefined;
 

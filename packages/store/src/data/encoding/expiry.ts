@@ -1,8 +1,8 @@
 import { asBuffer } from "./rows.js";
 import { decodeValue } from "./values.js";
 
-// The value of a row that expires starts with a byte that CBOR reserves, and the log time of the
-// expiry (f64). Other rows are plain CBOR.
+// The stored value of a row with a TTL is a marker byte, the log time of its expiry (f64), and the
+// CBOR. Other rows are plain CBOR, which never starts with the marker because CBOR reserves it.
 const marker = 0xfc;
 const headerBytes = 9;
 
@@ -10,14 +10,14 @@ const headerBytes = 9;
 export const getExpiry = (stored: Uint8Array): number =>
   stored[0] === marker ? asBuffer(stored).readDoubleBE(1) : Infinity;
 
-/** Returns the CBOR of a row, as a view. */
+/** Strips the expiry header, if any, and returns the CBOR. It shares memory with `stored`. */
 export const withoutExpiry = (stored: Uint8Array): Uint8Array =>
   stored[0] === marker ? stored.subarray(headerBytes) : stored;
 
 /** Decodes the value of a row. */
 export const decodeStored = (stored: Uint8Array): unknown => decodeValue(withoutExpiry(stored));
 
-/** Returns the bytes to store for a value. */
+/** Prepends the expiry header to a CBOR value, unless `expiresAt` is Infinity. */
 export function withExpiry(value: Uint8Array, expiresAt: number): Uint8Array {
   if (expiresAt === Infinity) return value;
   const stored = Buffer.allocUnsafe(headerBytes + value.length);

@@ -36,7 +36,7 @@ export function encodeKey(table: string, key: Key): string {
   return encoded;
 }
 
-/** Returns a short, printable form of a key, or of anything that was given as one. */
+/** Formats a key for a log or an error message. Accepts invalid keys, and shortens long ones. */
 export const formatKey = (key: unknown): string =>
   inspect(key, { depth: 0, maxArrayLength: 6, maxStringLength: 100, breakLength: Infinity });
 
@@ -67,7 +67,8 @@ export function getPrefixRange(table: string, prefix?: Key): [from: string, to: 
 }
 
 /**
- * Keeps a missing variable from widening a range to the whole table.
+ * Rejects options such as `{ prefix: undefined }`. They usually come from an unset variable, and
+ * would otherwise select the whole table.
  * @throws {StoreError} `INVALID_VALUE` if one of the named options is present but undefined.
  */
 export function validateBounds(table: string, options: object, names: readonly string[]): void {
@@ -103,7 +104,7 @@ function decodeString(rowKey: string, start: number, end: number): string {
   return Buffer.from(bytes, "latin1").toString();
 }
 
-/** Whether a string is its own encoding. */
+/** Whether a string is printable ASCII, which needs neither UTF-8 encoding nor escaping. */
 const isPlain = (text: string): boolean => !/[^ -~]/.test(text);
 
 /** Flips the sign bit of a positive number, and every bit of a negative one. */

@@ -22,7 +22,7 @@ export const measureRowAt = (buffer: Buffer, at: number): number =>
 export function writeRow(buffer: Buffer, start: number, { key, value }: Write): number {
   buffer.writeUInt16BE(key.length, start);
   let at = buffer.writeUInt32BE(value?.length ?? 0, start + 2);
-  // A native call costs about as much as copying 32 characters.
+  // Copy short keys in a loop: calling `buffer.write` costs as much as copying 32 characters.
   if (key.length > 32) at += buffer.write(key, at, "latin1");
   else for (let i = 0; i < key.length; i++) buffer[at++] = key.charCodeAt(i);
   if (value !== undefined) buffer.set(value, at);

@@ -1,6 +1,9 @@
 import type { EngineReader } from "./engine.js";
 
-/** Counts the rows with `from <= key < to`, up to a positive `limit`, with any engine. */
+/**
+ * Counts the rows with `from <= key < to`, up to a positive `limit`. Iterates over them if the
+ * engine does not implement `count`.
+ */
 export function countRows(reader: EngineReader, from: string, to: string, limit: number): number {
   if (reader.count !== undefined) return reader.count(from, to, limit);
   let count = 0;

@@ -14,11 +14,12 @@ export interface EngineReader {
    */
   get(key: string, borrow?: boolean): Uint8Array | undefined;
   /**
-   * A cheaper `get` for the previous value, which every write reads. The result is borrowed, and a
-   * row with a damaged key may be missed.
+   * An optional, cheaper `get`. Every write calls it to read the value that it replaces. The result
+   * may be the engine's own memory, as with `borrow`. Unlike `get`, it may return undefined instead
+   * of throwing if the row's key is corrupt.
    */
   peek?(key: string): Uint8Array | undefined;
-  /** Iterates lazily over `from <= key < to`. The caller does not write to it while iterating. */
+  /** Iterates lazily over `from <= key < to`. The caller does not write to the engine meanwhile. */
   range(
     from: string,
     to: string,
@@ -46,7 +47,8 @@ export interface Engine extends EngineReader {
   close(): Promise<void>;
   /**
    * Present if the engine keeps its rows on disk. `put` and `delete` then write to a buffer, which
-   * `persist` commits. The rows are available from `open` until either `close`.
+   * `persist` commits. The rows can be read from `persistence.open()` until `persistence.close()`
+   * or the engine's own `close()`.
    */
   readonly persistence?: StatePersistence;
 }

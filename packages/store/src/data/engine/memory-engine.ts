@@ -2,21 +2,22 @@ import type { Engine } from "./engine.js";
 import { maxInlineBytes, Page, pageBytes } from "./page.js";
 import { createTree, type Tree } from "./tree.js";
 
-// Freed memory is reused, because V8 runs a full garbage collection for every 64 MiB of buffers.
+// The engine keeps a few freed pages and buffers for reuse, because V8 runs a full garbage
+// collection for every 64 MiB of buffers that are allocated.
 const maxSparePages = 64;
 const maxSpareBuffers = 8;
 const maxSpareBufferBytes = 1024 * 1024;
 
 /**
- * Reads a B+ tree whose leaves are pages. They are outside the JavaScript heap, because a garbage
- * collection over an object for each of a million rows blocks the event loop for a second.
+ * Reads rows from a B+ tree of pages. A page packs many rows into one buffer outside the JavaScript
+ * heap. With an object per row, garbage collection would pause for a second per million rows.
  */
 class RowReader {
-  /** Each page, by its `from`. */
+  /** All pages, keyed by the lower bound of their key range. */
   protected readonly pages: Tree<Page>;
-  /** The values that are too large for a page. Each is the start of a buffer of its own. */
+  /** The values that are too large for a page, by row key. Each has an ArrayBuffer of its own. */
   protected readonly overflow: Tree<Uint8Array>;
-  /** A write usually follows a read of the same row. */
+  /** Caches the last page lookup, because a write usually follows a read of the same row. */
   protected lastPage: Page;
 
   constructor(pages: Tree<Page>, overflow: Tree<Uint8Array>) {
@@ -75,7 +76,7 @@ class RowReader {
   }
 }
 
-/** Also writes. A page that a snapshot may contain is copied first. */
+/** The writable tree of rows. Snapshots share its pages, so it copies a shared page on write. */
 class Rows extends RowReader {
   readonly #snapshots = new Set<RowReader>();
   readonly #sparePages: Page[] = [];
@@ -97,7 +98,8 @@ class Rows extends RowReader {
     const inline = value.length > maxInlineBytes ? null : value;
     if (inline === null) this.overflow.set(key, this.#copyLarge(value));
     while (!page.insert(index, key, inline)) {
-      // Ascending keys would leave every page half empty after a split in the middle.
+      // The page is full, so split it. If keys arrive in ascending order, split at the insertion
+      // point, because splitting in the middle would leave every page half empty.
       const at = index === page.lastInsert + 1 ? index : page.count >> 1;
       const right = this.#createPage(at < page.count ? page.getKey(at) : key, page.to);
       right.append(page, at);
@@ -149,7 +151,7 @@ class Rows extends RowReader {
     return page;
   }
 
-  /** Joins two neighbours if one is empty, or if that leaves room for further rows. */
+  /** Merges two adjacent pages if one is empty or the result is at most 75% full. */
   #merge(left: Page, right: Page): boolean {
     const hasEmpty = left.count === 0 || right.count === 0;
     if (!hasEmpty && left.usedBytes + right.usedBytes > 0.75 * pageBytes) return false;
@@ -216,7 +218,7 @@ function select(page: Page, from: string, to: string): [start: number, end: numb
   return [start < 0 ? ~start : start, end < 0 ? ~end : end];
 }
 
-/** Small copies come from the pool of Buffer, which is faster than allocating them. */
+/** Copies a value. Small copies use Buffer's shared pool, which is faster than a new allocation. */
 function copy(value: Uint8Array): Uint8Array {
   const { buffer, byteOffset } = Buffer.allocUnsafe(value.length);
   const copied = new Uint8Array(buffer, byteOffset, value.length);

@@ -1,5 +1,5 @@
 export const pageBytes: number = 16 * 1024;
-/** With the longest key, a page holds at least three rows. */
+/** Larger values are stored outside the page, so that any three rows fit in one page. */
 export const maxInlineBytes = 4_096;
 
 const slotBytes = 2;
@@ -16,17 +16,20 @@ export class Page {
   /** The page is responsible for the keys `from <= key < to`. */
   from = "";
   to = "\u0100";
-  /** The number of snapshots that had been taken when this page was created. */
+  /**
+   * The number of snapshots taken before this page was created. Any later snapshot may share the
+   * page, which must then be copied before a write.
+   */
   epoch = 0;
   count = 0;
   /** The size of the rows, without the gaps that deletions have left. */
   usedBytes = 0;
-  /** The index of the row that was inserted last. */
+  /** The index of the last inserted row, to detect ascending keys. -2 if there is none. */
   lastInsert = -2;
   #recordsStart = pageBytes;
   readonly #bytes = Buffer.allocUnsafeSlow(pageBytes);
   readonly #buffer = this.#bytes.buffer;
-  /** The same memory. Records start at even offsets, so it also reads their lengths. */
+  /** The buffer as u16 values, for offsets and lengths. Records are aligned to two bytes. */
   readonly #words = new Uint16Array(this.#buffer);
 
   /** Returns the index of a key, or the complement (`~`) of the index that it would get. */
@@ -35,7 +38,8 @@ export class Page {
     const words = this.#words;
     let low = 0;
     let high = this.count;
-    // The keys between two rows share every leading byte that both rows share with `key`.
+    // The lengths of the prefixes that `key` shares with the rows at the search's two bounds. All
+    // rows in between share the shorter prefix too, so each comparison can skip it.
     let lowShared = 0;
     let highShared = 0;
     while (low < high) {
@@ -68,7 +72,7 @@ export class Page {
     return this.#bytes.toString("latin1", start, start + (this.#words[record >> 1] as number));
   }
 
-  /** Returns a view that is valid until the page changes, or null if the value is elsewhere. */
+  /** Returns a view of the value, valid until the page changes, or null for an overflow value. */
   getValue(index: number): Uint8Array | null {
     const words = this.#words;
     const record = words[index] as number;
@@ -77,12 +81,16 @@ export class Page {
     return length === overflowLength ? null : new Uint8Array(this.#buffer, start, length);
   }
 
-  /** Returns false, and changes nothing, if the row does not fit. */
+  /**
+   * Inserts a row. A null `value` marks an overflow value, which the caller stores outside the
+   * page. Returns false, and changes nothing, if the row does not fit.
+   */
   insert(index: number, key: string, value: Uint8Array | null): boolean {
     const size = (headerBytes + key.length + (value?.length ?? 0) + 1) & ~1;
     if (this.usedBytes + slotBytes + size > pageBytes) return false;
     if (slotBytes * (this.count + 1) + size > this.#recordsStart) {
-      // A nearly full page would be compacted again for each row that grows.
+      // The row fits only after compaction. If the page is nearly full, let the caller split it
+      // instead, because it would need another compaction on almost every write.
       if (this.usedBytes > 0.9 * pageBytes) return false;
       this.#compact();
     }
@@ -101,7 +109,7 @@ export class Page {
     return true;
   }
 
-  /** Overwrites a value in place. Returns false, and changes nothing, if that needs other space. */
+  /** Overwrites a value of the same length in place. Otherwise returns false without a change. */
   replace(index: number, value: Uint8Array): boolean {
     const header = (this.#words[index] as number) >> 1;
     if (value.length > maxInlineBytes || this.#words[header + 1] !== value.length) return false;
@@ -151,7 +159,7 @@ export class Page {
     const start = (from[index] as number) >> 1;
     this.#recordsStart -= size;
     const record = this.#recordsStart >> 1;
-    // A native call costs about as much as copying 256 bytes.
+    // Copy short records in a loop: calling `set` costs as much as copying 256 bytes.
     if (size > 256) to.set(from.subarray(start, start + size / 2), record);
     else for (let i = 0; i < size >> 1; i++) to[record + i] = from[start + i] as number;
     return this.#recordsStart;

@@ -3,26 +3,32 @@ import type { IndexStatus } from "../../definition/table.js";
 import { encodeKey } from "../encoding/keys.js";
 import { decodeValue } from "../encoding/values.js";
 
-/** An index that every write maintains, whatever its state and whichever code runs. */
+/**
+ * An index as recorded in the catalog. Every write to the table updates it, even while it is still
+ * being built, and even if the leader's code does not declare it.
+ */
 export interface StoredIndex extends IndexDefinition {
   /** Never reused. It names the system table that holds the index. */
   readonly id: number;
   state: IndexStatus["state"];
 }
 
-/** What a write to a table has to maintain. */
+/** The catalog's record of a table, which tells a write what to update besides the row itself. */
 export interface StoredTable {
   indexes: StoredIndex[];
-  /** Set from the first write with a TTL. */
+  /** Whether any row of the table was ever written with a TTL. */
   hasExpiry: boolean;
 }
 
-/** The replicated description of indexes and expiry. It is one row, which changes rarely. */
+/**
+ * Lists the indexes of each table, and which tables use TTLs. It is stored as one replicated row.
+ */
 export interface Catalog {
   /** Lacks the tables that have never had an index or a TTL. */
   readonly tables: Map<string, StoredTable>;
+  /** The ID of the next index that is added. */
   nextId: number;
-  /** The removed indexes whose rows have yet to be deleted. */
+  /** The IDs of removed indexes whose entries have yet to be deleted. */
   dropped: number[];
   /** The newest release that has declared its indexes. */
   release?: { readonly version: number; readonly number: number; readonly fingerprint: string };
@@ -30,11 +36,14 @@ export interface Catalog {
 
 export const catalogKey: string = encodeKey("$settings", "catalog");
 
-/** Returns a new copy. */
+/** Decodes the catalog's row into a new object. A missing row is an empty catalog. */
 export const decodeCatalog = (row: Uint8Array | undefined): Catalog =>
   row === undefined ? { tables: new Map(), nextId: 1, dropped: [] } : (decodeValue(row) as Catalog);
 
-/** Names do not matter, so renaming an index keeps it, and no code reads one with other fields. */
+/**
+ * Compares two indexes by their fields and uniqueness, not their names. Renaming an index therefore
+ * needs no rebuild, and changing its fields creates a new index.
+ */
 export const isSameIndex = (a: IndexDefinition, b: IndexDefinition): boolean =>
   a.isUnique === b.isUnique &&
   a.fields.length === b.fields.length &&

@@ -9,7 +9,10 @@ type Row = [string, Uint8Array];
 /** What one call of `scrub` reads: about 3,000 small rows, in a few milliseconds. */
 const scrubBytes = 512 * 1024;
 const scrubRowOverheadBytes = 128;
-/** A pass over a small store ends at once. The next starts this many calls after the last did. */
+/**
+ * The minimum number of `scrub` calls between the starts of two passes. Without it, a small store
+ * would be read in full on every call.
+ */
 const callsPerPass = 20;
 
 /** Returns 0 for a row that does not exist. */
@@ -29,24 +32,35 @@ export interface RowsSnapshot {
 }
 
 /**
- * The store's only access to its engine. It keeps the sum of the hashes of all rows, and treats a
- * read that throws or a sum that does not match as damage. From then on every read throws, so code
- * that catches the error cannot go on with other rows.
+ * Wraps the engine to detect corruption. The store accesses its engine only through this class.
+ *
+ * It maintains a checksum, the sum of the hashes of all rows. If an engine read throws, or the rows
+ * no longer add up to the checksum, the rows are marked as damaged. Every read then throws until
+ * they are restored, so a handler that catches the first error cannot continue with partial data.
  */
 export class CheckedRows implements EngineReader {
-  /** Receives each damage that is found. */
+  /** Called whenever corruption is detected, so that the node can rebuild the rows. */
   onDamage: (description: string) => void = () => undefined;
-  /** While core replays the log after a restore, only the state machine may read the old rows. */
+  /**
+   * Set while the node repairs the rows by restoring a snapshot and replaying the log. The rows are
+   * outdated during that time, so only the state machine may read them.
+   */
   isRepairing = false;
-  /** An engine that is not open throws, which is no damage. */
+  /** Whether the engine is open. Reads of a closed engine throw, but that is not corruption. */
   isOpen: boolean;
   readonly #engine: Engine;
   #sum = 0;
   #damage: string | null = null;
   #isApplying = false;
-  /** Counts the restores. Damage in a snapshot of replaced rows needs no repair. */
+  /**
+   * Incremented by each restore. Corruption in a snapshot from an earlier generation is not
+   * reported, because those rows have already been replaced.
+   */
   #generation = 0;
-  /** The running pass has read the keys before this one. Writes keep their sum current. */
+  /**
+   * The current scrub pass has read all keys before this one, and `#scrubbedSum` is the sum of
+   * their hashes. A write to one of those keys updates that sum too.
+   */
   #scrubbedTo = "";
   #scrubbedSum = 0;
   #callsUntilPass = 0;
@@ -73,7 +87,7 @@ export class CheckedRows implements EngineReader {
     throw new StoreError("OCTOPII_UNAVAILABLE", message);
   }
 
-  /** Runs a read whose caller cannot fail. Returns undefined if the rows are damaged. */
+  /** Runs `read`, but returns undefined instead of throwing if the rows are damaged. */
   readIfIntact<Result>(read: () => Result): Result | undefined {
     try {
       return this.isReadable ? read() : undefined;
@@ -83,7 +97,7 @@ export class CheckedRows implements EngineReader {
     }
   }
 
-  /** Runs work of the state machine, which may read during a repair. */
+  /** Runs `work` for the state machine, allowing it to read even while `isRepairing` is set. */
   applying<Result>(work: () => Result): Result {
     const wasApplying = this.#isApplying;
     this.#isApplying = true;
@@ -150,8 +164,9 @@ export class CheckedRows implements EngineReader {
   }
 
   /**
-   * Continues a pass over all rows, and compares their sum at its end. It holds no snapshot, which
-   * would keep an engine from reusing space for the hours that a large store takes.
+   * Verifies the next batch of rows. Once a pass has covered all rows, compares their sum with the
+   * checksum. It reads the live rows, not a snapshot: a pass over a large store takes hours, and an
+   * open snapshot would keep the engine from reusing freed space.
    */
   scrub(): void {
     this.#callsUntilPass--;
@@ -207,7 +222,7 @@ export class CheckedRows implements EngineReader {
     return { read, release: () => view.release() };
   }
 
-  /** Replaces all rows, which ends any damage. */
+  /** Replaces all rows, recomputes the checksum and clears the damaged state. */
   async restore(batches: AsyncIterable<Row[]>): Promise<void> {
     let sum = 0;
     async function* addUp(): AsyncGenerator<Row[], void, void> {
@@ -221,7 +236,7 @@ export class CheckedRows implements EngineReader {
     this.resume(sum);
   }
 
-  /** Continues with the rows that the engine now has, whose hashes add up to `sum`. */
+  /** Sets the checksum after the engine was opened or restored, and clears the damaged state. */
   resume(sum: number): void {
     this.#sum = sum;
     this.#damage = null;

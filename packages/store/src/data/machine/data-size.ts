@@ -1,12 +1,15 @@
 import type { Write } from "../encoding/rows.js";
 import type { EngineReader } from "../engine/engine.js";
 
-// The data consists of the application's rows with their indexes and expiries, the inputs of its
-// timers, jobs and dead letters, and its idempotency keys. The other system rows have limits of
-// their own, or are bounded for each of those inputs.
+// Defines the data size that the quota limits. It counts the application's rows with their index
+// entries and expiries, the inputs of timers, jobs and dead letters, and idempotency keys. Other
+// system rows are not counted: they have their own limits, or a bounded size per timer or job.
 const countedSystemRows = /^\$(index\/|(expiries|taskInputs|idempotency(Keys|Expiries))\0)/;
 
-/** Ends the ID of a timer that uses the space reserved for its command. Other IDs are in hex. */
+/**
+ * Marks the ID of a `reserved` timer, whose input does not count toward the quota. Other IDs are
+ * hexadecimal, so they never end with this letter.
+ */
 export const reservedIdSuffix = "r";
 export const maxReservedInputBytes = 256;
 
@@ -15,17 +18,17 @@ const isCounted = (key: string): boolean =>
   (countedSystemRows.test(key) &&
     !(key.startsWith("$taskInputs") && key.endsWith(`${reservedIdSuffix}\0`)));
 
-/** Approximates a row's index entry. */
+/** Added for each row, as an estimate of the engine's own overhead. */
 const rowOverheadBytes = 32;
 
 /**
- * The growth of one command that is tolerated while space is short. Integers have a variable
- * length, so a counter or a revision in a row gains a byte now and then. It is less than any new
- * row.
+ * How much one command may still grow the data while the store is full. CBOR integers have a
+ * variable length, so incrementing a counter sometimes adds a byte, and that should not fail. Any
+ * new row exceeds this limit.
  */
 export const maxToleratedStepBytes = 16;
 
-/** The total of those steps that one leader tolerates until there is space again. */
+/** The most that such small commands may add in total, per leader, while the store stays full. */
 export const maxToleratedGrowthBytes: number = 64 * 1024;
 
 /** Returns by how many bytes a write changes the size of the data in `reader`. */

@@ -7,17 +7,23 @@ export interface EntryTransaction {
   readonly writes: readonly Write[];
 }
 
-/** The size of the records of all batches, and the time before which records were deleted. */
+/**
+ * Totals of the `$requests` table, which records the results of batches to deduplicate retries.
+ * `bytes` is the size of all records. Records with a time before `keptFrom` may have been deleted.
+ */
 export type RequestSummary = readonly [bytes: number, keptFrom: number];
 
 /** One log entry: the writes of the transactions that a leader ran in one turn. */
 export interface StoreEntry {
   /** Never repeats. At most 64 ASCII characters. */
   readonly id: string;
-  /** The id of the entry whose state the transactions read. */
+  /**
+   * The ID of the previous entry, whose resulting state the transactions read. The state machine
+   * discards this entry unless that one was the last to be applied (the predecessor check).
+   */
   readonly predecessor: string;
   readonly time: number;
-  /** The summary after the entry. */
+  /** The totals of the deduplication records once this entry is applied. */
   readonly requests: RequestSummary;
   readonly transactions: readonly EntryTransaction[];
 }
@@ -28,7 +34,7 @@ const formatVersion = 1;
 export const maxEntryHeaderBytes: number = 1 + 2 * 65 + 3 * 8;
 export const transactionHeaderBytes = 12;
 
-/** Whether an entry writes one of the given rows. */
+/** Whether an entry writes one of the given row keys, which must belong to system tables. */
 export function writesAny({ transactions }: StoreEntry, keys: readonly string[]): boolean {
   for (const { writes } of transactions)
     for (const { key } of writes) if (key[0] === "$" && keys.includes(key)) return true;

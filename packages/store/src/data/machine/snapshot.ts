@@ -12,7 +12,7 @@ import type { RowsSnapshot } from "./checked-rows.js";
 
 // A snapshot is all rows in key order.
 
-/** The work of one event-loop turn: a few thousand small rows. */
+/** How much of a snapshot is processed per event-loop turn: a few thousand small rows. */
 const chunkBytes = 64 * 1024;
 
 const nextTurn = (scheduler: Scheduler): Promise<void> =>
@@ -26,7 +26,8 @@ export function writeSnapshot(view: RowsSnapshot, scheduler: Scheduler): AsyncIt
     state = "released";
     return { done: true, value: undefined };
   };
-  // Not a generator, whose `finally` does not run if it is abandoned before its first chunk.
+  // The iterator is written by hand because the view must always be released. A generator's
+  // `finally` does not run if the consumer calls `return()` before the first `next()`.
   const next = async (): Promise<IteratorResult<Uint8Array>> => {
     if (state === "started") await nextTurn(scheduler);
     if (state === "released") return finish();

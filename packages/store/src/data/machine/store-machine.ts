@@ -16,11 +16,12 @@ import { decodeEntry, type RequestSummary, type StoreEntry } from "./entry.js";
 import { readSnapshot, writeSnapshot } from "./snapshot.js";
 
 /**
- * The state that changes with every entry. It is kept in memory, and written to its row only before
- * the rows are copied, persisted or replaced. That row therefore differs between replicas.
+ * The store's metadata as of the last applied entry. Because it changes with every entry, it is
+ * kept in memory, and written to the `$head` row only before a snapshot, checkpoint or restore.
+ * Replicas do those at different times, so their `$head` rows differ.
  */
 export interface Head {
-  /** The last applied entry. */
+  /** The ID of the last applied entry. */
   readonly id: string;
   readonly revision: number;
   readonly time: number;
@@ -31,13 +32,16 @@ export interface Head {
   readonly history: HistorySummary;
 }
 
-/** The size limit of each table's history, and what each history contains. */
+/**
+ * The size limit of each table's change history, and for each table the history's size and the last
+ * revision that was evicted from it.
+ */
 export interface HistorySummary {
   maxBytes: number;
   readonly tables: Map<string, { bytes: number; compactedRevision: number }>;
 }
 
-/** Called synchronously when the rows change. A listener throws only if reading a row does. */
+/** Called synchronously when the rows change. Listeners may throw only errors from reading rows. */
 export interface MachineListener {
   /** The entry's values are views of the log entry. Copy the ones that you keep. */
   onApplied(entry: StoreEntry, encoded: Uint8Array): void;
@@ -46,7 +50,11 @@ export interface MachineListener {
 
 export const headKey: string = encodeKey("$head", 0);
 const sealBytes = 8;
-/** Unlike none, it makes core discard the stored checkpoint before it replaces the rows. */
+/**
+ * Returned from `persistence.open()` if the stored rows are damaged. Null would mean that there is
+ * no checkpoint. An invalid one makes core discard the stored checkpoint before it replaces the
+ * rows, so that a crash in between cannot pair the old checkpoint with the new rows.
+ */
 const invalidCheckpoint = Uint8Array.of(0);
 const createEmptyHead = (): Head => ({
   id: "",
@@ -63,18 +71,18 @@ export const isDiscarded = (result: Uint8Array): boolean => result[0] === 0;
 /** The state machine of every store. It writes rows as bytes and runs no application code. */
 export class StoreMachine implements StateMachine {
   readonly name: string;
-  /** Read and write these, never the engine. */
+  /** The engine with corruption checks. Bypassing it for a write would invalidate its checksum. */
   readonly rows: CheckedRows;
   readonly integrity: StateIntegrity;
   readonly persistence?: StatePersistence;
   readonly #scheduler: Scheduler;
   readonly #listeners = new Set<MachineListener>();
   #head = createEmptyHead();
-  /** The head that the engine has, and its row. */
+  /** The head that was last written to the engine. `#headRow` is its encoded form. */
   #savedHead = this.#head;
   #headRow: Uint8Array | undefined;
   #isRestoring = false;
-  /** Null until it is read, and again after a change. */
+  /** Caches the decoded catalog. Reset to null when its row is written. */
   #catalog: Catalog | null = null;
 
   /** @param storeName - The name of the store's definition. */
@@ -104,7 +112,8 @@ export class StoreMachine implements StateMachine {
   }
 
   get head(): Head {
-    // The engine replaces its rows at some point during a restore.
+    // During a restore, the engine switches to the new rows before `#head` is reloaded. Read the
+    // head from the engine then, so that it always matches the rows.
     if (!this.#isRestoring) return this.#head;
     return this.rows.readIfIntact(() => readHead(this.rows)) ?? this.#head;
   }
@@ -129,7 +138,8 @@ export class StoreMachine implements StateMachine {
 
   #applyEntry(entry: StoreEntry, encoded: Uint8Array): Uint8Array {
     const { rows, head } = this;
-    // The transactions read another state than this one, so their writes are invalid.
+    // The predecessor check. The leader computed these writes from a state that is not the current
+    // one, for example because another leader's entry came first, so discard them.
     if (entry.predecessor !== head.id) return Uint8Array.of(0);
     let { revision, dataBytes } = head;
     for (const transaction of entry.transactions) {
@@ -150,7 +160,7 @@ export class StoreMachine implements StateMachine {
     return this.head.dataBytes;
   }
 
-  /** The leader has already rejected the commands that grow the data. */
+  /** Exempts entries from core's quota check, because the executor checks each command itself. */
   mayGrow(): boolean {
     return false;
   }
@@ -190,7 +200,7 @@ export class StoreMachine implements StateMachine {
   #saveHead(): void {
     if (this.#savedHead === this.#head) return;
     const row = encodeValue(this.#head);
-    // It does not read the old row, so damage cannot make a checkpoint or a restore fail.
+    // Pass the cached row instead of reading it, so that this works even if the rows are damaged.
     this.rows.replace(headKey, this.#headRow, row);
     this.#savedHead = this.#head;
     this.#headRow = row;
@@ -205,7 +215,10 @@ export class StoreMachine implements StateMachine {
     });
   }
 
-  /** Appends the sum of the rows, and the hash of the head, which ties the checkpoint to them. */
+  /**
+   * Appends the checksum of the rows and the hash of the head row to core's checkpoint. On the next
+   * start, they verify that the stored rows belong to that checkpoint.
+   */
   #seal(checkpoint: Uint8Array): Uint8Array {
     this.#saveHead();
     const seal = new Uint8Array(sealBytes);
@@ -214,7 +227,10 @@ export class StoreMachine implements StateMachine {
     return concatBytes([checkpoint, seal]);
   }
 
-  /** Continues with the rows of an engine that has opened, and returns core's checkpoint. */
+  /**
+   * Verifies a newly opened engine against the values that `#seal` appended, and loads the head.
+   * Returns core's part of the checkpoint, or `invalidCheckpoint` if the rows do not match.
+   */
   #resume(stored: Uint8Array | null, logger: Logger | undefined): Uint8Array | null {
     const { rows } = this;
     this.#catalog = null;
@@ -252,7 +268,8 @@ function parseEntry(command: Uint8Array): StoreEntry {
     if (entry.id === "" || entry.id === entry.predecessor) throw new RangeError("invalid id");
     return entry;
   } catch (error) {
-    // The text of Node.js's own errors differs between versions, and so between replicas.
+    // Every replica must reject with the same message. Replace the message of a Node.js error, such
+    // as a read out of bounds, because its text differs between versions.
     const cause = Object(error).code === undefined ? describeCause(error) : "it is truncated";
     throw new Rejection(`The proposal is not a store entry: ${cause}. Call a command instead.`);
   }

@@ -34,14 +34,17 @@ export interface BuildProgress {
   readonly from: string;
 }
 
-// Numbers and strings have the tags of keys, 1 and 2.
+// The type tags of indexed values. Numbers and strings use tags 1 and 2, as they do in row keys.
 const nullTag = "\0";
 const falseTag = "\x04";
 const trueTag = "\x05";
 const dateTag = "\x06";
 
 const maxListedProblems = 10;
-/** Problems that have been fixed stay stored until the builder reaches them. */
+/**
+ * The most problem records that one status call examines. It exceeds the number listed because the
+ * records of rows that have been fixed remain until the index builder removes them.
+ */
 const maxCheckedProblems = 100;
 
 export const toPointer = (table: string, rowKey: string): string => rowKey.slice(table.length + 1);
@@ -49,7 +52,10 @@ export const toPointer = (table: string, rowKey: string): string => rowKey.slice
 export const toRowKey = (table: string, pointer: Uint8Array): string =>
   `${table}\0${asBuffer(pointer).toString("latin1")}`;
 
-/** Ends with a hash if the row's key is too long to fit, which may be that row's problem. */
+/**
+ * Returns the key of the record that marks a row as not indexable. If the row's key is too long to
+ * fit, its end is replaced by a hash.
+ */
 export function getProblemKey(id: number, pointer: string): string {
   const key = getProblemPrefix(id) + pointer;
   if (key.length < maxKeyBytes) return key;
@@ -70,7 +76,7 @@ function getIndexValues({ fields }: StoredIndex, row: unknown): unknown[] {
 }
 
 /**
- * Returns the start of the entries that have these leading values.
+ * Returns the key prefix of all index entries whose leading fields have these values.
  * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
  */
 export function encodeValues(
@@ -107,13 +113,13 @@ function encodeIndexValue(table: string, value: IndexValue): string | null {
 export const isExclusive = (index: StoredIndex, values: readonly unknown[]): boolean =>
   index.isUnique && !values.includes(null);
 
-/** Where an index lists one row. */
+/** The key of a row's entry in an index, and the values of the indexed fields. */
 export interface IndexEntry {
   readonly key: string;
   readonly values: unknown[];
 }
 
-/** Returns a row's entry, or why it cannot have one. */
+/** Returns a row's index entry. If its values cannot be indexed, returns the error unthrown. */
 export function toIndexEntry(
   table: string,
   index: StoredIndex,
@@ -143,7 +149,7 @@ export function isPresent(access: RowAccess, rowKey: string): boolean {
   return stored !== undefined && getExpiry(stored) > access.now;
 }
 
-/** Returns the row keys of the first stored problems. */
+/** Returns the keys of up to `limit` rows that the build recorded as not indexable. */
 export function listProblems(
   access: RowAccess,
   table: string,
@@ -157,7 +163,7 @@ export function listProblems(
   return rowKeys;
 }
 
-/** Returns what keeps a row out of an index now, or null if nothing does. */
+/** Checks a row again, and returns why it cannot be indexed, or null if it now can or is gone. */
 export function findProblem(
   access: RowAccess,
   table: string,

@@ -8,17 +8,20 @@ export interface RowAccess {
   readonly reader: EngineReader;
   /** The log time, against which rows expire. */
   readonly now: number;
-  /** The log time minus the store time. */
+  /** The log time minus the store time that handlers see. 0 until an operator resets the time. */
   readonly timeOffsetMs: number;
-  /** Shared, so change it only through {@link updateCatalog}. */
+  /** Other transactions share this object. Change it only through {@link updateCatalog}. */
   readonly catalog: Catalog;
-  /** Grows with each write. */
+  /** The number of writes so far. Iterators use it to detect that their read-ahead is stale. */
   readonly writeCount: number;
-  /** Grows with each deleted row that a scan passes, because the deletion is not applied yet. */
+  /**
+   * A running count of the rows that scans have stepped over because they have an uncommitted
+   * deletion. That takes time, so it counts toward the handler's read limit.
+   */
   readonly skippedRows: number;
   /** How many more rows the running handler may read. Infinity outside of handlers. */
   rowsLeft: number;
-  /** The earliest expiry among the rows that have been read. */
+  /** The earliest expiry among the rows read so far. A live query must run again at that time. */
   validUntil: number;
   write(key: string, value: Uint8Array | undefined): void;
   /** Runs `work` under a savepoint. If it throws, its writes are dropped and it is rethrown. */
@@ -34,7 +37,7 @@ export function updateCatalog(access: RowAccess, change: (catalog: Catalog) => v
   if (Buffer.compare(before, after) !== 0) access.write(catalogKey, after);
 }
 
-/** Returns a table of a catalog that is being updated, and adds it if it is missing. */
+/** Returns a table's record in the catalog, adding it if needed. Use it inside `updateCatalog`. */
 export function addTable({ tables }: Catalog, name: string): StoredTable {
   const table = tables.get(name) ?? { indexes: [], hasExpiry: false };
   tables.set(name, table);

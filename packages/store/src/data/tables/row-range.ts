@@ -7,11 +7,13 @@ import { countRows } from "../engine/count-rows.js";
 import { toRowKey } from "./index-entries.js";
 import type { RowAccess } from "./row-access.js";
 
-/** What one call of a handler may read. Decoding that many rows takes about 100 ms. */
+/** The most rows that one call of a handler may read. Decoding that many takes about 100 ms. */
 export const maxReadRows = 20_000;
+/** Toward `maxReadRows`, a value counts as one extra row for each this many bytes. */
 const bytesPerRow = 1_024;
-/** Lets a handler read even the largest value several times. */
+/** Caps the extra rows for one value, so that a handler can read even the largest several times. */
 const maxExtraRows = 2_000;
+/** Reading this many rows without decoding their values counts as reading one row. */
 const keysPerRow = 10;
 
 export const defaultPageRows = 100;
@@ -31,7 +33,10 @@ const rangeRules = {
 };
 const pageRules = { ...rangeRules, limit: integer(1, 1_000) };
 
-/** The positions `from <= position < to`: row keys of a table, or the entry keys of an index. */
+/**
+ * A range to scan: `from <= position < to`. A position is a key in the engine, which is a row key
+ * when scanning a table, and the key of an index entry when scanning an index.
+ */
 interface Span {
   from: string;
   to: string;
@@ -55,7 +60,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     this.#isIndex = isIndex;
   }
 
-  /** Returns the span of the positions that have a prefix, or of all. */
+  /** Returns the bounds of the positions that start with `prefix`, or of all if it is undefined. */
   protected abstract encodePrefix(prefix: unknown): [from: string, to: string];
   protected abstract encodeBound(bound: unknown): string;
   protected abstract encodeCursor(position: string): Cursor;
@@ -122,7 +127,10 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     return this.#iterate(this.#select("iterate()", options));
   }
 
-  /** Reads ahead in chunks, because no engine's iterator may stay open while the handler runs. */
+  /**
+   * Reads ahead in growing chunks. The handler may write between two steps, which is not allowed
+   * while an engine iterator is open. After a write, the rest of the chunk is read again.
+   */
   *#iterate(span: Span): Generator<Entry<Value, K>, void, void> {
     const { access } = this;
     for (let left = span.limit, size = 1; left > 0; ) {
@@ -138,7 +146,8 @@ export abstract class RowRange<Value, K extends Key, Cursor>
   }
 
   /**
-   * Accounts for a read, and returns whether the row exists and has not expired.
+   * Charges one row to the handler's read limit, and notes its expiry in `validUntil`. Returns
+   * whether the row exists and has not expired.
    * @throws {StoreError} `TOO_LARGE` if earlier reads have reached the handler's limit.
    */
   protected admit(stored: Uint8Array | undefined, isDecoded: boolean): stored is Uint8Array {
@@ -169,7 +178,11 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     return { entries, positions };
   }
 
-  /** @param visit - Borrows `stored`, which is the value only if `isDecoded`. True ends it. */
+  /**
+   * Calls `visit` for each unexpired row in the span, until `visit` returns true. `stored` is valid
+   * only during that call. Unless `isDecoded` is set, it may be an index entry, not the row's
+   * value.
+   */
   #scan(
     { from, to, reverse, limit }: Span,
     isDecoded: boolean,
@@ -189,7 +202,8 @@ export abstract class RowRange<Value, K extends Key, Cursor>
       if (!this.admit(stored, isDecoded)) continue;
       if (visit(rowKey, stored, position) === true || --left === 0) break;
     }
-    // A loop that finds the first row and deletes it passes all earlier deletions each time.
+    // Charge for the uncommitted deletions that the scan stepped over. A loop that repeatedly finds
+    // and deletes the first row would otherwise take quadratic time without reaching the limit.
     const skipped = this.access.skippedRows - skippedRows;
     this.access.rowsLeft -= skipped / keysPerRow;
     if (skipped > 0 && this.access.rowsLeft <= 0)
@@ -239,7 +253,7 @@ function lower(span: Span, to: string): void {
   if (to < span.to) span.to = to;
 }
 
-/** Removes a position and those that precede it from a span, and returns the span. */
+/** Narrows `span` in place to what follows `position` in the direction of the scan. */
 function skipThrough(span: Span, position: string): Span {
   if (span.reverse) lower(span, position);
   // Appending a zero byte gives the lowest position above a given one.

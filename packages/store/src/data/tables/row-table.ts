@@ -19,7 +19,10 @@ export class RowTable<Value, K extends Key>
 {
   readonly #definition: TableDefinition | undefined;
 
-  /** @param definition - Without it, writes still maintain the indexes and expiries that exist. */
+  /**
+   * @param definition - Supplies the schema, the default TTL and the names in `by`. Writes update
+   *   indexes and expiries even without it, because they use the stored catalog.
+   */
   constructor(name: string, access: RowAccess, definition?: TableDefinition) {
     super(name, access, false);
     this.#definition = definition;

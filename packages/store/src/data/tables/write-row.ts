@@ -24,7 +24,7 @@ import {
 } from "./index-entries.js";
 import { addTable, type RowAccess, updateCatalog } from "./row-access.js";
 
-/** Has a row for each row that expires. Its key is the time of the expiry, then the row's key. */
+/** Indexes all rows that have a TTL. Each key is the expiry time followed by the row's key. */
 export const expiriesTable = "$expiries";
 const expiryPrefixBytes = encodeKey(expiriesTable, 0).length;
 /** CBOR for `true`. */
@@ -61,7 +61,7 @@ export function writeRow(
         });
     }
     if (described !== undefined && described.indexes.length > 0) {
-      // The handler's own object may differ from what was encoded, for example through a getter.
+      // Index the decoded bytes, not the handler's object, whose getters could return other values.
       const [before, after] = [previous && decodeStored(previous), value && decodeValue(value)];
       for (const index of described.indexes)
         updateIndex(access, table, index, rowKey, before, after);
@@ -70,7 +70,11 @@ export function writeRow(
   });
 }
 
-/** Until an index is ready, a row may lack its entry, or have values that cannot be indexed. */
+/**
+ * Moves a row's index entry from its old values to its new ones. While the index is not ready, the
+ * old row may have no entry or values that cannot be indexed, and such a row stays writable.
+ * @throws {StoreRejection} `UNIQUE_VIOLATION`.
+ */
 function updateIndex(
   access: RowAccess,
   table: string,
@@ -99,8 +103,8 @@ function updateIndex(
 }
 
 /**
- * Writes an index entry. An expired row that holds it is deleted first.
- * @returns The key of the other row that holds the entry, or null if it was written.
+ * Writes a row's index entry. If an expired row has the same unique values, deletes that row first.
+ * @returns Null on success, or the key of the row that already has these unique values.
  */
 export function addEntry(
   access: RowAccess,
@@ -135,7 +139,10 @@ export function findRowExpiry({ reader }: RowAccess): number {
   return first === undefined ? Infinity : decodeExpiry(first[0]);
 }
 
-/** A deletion writes little, but decodes the row for its indexes, and every node hashes the row. */
+/**
+ * The most bytes of expired values that one transaction deletes. A deletion adds little to the log,
+ * but the leader decodes the value to update indexes, and every node hashes it for its checksum.
+ */
 const maxDeletedBytes = 4 * 1024 * 1024;
 
 /** Deletes up to `limit` expired rows. Stops early after large rows, or once `isFull` is true. */
@@ -150,7 +157,7 @@ export function deleteExpiredRows(access: RowAccess, limit: number, isFull: () =
     try {
       writeRow(access, getTableName(rowKey), rowKey, undefined);
     } catch (error) {
-      // A row with many long index entries may need a transaction of its own.
+      // Deleting this row's index entries does not fit. Leave the row to the next transaction.
       if (rowKey !== rowKeys[0] && isStoreError(error, "OCTOPII_TOO_LARGE")) return;
       throw error;
     }

@@ -1,15 +1,18 @@
 import type { Transaction } from "./transaction.js";
 
-/** After this many leaders in a row have stopped in the same work, the next one does not run it. */
+/**
+ * The limit on leaders in a row that crash or step down while running the same work, such as a
+ * migration step. The next leader does not run it, because the work itself may cause the crashes.
+ */
 export const maxInterruptions = 10;
 
 const getAttempts = (tx: Transaction) => tx.table<[code: string, count: number]>("$attempts");
 
 /**
- * Records that this leader is about to run work that every new leader repeats. Commit it first, so
- * that the count survives if the work ends the process.
- * @param code - Identifies the work's code. A change resets the count.
- * @returns The number of earlier attempts that did not end.
+ * Counts an attempt at work that each new leader would retry, to detect a crash loop. Commit `tx`
+ * before running the work, so that the count survives if the work ends the process.
+ * @param code - Identifies the version of the work's code. Deploying another resets the count.
+ * @returns The number of earlier attempts in a row that never reached {@link endAttempt}.
  */
 export function beginAttempt(tx: Transaction, work: string, code = ""): number {
   const previous = getAttempts(tx).get(work);
@@ -19,8 +22,10 @@ export function beginAttempt(tx: Transaction, work: string, code = ""): number {
 }
 
 /**
- * Resets the count. Call it in the transaction that runs the work.
- * @param staysSuspect - Set it if the work failed under the guard, to guard its next run too.
+ * Records that the work did not crash the leader. Call it in the transaction that runs the work.
+ * @param staysSuspect - Resets the count to 1 instead of 0, so that the next attempt runs under
+ *   `Handlers.guard` again. Set it if the work failed under the guard, which may have averted a
+ *   crash.
  */
 export function endAttempt(tx: Transaction, work: string, staysSuspect = false): void {
   const previous = getAttempts(tx).get(work);

@@ -1,7 +1,7 @@
 import type { HandlerTotals } from "../../definition/operations.js";
 import { isStoreRejection } from "../../definition/store.js";
 
-/** The upper bounds of the buckets. Most handlers end in the first, after one comparison. */
+/** The upper bounds of the duration histogram's buckets. Most calls fall into the first. */
 export const boundsMs: readonly number[] = [0.05, 0.25, 1, 5, 25, 100, 500];
 
 /** Counts the calls of one command or query. Recording allocates nothing. */

@@ -21,15 +21,21 @@ import {
   type Transaction,
 } from "./transaction.js";
 
-/** The limit of each lane. */
+/** The most transactions that may wait in one lane of the queue. Further ones fail with `BUSY`. */
 const maxQueuedTransactions = 65_536;
-/** With `targetEntryBytes`, these bound the overlay. */
+/** Limits on the entries that are proposed but not yet applied, whose writes are held in memory. */
 const maxEntriesInFlight = 16;
 const maxBytesInFlight = 16 * 1024 * 1024;
-/** Keeps applying an entry short. Only an entry with a single transaction is larger. */
+/**
+ * An entry is closed at this size, so that applying it blocks no node's event loop for long. Only
+ * an entry with a single transaction can be larger.
+ */
 const targetEntryBytes = 256 * 1024;
 const maxTurnMs = 10;
-/** The least share of a turn that a job is charged. */
+/**
+ * The minimum cost of a transaction in the fair queue, as a fraction of a turn. Without it, a lane
+ * of transactions that are too fast to measure would never yield to the other lanes.
+ */
 const minTransactionCost = 1 / 4_096;
 const clockPollMs = 2;
 
@@ -56,7 +62,7 @@ interface QueuedTransaction extends Queued<QueuedTransaction> {
   hasThrown: boolean;
 }
 
-/** An entry and the jobs that wait for it. */
+/** A log entry that is not applied yet. Its `waiters` are settled when it is. */
 interface PendingEntry extends StoreEntry {
   readonly transactions: EntryTransaction[];
   readonly waiters: QueuedTransaction[];
@@ -68,15 +74,19 @@ interface PendingEntry extends StoreEntry {
 }
 
 /**
- * Runs transactions on the leader, and proposes the writes of each turn as one entry. The entries
- * in flight form a chain that starts at the machine's head.
+ * Runs transactions on the leader, and proposes the writes of each event-loop turn as one log
+ * entry.
+ *
+ * It does not wait for an entry to commit before it runs more transactions. They read the pending
+ * writes through an overlay, and their entry names the previous one as its predecessor. If that one
+ * is never applied, the state machine discards all entries that were built on it.
  */
 export class Executor implements Submitter {
   readonly #dependencies: ExecutorDependencies;
   readonly #overlay: Overlay;
   readonly #queue = new FairQueue<QueuedTransaction>();
   readonly #inFlight: PendingEntry[] = [];
-  /** Null while this node does not execute. */
+  /** The prefix of this leadership's entry IDs. Null unless the executor is started. */
   #idPrefix: string | null = null;
   /**
    * While there is no space, commands that grow the data only slightly, such as an increment,
@@ -104,7 +114,7 @@ export class Executor implements Submitter {
     return this.#dependencies.maxEntryBytes;
   }
 
-  /** The number of jobs that have not run yet. */
+  /** The number of queued transactions that have not run yet. */
   get queueLength(): number {
     return this.#queue.length;
   }
@@ -180,7 +190,8 @@ export class Executor implements Submitter {
   #runTurn(): void {
     if (this.#queue.length === 0 || !this.#hasRoom()) return;
     const { clock, storeClock, scheduler, maxEntryBytes } = this.#dependencies;
-    // A lease that is granted at an outdated time would expire early.
+    // Wait until the cluster time is known. With an outdated time, a transaction would set
+    // deadlines, such as that of a lease, too early.
     if (storeClock.isWaiting) return void scheduler.setTimer(clockPollMs, () => this.#schedule());
     let now = clock.now();
     const deadline = now + maxTurnMs;
@@ -193,7 +204,8 @@ export class Executor implements Submitter {
       const tx = this.#run(queued, entry);
       const startedAt = now;
       now = clock.now();
-      // A turn ends when its time or its entry is used up.
+      // Charge the lane for the fraction of the turn's time or bytes that it used, whichever is
+      // more.
       const cost = Math.max((now - startedAt) / maxTurnMs, tx.bytes / maxBytes, minTransactionCost);
       this.#queue.charge(queued, cost);
       if (tx.writes.length > 0) {
@@ -212,7 +224,8 @@ export class Executor implements Submitter {
       }
       entry.waiters.push(queued);
     } while (this.#queue.length > 0 && entries.length === 1 && now < deadline);
-    // Also propose an entry without writes: applying it validates what its jobs read.
+    // Propose an entry even if it has no writes. Only applying it proves that its transactions read
+    // the current state, and not that of a deposed leader.
     for (const one of entries) this.#propose(one);
     this.#schedule();
   }
@@ -270,7 +283,11 @@ export class Executor implements Submitter {
     return tx;
   }
 
-  /** Counts the entries in flight, so that concurrent commands cannot overshoot the quota. */
+  /**
+   * Returns why the data cannot grow by `stepBytes`, or null if it can. Adds `growthBytes`, the
+   * running transaction's earlier growth, and that of the entries in flight, so that concurrent
+   * commands cannot overshoot the quota together.
+   */
   #getNoSpaceReason(lane: string, growthBytes: number, stepBytes: number): string | null {
     let pendingBytes = growthBytes;
     for (const entry of this.#inFlight) pendingBytes += entry.growthBytes;
@@ -301,7 +318,8 @@ export class Executor implements Submitter {
     const entry = this.#inFlight[0];
     if (entry === undefined) return;
     if (entry.id !== applied.id) {
-      // Ids never repeat, so no entry in flight can pass the predecessor check any more.
+      // A different entry was applied, such as one from the previous leader. Every entry in flight
+      // will now fail the predecessor check, so it is safe to run their transactions again.
       this.#requeue(this.#drop(0));
       return;
     }
@@ -317,7 +335,7 @@ export class Executor implements Submitter {
     this.#schedule();
   }
 
-  /** Forgets the entries from `index` on, which build on each other, and returns their jobs. */
+  /** Forgets the entries in flight from `index` on, and returns their unsettled transactions. */
   #drop(index: number): QueuedTransaction[] {
     const waiters = this.#inFlight.splice(index).flatMap((entry) => entry.waiters);
     this.#rebuildOverlay();
@@ -331,14 +349,16 @@ export class Executor implements Submitter {
       for (const { writes } of transactions) for (const write of writes) this.#overlay.add(write);
   }
 
-  /** Puts jobs that are known to have had no effect at the front of their lanes. */
+  /**
+   * Queues transactions that are known to have had no effect again, at the front of their lanes.
+   */
   #requeue(waiters: QueuedTransaction[]): void {
     for (const queued of waiters.reverse()) this.#queue.unshift(queued);
     if (this.#idPrefix === null) this.#failQueue(createNotLeaderError);
     this.#schedule();
   }
 
-  /** Fails the jobs of the entries from `index` on. They are not run again. */
+  /** Rejects the transactions of the entries in flight from `index` on, without retrying them. */
   #abandon(index: number, outcome: Outcome, cause: unknown): void {
     const advice = outcome === "failed" ? "Retry it." : "It may have been applied.";
     const message = `The leader could not commit the command: ${describeCause(cause)}. ${advice}`;

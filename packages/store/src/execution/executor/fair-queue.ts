@@ -78,7 +78,7 @@ export class FairQueue<Item extends Queued<Item>> {
     }
     this.#length++;
     if (lane.length++ === 0) {
-      // An idle lane saves up nothing.
+      // Advance an idle lane to the current virtual time, so that it earns no credit while idle.
       lane.startAt = Math.max(lane.startAt, this.#virtualTime);
       this.#active.add(lane);
     }

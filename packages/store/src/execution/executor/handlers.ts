@@ -17,10 +17,10 @@ import { onPromiseCreated } from "./adapters/on-promise-created.js";
 import { CallCounter } from "./call-counter.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
-/** The members of a context that higher layers provide. */
+/** Supplies the parts of a handler's context that belong to jobs and timers, such as `enqueue`. */
 export interface ContextFeatures {
   forQuery(tx: ReadTransaction): Omit<QueryContext, keyof BaseContext>;
-  /** Calls `run` with the members, and then writes what they have held back. */
+  /** Calls `run` with the members of a command's context, then flushes their buffered writes. */
   withCommand<T>(tx: Transaction, run: (members: Omit<CommandContext, keyof BaseContext>) => T): T;
   readonly builtIns: BuiltIns;
 }
@@ -50,7 +50,7 @@ interface Counted<Context> {
 
 type BaseContext = Pick<QueryContext, "db" | "now" | "revision" | "reject">;
 
-/** How long a guarded handler may run. A longer one would cost a leader its leadership. */
+/** The time limit under {@link Handlers.guard}. Blocking for longer would trigger an election. */
 export const maxGuardedMs = 1_000;
 const transactionOf = Symbol("transaction");
 
@@ -60,12 +60,16 @@ export class Handlers {
   readonly #queries: ReadonlyMap<string, Counted<QueryContext>>;
   readonly #features: ContextFeatures;
   readonly #dependencies: GuardDependencies;
-  /** Whether a handler is checked for promises on every call. The check slows down all promises. */
+  /**
+   * Caches whether a handler may create promises, judging by its source text or an earlier call.
+   * Only those are monitored on every call, because the hook slows down all promises in the
+   * process.
+   */
   readonly #mayBeAsync = new Map<object, boolean>();
   #isGuarding = false;
   #isGuardingAll = false;
   readonly #database: DatabaseClass;
-  /** Validates no row. */
+  /** The class of `context.db` without table schemas, for migrations to intermediate versions. */
   readonly #uncheckedDatabase: DatabaseClass;
 
   constructor(
@@ -85,8 +89,9 @@ export class Handlers {
   }
 
   /**
-   * Runs `work`, which repeats something that another node may have died with. A handler that it
-   * calls fails if it loops, exits or creates a promise. That is too slow for every call.
+   * Runs `work` with protection against handlers that crash or hang the node: a handler fails if it
+   * runs too long, calls `process.exit()` or creates a promise. The protection is slow, so it is
+   * used only to retry work during which another node stopped responding.
    */
   guard<T>(work: () => T): T {
     this.#isGuarding = true;
@@ -98,8 +103,8 @@ export class Handlers {
   }
 
   /**
-   * Like {@link guard}, but pays for it once for all the queries that `work` runs. A timeout ends
-   * `work` at any point, so it must change no shared state.
+   * Like {@link guard}, but starts one watchdog for all the queries that `work` runs. A timeout can
+   * terminate `work` at any statement, so `work` must not modify shared state.
    * @throws if `work` does not return in time.
    */
   guardQueries(work: () => void): void {
@@ -144,7 +149,7 @@ export class Handlers {
       const startedAt = clock.now();
       const checked = inputs.map((input) => validate(subject, schema, input));
       const results = this.run(tx, subject, runAll, checked) as number[];
-      // After a failure, each call runs alone and is counted then.
+      // Count only on success. If `runAll` throws, each call is run and counted separately.
       counter.record(clock.now() - startedAt, inputs.length);
       return results;
     };
@@ -173,7 +178,11 @@ export class Handlers {
     return result;
   }
 
-  /** @param isLast - If not, the step writes rows of an older version, which has no schemas. */
+  /**
+   * Runs one step of a migration.
+   * @param isLast - Whether it migrates to the definition's current version. Only then are its
+   *   writes validated, because the table schemas do not describe intermediate versions.
+   */
   runMigration(
     tx: Transaction,
     subject: string,
@@ -187,7 +196,11 @@ export class Handlers {
     );
   }
 
-  /** @param onVolatile - Called if the query reads `now` or `revision`, which no row holds. */
+  /**
+   * Validates the input and runs a query.
+   * @param onVolatile - Called if the query reads `context.now` or `context.revision`. Its result
+   *   can then change even if none of the rows that it read do, which a live query must know.
+   */
   runQuery(tx: ReadTransaction, name: string, input: unknown, onVolatile?: () => void): unknown {
     const builtIn = name[0] === "$" ? this.#features.builtIns.queries[name] : undefined;
     if (builtIn !== undefined) return call(`Query ${name}`, () => builtIn(tx, input as never));
@@ -248,7 +261,8 @@ export class Handlers {
         : run;
     tx.rowsLeft = maxReadRows;
     try {
-      // Terminating code inside an async scope would corrupt the stack of those scopes.
+      // `guardQueries` has already left the caller's async context. Do not enter another inside it:
+      // a timeout would skip the exit from that context, and corrupt Node's async context stack.
       const result = this.#isGuardingAll ? call(subject, run) : runDetached(call, subject, checked);
       // The handler called reject(), but neither returned nor threw the rejection.
       if (rejection !== undefined) throw rejection;
@@ -261,8 +275,8 @@ export class Handlers {
   #contain(tx: ReadTransaction, run: () => unknown): unknown {
     const { clock, runContained } = this.#dependencies;
     const deadline = clock.now() + maxGuardedMs;
-    // Terminating a handler in the middle of a write could corrupt the overlay. One that uses its
-    // tables therefore gets an exception, well before it would be terminated.
+    // The watchdog can terminate a handler in the middle of a write, so it is the last resort. A
+    // slow handler that accesses its tables gets an ordinary exception after half of that time.
     const checkDeadline = (): void => {
       if (clock.now() > deadline) throw new Error(`It did not return within ${maxGuardedMs} ms`);
     };
@@ -314,7 +328,7 @@ function addCounters<Context>(
 
 type DatabaseClass = new (tx: ReadTransaction) => object;
 
-/** The class has a getter for each table, so that a command pays only for the tables it uses. */
+/** Creates the class of `context.db`. Its getters create a table object only when it is used. */
 function defineDatabase(tables: readonly [string, TableDefinition][]): DatabaseClass {
   class Database {
     readonly [transactionOf]: ReadTransaction;
@@ -358,7 +372,10 @@ function call(subject: string, run: () => unknown): unknown {
   }
 }
 
-/** The errors that a context throws. Any other code, such as UNAVAILABLE, would cause a retry. */
+/**
+ * The codes that a handler's context can throw, which reach the caller unchanged. Other errors are
+ * wrapped in `HANDLER_FAILED`, so that a handler that throws `UNAVAILABLE` cannot trigger a retry.
+ */
 const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_STORE_INVALID_DEFINITION",
   "OCTOPII_STORE_INVALID_INPUT",

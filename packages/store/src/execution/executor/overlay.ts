@@ -5,11 +5,11 @@ import type { EngineReader } from "../../data/engine/engine.js";
 import { createTree, scanTree, type Tree } from "../../data/engine/tree.js";
 import { type Catalog, catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
 
-/** Rows, and the decoded catalog among them. */
+/** What a transaction reads from: the rows, and the decoded form of their catalog row. */
 export interface RowSource {
   readonly rows: EngineReader;
   readonly catalog: Catalog;
-  /** Grows with each pending deletion that a scan passes. */
+  /** A running count of the uncommitted deletions that scans have stepped over. */
   readonly skippedRows?: number;
 }
 
@@ -19,7 +19,10 @@ export class Overlay implements EngineReader, RowSource {
   readonly #engine: EngineReader;
   /** The latest write of each key. */
   readonly #writes = new Map<string, Write>();
-  /** The same writes in key order, only for the tables that a transaction has ever scanned. */
+  /**
+   * The pending writes of a table in key order, for range scans. A table gets its tree on its first
+   * scan, so that tables that are only accessed by key avoid the cost of sorting.
+   */
   readonly #indexes: { readonly prefix: string; readonly tree: Tree<Write> }[] = [];
 
   readonly #source: RowSource;
@@ -80,7 +83,9 @@ export class Overlay implements EngineReader, RowSource {
     return Math.min(stored + change, limit);
   }
 
-  /** Returns the write that this one hides. */
+  /**
+   * Adds a pending write. Returns the earlier pending write of the same key, if it replaces one.
+   */
   add(write: Write): Write | undefined {
     const hidden = this.#writes.get(write.key);
     this.#writes.set(write.key, write);
@@ -88,7 +93,7 @@ export class Overlay implements EngineReader, RowSource {
     return hidden;
   }
 
-  /** Removes a write, unless a later one hides it. */
+  /** Removes a pending write, unless a later write of the same key has replaced it. */
   remove(write: Write): void {
     if (this.#writes.get(write.key) !== write) return;
     this.#writes.delete(write.key);

@@ -6,7 +6,7 @@ import { type ReadTransaction, ReadView } from "./transaction.js";
 
 const emptyQuery = new Uint8Array(0);
 
-/** Reads the committed rows of this node. It never sees the overlay. */
+/** Reads the rows that this node has applied. It never sees a leader's uncommitted writes. */
 export class Reads {
   readonly #machine: StoreMachine;
   readonly #cluster: Pick<Node, "query">;
@@ -18,19 +18,19 @@ export class Reads {
     this.#cluster = cluster;
   }
 
-  /** Runs background work like {@link read}. Returns undefined if the rows are damaged. */
+  /** Like {@link read}, but returns undefined instead of throwing if the rows are damaged. */
   readIfIntact<T>(work: (tx: ReadTransaction) => T): T | undefined {
     return this.#machine.rows.readIfIntact(() => this.read(work));
   }
 
-  /** Resolves when {@link read} meets the consistency level. */
+  /** Waits until this node has applied enough for {@link read} to have the given consistency. */
   barrier(options?: QueryOptions): Promise<unknown> {
     return this.#cluster.query(emptyQuery, options);
   }
 
   /**
    * Runs `work` on the rows that this node has applied so far.
-   * @param source - Passes the reads on to those rows.
+   * @param source - A wrapper around those rows, for example one that records which keys are read.
    * @throws {StoreError} `UNAVAILABLE` if the rows are damaged, even if `work` caught that error.
    */
   read<T>(work: (tx: ReadTransaction) => T, source: RowSource = this.#machine): T {

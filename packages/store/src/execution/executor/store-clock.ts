@@ -3,17 +3,25 @@ import { readValue } from "../../data/encoding/values.js";
 import type { Head, StoreMachine } from "../../data/machine/store-machine.js";
 import { type Transaction, timeOffsetKey } from "./transaction.js";
 
-/** Up to this lead over the cluster time, log time stands still until the two meet. */
+/** If log time is ahead of the cluster time by at most this, it pauses until that catches up. */
 const maxStandstillMs = 1_000;
-/** The speed of log time beyond that lead. Stopping it would suspend every timer. */
+/** If log time is further ahead, it runs at this speed. A long pause would suspend every timer. */
 const slewRate = 0.9;
-/** The clock is read once a second. A longer step may be a jump of a clock. */
+/**
+ * The most elapsed time that one update counts while log time is ahead. Updates happen about once a
+ * second or more, so a larger step suggests that a clock has jumped.
+ */
 const maxSlewStepMs = 2_000;
 
 /**
- * Returns the log time on any node. Log time follows the cluster time but never decreases. Entries,
- * tasks, batch records and idempotency keys use it. Handlers see the store time, which is the log
- * time minus the sum of all resets, so a reset rewrites none of those rows.
+ * Computes the log time on any node. The store uses three kinds of time:
+ * - Cluster time is what the clocks of a majority of the voters say. It can go backward.
+ * - Log time follows the cluster time plus an offset, but never decreases. Log entries and all
+ *   deadlines in system tables use it.
+ * - Store time is the log time minus that offset. Handlers see it as `context.now`.
+ *
+ * The offset is 0 until an operator resets the store time, after wrong clocks moved it far ahead. A
+ * reset only increases the offset, so no stored deadline has to be rewritten.
  */
 export class StoreClock {
   readonly #machine: StoreMachine;
@@ -22,11 +30,11 @@ export class StoreClock {
   /** The latest log time that this node has used, and the monotonic time of its last update. */
   #time = 0;
   #updatedAt = 0;
-  /** The target up to which `#time` has been slewed. */
+  /** The cluster time plus the offset, as of the last time that `#slew` counted its progress. */
   #slewedTo = 0;
   /** The last cluster time that was known. */
   #clusterTime: number | null = null;
-  /** The sum of all resets, as of `#head`. */
+  /** The log time minus the store time. Cached until the machine's head differs from `#head`. */
   #offsetMs = 0;
   #head: Head | null = null;
 
@@ -49,22 +57,24 @@ export class StoreClock {
   }
 
   /**
-   * Returns by how much the store time is ahead of the cluster time. Unlike {@link now}, it does
-   * not adopt the cluster time, so a wrong time that no call has seen leaves no trace.
+   * Returns how many milliseconds the store time is ahead of the cluster time. Unlike {@link now},
+   * it does not move the log time up to the cluster time. Monitoring alone therefore cannot make a
+   * brief forward jump of the clocks permanent.
    */
   measureLead(): number {
     try {
       const target = this.#update();
       return target === null ? 0 : this.#time - target;
     } catch {
-      // An engine that cannot read fails the next call or entry, which reports the cause.
+      // Ignore a failed engine read here. The next call or log entry hits it too, and reports it.
       return 0;
     }
   }
 
   /**
-   * Forgets a lead that only this node's queries have seen, so that a new leader does not commit
-   * it. A node that is cut off follows its own monotonic clock, which may be fast.
+   * Called on a new leader. If its log time is well ahead of the cluster time, goes back to the
+   * time of the last applied entry. A partitioned node follows its own clock, which may be fast,
+   * and must not commit that error to the log.
    */
   dropLocalLead(): void {
     if (this.measureLead() > maxStandstillMs) this.#time = this.#machine.head.time;
@@ -73,11 +83,12 @@ export class StoreClock {
   /** Sets the store time back to the cluster time. */
   reset(tx: Transaction): void {
     const offsetMs = Math.floor(tx.now - (this.#getClusterTime() ?? tx.now));
-    // The offset must change, because a follower may be ahead even if the leader is not.
+    // Always increase the offset. A changed offset makes every node discard its local log time, and
+    // a follower may be ahead even if the leader is not.
     tx.setTimeOffset(Math.max(offsetMs, tx.timeOffsetMs + 1));
   }
 
-  /** Returns the log time that corresponds to the cluster time. */
+  /** Updates `#time`. Returns its target, the cluster time plus the offset, or null if unknown. */
   #update(): number | null {
     const { head, rows } = this.#machine;
     const readOffset = () => (head.id === "" ? 0 : (readValue<number>(rows, timeOffsetKey) ?? 0));
@@ -96,11 +107,16 @@ export class StoreClock {
     return target;
   }
 
-  /** Follows the progress of the cluster time. On a fast local clock, the lead would grow. */
+  /**
+   * While `#time` is far ahead of `target`, advances it at `slewRate` so that the gap closes. It
+   * measures progress by the cluster time where possible, because with a fast local clock the gap
+   * could grow instead.
+   */
   #slew(target: number, elapsedMs: number): void {
     const progressMs = target - this.#slewedTo;
     const hasSteppedBack = progressMs < -maxStandstillMs;
-    // The cluster time makes up for a small correction before it counts as progress again.
+    // After a small backward correction, wait until the target passes its previous maximum, so that
+    // the same interval is not counted twice.
     if (progressMs <= 0 && !hasSteppedBack) return;
     this.#slewedTo = target;
     if (this.#time - target > maxStandstillMs)

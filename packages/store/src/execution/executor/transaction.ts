@@ -46,13 +46,17 @@ export interface Transaction extends ReadTransaction {
   readonly writes: readonly Write[];
   /** The encoded size of the writes. */
   readonly bytes: number;
-  /** Whether background work should leave the rest to its next transaction. */
+  /**
+   * Whether the writes are large enough that background work should continue in a new transaction.
+   */
   readonly isLarge: boolean;
-  /** By how much the writes change the size of the data. 0 if space cannot be short. */
+  /** By how much the writes change the data size. Always 0 without a quota or low disk space. */
   readonly growthBytes: number;
-  /** The part of that growth that {@link attemptIfSpace} allows in any case. */
+  /**
+   * The part of `growthBytes` from `ignoresQuota` commands, which {@link attemptIfSpace} ignores.
+   */
   exemptBytes: number;
-  /** A change is committed with the writes, so it needs at least one. */
+  /** The totals of the deduplication records. A change is lost unless a row is written too. */
   requests: RequestSummary;
   table<Value, K extends Key = string>(name: string, definition?: TableDefinition): Table<Value, K>;
   /**
@@ -61,8 +65,9 @@ export interface Transaction extends ReadTransaction {
    */
   attemptIfSpace<T>(work: () => T): T;
   /**
-   * If the writes so far have used the revision, gives later writes the next one. All of them still
-   * commit together, so that one row can record a whole batch of commands.
+   * Ends one command of a batch. If it wrote to a table of the application, later writes get the
+   * next revision. All revisions still commit atomically, with the row that records the batch's
+   * results.
    */
   endRevision(): void;
   /** Raises this transaction's revision. Call it before the first write. */
@@ -70,7 +75,10 @@ export interface Transaction extends ReadTransaction {
   setTimeOffset(offsetMs: number): void;
 }
 
-/** The lane of reserved commands. At the quota, it has its own allowance for small growth. */
+/**
+ * The executor's lane for commands with the option `reserved`. While the store is full, it has an
+ * extra allowance for slight growth, so that other commands cannot make keep-alives fail.
+ */
 export const reservedLane = "reservedCalls";
 
 const largeTransactionBytes = 128 * 1024;
@@ -182,7 +190,10 @@ export const createClosedError = (): StoreError =>
     "A context or table was used after its handler returned. Use it only synchronously, and do not keep it.",
   );
 
-/** Returns why the data must not grow by `stepBytes` after this transaction's `growthBytes`. */
+/**
+ * Returns why there is no space for `stepBytes` more data, or null if there is. `growthBytes` is
+ * how much the transaction had already grown the data before this step.
+ */
 export type GetNoSpaceReason = (growthBytes: number, stepBytes: number) => string | null;
 
 /** Writes directly to the overlay, and keeps an undo log. */
@@ -191,9 +202,13 @@ export class OverlayTransaction extends ReadView implements Transaction {
   bytes = 0;
   exemptBytes = 0;
   requests: RequestSummary = [0, 0];
-  /** Whether a timeout terminated a write halfway, which leaves the undo log incomplete. */
+  /**
+   * Set during `write()`. If it is still set afterwards, the watchdog of `Handlers.guard`
+   * terminated the handler in mid-write. The undo log is then incomplete, and the overlay must be
+   * rebuilt.
+   */
   isTorn = false;
-  /** For each write, the one that it hides in the overlay. */
+  /** The undo log: for each write, the pending write of the same key that it replaced, if any. */
   readonly #hidden: (Write | undefined)[] = [];
   /** The number of writes at the end of each revision. */
   readonly #revisionEnds: number[] = [];
@@ -203,7 +218,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
   /** For each write, the growth of the data up to and including it. */
   readonly #growth: number[] = [];
 
-  /** @param getNoSpaceReason - Null if space cannot be short. Growth is then not measured. */
+  /** @param getNoSpaceReason - Null without a quota or low disk space, to skip measuring growth. */
   constructor(
     overlay: Overlay,
     now: number,

@@ -17,23 +17,29 @@ export type Result = Packed | Failure;
 export interface Batch {
   /** With `time`, identifies the batch. Every retry has the same ID, time and calls. */
   readonly id: string;
-  /** The caller's estimate of the store time. The batch's record expires relative to it. */
+  /** The caller's estimate of the log time. The stored results expire relative to it. */
   readonly time: number;
   readonly calls: readonly Call[];
   /** Set if the calls are commands with the option `reserved`. */
   readonly isReserved?: boolean | undefined;
-  /** Set if an attempt to send these calls had no response, so they may have ended a node. */
+  /**
+   * Set on a retry after an attempt got no response. One of the calls may have crashed or blocked
+   * that node, so the next node runs them under `Handlers.guard`.
+   */
   readonly isSuspect?: boolean | undefined;
 }
 
 /** The response to a {@link Batch}. */
 export interface BatchResponse {
-  /** The store time. */
+  /** The leader's log time, which the caller uses to date its next batch. 0 for queries. */
   readonly time: number;
   /**
-   * The results of the first calls, at least one. The other calls will never run in this batch.
-   * Null if the store keeps no records for the batch's time, and therefore did not run it now.
-   * For queries, null if the node is busy with the caller's other bulk reads.
+   * The results of a prefix of the calls, at least one. The remaining calls did not run, and the
+   * caller sends them in a new batch.
+   *
+   * Null if this attempt ran nothing. For commands, the batch's time is outside the period in which
+   * the leader can detect duplicates. For queries, the node is busy with large responses to the
+   * same caller.
    */
   readonly results: readonly Result[] | null;
 }
@@ -42,14 +48,17 @@ export interface BatchResponse {
 export const editCommand = "$data.edit";
 
 export const maxBatchCalls = 256;
-/** Only a batch with a single call is larger. */
+/** The size limit of a batch. A single call that exceeds it is sent in a batch of its own. */
 export const maxBatchBytes: number = 256 * 1024;
 /**
- * Fits in a frame beside one value, however small `maxEntryBytes` is. A response ends with the
- * result that reaches this size.
+ * An RPC frame always has room for this many bytes in addition to one value of `maxEntryBytes`. The
+ * leader stops running a batch's commands once their results reach this size.
  */
 export const safeBatchBytes: number = 32 * 1024;
-/** From this size, the response to a batch of queries is a bulk read. */
+/**
+ * A response to queries of at least this size is a bulk read. Nodes limit the bulk reads per turn,
+ * and a client that receives one moves its queries to TCP.
+ */
 export const largeResponseBytes: number = 32 * 1024;
 export const maxIdempotencyKeyChars = 256;
 

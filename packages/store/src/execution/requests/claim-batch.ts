@@ -5,8 +5,12 @@ import type { Batch } from "./batch.js";
 import { type RunCommand, runBatch } from "./run-batch.js";
 
 /**
- * Records that one process is about to run a suspect batch. Commit it first: if the batch ends that
- * process too, no third one runs it. The claim is the record of another batch, and expires like it.
+ * Records that this process is about to retry a batch that may have crashed the previous leader.
+ * Commit `tx` before running the batch. If the batch crashes this process too, the next leader
+ * finds the claim and refuses the batch, so one bad command cannot take down every node.
+ *
+ * The claim is stored as the result of a dummy batch, to reuse the deduplication and expiry of
+ * those.
  * @param processId - A random number that identifies this process.
  * @returns false if another process has claimed the batch, or if it is too old to run.
  */
@@ -21,7 +25,7 @@ export function claimBatch(
   return results?.[0] === processId;
 }
 
-/** Takes the place of the handlers of a batch that another process has claimed. */
+/** Runs in place of each command of a batch that another process claimed but never committed. */
 export const refuseCommand: RunCommand = (_tx, name) => {
   throw new StoreError(
     "OCTOPII_UNAVAILABLE",

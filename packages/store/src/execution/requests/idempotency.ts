@@ -31,7 +31,8 @@ export function runWithKey(tx: Transaction, key: string, call: Call, run: () => 
     if (record !== undefined) getExpiries(tx).delete([record[0], key]);
     storeResult(tx, key, fingerprint, result);
   };
-  // A command that grew the data has passed the check, and a deletion must always succeed.
+  // Check the quota for the key's record only if the command left the data size unchanged. One that
+  // grew it has already passed the check, and one that shrank it must work in a full store.
   if (tx.growthBytes === before) tx.attemptIfSpace(store);
   else store();
   return result;
@@ -41,7 +42,7 @@ function storeResult(tx: Transaction, key: string, fingerprint: string, result: 
   const expiresAt = tx.now + keyRetentionMs;
   getRecords(tx).set(key, [expiresAt, fingerprint, result]);
   getExpiries(tx).set([expiresAt, key], true);
-  // Deleting more keys than are added lets a backlog shrink at any rate of commands.
+  // Delete two expired keys for each new one, so that cleanup keeps up with any rate of commands.
   deleteExpiredKeys(tx, 2);
 }
 
@@ -64,7 +65,7 @@ function getFingerprint([name, input]: Call): string {
   return createHash("sha256").update(`${name}\0`).update(encoded).digest("base64");
 }
 
-/** A caller that has restarted may build the same input in another order. */
+/** Sorts object keys recursively, so that a retry matches even if its properties are reordered. */
 function sortProperties(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sortProperties);
   if (Object(value) !== value || Object.getPrototypeOf(value) !== Object.prototype) return value;

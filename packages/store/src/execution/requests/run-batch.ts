@@ -23,16 +23,22 @@ export type RunCommand = (tx: Transaction, name: string, input: unknown) => unkn
 /** Returns the function that runs several calls of a command, if it has one. */
 export type FindRunAll = (name: string) => RunAll | undefined;
 
-/** How far a batch's time may be from the store time, and so how long its record is kept. */
+/**
+ * How long the results of a batch are kept to answer retries. A batch whose time is further than
+ * this from the leader's is not run.
+ */
 const recordRetentionMs = 120_000;
 /** Beyond this total size, the oldest records expire early. */
 const maxRecordBytes = 64 * 1024 * 1024;
-/** Slow handlers must not delay heartbeats. The caller sends the remaining commands again. */
+/**
+ * A batch stops after this long, so that slow handlers do not delay Raft heartbeats. The caller
+ * sends the remaining commands in a new batch.
+ */
 const maxRunMs = 20;
-/** The time limit is checked only between calls that do not run together. */
+/** The most calls passed to one `runAll`, during which `maxRunMs` cannot be checked. */
 const maxJointCalls = 64;
 const rowOverheadBytes = 64;
-/** More than the one record that a batch adds, so that a backlog shrinks. */
+/** How many old records each batch deletes while the records exceed `maxRecordBytes`. */
 const expiredRecordsPerBatch = 4;
 
 const recordsTable = "$requests";
@@ -45,9 +51,11 @@ export function findResponse(view: ReadTransaction, batch: Batch): BatchResponse
 }
 
 /**
- * Runs the commands of a batch at most once. One row records their results, in the same entry as
- * their writes. A batch without a record runs only if no record of its time has been deleted, so
- * safety depends on no clock.
+ * Runs the commands of a batch at most once. Their results are recorded in one row, in the same log
+ * entry as their writes, and a retry gets the recorded results.
+ *
+ * A missing record could also mean that it has expired. A batch is therefore refused unless it is
+ * newer than every deleted record. This prevents duplicates even if clocks are wrong.
  */
 export function runBatch(
   tx: Transaction,
@@ -71,7 +79,8 @@ export function runBatch(
       if (tx.requests[0] > maxRecordBytes) deleteExpiredRecords(tx, expiredRecordsPerBatch);
       return { time, results };
     });
-  // The record may not fit beside the writes. The first command then runs alone, or fails.
+  // The writes and the record together may exceed the size of a log entry. If so, roll back and run
+  // only the first command. If even that does not fit, record the error as its result.
   for (let calls = batch.calls; ; calls = calls.slice(0, 1)) {
     try {
       return record(() => runCalls(tx, calls, run, clock, findRunAll));
@@ -81,7 +90,7 @@ export function runBatch(
   }
 }
 
-/** Leaves out the original of an error, which cannot be stored. */
+/** Drops the original Error object from a failure, because only its encoded form can be stored. */
 const toRecorded = (result: Result): Result => (isFailure(result) ? [result[0]] : result);
 
 function runCalls(
@@ -94,7 +103,7 @@ function runCalls(
   const deadline = clock.now() + maxRunMs;
   const results: Result[] = [];
   let bytes = 0;
-  /** The calls before this index have been tried together. */
+  /** The end of the last group passed to `runAll`. If that failed, its calls run one by one. */
   let triedEnd = 0;
   while (results.length < calls.length) {
     const start = results.length;
@@ -108,7 +117,8 @@ function runCalls(
     try {
       next ??= [runCall(tx, call, run)];
     } catch (error) {
-      // The earlier commands may have used the space. This one gets a batch of its own.
+      // The earlier commands may have filled the log entry. Stop without a result for this one, so
+      // that the caller sends it again at the start of a new batch.
       if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) break;
       next = [[encodeError(error), error]];
     }
@@ -122,7 +132,10 @@ function runCalls(
   return results;
 }
 
-/** Returns the end of the calls from `start` on that have one name and no idempotency key. */
+/**
+ * Returns the end index of the consecutive calls from `start` that can share one `runAll`: they
+ * call the same command, and have no idempotency key.
+ */
 function findJointEnd(calls: readonly Call[], start: number): number {
   const [name] = calls[start] as Call;
   let end = start;
@@ -131,7 +144,10 @@ function findJointEnd(calls: readonly Call[], start: number): number {
   return end;
 }
 
-/** Returns undefined after a failure. Running each call alone then finds the one at fault. */
+/**
+ * Runs calls through `runAll`. On any error, rolls back and returns undefined. The caller then runs
+ * them one by one, so that only the faulty call fails.
+ */
 function tryTogether(tx: Transaction, calls: Call[], runAll: RunAll): Result[] | undefined {
   try {
     const inputs = calls.map((call) => unpack(call[1]));

@@ -15,7 +15,7 @@ interface WireError {
   readonly cause?: WireError;
 }
 
-/** A chain of causes can be cyclic. */
+/** Limits how deep a chain of causes is encoded, because it can be cyclic. */
 const maxCauses = 4;
 const maxMessageChars = 2048;
 const builtInErrors: Readonly<Record<string, ErrorConstructor>> = {

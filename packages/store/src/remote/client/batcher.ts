@@ -18,8 +18,9 @@ import {
 import { decodeError } from "../../execution/requests/wire-error.js";
 
 /**
- * Makes one attempt. An error's `outcome` is `failed` only if the batch can no longer run.
- * `TOO_LARGE` refers to the first call alone.
+ * Sends a batch once, without retrying. It may reject with the outcome `failed` only if this
+ * attempt did not run and never will. `TOO_LARGE` means that the first call is too large, not the
+ * batch.
  */
 export type SendBatch = (batch: Batch, timeoutMs: number) => Promise<BatchResponse>;
 
@@ -37,40 +38,49 @@ interface PendingCall {
   readonly stopListening: (() => void) | undefined;
 }
 
-/** Calls that share a deadline, from the turn in which they are made until they settle. */
+/**
+ * Calls that were made in the same turn with the same timeout. They are sent as one batch. If the
+ * response covers only some of them, the rest are sent as a new batch of the same group.
+ */
 interface Group {
   calls: PendingCall[];
-  /** The calls and bytes that the group counts against the limits until it ends. */
+  /** `count` and `bytes` are the group's share of the limits on pending calls, until it ends. */
   count: number;
   bytes: number;
   readonly deadline: number;
-  /** A later retry could still be in flight at the deadline, which makes `failed` `unknown`. */
+  /**
+   * A batch that is known not to have run is not retried after this time. The retry could be in
+   * flight at the deadline, and the caller would get the outcome `unknown` instead of `failed`.
+   */
   readonly lastRetryAt: number;
   timer: Timer | null;
   retryTimer: Timer | null;
-  /** Null until `calls` have been sent. */
+  /** The batch that retries must repeat unchanged. If null, the next attempt creates a new one. */
   batch: Batch | null;
   isSending: boolean;
   /** The history of the attempts to send `batch`. */
   retries: RetryState;
   /** The attempts that had no response, including those of the group's earlier batches. */
   lostAttempts: number;
-  /** Doubles when it expires, so that a slow batch can finish. */
+  /** The timeout of one attempt. It doubles after timing out, so that a slow batch can finish. */
   attemptTimeoutMs: number;
 }
 
 const maxPendingCalls = 100_000;
 const maxPendingBytes = 256 * 1024 * 1024;
 /**
- * Further batches wait here, so that one batcher's backlog cannot fill the RPC connection that it
- * shares with the others. The bytes are what the leader has in flight in the log, or for queries
- * the responses that a node has to queue.
+ * Limits on the batches in flight. Further ones wait in the batcher, so that they cannot fill the
+ * RPC connection that it shares with other batchers. A batch counts with the size of its calls or,
+ * for queries, the expected size of its response if that is larger.
  */
 const maxSendingBatches = 512;
 const maxSendingBytes = 4 * 1024 * 1024;
-/** The delay before a batch whose time the leader did not accept is sent with the store time. */
+/** If the leader refuses a batch's time, it is resent with a corrected time after this delay. */
 const correctedTimeDelayMs = 50;
-/** About one election. A node that has lost power closes no connections. */
+/**
+ * About the duration of an election. Attempts need their own timeout because a node that loses
+ * power does not close its connections, so the call would wait for its whole deadline.
+ */
 const firstAttemptTimeoutMs = 2_000;
 const maxRetryMarginMs = 250;
 
@@ -97,9 +107,9 @@ export class Batcher {
   #pendingBytes = 0;
   #sendingBatches = 0;
   #sendingBytes = 0;
-  /** The expected size of a response to queries. It rises at once and falls gradually. */
+  /** The expected size of a response to queries: the last size, or half the previous estimate. */
   #responseBytes = 0;
-  /** The store time minus the monotonic clock, as of the last response. */
+  /** The leader's log time minus the local monotonic clock, as of the last response. */
   #timeOffset: number;
   #isClosed = false;
 
@@ -188,7 +198,8 @@ export class Batcher {
 
   #sendWaiting(): void {
     for (const group of this.#waiting) {
-      // Two batches are in flight even with the largest responses, so both sides stay busy.
+      // Cap the estimate at half the limit, so that two batches can be in flight even with large
+      // responses. The node then prepares one response while the caller processes the other.
       const bytes = Math.max(group.bytes, Math.min(this.#responseBytes, this.#maxSendingBytes / 2));
       const isFull =
         this.#sendingBatches >= maxSendingBatches ||
@@ -225,7 +236,8 @@ export class Batcher {
         return this.#rejectFirst(group, error);
       if (delayMs === null) return this.#end(group, toStoreError(error, this.#getOutcome(group)));
       if (Object(error).outcome !== "failed") group.lostAttempts++;
-      // Queries commit nothing, so only their caller can bound the nodes that they end.
+      // A query that got no response twice may be crashing the nodes that run it. Unlike commands,
+      // queries leave no record from which nodes could detect that, so stop retrying here.
       if (this.#isReadOnly && group.lostAttempts > 1)
         return this.#end(group, createLostError(error));
       if (this.#isReadOnly && group.lostAttempts > 0) group.attemptTimeoutMs = Infinity;
@@ -243,7 +255,8 @@ export class Batcher {
   }
 
   #retry(group: Group, delayMs: number): void {
-    // A batch that cannot have run is replaced, which drops aborted calls and renews its time.
+    // If no attempt can have run, the retry needs no deduplication. Create a new batch then, with
+    // the current time and without the calls that were aborted meanwhile.
     if (!group.retries.mayHaveRun) group.batch = null;
     if (!group.retries.mayHaveRun && this.#clock.now() + delayMs > group.lastRetryAt) return;
     group.retryTimer = this.#scheduler.setTimer(delayMs, () => this.#enqueue(group));

@@ -5,9 +5,10 @@ import { inputLimitMethod } from "../rpc/protocol.js";
 const probeIntervalMs = 10_000;
 
 /**
- * A second client, which carries the queries over TCP once a response was large. QUIC needs a
- * system call for every 1,200 bytes, on the event loop that also serves the node's writes. No query
- * waits for the first dial, so a blocked TCP port only leaves the queries on the first client.
+ * A second client that sends queries over TCP, opened after the first large response. QUIC is
+ * costly for those: it needs a system call per 1,200 bytes, on the event loop that also serves the
+ * node's writes. The route connects in the background, and queries use the main client until it is
+ * ready, so a blocked TCP port does no harm.
  */
 export class BulkRoute {
   readonly client: Client;

@@ -29,7 +29,7 @@ export interface CallerOptions {
   readonly maxEntryBytes?: number | undefined;
 }
 
-/** The defaults of core. */
+/** The same default as in `@octopii/core`. */
 export const defaultRequestTimeoutMs = 10_000;
 
 const callRules = { timeoutMs: between(0, Number.MAX_SAFE_INTEGER), signal: aSignal };

@@ -82,11 +82,11 @@ export interface ConnectOptions extends ClientOptions, CertificateOptions {
   readonly credentials?: TlsCredentials;
   /** The protocols to dial. Default: `auto`, which prefers QUIC and falls back to TCP. */
   readonly transport?: TransportName;
-  /** As the option of a node, for this client's workers. */
+  /** Whether this client's workers store the error's stack with a dead letter. Default: true. */
   readonly recordStacks?: boolean;
 }
 
-/** Longer than any handler's name. */
+/** Names are truncated to this length. Handler names are shorter, so no valid name is affected. */
 const maxNameChars = 128;
 const maxCachedMethods = 1_024;
 
@@ -142,7 +142,9 @@ export function connect<D extends ModuleDefinition>(
   } as Store<D>;
 }
 
-/** A client's calls, by name. */
+/**
+ * The untyped client behind `connect` and `connectAdmin`. Handler names are passed as arguments.
+ */
 export interface Connection
   extends Pick<
     AdminClient,
@@ -164,7 +166,7 @@ export function openConnection(
   const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
   const system = { clock, scheduler, random };
   const opening = openClient(options, { ...system, ...pickGiven(dependencies) });
-  // Each call reports a failure to load the certificates.
+  // Avoid an unhandled rejection. If loading the certificates fails, each call reports the error.
   opening.catch(() => undefined);
   const { version = 1 } = options;
   const release = { version: version === "any" ? undefined : version, number: options.release };
@@ -260,7 +262,8 @@ function createSender(
     const isQuery = request.consistency !== undefined;
     const deadline = clock.now() + timeoutMs;
     try {
-      // A query is repeated only once, and the idle route may still lead to the node that was lost.
+      // A query that got no response has only one retry. The main client was idle while queries
+      // used TCP, and may still be connected to the dead node, so test it with a cheap call first.
       const needsProbe = bulk !== undefined && isQuery && request.isSuspect === true;
       if (needsProbe) nodeLimit = await fetchInputLimit(client, timeoutMs);
       if (!isSmall(calls)) {
@@ -282,13 +285,19 @@ function createSender(
   };
 }
 
-/** The batch has not been sent yet, so a failure leaves it `failed`. */
+/**
+ * Fetches the node's `maxEntryBytes`. This precedes sending the batch, so any error has the outcome
+ * `failed`.
+ */
 const fetchInputLimit = (client: Client, timeoutMs: number): Promise<number> =>
   client.call(inputLimitMethod, null, { timeoutMs, retry: false }).catch((error: unknown) => {
     throw toStoreError(toAttemptError(error), "failed");
   });
 
-/** The client does not know the names of the handlers, so every property is one. */
+/**
+ * Creates `commands`, `queries` or `live` as a Proxy that treats every property as a handler's
+ * name. A client has only the definition's type, so it cannot list the names at run time.
+ */
 function createCallers(call: (name: string, input: unknown, options: never) => unknown): object {
   const methods = new Map<string, unknown>();
   return new Proxy(Object.create(null), {
@@ -305,6 +314,9 @@ function createCallers(call: (name: string, input: unknown, options: never) => u
   });
 }
 
-/** A name that no handler can have must fail as unknown, and not make its batch unencodable. */
+/**
+ * Truncates a name and replaces unpaired surrogates. A malformed name then fails only its own call
+ * with `UNKNOWN_NAME`, instead of making the whole batch impossible to encode.
+ */
 const toEncodable = (name: string): string =>
   name.slice(0, maxNameChars).replace(/\p{Surrogate}/gu, "\ufffd");

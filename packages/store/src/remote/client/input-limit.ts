@@ -1,8 +1,9 @@
 import { type Call, getCallSize, getSize, safeBatchBytes } from "../../execution/requests/batch.js";
 import { createInputTooLargeError } from "./caller.js";
 
-// The nodes' `maxEntryBytes` may be below a client's. An oversized frame would reset the stream,
-// and fail every call in flight as `unknown`.
+// A node's `maxEntryBytes` may be lower than the client's, so the client checks large batches
+// against the node's limit. An oversized frame would reset the stream, and fail every call in
+// flight with the outcome `unknown`.
 
 /** Whether the calls fit in a frame, whatever the node's limit is. */
 export const isSmall = (calls: readonly Call[]): boolean =>

@@ -47,7 +47,8 @@ export function createRemoteFeed(
 }
 
 /**
- * Gives an error of the RPC layer, which a client passes on for a store's methods, a shared code.
+ * Converts an RPC error to one with a `CallErrorCode`, which the retry logic understands. Core's
+ * client does that only for its own methods, not for the store's.
  */
 export function toAttemptError(cause: unknown): unknown {
   if (!isRpcError(cause, "OCTOPII_RPC_UNIMPLEMENTED")) return toCallerError(cause);

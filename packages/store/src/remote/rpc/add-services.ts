@@ -1,9 +1,9 @@
 import type { RpcRouter } from "@octopii/rpc";
 
-/** Serves the store's methods beside the application's, whose router stays unchanged. */
+/** Returns a router that serves the store's methods and the application's. It modifies neither. */
 export function addServices(own: RpcRouter, application: RpcRouter | undefined): RpcRouter {
   if (application === undefined) return own;
-  // Core reports an invalid router.
+  // Pass an invalid router on unchanged, so that core's validation of the options reports it.
   if (typeof application?.find !== "function") return application;
   return {
     ...own,

@@ -2,9 +2,10 @@ import { type Codec, cborCodec } from "@octopii/rpc";
 import { asBuffer } from "../../data/encoding/rows.js";
 import { getSize, isFailure, type Result } from "../../execution/requests/batch.js";
 
-// A message is the length of its header (u32), the header in CBOR, and a list of values that are
-// already encoded. CBOR would check and copy each of them again. A value starts with its tag:
-// one of the constants, a number (f64), or bytes or an error (u32 length, bytes).
+// A message is the length of its header (u32), the header in CBOR, and a list of values. The values
+// are already encoded, and are kept out of the CBOR to avoid checking and copying them again.
+// Each value starts with a tag byte. Tags 0 to 3 are indexes into `constants`. `numberTag` is
+// followed by an f64, and `bytesTag` and `errorTag` by a length (u32) and that many bytes.
 const constants: readonly unknown[] = [undefined, null, false, true];
 const numberTag = 4;
 const bytesTag = 5;

@@ -44,16 +44,20 @@ export interface LocalStore {
   execute(batch: BatchRequest): Promise<BatchResponse>;
   /** Makes one attempt to catch up until reads have the given consistency. */
   barrier(consistency: Consistency, timeoutMs: number): Promise<unknown>;
-  /** Returns null if this node's code cannot serve the caller. Valid until the next `await`. */
+  /**
+   * Returns a function that runs queries, or null if this node's code cannot serve the caller. Use
+   * it synchronously, because the next applied entry can change the schema.
+   */
   getQueryRunner(caller: CallerRelease, isSuspect?: boolean): RunQuery | null;
 }
 
 /**
- * Once a response has this size, the remaining queries of its batch are sent again. Once the bulk
- * reads of a turn have it, other queries yield to the event loop, which also serves the writes.
+ * Limits both one response to queries and the total of the large responses in one event-loop turn.
+ * The caller resends the queries that did not fit in a response. Batches that exceed the total wait
+ * for the next turn, so that large reads cannot starve writes.
  */
 const maxQueryResponseBytes = 1024 * 1024;
-/** Queries that have run for this long count like a response of that size. */
+/** A batch of queries that runs for this long is treated as reaching `maxQueryResponseBytes`. */
 const maxQueryRunMs = 20;
 const maxLoggedEdits = 20;
 
@@ -65,7 +69,10 @@ export class Gateway {
   readonly #local: LocalStore;
   readonly #scheduler: Scheduler;
   readonly #clock: Clock;
-  /** The bulk reads of this turn. A reader is a connection, or undefined for this node. */
+  /**
+   * The large responses of the current turn: their total size, the connections that requested them
+   * (undefined for this node's own calls), and a promise that resolves in the next turn.
+   */
   #bulk: { bytes: number; readonly readers: Set<unknown>; readonly ended: Promise<void> } | null =
     null;
 
@@ -79,7 +86,7 @@ export class Gateway {
     this.#clock = clock;
     for (const method of [commandMethod, queryMethod])
       router.handle(method, (request, context) =>
-        // An error that names the cause must reach the client before its own deadline.
+        // Time out slightly before the client does, so that it receives an error with the cause.
         this.send(request, 0.9 * context.remainingMs(), context).catch(toErrorReply),
       );
     router.handle(inputLimitMethod, () => local.maxEntryBytes);
@@ -137,8 +144,9 @@ export class Gateway {
     return fromReply(
       await cluster.runOnLeader(method, request, runHere, {
         ...options,
-        // A caller repeats a query that had no response only once, and a deploy may move the
-        // leadership twice in a row. A query therefore waits for the old leader's response.
+        // With `idempotent`, core abandons a forwarded call when the leader changes. Queries wait
+        // for the old leader's response instead: their caller retries only one lost attempt, and a
+        // deploy can move the leadership twice in a row.
         idempotent: request.consistency === undefined,
         reserved: request.isReserved === true,
       }),
@@ -154,9 +162,11 @@ export class Gateway {
     await this.#local.barrier(consistency, timeoutMs);
     while (this.#bulk !== null && this.#bulk.bytes >= maxQueryResponseBytes) {
       const { readers, ended } = this.#bulk;
-      // Every batch waits, or this node's own caller would resend its batch within the same turn.
+      // Wait even if the batch is then refused. A caller in this process resends at once, and would
+      // otherwise loop without ever yielding to the event loop.
       await ended;
-      // A reader's backlog stays with it. Here, it would be answered faster than it can be sent.
+      // If this connection just got a large response, make it resend the batch. Queuing its batches
+      // here would produce responses faster than the connection can carry them.
       if (readers.has(context?.connection)) return { time: 0, results: null };
     }
     const run = this.#local.getQueryRunner(release, isSuspect);
@@ -205,7 +215,7 @@ export class Gateway {
   }
 }
 
-/** Returns what the audit record says about an operator's edits. It has no values. */
+/** Summarizes an operator's edits for the audit log: tables and keys, but never the values. */
 function describeEdits(input: Packed): object {
   const edits = [unpack(input)].flat();
   const rows = edits.slice(0, maxLoggedEdits).map((edit) => {

@@ -27,7 +27,10 @@ export interface BatchRequest extends Batch {
 /** A response, or the encoded error of the whole batch. */
 export type BatchReply = BatchResponse | Uint8Array;
 
-/** The permission depends on the method, so a batch of the other kind is malformed. */
+/**
+ * Defines the method for commands or for queries. Its decoder rejects a batch of the other kind.
+ * Permissions are checked per method, so a read-only client could otherwise send commands.
+ */
 const defineBatchMethod = (name: string, isQuery: boolean): Method<BatchRequest, BatchReply> =>
   defineMethod(`octopii-store.v1.${name}`, {
     request: { encode: encodeRequest, decode: (message) => decodeRequest(message, isQuery) },
@@ -52,13 +55,13 @@ export const mayEditMethod: Method<null, boolean> = defineMethod("octopii-store.
   response: cborCodec<boolean>(),
 });
 
-/** Returns the totals of every member's handlers. */
+/** Returns the call statistics of all members. The receiving node collects them. */
 export const handlerStatsMethod: Method<null, HandlerStats> = defineMethod(
   "octopii-store.v1.handler-stats",
   { request: cborCodec<null>(), response: cborCodec<HandlerStats>() },
 );
 
-/** Returns the totals of the node's own handlers. */
+/** Returns the call statistics of the receiving node only. */
 export const handlerTotalsMethod: Method<null, HandlerTotals[]> = defineMethod(
   "octopii-store.v1.handler-totals",
   { request: cborCodec<null>(), response: cborCodec<HandlerTotals[]>() },
@@ -87,7 +90,10 @@ export function fromReply<Response>(reply: Response | Uint8Array): Response {
   return reply;
 }
 
-/** The header lists a call's name only where it differs from the previous call's. */
+/**
+ * The handler names and idempotency keys in a request's header. A call has a label only if it has a
+ * key or its name differs from the previous call's.
+ */
 type Labels = [index: number, name: string, idempotencyKey?: string][];
 
 function encodeRequest(request: BatchRequest): Uint8Array {
@@ -97,7 +103,7 @@ function encodeRequest(request: BatchRequest): Uint8Array {
     if (key !== undefined) labels.push([index, name, key]);
     else if (name !== labels.at(-1)?.[1]) labels.push([index, name]);
   }
-  // Every call pays for decoding the header, so it has no names, and ends at its last value.
+  // The header is an array without trailing undefined values, which decodes faster than an object.
   const header: unknown[] = [id, time, labels, release.version, store, release.number];
   header.push(release.fingerprint, consistency, isReserved || undefined, isSuspect || undefined);
   while (header.at(-1) === undefined) header.pop();

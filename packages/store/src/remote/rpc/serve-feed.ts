@@ -14,7 +14,7 @@ import { checkStoreName, toErrorReply } from "./protocol.js";
 /** A command on the wire. One that opens a watch names the store that the caller expects. */
 export type WatchRequest = FeedCommand & { readonly store?: string | undefined };
 
-/** Carries a client's watches or live queries. Bytes are an error, which ends the stream. */
+/** Carries a client's watches or live queries. A Uint8Array response is an encoded, final error. */
 export const watchMethod: StreamMethod<WatchRequest, FeedMessage | Uint8Array> = defineStream(
   "octopii-store.v1.watch",
   {
@@ -39,7 +39,8 @@ export function serveFeed(
   router.handleStream(watchMethod, async function* (requests, { peer, signal }) {
     try {
       for await (const message of open(accept(requests), signal)) {
-        // A watch can outlive the caller's permission.
+        // Check before every message, because the permission can be revoked while the stream is
+        // open.
         cluster.checkPermission(peer, "query");
         yield message.type === "error"
           ? { ...message, error: encodeError(message.error) }
