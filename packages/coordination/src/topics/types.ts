@@ -30,6 +30,7 @@ export interface TopicMessage<Value> {
 
 /** Where to start. Give at most one of the three. Default: the oldest retained message. */
 export interface TopicStart {
+  /** Starts at this offset. */
   readonly from?: number | undefined;
   /** Starts after this message. Rejects with `OFFSET_LOST` if restoring a backup has lost it. */
   readonly after?: { readonly offset: number; readonly time: number } | undefined;

@@ -56,7 +56,7 @@ export const announceMethod: Method<CodeReport, boolean> = defineMethod(
 const pollMs = 500;
 const transferTimeoutMs = 3_000;
 /** Polls before reporting `SCHEMA_MISMATCH`, so that a brief outage of a voter fails no calls. */
-const maxQuietPolls = 4;
+const minPollsBeforeMismatch = 4;
 /** The delay before retrying a leadership transfer, because each attempt suspends commands. */
 const transferBackoffMs = 5_000;
 /** After this many handovers to a release that keeps losing the leadership, older code keeps it. */
@@ -74,14 +74,14 @@ export class SchemaMigrator {
   readonly #version: number;
   #migratesFrom: number;
   /** The last error of a migration on this node. Cleared when the node serves as the leader. */
-  #failure: StoreError | null = null;
+  #migrationError: StoreError | null = null;
   /** The error that callers get while this leader cannot serve without an operator's help. */
-  #problem: StoreError | null = null;
+  #blockingError: StoreError | null = null;
   #transfers = 0;
   readonly #announcer: Announcer;
   /** Aborted unless this node serves as the leader. */
   #leading = AbortSignal.abort();
-  #isReviewing = false;
+  #isHandingOver = false;
   #hasCaughtUp = false;
   #isClosing = false;
   #reportedRelease: string | null = null;
@@ -128,7 +128,7 @@ export class SchemaMigrator {
    * `UNAVAILABLE`; the other errors need an operator.
    */
   explain(): StoreError | null {
-    if (this.#problem !== null || this.isMatching) return this.#problem;
+    if (this.#blockingError !== null || this.isMatching) return this.#blockingError;
     const message = `The store is waiting for a migration, or for a leader whose code matches the stored schema. This node runs version ${this.#version}.`;
     return new StoreError("OCTOPII_UNAVAILABLE", message);
   }
@@ -149,7 +149,9 @@ export class SchemaMigrator {
       for (let polls = 0; !signal.aborted; polls++) {
         // Read the schema in a transaction. A new leader may not have applied all earlier entries,
         // and the executor runs a transaction again if it read an outdated state.
-        const stored = await executor.submit((tx) => this.#claim(tx) ?? { result: onMatch(tx) });
+        const stored = await executor.submit(
+          (tx) => this.#recordLeaderIfMatching(tx) ?? { result: onMatch(tx) },
+        );
         if ("result" in stored) return stored.result;
         const reports = await this.#poll(signal);
         const leaders = this.#choose(stored, reports);
@@ -157,21 +159,21 @@ export class SchemaMigrator {
           if (await this.#migrate(signal)) continue;
           // Fail calls only if this node (`reports[0]`) had failed before and was chosen again.
           // After its first failure, the next poll may find another node that can serve.
-          if (reports[0]?.hasFailed) this.#problem = this.#failure;
+          if (reports[0]?.hasFailed) this.#blockingError = this.#migrationError;
         } else if (leaders.length > 0) await this.#transfer(leaders, signal);
-        else if (polls >= maxQuietPolls) this.#reportMismatch(stored, reports);
+        else if (polls >= minPollsBeforeMismatch) this.#reportMismatch(stored, reports);
         await this.#sleep(signal);
       }
       return null;
     } finally {
-      this.#problem = null;
+      this.#blockingError = null;
     }
   }
 
   /** Accepts announcements until `signal` aborts. */
   lead(signal: AbortSignal): void {
     const { engine, release, scheduler } = this.#dependencies;
-    this.#failure = null;
+    this.#migrationError = null;
     this.#hasCaughtUp = true;
     this.#leading = signal;
     if (engine.readIfIntact(() => getHandovers(readReleases(engine), release)))
@@ -196,12 +198,12 @@ export class SchemaMigrator {
     if (getHandovers(readReleases(engine), report) === undefined)
       await executor.submit((tx) => addRelease(tx, report, release));
     if (!isNewer(report, release, engine)) return true;
-    if (this.#isReviewing || report.hasFailed) return false;
-    this.#isReviewing = true;
+    if (this.#isHandingOver || report.hasFailed) return false;
+    this.#isHandingOver = true;
     try {
       if (await this.#handOver(signal)) await sleep(scheduler, transferBackoffMs, signal);
     } finally {
-      this.#isReviewing = false;
+      this.#isHandingOver = false;
     }
     return false;
   }
@@ -246,7 +248,7 @@ export class SchemaMigrator {
    * If the store is new or its schema matches this code, records this release as the leader's and
    * returns null. Otherwise returns the stored schema.
    */
-  #claim(tx: Transaction): StoredSchema | null {
+  #recordLeaderIfMatching(tx: Transaction): StoredSchema | null {
     const { release, definition } = this.#dependencies;
     const stored = getSchema(tx);
     if (stored !== undefined && !isMatching(stored, this.#version)) return stored;
@@ -267,7 +269,7 @@ export class SchemaMigrator {
   /** Runs the remaining steps, and returns false if one throws. */
   async #migrate(signal: AbortSignal): Promise<boolean> {
     const { executor, logger } = this.#dependencies;
-    if (this.#failure === null) logger.info({ version: this.#version }, "Migration started");
+    if (this.#migrationError === null) logger.info({ version: this.#version }, "Migration started");
     let run: MigrationRun | undefined;
     while (!signal.aborted) {
       const result = await executor.submit((tx) => this.#step(tx, run));
@@ -277,11 +279,11 @@ export class SchemaMigrator {
       }
       if (result === "done") logger.info({ version: this.#version }, "Migration finished");
       if (result === "done") break;
-      if (result === "more") this.#problem = null;
+      if (result === "more") this.#blockingError = null;
       else {
-        if (result.message !== this.#failure?.message)
+        if (result.message !== this.#migrationError?.message)
           logger.error({ error: result }, "Migration failed");
-        this.#failure = result;
+        this.#migrationError = result;
         return false;
       }
     }
@@ -323,7 +325,7 @@ export class SchemaMigrator {
       ...release,
       id: cluster.id,
       migratesFrom: this.#migratesFrom,
-      hasFailed: this.#failure !== null,
+      hasFailed: this.#migrationError !== null,
       isReady: this.#hasCaughtUp && !this.#isClosing && !isRecovering && halted === null,
     };
   }
@@ -355,7 +357,7 @@ export class SchemaMigrator {
     if (signal.aborted) return;
     // Rotate through the candidates, because a transfer to one that lags far behind keeps failing.
     const { id, version, fingerprint } = leaders[this.#transfers++ % leaders.length] as CodeReport;
-    this.#problem = null;
+    this.#blockingError = null;
     logger.info(
       { target: id, version, release: fingerprint },
       "Transferring leadership to another release",
@@ -375,10 +377,10 @@ export class SchemaMigrator {
       .join(", ");
     const state = stored.cursor === undefined ? "" : `, partly migrated to ${stored.version + 1}`;
     const message = `No reachable voter can use the stored data, which has schema version ${stored.version}${state}: ${versions}. ${getRemedy(stored, reports)}`;
-    if (message === this.#problem?.message) return;
+    if (message === this.#blockingError?.message) return;
     const details = { storedVersion: stored.version };
-    this.#problem = new StoreError("OCTOPII_STORE_SCHEMA_MISMATCH", message, { details });
-    this.#dependencies.logger.error({ error: this.#problem }, "Schema version mismatch");
+    this.#blockingError = new StoreError("OCTOPII_STORE_SCHEMA_MISMATCH", message, { details });
+    this.#dependencies.logger.error({ error: this.#blockingError }, "Schema version mismatch");
   }
 
   #sleep(signal: AbortSignal): Promise<void> {

@@ -13,7 +13,7 @@ const scrubRowOverheadBytes = 128;
  * The minimum number of `scrub` calls between the starts of two passes. Without it, a small store
  * would be read in full on every call.
  */
-const callsPerPass = 20;
+const minCallsPerPass = 20;
 
 /** Returns 0 for a row that does not exist. */
 export const hashRow = (key: string, value: Uint8Array | undefined): number =>
@@ -173,7 +173,7 @@ export class CheckedRows implements EngineReader {
     if (!this.isOpen || !this.isReadable) return;
     if (this.#scrubbedTo === "") {
       if (this.#callsUntilPass > 0) return;
-      this.#callsUntilPass = callsPerPass;
+      this.#callsUntilPass = minCallsPerPass;
     }
     let bytes = 0;
     try {

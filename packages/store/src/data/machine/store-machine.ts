@@ -101,7 +101,7 @@ export class StoreMachine implements StateMachine {
     if (persistence === undefined) return;
     this.persistence = {
       open: async (directory, logger) =>
-        this.#resume(await persistence.open(directory, logger), logger),
+        this.#verifyCheckpoint(await persistence.open(directory, logger), logger),
       persist: (checkpoint) =>
         persistence.persist(checkpoint.length === 0 ? checkpoint : this.#seal(checkpoint)),
       close: () => {
@@ -231,7 +231,7 @@ export class StoreMachine implements StateMachine {
    * Verifies a newly opened engine against the values that `#seal` appended, and loads the head.
    * Returns core's part of the checkpoint, or `invalidCheckpoint` if the rows do not match.
    */
-  #resume(stored: Uint8Array | null, logger: Logger | undefined): Uint8Array | null {
+  #verifyCheckpoint(stored: Uint8Array | null, logger: Logger | undefined): Uint8Array | null {
     const { rows } = this;
     this.#catalog = null;
     this.#head = createEmptyHead();

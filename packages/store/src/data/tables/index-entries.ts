@@ -86,7 +86,8 @@ export function encodeValues(
 ): string {
   let encoded = getEntryPrefix(index.id);
   for (const [position, value] of values.entries()) {
-    if (typeof value === "string" && value.length > maxKeyBytes) throw tooLarge(table, index);
+    if (typeof value === "string" && value.length > maxKeyBytes)
+      throw createTooLargeError(table, index);
     const part = encodeIndexValue(table, value as IndexValue);
     if (part === null) {
       const message = `Index ${index.name} of table ${table} got ${formatValue(value)} for the field ${index.fields[position]}. Use a well-formed string, a number other than NaN, a boolean, a date or null.`;
@@ -94,7 +95,7 @@ export function encodeValues(
     }
     encoded += part;
   }
-  if (encoded.length > maxKeyBytes) throw tooLarge(table, index);
+  if (encoded.length > maxKeyBytes) throw createTooLargeError(table, index);
   return encoded;
 }
 
@@ -130,7 +131,7 @@ export function toIndexEntry(
   try {
     const suffix = isExclusive(index, values) ? "" : toPointer(table, rowKey);
     const key = encodeValues(table, index, values) + suffix;
-    return key.length > maxKeyBytes ? tooLarge(table, index) : { key, values };
+    return key.length > maxKeyBytes ? createTooLargeError(table, index) : { key, values };
   } catch (error) {
     if (isStoreError(error)) return error;
     throw error;
@@ -174,10 +175,11 @@ export function findProblem(
   if (stored === undefined || getExpiry(stored) <= access.now) return null;
   const key = decodeKey(rowKey);
   const entry = toIndexEntry(table, index, rowKey, decodeStored(stored));
-  if (entry instanceof Error) return { key, message: `Row ${show(rowKey)}: ${entry.message}` };
+  if (entry instanceof Error)
+    return { key, message: `Row ${formatRowKey(rowKey)}: ${entry.message}` };
   const owner = findOwner(access, table, entry.key);
   if (owner === undefined || owner === rowKey || !isPresent(access, owner)) return null;
-  const message = `Row ${show(rowKey)} has the same values as row ${show(owner)}.`;
+  const message = `Row ${formatRowKey(rowKey)} has the same values as row ${formatRowKey(owner)}.`;
   return { key, duplicateOf: decodeKey(owner), message };
 }
 
@@ -193,9 +195,9 @@ export function getIndexStatus(access: RowAccess, table: string, index: StoredIn
   return { state, scannedRows: progress?.scannedRows ?? 0, problems };
 }
 
-const show = (rowKey: string): string => JSON.stringify(decodeKey(rowKey));
+const formatRowKey = (rowKey: string): string => JSON.stringify(decodeKey(rowKey));
 
-const tooLarge = (table: string, { name }: StoredIndex): StoreError =>
+const createTooLargeError = (table: string, { name }: StoredIndex): StoreError =>
   new StoreError(
     "OCTOPII_TOO_LARGE",
     `An entry of index ${name} of table ${table} exceeds ${maxKeyBytes} bytes, including the row's key. Index a shorter field, such as a hash.`,

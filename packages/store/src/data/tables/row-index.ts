@@ -32,7 +32,7 @@ export class RowIndex<Value, K extends Key>
       return this.range({ prefix: values, limit: 1 })[0];
     const rowKey = findOwner(this.access, this.table, entryKey);
     const stored = rowKey === undefined ? undefined : this.access.reader.get(rowKey, true);
-    return this.admit(stored, true) ? decodeEntry(rowKey as string, stored) : undefined;
+    return this.recordRead(stored, true) ? decodeEntry(rowKey as string, stored) : undefined;
   }
 
   status(): IndexStatus {

@@ -150,7 +150,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
    * whether the row exists and has not expired.
    * @throws {StoreError} `TOO_LARGE` if earlier reads have reached the handler's limit.
    */
-  protected admit(stored: Uint8Array | undefined, isDecoded: boolean): stored is Uint8Array {
+  protected recordRead(stored: Uint8Array | undefined, isDecoded: boolean): stored is Uint8Array {
     const { access } = this;
     if (access.rowsLeft <= 0) throw this.#createReadError();
     const expiresAt = stored === undefined ? 0 : getExpiry(stored);
@@ -199,7 +199,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
         const message = `An index of table ${this.table} lists the missing row ${JSON.stringify(decodeKey(rowKey))}. Remove the index and add it again, and report this bug.`;
         throw new StoreError("OCTOPII_INTERNAL", message);
       }
-      if (!this.admit(stored, isDecoded)) continue;
+      if (!this.recordRead(stored, isDecoded)) continue;
       if (visit(rowKey, stored, position) === true || --left === 0) break;
     }
     // Charge for the uncommitted deletions that the scan stepped over. A loop that repeatedly finds
@@ -225,10 +225,10 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     // A tuple bound stands for every position that starts with its elements.
     const after = (bound: unknown) =>
       this.encodeBound(bound) + (Array.isArray(bound) ? endOfKeys : "\0");
-    if (gte !== undefined) raise(span, this.encodeBound(gte));
-    if (gt !== undefined) raise(span, after(gt));
-    if (lt !== undefined) lower(span, this.encodeBound(lt));
-    if (lte !== undefined) lower(span, after(lte));
+    if (gte !== undefined) raiseStart(span, this.encodeBound(gte));
+    if (gt !== undefined) raiseStart(span, after(gt));
+    if (lt !== undefined) lowerEnd(span, this.encodeBound(lt));
+    if (lte !== undefined) lowerEnd(span, after(lte));
     return cursor === undefined ? span : skipThrough(span, this.decodeCursor(cursor));
   }
 
@@ -245,18 +245,18 @@ export const decodeEntry = <Value, K extends Key>(
   stored: Uint8Array,
 ): Entry<Value, K> => ({ key: decodeKey(rowKey) as K, value: decodeStored(stored) as Value });
 
-function raise(span: Span, from: string): void {
+function raiseStart(span: Span, from: string): void {
   if (from > span.from) span.from = from;
 }
 
-function lower(span: Span, to: string): void {
+function lowerEnd(span: Span, to: string): void {
   if (to < span.to) span.to = to;
 }
 
 /** Narrows `span` in place to what follows `position` in the direction of the scan. */
 function skipThrough(span: Span, position: string): Span {
-  if (span.reverse) lower(span, position);
+  if (span.reverse) lowerEnd(span, position);
   // Appending a zero byte gives the lowest position above a given one.
-  else raise(span, `${position}\0`);
+  else raiseStart(span, `${position}\0`);
   return span;
 }

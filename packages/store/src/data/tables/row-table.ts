@@ -37,12 +37,14 @@ export class RowTable<Value, K extends Key>
 
   get(key: K): Value | undefined {
     const stored = this.access.reader.get(encodeKey(this.table, key), true);
-    return this.admit(stored, true) ? (decodeStored(stored) as Value) : undefined;
+    return this.recordRead(stored, true) ? (decodeStored(stored) as Value) : undefined;
   }
 
   getExpiry(key: K): number | undefined {
     const stored = this.access.reader.get(encodeKey(this.table, key), true);
-    return this.admit(stored, false) ? getExpiry(stored) - this.access.timeOffsetMs : undefined;
+    return this.recordRead(stored, false)
+      ? getExpiry(stored) - this.access.timeOffsetMs
+      : undefined;
   }
 
   set(key: K, value: Value, options?: ExpiryOptions): void {
@@ -66,7 +68,7 @@ export class RowTable<Value, K extends Key>
     checkArgument("expire()", "ttlMs", ttlMs, aTtl);
     const rowKey = encodeKey(table, key);
     const stored = access.reader.get(rowKey);
-    if (!this.admit(stored, false)) return false;
+    if (!this.recordRead(stored, false)) return false;
     writeRow(access, table, rowKey, withoutExpiry(stored), access.now + Math.ceil(ttlMs));
     return true;
   }
@@ -74,7 +76,7 @@ export class RowTable<Value, K extends Key>
   delete(key: K): boolean {
     const rowKey = encodeKey(this.table, key);
     const stored = this.access.reader.get(rowKey, true);
-    const isPresent = this.admit(stored, false);
+    const isPresent = this.recordRead(stored, false);
     if (stored !== undefined) writeRow(this.access, this.table, rowKey, undefined);
     return isPresent;
   }

@@ -43,8 +43,8 @@ export function writeRow(
   value: Uint8Array | undefined,
   expiresAt?: number,
 ): void {
-  const described = table[0] === "$" ? undefined : access.catalog.tables.get(table);
-  if (described === undefined && (expiresAt ?? Infinity) === Infinity)
+  const storedTable = table[0] === "$" ? undefined : access.catalog.tables.get(table);
+  if (storedTable === undefined && (expiresAt ?? Infinity) === Infinity)
     return access.write(rowKey, value);
   access.attempt(() => {
     const previous = access.reader.get(rowKey);
@@ -55,15 +55,15 @@ export function writeRow(
       access.write(getExpiryKey(table, rowKey, oldExpiry), undefined);
     if (oldExpiry !== newExpiry && newExpiry < Infinity) {
       access.write(getExpiryKey(table, rowKey, newExpiry), present);
-      if (described?.hasExpiry !== true)
+      if (storedTable?.hasExpiry !== true)
         updateCatalog(access, (catalog) => {
           addTable(catalog, table).hasExpiry = true;
         });
     }
-    if (described !== undefined && described.indexes.length > 0) {
+    if (storedTable !== undefined && storedTable.indexes.length > 0) {
       // Index the decoded bytes, not the handler's object, whose getters could return other values.
       const [before, after] = [previous && decodeStored(previous), value && decodeValue(value)];
-      for (const index of described.indexes)
+      for (const index of storedTable.indexes)
         updateIndex(access, table, index, rowKey, before, after);
     }
     access.write(rowKey, value && withExpiry(value, newExpiry));

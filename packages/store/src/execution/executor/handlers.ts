@@ -42,7 +42,7 @@ export interface GuardDependencies {
 export type RunAll = (tx: Transaction, inputs: readonly unknown[]) => number[];
 
 /** A command or a query of the definition. `subject` names it in errors. */
-interface Counted<Context> {
+interface CountedHandler<Context> {
   readonly handler: Handler<Context>;
   readonly subject: string;
   readonly counter: CallCounter;
@@ -56,8 +56,8 @@ const transactionOf = Symbol("transaction");
 
 /** Calls the application's handlers. Every method throws only a StoreError or a StoreRejection. */
 export class Handlers {
-  readonly #commands: ReadonlyMap<string, Counted<CommandContext>>;
-  readonly #queries: ReadonlyMap<string, Counted<QueryContext>>;
+  readonly #commands: ReadonlyMap<string, CountedHandler<CommandContext>>;
+  readonly #queries: ReadonlyMap<string, CountedHandler<QueryContext>>;
   readonly #features: ContextFeatures;
   readonly #dependencies: GuardDependencies;
   /**
@@ -67,7 +67,7 @@ export class Handlers {
    */
   readonly #mayBeAsync = new Map<object, boolean>();
   #isGuarding = false;
-  #isGuardingAll = false;
+  #isGuardingQueries = false;
   readonly #database: DatabaseClass;
   /** The class of `context.db` without table schemas, for migrations to intermediate versions. */
   readonly #uncheckedDatabase: DatabaseClass;
@@ -110,11 +110,11 @@ export class Handlers {
   guardQueries(work: () => void): void {
     const promises: Promise<unknown>[] = [];
     const stop = onPromiseCreated((promise) => void promises.push(promise));
-    this.#isGuardingAll = true;
+    this.#isGuardingQueries = true;
     try {
       runDetached(this.#dependencies.runContained, work, 2 * maxGuardedMs);
     } finally {
-      this.#isGuardingAll = false;
+      this.#isGuardingQueries = false;
       stop();
       // That work fails on its closed context, which must not end the process.
       for (const promise of promises) promise.catch(() => undefined);
@@ -263,7 +263,9 @@ export class Handlers {
     try {
       // `guardQueries` has already left the caller's async context. Do not enter another inside it:
       // a timeout would skip the exit from that context, and corrupt Node's async context stack.
-      const result = this.#isGuardingAll ? call(subject, run) : runDetached(call, subject, checked);
+      const result = this.#isGuardingQueries
+        ? call(subject, run)
+        : runDetached(call, subject, checked);
       // The handler called reject(), but neither returned nor threw the rejection.
       if (rejection !== undefined) throw rejection;
       return result;
@@ -316,7 +318,7 @@ export class Handlers {
 function addCounters<Context>(
   kind: HandlerTotals["kind"],
   handlers: Readonly<Record<string, Handler<Context>>>,
-): Map<string, Counted<Context>> {
+): Map<string, CountedHandler<Context>> {
   const title = kind === "command" ? "Command" : "Query";
   return new Map(
     Object.entries(handlers).map(([name, handler]) => [

@@ -23,7 +23,7 @@ export class Overlay implements EngineReader, RowSource {
    * The pending writes of a table in key order, for range scans. A table gets its tree on its first
    * scan, so that tables that are only accessed by key avoid the cost of sorting.
    */
-  readonly #indexes: { readonly prefix: string; readonly tree: Tree<Write> }[] = [];
+  readonly #sortedWrites: { readonly prefix: string; readonly tree: Tree<Write> }[] = [];
 
   readonly #source: RowSource;
   #pendingCatalog: { readonly write: Write; readonly catalog: Catalog } | undefined;
@@ -89,7 +89,7 @@ export class Overlay implements EngineReader, RowSource {
   add(write: Write): Write | undefined {
     const hidden = this.#writes.get(write.key);
     this.#writes.set(write.key, write);
-    this.#findIndex(write.key)?.set(write.key, write);
+    this.#findTree(write.key)?.set(write.key, write);
     return hidden;
   }
 
@@ -97,28 +97,28 @@ export class Overlay implements EngineReader, RowSource {
   remove(write: Write): void {
     if (this.#writes.get(write.key) !== write) return;
     this.#writes.delete(write.key);
-    this.#findIndex(write.key)?.delete(write.key);
+    this.#findTree(write.key)?.delete(write.key);
   }
 
   clear(): void {
     this.#writes.clear();
-    for (const { tree } of this.#indexes) tree.clear();
+    for (const { tree } of this.#sortedWrites) tree.clear();
   }
 
   #scanWrites(from: string, to: string, reverse: boolean): Generator<[string, Write], void, void> {
-    return scanTree(this.#findIndex(from) ?? this.#createIndex(from), from, to, reverse);
+    return scanTree(this.#findTree(from) ?? this.#createTree(from), from, to, reverse);
   }
 
-  #findIndex(key: string): Tree<Write> | undefined {
-    for (const { prefix, tree } of this.#indexes) if (key.startsWith(prefix)) return tree;
+  #findTree(key: string): Tree<Write> | undefined {
+    for (const { prefix, tree } of this.#sortedWrites) if (key.startsWith(prefix)) return tree;
     return undefined;
   }
 
-  #createIndex(rowKey: string): Tree<Write> {
+  #createTree(rowKey: string): Tree<Write> {
     const [prefix] = getPrefixRange(getTableName(rowKey));
     const tree = createTree<Write>();
     for (const [key, write] of this.#writes) if (key.startsWith(prefix)) tree.set(key, write);
-    this.#indexes.push({ prefix, tree });
+    this.#sortedWrites.push({ prefix, tree });
     return tree;
   }
 }

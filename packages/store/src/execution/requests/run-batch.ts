@@ -36,7 +36,7 @@ const maxRecordBytes = 64 * 1024 * 1024;
  */
 const maxRunMs = 20;
 /** The most calls passed to one `runAll`, during which `maxRunMs` cannot be checked. */
-const maxJointCalls = 64;
+const maxRunAllCalls = 64;
 const rowOverheadBytes = 64;
 /** How many old records each batch deletes while the records exceed `maxRecordBytes`. */
 const expiredRecordsPerBatch = 4;
@@ -111,8 +111,8 @@ function runCalls(
     const runAll = start < triedEnd ? undefined : findRunAll?.(call[0]);
     let next: Result[] | undefined;
     if (runAll !== undefined) {
-      triedEnd = findJointEnd(calls, start);
-      if (triedEnd > start + 1) next = tryTogether(tx, calls.slice(start, triedEnd), runAll);
+      triedEnd = findRunAllEnd(calls, start);
+      if (triedEnd > start + 1) next = tryRunAll(tx, calls.slice(start, triedEnd), runAll);
     }
     try {
       next ??= [runCall(tx, call, run)];
@@ -136,10 +136,10 @@ function runCalls(
  * Returns the end index of the consecutive calls from `start` that can share one `runAll`: they
  * call the same command, and have no idempotency key.
  */
-function findJointEnd(calls: readonly Call[], start: number): number {
+function findRunAllEnd(calls: readonly Call[], start: number): number {
   const [name] = calls[start] as Call;
   let end = start;
-  while (end < start + maxJointCalls && calls[end]?.[0] === name && calls[end]?.[2] === undefined)
+  while (end < start + maxRunAllCalls && calls[end]?.[0] === name && calls[end]?.[2] === undefined)
     end++;
   return end;
 }
@@ -148,7 +148,7 @@ function findJointEnd(calls: readonly Call[], start: number): number {
  * Runs calls through `runAll`. On any error, rolls back and returns undefined. The caller then runs
  * them one by one, so that only the faulty call fails.
  */
-function tryTogether(tx: Transaction, calls: Call[], runAll: RunAll): Result[] | undefined {
+function tryRunAll(tx: Transaction, calls: Call[], runAll: RunAll): Result[] | undefined {
   try {
     const inputs = calls.map((call) => unpack(call[1]));
     return tx.attemptIfSpace(() => runAll(tx, inputs));

@@ -20,7 +20,7 @@ export function createRemoteFeed(
   { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
   release: CallerRelease,
 ): FeedClient {
-  async function* address(commands: AsyncIterable<FeedCommand>): AsyncGenerator<WatchRequest> {
+  async function* addStoreName(commands: AsyncIterable<FeedCommand>): AsyncGenerator<WatchRequest> {
     for await (const command of commands)
       yield "release" in command ? { ...command, store: name } : command;
   }
@@ -31,7 +31,7 @@ export function createRemoteFeed(
     release,
     async *open(commands, signal) {
       const { client } = await opening;
-      const replies = client.stream(watchMethod, address(commands), { signal, retry: false });
+      const replies = client.stream(watchMethod, addStoreName(commands), { signal, retry: false });
       try {
         for await (const reply of replies) {
           const message = fromReply(reply);
