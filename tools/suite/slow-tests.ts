@@ -51,7 +51,6 @@ export const slowTests: readonly string[] = [
   "packages/raft/test/property/calls",
   "packages/raft/test/property/fault-detection",
   "packages/raft/test/property/membership",
-  "packages/raft/test/property/options",
   "packages/raft/test/property/permanent-failures",
   "packages/raft/test/property/reads",
   "packages/raft/test/property/snapshots",

@@ -199,20 +199,6 @@ export interface TimeoutNow extends Envelope {
   readonly type: "TimeoutNow";
 }
 
-/**
- * Announces that heartbeats stop until the group is woken. Every member has the whole log, which
- * ends at `commitIndex`. Has no response.
- */
-export interface Quiesce extends Envelope {
-  readonly type: "Quiesce";
-  readonly commitIndex: Index;
-}
-
-/** Ends the receiver's quiescence. Has no other effect, regardless of its term. */
-export interface Wake extends Envelope {
-  readonly type: "Wake";
-}
-
 /** The wire code is the list position plus one, so only append to this list. */
 export const readRejections: readonly ReadRejection[] = ["noLeader", "tooManyReads"];
 
@@ -232,9 +218,7 @@ export type Message =
   | RecoverResponse
   | ReadIndexRequest
   | ReadIndexResponse
-  | TimeoutNow
-  | Quiesce
-  | Wake;
+  | TimeoutNow;
 
 /** The `type` of a {@link Message}. */
 export type MessageType = Message["type"];

@@ -30,13 +30,6 @@ export interface RaftOptions {
    */
   readonly electionDelayTicks?: number;
   /**
-   * Stops heartbeats and timers after this many idle ticks in which all members were active and up
-   * to date. Intended for processes with many mostly idle groups. A leader failure is then noticed
-   * only on the next call or when the network reports it. Must be at least twice `electionTicks`
-   * and the same on every member, and requires `preVote`. 0 disables it.
-   */
-  readonly quiesceTicks?: number;
-  /**
    * Lets a leader serve `lease` reads without a round trip while its lease is valid. Requires
    * `checkQuorum`. This option and the tick settings must be the same on every member. After
    * starting, a node grants no vote for an election timeout, since a lease may still depend on it.
@@ -114,8 +107,6 @@ export const raftTable: OptionTable<Required<RaftOptions>> = {
   preVote: [true, boolean],
   checkQuorum: [true, boolean],
   electionDelayTicks: [0, integer(0, 1_000)],
-  // One group's heartbeats are cheap, and they replace a failed leader before it is needed.
-  quiesceTicks: [0, integer(0)],
   // Lease reads depend on clocks. ReadIndex does not, and all waiting reads share its round trip.
   leaseReads: [false, boolean],
   // A thousand times the drift of quartz, for virtual machines whose clocks are slewed by a time
@@ -167,8 +158,7 @@ export function validateCombination(
   config: Required<RaftOptions>,
   validator: { add(name: string, problem: string): unknown; throwIfInvalid(subject: string): void },
 ): void {
-  const { electionTicks, heartbeatTicks, quiesceTicks, maxEntryBytes, maxUncommittedBytes } =
-    config;
+  const { electionTicks, heartbeatTicks, maxEntryBytes, maxUncommittedBytes } = config;
   if (electionTicks <= heartbeatTicks)
     validator.add(
       "electionTicks",
@@ -181,13 +171,5 @@ export function validateCombination(
     );
   if (config.leaseReads && !config.checkQuorum)
     validator.add("leaseReads", "needs checkQuorum, which makes voters honor the leader's lease");
-  // Detecting an unreachable member takes two election timeouts.
-  if (quiesceTicks > 0 && quiesceTicks < 2 * electionTicks)
-    validator.add(
-      "quiesceTicks",
-      `(${quiesceTicks}) must be at least twice electionTicks (${electionTicks})`,
-    );
-  if (quiesceTicks > 0 && !config.preVote)
-    validator.add("quiesceTicks", "needs preVote, or a restarted member would depose the leader");
   validator.throwIfInvalid("Raft");
 }

@@ -110,8 +110,6 @@ export type ElectionEvent =
    * neither leads nor campaigns.
    */
   | { readonly type: "stalled"; readonly part: StallingPart; readonly term: Term }
-  /** This node stopped its timers because the group is idle, or restarted them. */
-  | { readonly type: "quiescence"; readonly isQuiescent: boolean }
   /** Progress of a leadership transfer. After `timeoutNow`, `target` may win at any time. */
   | {
       readonly type: "transfer";

@@ -53,8 +53,6 @@ const bodies: {
   ReadIndex: { requestId: 22, lease: true },
   ReadIndexResponse: { requestId: 22, index: 10, rejection: null },
   TimeoutNow: {},
-  Quiesce: { commitIndex: 8 },
-  Wake: {},
 };
 
 const messages = Object.entries(bodies).map(([type, body]) => [

@@ -381,7 +381,6 @@ describe("replay helpers", () => {
       configuration: emptyConfiguration,
       configurationIndex: 10,
       transferTarget: 0,
-      isQuiescent: false,
       isRecovering: false,
       isDiverged: false,
       progress: [],

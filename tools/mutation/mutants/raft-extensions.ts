@@ -1,13 +1,7 @@
 import type { Mutant } from "../mutant.js";
 
-/** Mutants of quiescence, resumable snapshots and overload protection. */
+/** Mutants of membership probes, resumable snapshots and overload protection. */
 export const raftExtensionsMutants: readonly Mutant[] = [
-  {
-    name: "quiesce while a member is behind",
-    file: "packages/raft/src/core/quiescence.ts",
-    patches: [{ find: "return progress.every(", replace: "return progress.some(" }],
-    tests: ["node/quiescence"],
-  },
   {
     name: "count responses from before a membership change was requested",
     file: "packages/raft/src/core/membership.ts",
@@ -17,7 +11,7 @@ export const raftExtensionsMutants: readonly Mutant[] = [
         replace: "0",
       },
     ],
-    tests: ["node/quiescence"],
+    tests: ["node/change-probe"],
   },
   {
     name: "resume a snapshot transfer after a mismatched prefix",

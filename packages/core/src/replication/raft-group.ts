@@ -1,5 +1,5 @@
 import type { PendingWork } from "@octopii/common";
-import type { Clock, Logger, PeerIdentity, Random, Scheduler } from "@octopii/interfaces";
+import type { Clock, Logger, Random, Scheduler } from "@octopii/interfaces";
 import {
   type GroupId,
   type LogStorage,
@@ -159,11 +159,6 @@ export class RaftGroup {
 
   get isLogEmpty(): boolean {
     return this.raft.status().lastIndex === 0;
-  }
-
-  /** Whether a peer of this cluster is a current member or has the `admin` role. */
-  isMemberOrAdmin({ nodeId, role }: PeerIdentity): boolean {
-    return nodeId === null ? role === "admin" : this.raft.isMember(nodeId);
   }
 
   /** Proposes an encoded envelope once and resolves with the state machine's result. */

@@ -67,16 +67,12 @@ export const raftOptionNames = [
   "leaseReads",
 ] as const;
 
-/** The Raft options that a node does not support. */
-export const raftOnlyOptionNames = ["quiesceTicks"] as const;
-
 /**
  * Internal limits and Raft's remaining options, for tests, benchmarks and unusual workloads.
  * Unstable: any release may rename or remove them.
  * @experimental
  */
-export interface NodeTuning
-  extends Omit<RaftNodeOptions, (typeof raftOptionNames | typeof raftOnlyOptionNames)[number]> {
+export interface NodeTuning extends Omit<RaftNodeOptions, (typeof raftOptionNames)[number]> {
   /** The size at which a log segment is sealed. Default: 64 MiB, as in `@octopii/walrus`. */
   readonly logSegmentBytes?: number;
   /** Limits for incoming and outgoing bulk transfers. */

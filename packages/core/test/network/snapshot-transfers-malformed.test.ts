@@ -48,7 +48,10 @@ describe("a snapshot receiver", () => {
     ["nothing", []],
     ["an empty chunk", [empty]],
     ["random bytes", [createContent(50)]],
-    ["a message of the wrong type", [encode({ type: "Wake", group: 0, from: 1, to: 2, term: 3 })]],
+    [
+      "a message of the wrong type",
+      [encode({ type: "TimeoutNow", group: 0, from: 1, to: 2, term: 3 })],
+    ],
     ["two messages", [encode(createInstallSnapshot(1), createInstallSnapshot(1))]],
     ["no message", [encode()]],
   ])("rejects a call that starts with %s, without calling the handler", async (_what, requests) => {

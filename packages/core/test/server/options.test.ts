@@ -53,9 +53,8 @@ describe("node options", () => {
       "preVote is an unstable option: set it as tuning.preVote",
       "logSegmentBytes is an unstable option: set it as tuning.logSegmentBytes",
     ]);
-    expect(getProblems({ ...validOptions, tuning: { tickMs: 5, quiesceTicks: 50 } })).toEqual([
+    expect(getProblems({ ...validOptions, tuning: { tickMs: 5 } })).toEqual([
       "tuning.tickMs is not an option",
-      "tuning.quiesceTicks is not an option",
     ]);
   });
 

@@ -15,7 +15,6 @@ export const descriptions: Readonly<Record<string, string>> = {
   octopii_raft_follower_lag_entries_max:
     "Entries by which the slowest follower trails this leader.",
   octopii_raft_stopped: "1 after a fatal error.",
-  octopii_raft_quiescent: "1 while the group is idle and sends no heartbeats.",
   octopii_raft_campaigns_total: "Campaigns started.",
   octopii_raft_campaigns_skipped_total: "Campaigns not started.",
   octopii_raft_elections_won_total: "Elections won.",

@@ -110,11 +110,6 @@ export interface RaftInput {
   readonly messages?: readonly Message[] | undefined;
   /** The number of elapsed ticks. */
   readonly ticks?: number | undefined;
-  /**
-   * A caller is waiting, so the group must not be quiescent. Proposals, reads, control requests and
-   * unreachable peers imply this.
-   */
-  readonly wake?: boolean | undefined;
   /** Peers that the network failed to reach. */
   readonly unreachable?: readonly NodeId[] | undefined;
   /** Peers that refused a connection. If one is the leader, a follower starts a pre-vote early. */
@@ -282,8 +277,6 @@ export interface RaftStatus {
   readonly configurationIndex: Index;
   /** The target of a leadership transfer in progress; 0 for none. */
   readonly transferTarget: NodeId;
-  /** The node's timers are stopped; see `quiesceTicks`. */
-  readonly isQuiescent: boolean;
   /** The node has lost acknowledged entries, and does not vote until the leader has repaired it. */
   readonly isRecovering: boolean;
   /** Its committed log contradicts a leader's, so it no longer participates. See `logDiverged`. */

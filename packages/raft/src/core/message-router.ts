@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Message, Wake } from "../messages.js";
+import type { Message } from "../messages.js";
 import type { Term } from "../types.js";
 import { arbitratePreVote } from "./early-election.js";
 import {
@@ -19,7 +19,6 @@ import {
   handleHeartbeat,
   handleInstallSnapshot,
 } from "./follower.js";
-import { handleQuiesce, handleWake, wakeForMessage } from "./quiescence.js";
 import type { RaftState } from "./raft-state.js";
 import { handleReadIndex, handleReadIndexResponse } from "./read-index.js";
 import { handleRecover, handleRecoverResponse } from "./recovery.js";
@@ -67,8 +66,6 @@ export class MessageRouter {
       !this.isKnownMember(message.from)
     )
       return raft.drop(message, "unknownSender");
-    if (message.type === "Wake") return handleWake(raft, message);
-    wakeForMessage(raft, message);
     if (message.term > raft.currentTerm && !this.#acceptHigherTerm(message)) return;
     if (message.term < raft.currentTerm) return this.#handleStaleMessage(message);
     this.#dispatch(message);
@@ -139,7 +136,7 @@ export class MessageRouter {
     raft.drop(message, "staleTerm");
   }
 
-  #dispatch(message: Exclude<Message, Wake>): void {
+  #dispatch(message: Message): void {
     const raft = this.#raft;
     switch (message.type) {
       case "RequestVote":
@@ -155,8 +152,6 @@ export class MessageRouter {
         return this.#followSender(message) ? handleInstallSnapshot(raft, message) : undefined;
       case "Heartbeat":
         return this.#followSender(message) ? handleHeartbeat(raft, message) : undefined;
-      case "Quiesce":
-        return this.#followSender(message) ? handleQuiesce(raft, message) : undefined;
       case "AppendEntriesResponse":
         return raft.role === "leader"
           ? handleAppendEntriesResponse(raft, message)
@@ -214,7 +209,6 @@ function isFromLeader({ type }: Message): boolean {
 function isMemberOnlyMessage({ type }: Message): boolean {
   return (
     type === "TimeoutNow" ||
-    type === "Quiesce" ||
     type === "RecoverResponse" ||
     type === "ReadIndex" ||
     type === "ReadIndexResponse"

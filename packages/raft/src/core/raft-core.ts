@@ -25,7 +25,6 @@ import {
 import { MessageRouter } from "./message-router.js";
 import { takeOutput } from "./output.js";
 import { propose, proposeChange } from "./proposals.js";
-import { wakeForInput } from "./quiescence.js";
 import { RaftState } from "./raft-state.js";
 import { requestRead, sendRound } from "./read-index.js";
 import { setRecovering } from "./recovery.js";
@@ -108,7 +107,6 @@ export class RaftCore {
     if (input.messages !== undefined)
       for (const message of input.messages) this.#router.receive(message);
     for (let count = 0; count < (input.ticks ?? 0); count++) tick(raft);
-    if (raft.config.quiesceTicks > 0) wakeForInput(raft, input);
     if (input.unreachable !== undefined)
       for (const id of input.unreachable) handleUnreachable(raft, id);
     if (input.refused !== undefined) for (const id of input.refused) handleRefused(raft, id);
@@ -173,20 +171,12 @@ export class RaftCore {
   }
 
   /**
-   * While quiescent, ticks are only used to detect stalls, so a driver may stop its timer when the
-   * state machine is idle.
-   */
-  get isQuiescent(): boolean {
-    return this.#raft.isQuiescent;
-  }
-
-  /**
    * How many ticks can pass without any output, unless there is other input. A driver may report
    * them late, with its next step. It is 0 with leases, which rely on ticks that follow a timer.
    */
   get silentTicks(): number {
-    const { role, leaderId, isQuiescent, config, electionElapsedTicks } = this.#raft;
-    if (role !== "follower" || leaderId === 0 || isQuiescent || config.leaseReads) return 0;
+    const { role, leaderId, config, electionElapsedTicks } = this.#raft;
+    if (role !== "follower" || leaderId === 0 || config.leaseReads) return 0;
     return config.electionTicks - 1 - electionElapsedTicks;
   }
 
@@ -237,7 +227,6 @@ export class RaftCore {
       configuration: raft.configuration,
       configurationIndex: raft.configurationIndex,
       transferTarget: raft.transferTarget,
-      isQuiescent: raft.isQuiescent,
       isRecovering: raft.isRecovering,
       isDiverged: raft.isDiverged,
       progress: raft.progress.map((progress) => progress.view()),

@@ -77,10 +77,6 @@ export class RaftState {
   tickCount = 0;
   electionElapsedTicks = 0;
   heartbeatElapsedTicks = 0;
-  /** Leader only: consecutive idle ticks. */
-  idleTicks = 0;
-  /** While set, ticks only count towards stall detection. */
-  isQuiescent = false;
   /** Ticks with a pending write since storage last completed one. */
   unstoredTicks = 0;
   /** Ticks with pending work since the state machine last made progress. */

@@ -1,7 +1,6 @@
 import { tickEarlyElection } from "./early-election.js";
 import { campaign, mayCampaign } from "./election.js";
 import { leaveJointIfDue } from "./membership.js";
-import { quiesceIfIdle, wakeLeader } from "./quiescence.js";
 import type { RaftState } from "./raft-state.js";
 import { sendPeriodicHeartbeat } from "./read-index.js";
 import { countStall, stalledPart } from "./stall.js";
@@ -9,14 +8,12 @@ import { abortTransfer, continueTransfer } from "./transfer.js";
 
 /** Advances the election, heartbeat and stall timers by one tick. */
 export function tick(raft: RaftState): void {
-  if (raft.isQuiescent) return countStall(raft);
   raft.tickCount++;
   if (raft.carriedLeaseTicks > 0) raft.carriedLeaseTicks--;
   raft.electionElapsedTicks++;
   countStall(raft);
   if (raft.role === "leader") return tickLeader(raft);
   tickEarlyElection(raft);
-  if (raft.role === "follower" && raft.leaderId === 0) wakeLeader(raft);
   if (raft.electionElapsedTicks < raft.electionTimeoutTicks) return;
   if (raft.leaderId !== 0) raft.timedOutLeaderId = raft.leaderId;
   // A skipped campaign leaves the timer expired, so the node retries on the next tick and is not
@@ -50,7 +47,6 @@ function tickLeader(raft: RaftState): void {
     // Leaving may have been deferred by the transfer.
     leaveJointIfDue(raft);
   }
-  if (quiesceIfIdle(raft)) return;
   if (raft.heartbeatElapsedTicks >= raft.config.heartbeatTicks) sendPeriodicHeartbeat(raft);
   // Resend TimeoutNow: it may be lost, or arrive before the target has applied its own promotion.
   if (raft.transferTarget !== 0) continueTransfer(raft, raft.transferTarget);

@@ -76,9 +76,6 @@ export function isWellFormed(message: Message): boolean {
     case "RequestVoteResponse":
     case "PreVoteResponse":
       return typeof message.granted === "boolean" && isKnownCommit(message);
-    case "Quiesce":
-      return message.term > 0 && isPosition(message.commitIndex);
-    case "Wake":
     case "TimeoutNow":
       return true;
     default:

@@ -26,7 +26,6 @@ export class Inbox {
   enableElection: boolean | undefined;
   forgetLeader = false;
   setRecovering: boolean | undefined;
-  wake = false;
   ticks = 0;
   fetched: FetchedEntries[] = [];
   unreachable: NodeId[] = [];
@@ -77,7 +76,6 @@ export class Inbox {
       fetched: this.fetched.length > 0 ? this.fetched : undefined,
       messages: this.#messages.length > 0 ? this.#messages : undefined,
       ticks: this.ticks,
-      wake: this.wake,
       unreachable: this.unreachable.length > 0 ? this.unreachable : undefined,
       refused: this.refused.length > 0 ? this.refused : undefined,
       snapshotReports: this.snapshotReports.length > 0 ? this.snapshotReports : undefined,
@@ -104,7 +102,6 @@ export class Inbox {
     this.forgetLeader = false;
     this.setRecovering = undefined;
     this.ticks = 0;
-    this.wake = false;
     if (this.fetched.length > 0) this.fetched = [];
     if (this.unreachable.length > 0) this.unreachable = [];
     if (this.refused.length > 0) this.refused = [];

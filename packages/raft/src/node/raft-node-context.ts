@@ -135,8 +135,6 @@ export class RaftNodeContext<Result> {
    */
   #getDeadline({ timeoutMs }: WaitOptions): number {
     if (timeoutMs !== undefined) return this.dependencies.clock.now() + timeoutMs;
-    // In a quiescent group the next turn may be days away.
-    if (this.core.isQuiescent) return this.dependencies.clock.now() + this.config.requestTimeoutMs;
     this.#defaultDeadline ??= this.dependencies.clock.now() + this.config.requestTimeoutMs;
     return this.#defaultDeadline;
   }
@@ -147,7 +145,6 @@ export class RaftNodeContext<Result> {
       takeInput: () => {
         this.#defaultDeadline = null;
         if (this.#ticksLeft > 1) this.#countElapsedTicks();
-        if (this.config.quiesceTicks > 0) this.inbox.wake = !calls.isIdle;
         // Only leases need the time, in ticks.
         const { leaseReads, tickMs } = this.config;
         const now = leaseReads ? this.dependencies.clock.now() / tickMs : undefined;
@@ -158,9 +155,7 @@ export class RaftNodeContext<Result> {
       read: (ready) => calls.read(ready, this.core.readableIndex),
       onApplierIdle: () => this.snapshotCalls.beginIfWanted(() => this.core.describeSnapshot()),
       onTurnEnd: () => {
-        if (this.#defaultDeadline !== null && this.core.isQuiescent) this.#defaultDeadline = null;
-        if (this.#tickTimer === null) this.#scheduleTick();
-        else if (this.#ticksLeft > 1 && this.#ticksLeft > this.#getSleepTicks())
+        if (this.#ticksLeft > 1 && this.#ticksLeft > this.#getSleepTicks())
           this.#scheduleTick(this.dependencies.clock.now() - this.#tickedAt);
         if (calls.catchUp.count > 0)
           calls.catchUp.check(this.core.status(), this.dependencies.clock.now());
@@ -305,15 +300,6 @@ export class RaftNodeContext<Result> {
       this.calls.expire(now);
       this.snapshotCalls.expire(now);
       this.#metrics?.sample(this.status());
-      this.#tickTimer = null;
-      // Stop ticking while idle. The next turn restarts the timer.
-      if (
-        this.core.isQuiescent &&
-        this.#applier.isIdle &&
-        this.calls.isIdle &&
-        this.snapshotCalls.count === 0
-      )
-        return;
       this.inbox.ticks += this.#ticksLeft;
       this.#scheduleTick();
       this.driver.wake();

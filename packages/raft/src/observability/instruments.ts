@@ -34,7 +34,6 @@ export class Instruments {
   readonly configurationIndex: Gauge;
   readonly followerLag: Gauge;
   readonly stopped: Gauge;
-  readonly quiescent: Gauge;
 
   readonly campaigns: ByBallot<"timeout" | "transfer">;
   readonly campaignsSkipped: Counters<CampaignObstacle>;
@@ -88,7 +87,6 @@ export class Instruments {
     this.configurationIndex = gauge("configuration_index");
     this.followerLag = gauge("follower_lag_entries_max");
     this.stopped = gauge("stopped");
-    this.quiescent = gauge("quiescent");
 
     this.campaigns = byBallot("campaigns_total", "kind", values.campaignKinds);
     this.campaignsSkipped = counters("campaigns_skipped_total", "obstacle", values.obstacles);

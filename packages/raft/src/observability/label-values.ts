@@ -165,7 +165,5 @@ export const messageTypes: Values<MessageType | "unknown"> = {
   ReadIndex: true,
   ReadIndexResponse: true,
   TimeoutNow: true,
-  Quiesce: true,
-  Wake: true,
   unknown: true,
 };

@@ -120,8 +120,6 @@ class Recorder {
         return to.votesIgnoredInLease[event.message.type === "PreVote" ? "preVote" : "vote"].add(1);
       case "quorumLost":
         return to.quorumsLost.add(1);
-      case "quiescence":
-        return to.quiescent.set(Number(event.isQuiescent));
       case "stalled":
         return to.stalls[event.part].add(1);
       case "higherTerm":
@@ -197,7 +195,6 @@ class Recorder {
     this.#commitIndex = hardState.commitIndex;
     to.compactedIndex.set(terms[0]?.firstIndex ?? 0);
     to.stopped.set(0);
-    to.quiescent.set(0);
   }
 
   #setRole(role: Role, term: number): void {
@@ -276,7 +273,6 @@ type ElectionLike = Extract<
     readonly type:
       | "restore"
       | "role"
-      | "quiescence"
       | "leader"
       | "campaign"
       | "campaignSkipped"

@@ -29,8 +29,6 @@ const messageTypes: readonly MessageType[] = [
   "ReadIndexResponse",
   "TimeoutNow",
   "InstallSnapshot",
-  "Quiesce",
-  "Wake",
   "SnapshotResumeOffset",
   "Recover",
   "RecoverResponse",
@@ -136,9 +134,6 @@ function writeMessage(writer: ByteWriter, message: Message): void {
     case "RecoverResponse":
       writer.u64(message.recoveryId);
       return message.type === "Recover" ? undefined : writer.u64(message.index);
-    case "Quiesce":
-      return writer.u64(message.commitIndex);
-    case "Wake":
     case "TimeoutNow":
       return;
   }
@@ -249,9 +244,6 @@ function readMessageBody(reader: ByteReader, type: MessageType | undefined): Mes
       return { type, ...envelope, recoveryId: reader.u64() };
     case "RecoverResponse":
       return { type, ...envelope, recoveryId: reader.u64(), index: reader.u64() };
-    case "Quiesce":
-      return { type, ...envelope, commitIndex: reader.u64() };
-    case "Wake":
     case "TimeoutNow":
       return { type, ...envelope };
     case "ReadIndex":

@@ -254,13 +254,4 @@ describe("detecting lost entries", () => {
     for (const id of [1, 2, 3])
       expect(cluster.at(id).status).toMatchObject({ isRecovering: false, isDiverged: false });
   });
-
-  it("does not commit an overwritten entry when the group becomes quiescent", () => {
-    const cluster = new TestCluster(3, { quiesceTicks: 100, preVote: true });
-    cluster.elect(2);
-    cluster.filter = () => false;
-    cluster.run(2, { proposals: [bytes("x")] });
-    cluster.at(2).receive({ type: "Quiesce", group: 0, from: 1, to: 2, term: 2, commitIndex: 2 });
-    expect(cluster.at(2).status).toMatchObject({ leaderId: 1, commitIndex: 1 });
-  });
 });

@@ -65,8 +65,6 @@ const samples: readonly object[] = [
   { ...head, type: "ReadIndex", requestId: 1, lease: false },
   { ...head, type: "ReadIndexResponse", requestId: 1, index: 1, rejection: null },
   { ...head, type: "TimeoutNow" },
-  { ...head, type: "Quiesce", commitIndex: 0 },
-  { ...head, type: "Wake" },
   {
     ...head,
     type: "SnapshotResumeOffset",

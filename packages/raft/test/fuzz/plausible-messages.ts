@@ -23,7 +23,7 @@ export const types: readonly MessageType[] = [
     "ReadIndexResponse",
     "TimeoutNow",
   ] as const),
-  ...(["Quiesce", "Wake", "SnapshotResumeOffset", "Recover", "RecoverResponse"] as const),
+  ...(["SnapshotResumeOffset", "Recover", "RecoverResponse"] as const),
 ];
 
 export const createConfiguration = (parts: Partial<Configuration>): Configuration => ({
@@ -130,8 +130,6 @@ export function generatePlausible(
       return { type, ...head, recoveryId: 1 + random.below(3) };
     case "RecoverResponse":
       return { type, ...head, recoveryId: 1 + random.below(3), index: pickIndex(target) };
-    case "Quiesce":
-      return { type, ...head, commitIndex: pickIndex(target) };
     case "SnapshotResumeOffset":
       return {
         type,
@@ -139,7 +137,6 @@ export function generatePlausible(
         index: pickIndex(target),
         prefix: { bytes: pickIndex(target), sha256: random.bytes(32) },
       };
-    case "Wake":
     case "TimeoutNow":
       return { type, ...head };
   }

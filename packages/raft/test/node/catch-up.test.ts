@@ -52,7 +52,6 @@ function createStatus(
       leaderId: 1,
       snapshotIndex: 0,
       transferTarget: 0,
-      isQuiescent: false,
       isRecovering: false,
       isDiverged: false,
     },

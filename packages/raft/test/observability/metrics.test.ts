@@ -229,7 +229,6 @@ describe("raft metrics", () => {
         configuration,
         configurationIndex: 9,
         transferTarget: 0,
-        isQuiescent: false,
         isRecovering: false,
         isDiverged: false,
         ...indexes,

@@ -200,8 +200,6 @@ export class SimulatedCluster implements ReplicaHost {
       if (gone.has(replica.id)) replica.crash(0);
       else if (replica.core === null) replica.start();
     }
-    // A quiescent node only wakes on a request.
-    for (const { inbox } of this.replicas) inbox.wake = true;
     for (let part = 0; part < 3 * ticks; part++) {
       this.advance(1 / 3, () => false);
       this.settle(20);

@@ -198,7 +198,6 @@ async function openGroup(random: SeededRandom): Promise<Group> {
       maxUncommittedBytes: random.pick([3_000, 64e6]),
       maxEntryBytes: 1_000,
       preVote,
-      quiesceTicks: preVote ? random.pick([0, 20]) : 0,
     },
     dependencies: (_id, dependencies) =>
       maxApplyMs === 0

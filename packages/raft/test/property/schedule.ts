@@ -158,13 +158,6 @@ const actions = {
       cluster.settle(3);
     }
   },
-  /** Long enough for a group to become quiescent. */
-  idle: (cluster, { a }) => {
-    for (let tick = 6 + (a % 12); tick > 0; tick--) {
-      cluster.advance(1, () => false);
-      if (tick > 1) cluster.settle(6);
-    }
-  },
   /**
    * Isolates a leader and keeps issuing lease reads on it while the others elect a new leader and
    * write.

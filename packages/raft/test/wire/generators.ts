@@ -188,13 +188,6 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     recoveryId: positive,
     index: count,
   }),
-  Quiesce: fc.record({
-    type: fc.constant("Quiesce" as const),
-    ...envelope,
-    term: positive,
-    commitIndex: count,
-  }),
-  Wake: fc.record({ type: fc.constant("Wake" as const), ...envelope }),
 };
 
 export const message: fc.Arbitrary<Message> = fc.oneof(...Object.values(byType));

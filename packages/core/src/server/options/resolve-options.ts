@@ -28,7 +28,6 @@ import {
   type NodeConfig,
   type NodeOptions,
   type OwnConfig,
-  raftOnlyOptionNames,
   raftOptionNames,
 } from "../../types/node-options.js";
 import { deriveMembers, resolveDiscovery } from "./discovery.js";
@@ -93,9 +92,7 @@ const tuningTable: OptionTable<
 /** The names of all {@link NodeOptions}, for programs that read them from a configuration file. */
 export const nodeOptionNames: readonly string[] = [...Object.keys(table), ...raftOptionNames];
 
-const raftTuningNames = Object.keys(raftDefaults).filter(
-  (name) => ![...nodeOptionNames, ...raftOnlyOptionNames].includes(name),
-);
+const raftTuningNames = Object.keys(raftDefaults).filter((name) => !nodeOptionNames.includes(name));
 const tuningNames = [...Object.keys(tuningTable), ...raftTuningNames];
 
 /**
