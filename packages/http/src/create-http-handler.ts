@@ -11,14 +11,16 @@ import type { Node } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { Registry, type RegistryContentType } from "prom-client";
-import { batchRequests } from "./batch-requests.js";
 import type { MemberReport } from "./dashboard/member-report.js";
 import { Monitor } from "./dashboard/monitor.js";
 import { createDashboardRoutes } from "./dashboard/page.js";
 import { createHealthRoutes } from "./health.js";
 import { collectMetrics } from "./metrics/collect-metrics.js";
 import type { ObservedNode } from "./metrics/node-series.js";
-import { createReply, createRouter, type HttpHandler } from "./router.js";
+import { createReply, createRouter, type HttpHandler, type Reply, type Routes } from "./router.js";
+
+/** A scrape takes a few milliseconds, so it uses a few percent of the event loop at most. */
+const minIntervalMs = 100;
 
 /** Options of {@link createHttpHandler}. */
 export interface HttpHandlerOptions {
@@ -101,4 +103,28 @@ function pollMembers(node: Node): Promise<MemberReport[]> {
       status: await node.memberStatus(id, { timeoutMs: statusTimeoutMs }).catch(() => null),
     })),
   );
+}
+
+/**
+ * Runs each route at most once per interval. The requests that arrive in between share the next
+ * run, so no response is older than its request.
+ */
+function batchRequests(routes: Routes, clock: Clock, scheduler: Scheduler): Routes {
+  const batch = (route: Routes[string]): Routes[string] => {
+    let next: Promise<Reply> | null = null;
+    let ranAt = Number.NEGATIVE_INFINITY;
+    return () => {
+      next ??= new Promise<void>((resolve) => {
+        const waitMs = ranAt + minIntervalMs - clock.now();
+        if (waitMs > 0) scheduler.setTimer(waitMs, resolve);
+        else resolve();
+      }).then(() => {
+        next = null;
+        ranAt = clock.now();
+        return route();
+      });
+      return next;
+    };
+  };
+  return Object.fromEntries(Object.entries(routes).map(([path, route]) => [path, batch(route)]));
 }

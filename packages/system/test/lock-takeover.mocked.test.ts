@@ -1,8 +1,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { lockDirectory } from "../src/file-system/directory-lock.js";
-import { createOwner } from "../src/file-system/lock-owner.js";
+import { createOwner, lockDirectory } from "../src/file-system/directory-lock.js";
 import { probeSocket } from "../src/file-system/lock-socket.js";
 
 vi.mock("../src/file-system/lock-socket.js", { spy: true });

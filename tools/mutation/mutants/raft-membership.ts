@@ -135,7 +135,7 @@ export const raftMembershipMutants: readonly Mutant[] = [
   },
   {
     name: "stay leader after being removed",
-    file: "packages/raft/src/core/config-barrier.ts",
+    file: "packages/raft/src/core/raft-core.ts",
     patches: [{ find: "raft.becomeFollower(currentTerm, 0);", replace: "" }],
     tests: ["core", "property/membership"],
   },

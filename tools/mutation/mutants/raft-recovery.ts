@@ -107,7 +107,7 @@ export const raftRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "keep participating with a diverged log",
-    file: "packages/raft/src/core/divergence.ts",
+    file: "packages/raft/src/core/follower.ts",
     patches: [{ find: "raft.nonVotingUntilIndex = divergedIndex;", replace: "" }],
     tests: ["core/divergence"],
   },

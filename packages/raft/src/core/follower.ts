@@ -4,9 +4,14 @@ import {
   decodeConfigurationChange,
   restoreMembership,
 } from "../configuration/index.js";
-import type { AppendEntries, Heartbeat, InstallSnapshot } from "../messages.js";
-import type { Entry, Index, SnapshotMetadata } from "../types.js";
-import { contradictsCommitted, findContradiction, handleContradiction } from "./divergence.js";
+import type { AppendEntries, Heartbeat, InstallSnapshot, Message } from "../messages.js";
+import {
+  divergedIndex,
+  type Entry,
+  type Index,
+  type SnapshotMetadata,
+  type Term,
+} from "../types.js";
 import { recordLeaderCommit, unknownIndex } from "./joining.js";
 import { hasUnappliedChange, switchTo } from "./membership.js";
 import type { RaftState } from "./raft-state.js";
@@ -190,4 +195,48 @@ function restoreSnapshot(raft: RaftState, snapshot: SnapshotMetadata): boolean {
   switchTo(raft, outcome.membership.configuration, snapshot.index, []);
   raft.trace({ type: "snapshot", phase: "restored", snapshot });
   return true;
+}
+
+/**
+ * Two different entries can be committed at one index only after undetected data loss or a forced
+ * recovery. The follower's state machine may have applied its version, and its log may be the last
+ * copy of acknowledged writes. It therefore keeps its data and durably stops participating.
+ */
+
+/** Whether a log with this entry cannot also contain this node's committed entries. */
+function contradictsCommitted({ log }: RaftState, index: Index, term: Term): boolean {
+  // Terms never decrease along a log, which also bounds the entries on either side.
+  if (index > log.committedIndex) return term < log.termAt(log.committedIndex);
+  if (index < log.compactedIndex) return term > log.termAt(log.compactedIndex);
+  return !log.matches(index, term);
+}
+
+/** Returns the first index at which an append contradicts the committed entries, or 0. */
+function findContradiction(raft: RaftState, message: AppendEntries): Index {
+  if (contradictsCommitted(raft, message.prevLogIndex, message.prevLogTerm))
+    return message.prevLogIndex;
+  for (const { index, term } of message.entries) {
+    if (index > raft.log.committedIndex) break;
+    if (contradictsCommitted(raft, index, term)) return index;
+  }
+  return 0;
+}
+
+/**
+ * Drops a leader's message whose entry at `index` contradicts the committed entries. The node has
+ * diverged only if that entry is committed too. Otherwise the sender may be a deposed leader,
+ * because a pre-vote can carry a commit index from a later term.
+ */
+function handleContradiction(
+  raft: RaftState,
+  message: Message,
+  index: Index,
+  leaderCommit: Index,
+): void {
+  raft.drop(message, "contradictsCommitted");
+  // A single message from a non-member must not disable a node permanently.
+  if (index > leaderCommit || !raft.isMember(message.from)) return;
+  raft.nonVotingUntilIndex = divergedIndex;
+  raft.becomeFollower(raft.currentTerm, 0);
+  raft.trace({ type: "logDiverged", leader: message.from, term: message.term, index });
 }

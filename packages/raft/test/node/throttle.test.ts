@@ -1,6 +1,6 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { Throttle } from "../../src/node/snapshots/throttle.js";
+import { Throttle } from "../../src/node/snapshots/snapshot-context.js";
 
 async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array, void, void> {
   yield chunk;

@@ -1,6 +1,6 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { Watchdog } from "../../src/node/snapshots/watchdog.js";
+import { Watchdog } from "../../src/node/snapshots/snapshot-context.js";
 import { catchError, drain } from "./group.js";
 
 interface Source extends AsyncIterable<Uint8Array> {

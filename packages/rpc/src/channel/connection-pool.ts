@@ -1,10 +1,18 @@
-import { getIdentityRejection } from "@octopii/common";
-import type { Clock, ConnectionClose, Random, Scheduler, Transport } from "@octopii/interfaces";
+import { getErrorMessage, getIdentityRejection, HappyEyeballs } from "@octopii/common";
+import type {
+  Clock,
+  ConnectionClose,
+  IdentityRejection,
+  Random,
+  Scheduler,
+  Transport,
+} from "@octopii/interfaces";
 import type { ConnectionClient } from "../connection/client.js";
+import { RpcError } from "../errors.js";
 import type { Rpc } from "../rpc.js";
-import { happyEyeballs } from "./happy-eyeballs.js";
-import { ServerList } from "./server-list.js";
-import { unreachableError } from "./unreachable-error.js";
+
+/** The minimum time between two lookups of a name, in addition to those of its dials. */
+const minRefreshMs = 1_000;
 
 /**
  * The first retry delay: short compared with a restart or an election, long compared with a call.
@@ -223,4 +231,177 @@ export class ConnectionPool {
     const until = clock.now() + this.getBackoffMs(failures);
     this.#backoffs.set(address, { replay, failures, until });
   }
+}
+
+/** The result of {@link happyEyeballs}. */
+interface Race<Value> {
+  /** The value of the first attempt that succeeded; null if all failed or the timeout expired. */
+  readonly winner: Value | null;
+  /** One item per started attempt: its error, or `undefined` if it has not failed. */
+  readonly failures: readonly unknown[];
+}
+
+/**
+ * Runs {@link HappyEyeballs} until an attempt succeeds, all have failed or the timeout expires.
+ * @returns A function that stops the race without calling `onDone`.
+ */
+function happyEyeballs<Value>(
+  starts: readonly (() => Promise<Value>)[],
+  scheduler: Scheduler,
+  timeoutMs: number,
+  onDone: (race: Race<Value>) => void,
+): () => void {
+  const failures: unknown[] = [];
+  let isStopped = false;
+  const deadline = scheduler.setTimer(timeoutMs, () => finish(null));
+  const attempts: HappyEyeballs<() => Promise<Value>> = new HappyEyeballs(
+    starts,
+    scheduler,
+    (start, index) => {
+      failures.push(undefined);
+      start().then(finish, (error: unknown) => {
+        if (isStopped) return;
+        failures[index] = error;
+        if (attempts.fail()) finish(null);
+      });
+    },
+  );
+  const stop = (): void => {
+    isStopped = true;
+    attempts.stop();
+    deadline.cancel();
+  };
+  const finish = (winner: Value | null): void => {
+    if (isStopped) return;
+    stop();
+    onDone({ winner, failures });
+  };
+  attempts.startNext();
+  return stop;
+}
+
+/** A configured address, and the servers behind it. */
+interface Name {
+  readonly address: string;
+  records: readonly string[];
+  refreshAt: number;
+}
+
+/**
+ * The addresses that a channel fails over between: each configured one, followed by its records if
+ * it has several. The name stays listed, so a call never waits for {@link ServerList.refresh}.
+ */
+class ServerList {
+  addresses: readonly string[];
+  readonly #names: readonly Name[];
+  readonly #dependencies: { readonly transport: Transport; readonly clock: Clock };
+  readonly #release: (address: string) => boolean;
+
+  /** @param release - Called for a record that DNS no longer has. Returns false to keep it. */
+  constructor(
+    configured: readonly string[],
+    dependencies: { readonly transport: Transport; readonly clock: Clock },
+    release: (address: string) => boolean,
+  ) {
+    this.addresses = configured;
+    const refreshAt = Number.NEGATIVE_INFINITY;
+    this.#names = configured.map((address) => ({ address, records: [], refreshAt }));
+    this.#dependencies = dependencies;
+    this.#release = release;
+  }
+
+  /** Looks up the name that `address` belongs to, in the background. */
+  refresh(address: string): void {
+    const { transport, clock } = this.#dependencies;
+    for (const name of this.#names) {
+      if (name.address !== address && !name.records.includes(address)) continue;
+      if (clock.now() < name.refreshAt) continue;
+      name.refreshAt = clock.now() + minRefreshMs;
+      transport.resolve?.(name.address).then(
+        (found) => this.#update(name, found),
+        // The known records stay, and a dial of the name reports the failure.
+        () => undefined,
+      );
+    }
+  }
+
+  #update(name: Name, found: readonly string[]): void {
+    const ipv6Count = found.filter((one) => one.startsWith("[")).length;
+    // One address of each family, as `localhost` has, is one server.
+    const isOneServer = ipv6Count <= 1 && found.length - ipv6Count <= 1;
+    const current = isOneServer && name.records.length === 0 ? [] : found;
+    // Known records keep their order, although DNS rotates them, so that failover reaches each.
+    const kept = name.records.filter((one) => current.includes(one) || !this.#release(one));
+    name.records = [...new Set([...kept, ...current])];
+    this.addresses = [...new Set(this.#names.flatMap((one) => [one.address, ...one.records]))];
+  }
+}
+
+/** A server that could not be reached. `failure` is `undefined` if it did not respond in time. */
+interface UnreachableServer {
+  readonly address: string;
+  readonly failure: unknown;
+}
+
+interface RejectingServer extends IdentityRejection {
+  readonly address: string;
+}
+
+/**
+ * Builds the error for a call that reached no server. It reports an identity rejection only if no
+ * server may just be slow, so that one misconfigured server does not decide the result.
+ * @param wasAccepted - A server has accepted this client before. Unreachable servers then count as
+ *   slow, since they may be restarting.
+ */
+function unreachableError(servers: readonly UnreachableServer[], wasAccepted: boolean): RpcError {
+  const rejections = servers.flatMap(({ address, failure }): RejectingServer[] => {
+    const rejection = getIdentityRejection(failure);
+    return rejection === null ? [] : [{ address, ...rejection }];
+  });
+  const isSlow = ({ failure }: UnreachableServer): boolean =>
+    failure === undefined || (wasAccepted && getIdentityRejection(failure) === null);
+  if (rejections.length > 0 && !servers.some(isSlow))
+    return identityRejectedError(servers, rejections);
+  // Name a server without an identity problem, since a retry may succeed there.
+  const candidate =
+    servers.find(({ failure }) => getIdentityRejection(failure) === null) ?? servers[0];
+  const others = servers.length > 1 ? ` or any of the ${servers.length - 1} other servers` : "";
+  const failures = servers.flatMap(({ failure }) => failure ?? []);
+  const causes = new Set([candidate?.failure, ...failures].map(describeFailure));
+  const message = `Cannot reach ${candidate?.address ?? "a server"}${others}: ${[...causes].join(" ")}`;
+  return new RpcError("UNAVAILABLE", message, { outcome: "failed", cause: candidate?.failure });
+}
+
+function identityRejectedError(
+  servers: readonly UnreachableServer[],
+  rejections: readonly RejectingServer[],
+): RpcError {
+  const groups = new Map<string, string[]>();
+  for (const { address, by, reason } of rejections) {
+    const group = `${by} ${reason}`;
+    groups.set(group, [...(groups.get(group) ?? []), address]);
+  }
+  const clauses = [...groups].map(([group, addresses]) => {
+    const list = addresses.join(", ");
+    return group.startsWith("local ")
+      ? `this client rejected the identity of ${list}: ${group.slice("local ".length)}`
+      : `the identity of this client was rejected by ${list}: ${group.slice("remote ".length)}`;
+  });
+  const unreachable = servers
+    .filter(({ address }) => !rejections.some((rejection) => rejection.address === address))
+    .map(({ address }) => address);
+  if (unreachable.length > 0) clauses.push(`${unreachable.join(", ")} cannot be reached`);
+  clauses.push(
+    "check that the client's certificate, authorities and cluster name match the server's and are still valid",
+  );
+  const text = clauses.join("; ");
+  return new RpcError("UNAUTHENTICATED", `${text.charAt(0).toUpperCase()}${text.slice(1)}.`, {
+    outcome: "failed",
+    details: { rejections },
+  });
+}
+
+function describeFailure(failure: unknown): string {
+  if (failure === undefined) return "no response before the timeout.";
+  return getErrorMessage(failure);
 }

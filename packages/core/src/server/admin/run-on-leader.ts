@@ -1,9 +1,21 @@
 import type { NodeId } from "@octopii/interfaces";
-import { listMembers, type RaftNode, type RaftStatus } from "@octopii/raft";
+import { type Index, listMembers, type RaftNode, type RaftStatus } from "@octopii/raft";
 import type { AdminRequest } from "../../protocol/admin-request.js";
+import { encodeSkip } from "../../protocol/envelope.js";
+import type { MemberCalls } from "../../protocol/member-calls.js";
+import { statusMethod } from "../../protocol/methods.js";
+import { unwrapResult } from "../../replication/apply-result.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import type { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
+import type { CallOptions } from "../../types/call-options.js";
 import { CoreError } from "../../types/errors.js";
 import type { Member } from "../../types/node-options.js";
-import { type LeaderContext, skipOnLeader } from "./skip-entry.js";
+
+/**
+ * How long to wait for another member's status, so that a member that is down does not block a
+ * skip.
+ */
+const statusTimeoutMs = 1_000;
 
 /** The deadline, cancellation and precondition of one step. */
 interface Limits {
@@ -165,4 +177,70 @@ function createChangeContext(
   if (role !== "leader" || current === address) return {};
   const message = `Node ${id} is already a member at ${current}. Change its address first with updateAddress() or "octopii members move", then make it a voter.`;
   throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+}
+
+/** The components that the leader needs to run an admin operation. */
+interface LeaderContext {
+  readonly group: RaftGroup;
+  readonly memberCalls: MemberCalls;
+}
+
+/**
+ * Appends a skip entry for `index`. The leader must have halted at that entry, and no reachable
+ * member may have applied it: if one member can apply it, the others can be fixed to do so, and no
+ * command needs to be lost.
+ */
+async function skipOnLeader(
+  leader: LeaderContext,
+  index: Index,
+  limits: CallOptions & { readonly timeoutMs: number },
+): Promise<void> {
+  const { raft, stateMachine } = leader.group;
+  const { id, role, configuration } = raft.status();
+  if (role !== "leader")
+    throw new CoreError(
+      "OCTOPII_UNAVAILABLE",
+      "Only the leader can skip an entry, and no leader is known.",
+    );
+  if (stateMachine.hasSkipped(index)) return;
+  if (stateMachine.halt?.index !== index)
+    throw rejectedError(
+      `the leader, node ${id}, has not halted at entry ${index}${describeHalt(stateMachine)}`,
+    );
+  const others = listMembers(configuration).filter((member) => member !== id);
+  const applied = await Promise.all(
+    others.map((member) => fetchAppliedIndex(leader, member, limits)),
+  );
+  const healthy = others.filter((_, i) => (applied[i] as Index) >= index);
+  if (healthy.length > 0) {
+    throw rejectedError(
+      `node ${healthy.join(" and ")} applied entry ${index} successfully. Find out how the halted nodes differ, then restart them`,
+    );
+  }
+  unwrapResult(await raft.propose(encodeSkip(index), limits));
+}
+
+function describeHalt({ halt }: ReplicatedStateMachine): string {
+  return halt === null ? "" : `, but at entry ${halt.index}`;
+}
+
+const rejectedError = (why: string): CoreError =>
+  new CoreError("OCTOPII_CORE_CHANGE_REJECTED", `Cannot skip the entry: ${why}.`);
+
+/** Returns the member's applied index, or 0 if it does not respond. */
+async function fetchAppliedIndex(
+  { memberCalls }: LeaderContext,
+  member: NodeId,
+  { timeoutMs, signal }: CallOptions,
+): Promise<Index> {
+  const options = {
+    timeoutMs: Math.min(statusTimeoutMs, timeoutMs ?? statusTimeoutMs),
+    ...(signal !== undefined && { signal }),
+  };
+  try {
+    return (await memberCalls.callNow(member, statusMethod, undefined, options)).appliedIndex;
+  } catch {
+    signal?.throwIfAborted();
+    return 0;
+  }
 }

@@ -1,16 +1,20 @@
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import { stateMachineMismatchError } from "../../types/state-machine.js";
-import { AppliedMarker } from "./applied-marker.js";
 import {
   type DirectoryIdentity,
+  hashFnv1a,
   identityFile,
+  ifMissing,
   mismatchError,
   readIdentity,
   writeIdentity,
 } from "./identity-file.js";
 import { Quarantine } from "./quarantine.js";
+
+/** `index u64, checksum u32`, little-endian. */
+const markerBytes = 12;
 
 /** A valid ID that no log has. */
 const noLogId = "0".repeat(32);
@@ -292,4 +296,51 @@ export class DataDirectory {
 
 function sameItems(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((item) => b.includes(item));
+}
+
+/**
+ * The file `applied`, which holds a recent applied index. Applied entries are committed and
+ * durable, so a log that ends before that index has lost data. The log reports corruption itself,
+ * but an end that was cut off or zeroed, or an older copy of its files, looks like a crash.
+ *
+ * The file is never fsynced: an outdated, torn or missing marker only detects less. Its checksum
+ * covers a `scope`, so that the marker of another log or cluster is ignored.
+ */
+class AppliedMarker {
+  readonly #fileSystem: FileSystem;
+  readonly #path: string;
+
+  /** @param directory - The data directory. */
+  constructor(fileSystem: FileSystem, directory: string) {
+    this.#fileSystem = fileSystem;
+    this.#path = `${directory}/applied`;
+  }
+
+  /** Returns the recorded index, or 0 if there is no valid one. */
+  async read(scope: string): Promise<number> {
+    const file = await this.#fileSystem.open(this.#path, { mode: "read" }).catch(ifMissing(null));
+    if (file === null) return 0;
+    const bytes = new Uint8Array(markerBytes);
+    try {
+      await file.read(bytes, 0);
+    } finally {
+      await file.close();
+    }
+    const index = readU64(bytes, 0);
+    return readU32(bytes, 8) === hashFnv1a(`${scope} ${index}`) ? index : 0;
+  }
+
+  async write(scope: string, index: number): Promise<void> {
+    const bytes = new Uint8Array(markerBytes);
+    writeU64(bytes, 0, index);
+    writeU32(bytes, 8, hashFnv1a(`${scope} ${index}`));
+    const file =
+      (await this.#fileSystem.open(this.#path, { mode: "readWrite" }).catch(ifMissing(null))) ??
+      (await this.#fileSystem.open(this.#path, { mode: "create" }));
+    try {
+      await file.write([bytes], 0);
+    } finally {
+      await file.close();
+    }
+  }
 }
