@@ -75,6 +75,7 @@ const privatePackages = Object.keys(allowedImports).filter(
 
 /** The folders of packages/core/src, top layer first. A folder may import only lower layers. */
 const coreLayers = [
+  ["embedding"],
   ["server"],
   // Below the server, because a joining node uses the client to reach the cluster.
   ["client"],

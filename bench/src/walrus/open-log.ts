@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { openWalrus, verifyWalrus, type WalrusOptions } from "@octopii/walrus";
+import { openWalrus, type WalrusOptions } from "@octopii/walrus";
+import { verifyWalrus } from "@octopii/walrus/tools";
 import { createRow, type Row } from "../row.js";
 import { bareReadGigabytesPerSecond, bareReads } from "./bare-disk.js";
 

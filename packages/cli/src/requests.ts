@@ -1,5 +1,6 @@
 import { getErrorCode, getErrorMessage } from "@octopii/common";
-import { CoreError, isCoreError, RetryState } from "@octopii/core";
+import { CoreError, isCoreError } from "@octopii/core";
+import { RetryState } from "@octopii/core/client";
 import { isStoreError, StoreError } from "@octopii/store";
 import { CliError } from "./errors.js";
 

@@ -1,7 +1,8 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { PassThrough, Writable } from "node:stream";
-import { openWalrus, tailWalrus } from "@octopii/walrus";
+import { openWalrus } from "@octopii/walrus";
+import { tailWalrus } from "@octopii/walrus/tools";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Io } from "../src/command.js";
 import { run } from "../src/program.js";

@@ -35,13 +35,7 @@ export {
   createTransport,
 } from "./network/transport/create-transport.js";
 export type { ClusterAdmin } from "./protocol/cluster-admin.js";
-export {
-  isCallErrorCode,
-  isRetryable,
-  toCallerError,
-  toRpcError,
-} from "./protocol/error-mapping.js";
-export { RetryState } from "./protocol/retry.js";
+export { isRetryable } from "./protocol/error-mapping.js";
 export type { Session, SessionCallOptions } from "./protocol/session.js";
 export type { LogEntry } from "./replication/log-entries.js";
 export { closeOnSignal } from "./server/adapters/close-on-signal.js";
@@ -52,16 +46,14 @@ export {
   recoverCluster,
   type StorageDependencies,
 } from "./server/backup/recover-cluster.js";
-export { readBackupState, restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
-export { createNode } from "./server/cluster-node.js";
+export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
+export { createNode } from "./server/create-node.js";
 export type { NodeEventMap, NodeEvents } from "./server/monitoring/node-event-emitter.js";
-export type { LeaderCallOptions, Node } from "./server/node.js";
+export type { Node } from "./server/node.js";
 export type {
   MemoryUsage,
   NodeDependencies,
-  ReplicatedTime,
 } from "./server/options/dependencies.js";
-export { nodeOptionNames } from "./server/options/resolve-options.js";
 export type { NodeLane } from "./server/rpc/node-lane.js";
 export { createWalrusLogStorage } from "./storage/log/walrus-log-storage.js";
 export type {
@@ -96,7 +88,6 @@ export {
   isRejection,
   Rejection,
   type Restorable,
-  type StateIntegrity,
   type StateMachine,
   type StatePersistence,
 } from "./types/state-machine.js";

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
+import { openWalrus } from "../src/index.js";
 import {
   dumpWalrus,
   inspectWalrus,
-  openWalrus,
   repairWalrus,
   tailWalrus,
   verifyWalrus,
-} from "../src/index.js";
+} from "../src/tools/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const bytes = new Uint8Array(1);

@@ -3,10 +3,9 @@ import {
   type BatchOperation,
   isWalrusError,
   openWalrus,
-  repairWalrus,
-  verifyWalrus,
   type WalrusErrorCode,
 } from "../src/index.js";
+import { repairWalrus, verifyWalrus } from "../src/tools/index.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { describeLog, Model, payload } from "./support/model.js";
 

@@ -1,7 +1,8 @@
 import { noopLogger } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { openWalrus, repairWalrus, verifyWalrus, type Walrus } from "../src/index.js";
+import { openWalrus, type Walrus } from "../src/index.js";
+import { repairWalrus, verifyWalrus } from "../src/tools/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 /** Corruption of live and dead data in a log of several segments. */

@@ -1,11 +1,6 @@
 import { expect, test, vi } from "vitest";
-import {
-  isWalrusError,
-  openWalrus,
-  repairWalrus,
-  type Walrus,
-  type WalrusOptions,
-} from "../src/index.js";
+import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
+import { repairWalrus } from "../src/tools/index.js";
 import { follow, rest } from "./support/calls.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { describeLog, payload } from "./support/model.js";

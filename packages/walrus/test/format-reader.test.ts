@@ -1,6 +1,7 @@
 import { beforeAll, expect, test } from "vitest";
 import openXxhash from "xxhash-wasm";
-import { openWalrus, verifyWalrus } from "../src/index.js";
+import { openWalrus } from "../src/index.js";
+import { verifyWalrus } from "../src/tools/index.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { type Directory, FormatReader } from "./support/format-reader/log.js";
 import { Corruption, type Xxh64 } from "./support/format-reader/segment.js";

@@ -1,14 +1,13 @@
 import { describe, expect, test } from "vitest";
+import { openWalrus, type Walrus } from "../src/index.js";
 import {
   type DumpedRecord,
   type DumpReport,
   dumpWalrus,
   inspectWalrus,
-  openWalrus,
   type ToolDependencies,
   verifyWalrus,
-  type Walrus,
-} from "../src/index.js";
+} from "../src/tools/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const mib = 1024 * 1024;

@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { openWalrus, repairWalrus } from "../src/index.js";
+import { openWalrus } from "../src/index.js";
+import { repairWalrus } from "../src/tools/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 /** Lowers the segment size limit so that merged segments exceed it. */

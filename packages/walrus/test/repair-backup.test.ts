@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { repairWalrus } from "../src/index.js";
+import { repairWalrus } from "../src/tools/index.js";
 import { closedLog, listSegments, segment } from "./support/closed-log.js";
 import { CrashDisk } from "./support/crash-disk.js";
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { inspectWalrus, openWalrus, repairWalrus, verifyWalrus } from "../src/index.js";
+import { openWalrus } from "../src/index.js";
+import { inspectWalrus, repairWalrus, verifyWalrus } from "../src/tools/index.js";
 import { closedLog, segment } from "./support/closed-log.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { repairWithCrashes } from "./support/repair-with-crashes.js";

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { openWalrus, repairWalrus, type Walrus } from "../src/index.js";
+import { openWalrus, type Walrus } from "../src/index.js";
+import { repairWalrus } from "../src/tools/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { repairWithCrashes } from "./support/repair-with-crashes.js";
 

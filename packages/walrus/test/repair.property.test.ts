@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { openWalrus, repairWalrus, type Walrus } from "../src/index.js";
+import { openWalrus, type Walrus } from "../src/index.js";
+import { repairWalrus } from "../src/tools/index.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 
 /**

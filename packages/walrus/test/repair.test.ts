@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
+import { openWalrus } from "../src/index.js";
 import {
   containsWalrus,
-  openWalrus,
   type RepairReport,
   repairWalrus,
   verifyWalrus,
-} from "../src/index.js";
+} from "../src/tools/index.js";
 import { closedLog, listSegments, segment } from "./support/closed-log.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { repairWithCrashes } from "./support/repair-with-crashes.js";

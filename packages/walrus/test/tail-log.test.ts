@@ -1,12 +1,7 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { expect, test } from "vitest";
-import {
-  type DumpedRecord,
-  dumpWalrus,
-  openWalrus,
-  tailWalrus,
-  type Walrus,
-} from "../src/index.js";
+import { openWalrus, type Walrus } from "../src/index.js";
+import { type DumpedRecord, dumpWalrus, tailWalrus } from "../src/tools/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const scheduler: Scheduler = {

@@ -1,17 +1,17 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { isWalrusError } from "@octopii/walrus";
 import {
   containsWalrus,
   type DumpedRecord,
   dumpWalrus,
   inspectWalrus,
-  isWalrusError,
   type Progress,
   repairWalrus,
   tailWalrus,
   verifyWalrus,
-} from "@octopii/walrus";
+} from "@octopii/walrus/tools";
 import type { Command } from "commander";
 import { parsePath } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";

@@ -4,9 +4,9 @@ import {
   isCoreError,
   keyValueStore,
   type NodeOptions,
-  nodeOptionNames,
   readEnvironment,
 } from "@octopii/core";
+import { nodeOptionNames } from "@octopii/core/embedding";
 import type { InvalidOption } from "@octopii/interfaces";
 import { usageError } from "../command.js";
 import { suggest } from "../suggest.js";

@@ -1,7 +1,8 @@
 /**
  * The client for programs that are not cluster members. It finds the leader, retries calls that
  * certainly failed, and reports unknown outcomes. This entry point does not load the
- * WAL. `@octopii/core` exports the same names.
+ * WAL. `@octopii/core` exports the same names, except for the helpers that convert errors and
+ * pace retries, which only a client library needs.
  *
  * @packageDocumentation
  */

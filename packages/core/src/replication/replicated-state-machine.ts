@@ -3,11 +3,11 @@ import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
 import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
 import { CoreError, findBytesError } from "../types/errors.js";
 import {
+  type EmbeddedStateMachine,
   type Halt,
   haltedError,
   isRejection,
   type Restorable,
-  type StateMachine,
 } from "../types/state-machine.js";
 import { AddressBook } from "./address-book.js";
 import type { ApplyResult } from "./apply-result.js";
@@ -73,7 +73,7 @@ const plainView = (bytes: Uint8Array): Uint8Array =>
 export class ReplicatedStateMachine {
   readonly revoked: RevokedCertificates = new RevokedCertificates();
   readonly damage: Damage;
-  readonly #machine: StateMachine;
+  readonly #machine: EmbeddedStateMachine;
   readonly #addressBook: AddressBook;
   readonly #history: History;
   readonly #events: StateMachineObserver;
@@ -91,7 +91,7 @@ export class ReplicatedStateMachine {
   #receivedIndex: Index = 0;
 
   constructor(
-    machine: StateMachine,
+    machine: EmbeddedStateMachine,
     addressBook: AddressBook,
     history: History,
     events: StateMachineObserver,

@@ -27,7 +27,7 @@ import {
   findBytesError,
   findCommandError,
 } from "../types/errors.js";
-import type { NodeConfig, NodeOptions } from "../types/node-options.js";
+import type { NodeConfig } from "../types/node-options.js";
 import type { NodeOperation } from "../types/operation.js";
 import { findAddresseeError } from "../types/state-machine.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
@@ -42,14 +42,9 @@ import { instrumentNode } from "./monitoring/instrument-node.js";
 import { NodeEventEmitter, type NodeEvents } from "./monitoring/node-event-emitter.js";
 import { getPeerProgress, getStatus } from "./monitoring/node-status.js";
 import { Recorders } from "./monitoring/recorders.js";
-import type { LeaderCallOptions, Node } from "./node.js";
+import type { EmbeddedNode, LeaderCallOptions } from "./node.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
-import {
-  type NodeDependencies,
-  resolveDependencies,
-  validateDependencies,
-} from "./options/dependencies.js";
-import { resolveNodeOptions } from "./options/resolve-options.js";
+import { type EmbeddedNodeDependencies, resolveDependencies } from "./options/dependencies.js";
 import { audit } from "./permissions/audit.js";
 import { anOperation, Permissions } from "./permissions/permissions.js";
 import { authorizeEdit } from "./rpc/authorize-edit.js";
@@ -63,22 +58,10 @@ import { catchUpForQuery, QueryRunner } from "./rpc/query-runner.js";
 const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" in Object(value));
 
 /**
- * Creates a node. It performs no I/O until {@link Node.start} is called.
- * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
- */
-export function createNode(options: NodeOptions, dependencies: NodeDependencies): Node {
-  validateDependencies(dependencies, options?.maxDataBytes !== undefined);
-  return new ClusterNode(
-    resolveNodeOptions(options, dependencies.transport !== undefined),
-    dependencies,
-  );
-}
-
-/**
  * Implements the node's lifecycle, and the deadline and retries of each call. `openNode` opens the
  * components.
  */
-class ClusterNode extends AdminBase implements Node {
+export class ClusterNode extends AdminBase implements EmbeddedNode {
   readonly shippingLane: NodeLane;
   readonly #context: NodeContext;
   readonly #retryTimers: RetryTimers;
@@ -94,7 +77,7 @@ class ClusterNode extends AdminBase implements Node {
   #starting: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
 
-  constructor(config: NodeConfig, provided: NodeDependencies) {
+  constructor(config: NodeConfig, provided: EmbeddedNodeDependencies) {
     super();
     const dependencies = resolveDependencies(provided, config, () => this.close());
     this.#retryTimers = new RetryTimers(dependencies.scheduler);

@@ -10,16 +10,6 @@ import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "..
 import type { NodeEvents } from "./monitoring/node-event-emitter.js";
 import type { NodeLane } from "./rpc/node-lane.js";
 
-/** Options of {@link Node.runOnLeader}. */
-export interface LeaderCallOptions extends Pick<CallOptions, "timeoutMs" | "signal"> {
-  /** The RPC that is being served, if any. The leader checks the permission of its peer again. */
-  readonly context?: RpcContext | undefined;
-  /** Whether a forwarded call fails as soon as the leader changes, for a retry. Default: false. */
-  readonly idempotent?: boolean;
-  /** Whether the call is forwarded ahead of those that wait for their turn. Default: false. */
-  readonly reserved?: boolean;
-}
-
 /** A cluster member that runs inside your process. Create one with `createNode`. */
 export interface Node extends ClusterAdmin {
   readonly id: NodeId;
@@ -28,14 +18,6 @@ export interface Node extends ClusterAdmin {
    * It is 0 until the running node has learned it.
    */
   readonly clusterId: number;
-  /** Whether `restoreBackup` created the data directory of this running node. */
-  readonly isRestored: boolean;
-  /**
-   * The time by the wall clocks of a majority of the voters, in milliseconds since the epoch. A
-   * minority of wrong clocks does not move it. It can decrease. Null while the node waits for
-   * the clocks of other voters: after its start, a pause, or a step of its own clock.
-   */
-  readonly clusterTime: number | null;
   /**
    * Validates the data directory and certificate, listens, loads the log and starts Raft. If it
    * fails, no existing file has changed and nothing is left open; create a new node to try again.
@@ -56,28 +38,6 @@ export interface Node extends ClusterAdmin {
    *   `TIMEOUT`.
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
-  /**
-   * Like {@link propose}, for an application that builds its commands on the leader, as
-   * `@octopii/store` does. It makes one attempt, forwards nothing and does not check for space.
-   * It does not wait for other proposals, so batch the work of an event loop turn in one command.
-   * @throws {CoreError} `UNAVAILABLE` with the outcome `failed` if this node is not the leader.
-   */
-  proposeAsLeader(command: Uint8Array): Promise<Uint8Array>;
-  /**
-   * Makes one attempt to run an application method (see `services`) on the leader. On a follower it
-   * sends the request to the leader's handler of `method`, which must call `runOnLeader` with its
-   * `context` in turn. Waits up to 200 ms for a leader.
-   * @param runHere - Runs the request on this node, with the remaining time. It is also called if
-   *   no leader is known or the call was forwarded, and must reject unless this node can serve it.
-   * @throws the error of `runHere`, or a `CoreError` if the forwarded call failed. A handler
-   *   converts it with `toRpcError`, so that its caller can tell whether to retry.
-   */
-  runOnLeader<Request, Response>(
-    method: Method<Request, Response>,
-    request: Request,
-    runHere: (limits: { readonly timeoutMs: number }) => Promise<Response>,
-    options?: LeaderCallOptions,
-  ): Promise<Response>;
   /**
    * Opens a session, in which a command is applied only once even if it is retried.
    * @throws {CoreError} as {@link Node.propose}.
@@ -158,19 +118,6 @@ export interface Node extends ClusterAdmin {
    * @throws {CoreError} `PERMISSION_DENIED`, or `CLOSED` while the membership is unknown.
    */
   checkPermission(peer: PeerIdentity, operation: NodeOperation | "internal"): void;
-  /**
-   * Checks that the caller of an application method may perform `edit`, and logs an audit record.
-   * For a call that {@link runOnLeader} has forwarded, that is the original caller.
-   * @param details - Logged as the operation's `arguments`.
-   * @throws {CoreError} as {@link checkPermission}, or `NOT_MEMBER` if a learner forwarded it.
-   */
-  authorizeEdit(context: RpcContext, details: object): void;
-  /**
-   * Returns why commands that grow the data are rejected now, with the remedy, or null if they are
-   * accepted. For an application that decides about growth itself, as `@octopii/store` does.
-   * @param pendingBytes - Growth that has been accepted but not applied yet. Default: 0.
-   */
-  getNoSpaceReason(pendingBytes?: number): string | null;
   /** Bulk transfer to other members. */
   readonly shippingLane: NodeLane;
   /**
@@ -222,4 +169,61 @@ export interface Node extends ClusterAdmin {
    */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** Options of {@link EmbeddedNode.runOnLeader}. */
+export interface LeaderCallOptions extends Pick<CallOptions, "timeoutMs" | "signal"> {
+  /** The RPC that is being served, if any. The leader checks the permission of its peer again. */
+  readonly context?: RpcContext | undefined;
+  /** Whether a forwarded call fails as soon as the leader changes, for a retry. Default: false. */
+  readonly idempotent?: boolean;
+  /** Whether the call is forwarded ahead of those that wait for their turn. Default: false. */
+  readonly reserved?: boolean;
+}
+
+/** A node with the members that a layer on top of it needs. Create one with `createEmbeddedNode`. */
+export interface EmbeddedNode extends Node {
+  /** Whether `restoreBackup` created the data directory of this running node. */
+  readonly isRestored: boolean;
+  /**
+   * The time by the wall clocks of a majority of the voters, in milliseconds since the epoch. A
+   * minority of wrong clocks does not move it. It can decrease. Null while the node waits for
+   * the clocks of other voters: after its start, a pause, or a step of its own clock.
+   */
+  readonly clusterTime: number | null;
+  /**
+   * Like {@link Node.propose}, for an application that builds its commands on the leader, as
+   * `@octopii/store` does. It makes one attempt, forwards nothing and does not check for space.
+   * It does not wait for other proposals, so batch the work of an event loop turn in one command.
+   * @throws {CoreError} `UNAVAILABLE` with the outcome `failed` if this node is not the leader.
+   */
+  proposeAsLeader(command: Uint8Array): Promise<Uint8Array>;
+  /**
+   * Makes one attempt to run an application method (see `services`) on the leader. On a follower it
+   * sends the request to the leader's handler of `method`, which must call `runOnLeader` with its
+   * `context` in turn. Waits up to 200 ms for a leader.
+   * @param runHere - Runs the request on this node, with the remaining time. It is also called if
+   *   no leader is known or the call was forwarded, and must reject unless this node can serve it.
+   * @throws the error of `runHere`, or a `CoreError` if the forwarded call failed. A handler
+   *   converts it with `toRpcError`, so that its caller can tell whether to retry.
+   */
+  runOnLeader<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    runHere: (limits: { readonly timeoutMs: number }) => Promise<Response>,
+    options?: LeaderCallOptions,
+  ): Promise<Response>;
+  /**
+   * Checks that the caller of an application method may perform `edit`, and logs an audit record.
+   * For a call that {@link runOnLeader} has forwarded, that is the original caller.
+   * @param details - Logged as the operation's `arguments`.
+   * @throws {CoreError} as {@link Node.checkPermission}, or `NOT_MEMBER` if a learner forwarded it.
+   */
+  authorizeEdit(context: RpcContext, details: object): void;
+  /**
+   * Returns why commands that grow the data are rejected now, with the remedy, or null if they are
+   * accepted. For an application that decides about growth itself, as `@octopii/store` does.
+   * @param pendingBytes - Growth that has been accepted but not applied yet. Default: 0.
+   */
+  getNoSpaceReason(pendingBytes?: number): string | null;
 }

@@ -92,6 +92,10 @@ export interface StateMachine {
    * and replaying the log. Requires `reset`, which is then not called at a start that resumes.
    */
   readonly persistence?: StatePersistence;
+}
+
+/** The state machine of `createEmbeddedNode`. */
+export interface EmbeddedStateMachine extends StateMachine {
   /** Lets the node repair a damaged or diverged state. Requires `snapshot` and `restore`. */
   readonly integrity?: StateIntegrity;
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
-import { createNode, keyValueStore, nodeOptionNames, readEnvironment } from "../../src/index.js";
+import { nodeOptionNames } from "../../src/embedding/index.js";
+import { createNode, keyValueStore, readEnvironment } from "../../src/index.js";
 
 function read(variables: Record<string, string>) {
   const warn = vi.fn();

@@ -1,13 +1,9 @@
 import { cborCodec, createRouter, defineMethod, type RpcContext, textCodec } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import {
-  createClient,
-  keyValueClient,
-  keyValueStore,
-  type Node,
-  toRpcError,
-} from "../../src/index.js";
+import { toRpcError } from "../../src/client/index.js";
+import type { EmbeddedNode } from "../../src/embedding/index.js";
+import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { bytes, startCluster, text } from "../support/cluster.js";
 import { counter, counterClient } from "../support/counter.js";
@@ -70,7 +66,9 @@ describe("a follower's proposal", () => {
     const method = defineMethod("test.ping", { request: cborCodec(), response: cborCodec() });
     const call = (reserved: boolean) =>
       world.runUntilSettled(
-        captureError(node.runOnLeader(method, 0, async () => 0, { reserved, timeoutMs: 20 })),
+        captureError(
+          (node as EmbeddedNode).runOnLeader(method, 0, async () => 0, { reserved, timeoutMs: 20 }),
+        ),
       );
     expect(await call(false)).toMatchObject({ code: "OCTOPII_BUSY", outcome: "failed" });
     // It was sent, and the paused leader did not respond.
@@ -99,7 +97,9 @@ describe("a follower's proposal", () => {
   it("fails with proposeAsLeader, which forwards nothing", async () => {
     const { world, leader, follower } = await startCluster(4);
     const { lastIndex } = leader().status();
-    const error = await world.runUntilSettled(captureError(follower().proposeAsLeader(bytes("x"))));
+    const error = await world.runUntilSettled(
+      captureError((follower() as EmbeddedNode).proposeAsLeader(bytes("x"))),
+    );
     expect(error).toMatchObject({ code: "OCTOPII_UNAVAILABLE", outcome: "failed" });
     expect(leader().status().lastIndex).toBe(lastIndex);
   });
@@ -111,7 +111,7 @@ describe("runOnLeader", () => {
   async function start(deniedOn: (leaderId: number) => number | null = () => null) {
     const checks: string[] = [];
     const run = (node: Node, context?: RpcContext) =>
-      node.runOnLeader(method, "", async () => `node ${node.id}`, { context });
+      (node as EmbeddedNode).runOnLeader(method, "", async () => `node ${node.id}`, { context });
     const cluster = await startCluster(5, keyValueStore, {}, (id) => {
       const services = createRouter();
       services.handle(method, (_, context) =>

@@ -1,12 +1,8 @@
 import { createSimulation, type SimulatedProcess } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import {
-  createClient,
-  keyValueClient,
-  keyValueStore,
-  type NodeDependencies,
-} from "../../src/index.js";
+import type { EmbeddedNodeDependencies } from "../../src/embedding/index.js";
+import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
 import {
   adminIdentity,
   bytes,
@@ -22,7 +18,7 @@ const goalMs = 100;
 const seeds = [1, 2, 3, 4];
 
 /** Starts three nodes with the default timing. */
-async function start(seed: number, dependencies: Partial<NodeDependencies> = {}) {
+async function start(seed: number, dependencies: Partial<EmbeddedNodeDependencies> = {}) {
   const world = createSimulation({ seed });
   const processes = members.map(({ id }) => world.process(`n${id}`, createIdentity(id)));
   const getProcess = (id: number) => processes[id - 1] as SimulatedProcess;

@@ -1,5 +1,6 @@
 import type { SimulatedProcess } from "@octopii/testing";
-import { prepareWalrus, repairWalrus } from "@octopii/walrus";
+import { prepareWalrus } from "@octopii/walrus";
+import { repairWalrus } from "@octopii/walrus/tools";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
   inspectNode,

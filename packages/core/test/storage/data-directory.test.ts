@@ -5,7 +5,8 @@ import {
   type SimulatedProcess,
   type World,
 } from "@octopii/testing";
-import { prepareWalrus, repairWalrus } from "@octopii/walrus";
+import { prepareWalrus } from "@octopii/walrus";
+import { repairWalrus } from "@octopii/walrus/tools";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
   createNode,

@@ -1,4 +1,5 @@
-import { prepareWalrus, repairWalrus } from "@octopii/walrus";
+import { prepareWalrus } from "@octopii/walrus";
+import { repairWalrus } from "@octopii/walrus/tools";
 import { beforeAll, describe, expect, it } from "vitest";
 import { keyValueClient, keyValueStore, recoverCluster } from "../../src/index.js";
 import { bytes, createIdentity, createTestNode, members } from "../support/cluster.js";

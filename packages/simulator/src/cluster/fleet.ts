@@ -1,4 +1,5 @@
-import { type Member, type NodeStatus, nodeOptionNames } from "@octopii/core";
+import type { Member, NodeStatus } from "@octopii/core";
+import { nodeOptionNames } from "@octopii/core/embedding";
 import type { SeededRandom, World } from "@octopii/testing";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 import { drawLimits } from "../plan/draw.js";

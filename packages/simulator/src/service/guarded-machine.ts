@@ -1,4 +1,5 @@
 import { isRejection, type StateMachine } from "@octopii/core";
+import type { EmbeddedStateMachine } from "@octopii/core/embedding";
 import { quoteBytes } from "../oracles/command-ledger.js";
 
 /** Observes the calls to one state machine. */
@@ -41,13 +42,16 @@ function wrapMethods(
  * Returns a wrapper with a different `apply`. `machine` is not modified, because it may be frozen
  * or have private fields.
  */
-export function withApply(machine: StateMachine, apply: StateMachine["apply"]): StateMachine {
+export function withApply(
+  machine: EmbeddedStateMachine,
+  apply: StateMachine["apply"],
+): EmbeddedStateMachine {
   return {
     ...wrapMethods(machine, (_name, call) => call()),
     persistence: machine.persistence,
     integrity: machine.integrity,
     apply,
-  } as StateMachine;
+  } as EmbeddedStateMachine;
 }
 
 /**

@@ -10,7 +10,8 @@ import {
   rule,
   withMethods,
 } from "@octopii/common";
-import { createNode, type Node, type NodeOptions } from "@octopii/core";
+import type { NodeOptions } from "@octopii/core";
+import { createEmbeddedNode, type EmbeddedNode } from "@octopii/core/embedding";
 import { createRouter } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { memoryEngine } from "../data/engine/memory-engine.js";
@@ -129,7 +130,7 @@ function createParts(
   const { wrapStateMachine, runContained = runInVm, ...coreDependencies } = dependencies;
   const router = createRouter();
   const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
-  const cluster: Node = createNode(withSmallApplyBatches(nodeOptions), {
+  const cluster: EmbeddedNode = createEmbeddedNode(withSmallApplyBatches(nodeOptions), {
     ...coreDependencies,
     stateMachine: wrapStateMachine?.(machine) ?? machine,
     services: addServices(router, dependencies.services),
@@ -196,7 +197,7 @@ function createLeadership(
     JobSchedulerDependencies,
   timerOptions: ReturnType<typeof resolveTimerOptions>,
   schema: SchemaMigrator,
-  cluster: Node,
+  cluster: EmbeddedNode,
 ): Leadership {
   const { definition, executor, reads, scheduler, logger } = host;
   const indexes = new IndexBuilder(host);

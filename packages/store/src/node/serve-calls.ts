@@ -1,5 +1,5 @@
 import { defaultMaxEntryBytes } from "@octopii/common";
-import type { Node } from "@octopii/core";
+import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { RpcRouter } from "@octopii/rpc";
 import type { StoreMachine } from "../data/machine/store-machine.js";
 import type { StoreDefinition } from "../definition/definition.js";
@@ -30,7 +30,7 @@ import type { LocalFeed } from "./local-feed.js";
 import type { StoreMetrics } from "./store-metrics.js";
 
 interface Parts extends BatcherDependencies {
-  readonly cluster: Node;
+  readonly cluster: EmbeddedNode;
   readonly logFailure: (error: unknown, handler: string) => unknown;
   readonly router: RpcRouter;
   readonly executor: Submitter;

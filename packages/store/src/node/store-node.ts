@@ -1,10 +1,5 @@
-import type {
-  Instrumentation,
-  Node,
-  NodeDependencies,
-  NodeOptions,
-  StateMachine,
-} from "@octopii/core";
+import type { Instrumentation, Node, NodeDependencies, NodeOptions } from "@octopii/core";
+import type { EmbeddedNode, EmbeddedStateMachine } from "@octopii/core/embedding";
 import type { Metrics } from "@octopii/interfaces";
 import type { Engine } from "../data/engine/engine.js";
 import type { ModuleDefinition } from "../definition/definition.js";
@@ -29,12 +24,9 @@ export interface StoreNodeOptions extends NodeOptions {
 
 /** The dependencies of `core`'s node. The store supplies the state machine. */
 export interface StoreNodeDependencies
-  extends Omit<
-    NodeDependencies,
-    "stateMachine" | "remoteProposals" | "beforeClose" | "replicatedTime"
-  > {
+  extends Omit<NodeDependencies, "stateMachine" | "remoteProposals"> {
   /** Wraps the store's state machine, so that a simulator can observe its calls. */
-  readonly wrapStateMachine?: (machine: StateMachine) => StateMachine;
+  readonly wrapStateMachine?: (machine: EmbeddedStateMachine) => EmbeddedStateMachine;
   /**
    * Runs a handler that another node may have died with, and throws if it exits or runs for more
    * than `timeoutMs`. A simulator replaces it. Default: `node:vm`'s timeout, in real time.
@@ -45,7 +37,7 @@ export interface StoreNodeDependencies
 /** A cluster member that runs a store inside your process. */
 export interface StoreNode<D extends ModuleDefinition = ModuleDefinition> extends Store<D> {
   /** The underlying node, for status, events and membership changes. */
-  readonly cluster: Node;
+  readonly cluster: Node & Pick<EmbeddedNode, "getNoSpaceReason">;
   /** Whether this node is the leader and is ready for commands. */
   readonly isExecuting: boolean;
   /** Like `instrument()` of `core`'s node, and adds the store's metrics. */

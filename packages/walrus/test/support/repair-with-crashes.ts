@@ -1,4 +1,4 @@
-import { type RepairReport, repairWalrus } from "../../src/index.js";
+import { type RepairReport, repairWalrus } from "../../src/tools/index.js";
 import { type CrashDisk, seededRandom } from "./crash-disk.js";
 
 /**

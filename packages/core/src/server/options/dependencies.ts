@@ -37,9 +37,13 @@ import type { TaskGroup } from "../../runtime/task-group.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeEvent } from "../../types/events.js";
 import type { Authorize } from "../../types/operation.js";
-import { isStateMachineName, type StateMachine } from "../../types/state-machine.js";
+import {
+  type EmbeddedStateMachine,
+  isStateMachineName,
+  type StateMachine,
+} from "../../types/state-machine.js";
 
-/** A time that an application derives from `Node.clusterTime` and keeps in its state. */
+/** A time that an application derives from `clusterTime` and keeps in its state. */
 export interface ReplicatedTime {
   /**
    * Returns by how many milliseconds the time is ahead of the cluster time. The node calls it about
@@ -113,6 +117,20 @@ export interface NodeDependencies {
    * application's own code on the members may build commands. Default: true.
    */
   readonly remoteProposals?: boolean;
+  /** Network faults to inject in tests; see `createNetworkFaults`. Default: none. */
+  readonly faults?: NetworkFaults;
+  /**
+   * The runtime for background work, which also supplies the clock and scheduler. Several nodes may
+   * share one. Closing the runtime closes its nodes. Default: a private runtime.
+   */
+  readonly runtime?: Runtime;
+  /** Whether closing the node also closes `runtime`. Default: false. */
+  readonly ownsRuntime?: boolean;
+}
+
+/** The dependencies of `createEmbeddedNode`: those of any node, and the hooks of the layer above. */
+export interface EmbeddedNodeDependencies extends NodeDependencies {
+  readonly stateMachine: EmbeddedStateMachine;
   /**
    * Lets the application finish its own requests. `close()` calls it first, and the node keeps
    * serving until the promise settles. `signal` aborts when the node stops waiting, at the latest
@@ -125,20 +143,11 @@ export interface NodeDependencies {
    * stale then also wait until `clusterTime` is current. Default: none.
    */
   readonly replicatedTime?: ReplicatedTime;
-  /** Network faults to inject in tests; see `createNetworkFaults`. Default: none. */
-  readonly faults?: NetworkFaults;
-  /**
-   * The runtime for background work, which also supplies the clock and scheduler. Several nodes may
-   * share one. Closing the runtime closes its nodes. Default: a private runtime.
-   */
-  readonly runtime?: Runtime;
-  /** Whether closing the node also closes `runtime`. Default: false. */
-  readonly ownsRuntime?: boolean;
 }
 
-/** {@link NodeDependencies} with defaults filled in. */
+/** {@link EmbeddedNodeDependencies} with defaults filled in. */
 export interface ResolvedDependencies {
-  readonly stateMachine: StateMachine;
+  readonly stateMachine: EmbeddedStateMachine;
   readonly transport: Transport | null;
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
@@ -151,7 +160,7 @@ export interface ResolvedDependencies {
   readonly onEvent: ((event: NodeEvent) => void) | null;
   readonly onMessage: MessageTap | null;
   readonly services: RpcRouter | null;
-  readonly serviceOperations: NonNullable<NodeDependencies["serviceOperations"]>;
+  readonly serviceOperations: NonNullable<EmbeddedNodeDependencies["serviceOperations"]>;
   readonly onOffer: OfferHandler | null;
   readonly authorize: Authorize | null;
   readonly remoteProposals: boolean;
@@ -165,8 +174,11 @@ export interface ResolvedDependencies {
 }
 
 /** @throws {CoreError} `CONFIGURATION_INVALID` */
-export function validateDependencies(dependencies: NodeDependencies, hasQuota: boolean): void {
-  const machine: Partial<StateMachine> | undefined = dependencies?.stateMachine;
+export function validateDependencies(
+  dependencies: EmbeddedNodeDependencies,
+  hasQuota: boolean,
+): void {
+  const machine: Partial<EmbeddedStateMachine> | undefined = dependencies?.stateMachine;
   if (typeof machine?.apply !== "function" || typeof machine.query !== "function") {
     throw configurationError([
       "the second argument must have a stateMachine with apply() and query() methods",
@@ -205,7 +217,7 @@ export function validateDependencies(dependencies: NodeDependencies, hasQuota: b
   );
 }
 
-function validateStateMachine(machine: Partial<StateMachine>): string[] {
+function validateStateMachine(machine: Partial<EmbeddedStateMachine>): string[] {
   const problems = (
     ["digest", "snapshot", "restore", "reset", "backPressure", "getDataBytes", "mayGrow"] as const
   )
@@ -237,7 +249,7 @@ function validateStateMachine(machine: Partial<StateMachine>): string[] {
  * @param closeNode - Called if the runtime closes first.
  */
 export function resolveDependencies(
-  provided: NodeDependencies,
+  provided: EmbeddedNodeDependencies,
   { id }: { id: NodeId },
   closeNode: () => Promise<void>,
 ): ResolvedDependencies {

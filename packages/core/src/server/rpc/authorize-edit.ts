@@ -3,7 +3,7 @@ import type { NodeContext } from "../node-context.js";
 import { audit } from "../permissions/audit.js";
 import { getForwardedCaller } from "./forwarder.js";
 
-/** Implements `Node.authorizeEdit`. */
+/** Implements `EmbeddedNode.authorizeEdit`. */
 export function authorizeEdit(
   { permissions, dependencies }: NodeContext,
   context: RpcContext,

@@ -1,10 +1,6 @@
 import { concatBytes, describeCause, readU32, writeU32 } from "@octopii/common";
-import {
-  Rejection,
-  type StateIntegrity,
-  type StateMachine,
-  type StatePersistence,
-} from "@octopii/core";
+import { Rejection, type StatePersistence } from "@octopii/core";
+import type { EmbeddedStateMachine, StateIntegrity } from "@octopii/core/embedding";
 import type { Logger, Scheduler } from "@octopii/interfaces";
 import { encodeKey } from "../encoding/keys.js";
 import { encodeValue, readValue } from "../encoding/values.js";
@@ -69,7 +65,7 @@ const createEmptyHead = (): Head => ({
 export const isDiscarded = (result: Uint8Array): boolean => result[0] === 0;
 
 /** The state machine of every store. It writes rows as bytes and runs no application code. */
-export class StoreMachine implements StateMachine {
+export class StoreMachine implements EmbeddedStateMachine {
   readonly name: string;
   /** The engine with corruption checks. Bypassing it for a write would invalidate its checksum. */
   readonly rows: CheckedRows;

@@ -1,4 +1,4 @@
-import type { Node } from "@octopii/core";
+import type { EmbeddedNode } from "@octopii/core/embedding";
 import { encodeKey } from "../../data/encoding/keys.js";
 import { readValue } from "../../data/encoding/values.js";
 import type { EngineReader } from "../../data/engine/engine.js";
@@ -12,8 +12,10 @@ const minSkippedRevisions = 2 ** 32;
 export const recoveryKey: string = encodeKey("$settings", "recoveryRevision");
 
 /** Whether {@link skipLostRevisions} has yet to commit in this cluster. */
-export const isOtherCluster = (view: ReadTransaction, node: Pick<Node, "clusterId">): boolean =>
-  view.table<number>("$settings").get("clusterId") !== node.clusterId;
+export const isOtherCluster = (
+  view: ReadTransaction,
+  node: Pick<EmbeddedNode, "clusterId">,
+): boolean => view.table<number>("$settings").get("clusterId") !== node.clusterId;
 
 /**
  * After a forced recovery or a restore, skips every revision that the lost entries may have used.
@@ -22,7 +24,7 @@ export const isOtherCluster = (view: ReadTransaction, node: Pick<Node, "clusterI
  */
 export function skipLostRevisions(
   tx: Transaction,
-  { clusterId, isRestored }: Pick<Node, "clusterId" | "isRestored">,
+  { clusterId, isRestored }: Pick<EmbeddedNode, "clusterId" | "isRestored">,
 ): void {
   const settings = tx.table<number>("$settings");
   const stored = settings.get("clusterId");

@@ -1,4 +1,5 @@
-import { CoreError, readBackupState, type StorageDependencies, verifyBackup } from "@octopii/core";
+import { CoreError, type StorageDependencies, verifyBackup } from "@octopii/core";
+import { readBackupState } from "@octopii/core/embedding";
 import { systemScheduler } from "@octopii/system";
 import { decodeStored, getExpiry } from "../../data/encoding/expiry.js";
 import { decodeKey, encodeKey, getTableName, indexTablePrefix } from "../../data/encoding/keys.js";

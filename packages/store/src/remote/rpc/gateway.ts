@@ -1,4 +1,6 @@
-import { type Consistency, CoreError, isCoreError, type Node, toRpcError } from "@octopii/core";
+import { type Consistency, CoreError, isCoreError } from "@octopii/core";
+import { toRpcError } from "@octopii/core/client";
+import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
 import { formatKey } from "../../data/encoding/keys.js";
@@ -34,7 +36,7 @@ export type RunQuery = (name: string, input: unknown) => unknown;
 /** The operations that a node runs locally. */
 export interface LocalStore {
   readonly name: string;
-  readonly cluster: Node;
+  readonly cluster: EmbeddedNode;
   readonly maxEntryBytes: number;
   /** Whether this node leads and is ready for commands. */
   isExecuting(): boolean;

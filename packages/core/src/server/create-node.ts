@@ -1,0 +1,32 @@
+import type { NodeOptions } from "../types/node-options.js";
+import { ClusterNode } from "./cluster-node.js";
+import type { EmbeddedNode, Node } from "./node.js";
+import {
+  type EmbeddedNodeDependencies,
+  type NodeDependencies,
+  validateDependencies,
+} from "./options/dependencies.js";
+import { resolveNodeOptions } from "./options/resolve-options.js";
+
+/**
+ * Creates a node. It performs no I/O until {@link Node.start} is called.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
+ */
+export function createNode(options: NodeOptions, dependencies: NodeDependencies): Node {
+  return createEmbeddedNode(options, dependencies);
+}
+
+/**
+ * Like `createNode`, with the hooks and members that a layer such as `@octopii/store` needs.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
+ */
+export function createEmbeddedNode(
+  options: NodeOptions,
+  dependencies: EmbeddedNodeDependencies,
+): EmbeddedNode {
+  validateDependencies(dependencies, options?.maxDataBytes !== undefined);
+  return new ClusterNode(
+    resolveNodeOptions(options, dependencies.transport !== undefined),
+    dependencies,
+  );
+}
