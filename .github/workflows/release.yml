@@ -37,6 +37,14 @@ jobs:
           test -z "$(find .changeset -name '*.md')"
       - run: npx -y pnpm@12 install --frozen-lockfile
       - run: npx -y pnpm@12 build
+      # npm accepts provenance only if the manifest names the repository that built the package.
+      - name: Add this repository to the manifests
+        run: |
+          for directory in packages/*; do
+            npm --prefix "$directory" pkg set repository.type=git \
+              "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git" \
+              "repository.directory=$directory"
+          done
       # Skips the versions that are already on npm, so a job that failed halfway can be rerun.
       - run: npx -y pnpm@12 publish --recursive --no-git-checks --provenance
         env:

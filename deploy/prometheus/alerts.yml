@@ -11,8 +11,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has no leader.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiinoleader
+          runbook: docs/operations.md#octopiinoleader
 
       - alert: OctopiiClusterMissing
         expr: |
@@ -24,8 +23,7 @@ groups:
         annotations:
           summary: >-
             No node of {{ $labels.cluster }} can be scraped.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiiclustermissing
+          runbook: docs/operations.md#octopiiclustermissing
 
       - alert: OctopiiNodeDown
         expr: |
@@ -38,8 +36,7 @@ groups:
         annotations:
           summary: >-
             The node at {{ $labels.instance }} is not running.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiinodedown
+          runbook: docs/operations.md#octopiinodedown
 
       - alert: OctopiiPeerUnreachable
         expr: octopii_peer_connected == 0
@@ -49,8 +46,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} cannot reach node {{ $labels.peer }}.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiipeerunreachable
+          runbook: docs/operations.md#octopiipeerunreachable
 
       - alert: OctopiiFrequentElections
         expr: increase(octopii_raft_leader_changes_total[15m]) > 5
@@ -59,8 +55,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} sees frequent leader changes.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiifrequentelections
+          runbook: docs/operations.md#octopiifrequentelections
 
       - alert: OctopiiFollowerLagging
         expr: octopii_peer_lag_entries > 1000 and octopii_peer_connected == 1
@@ -70,8 +65,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.peer }} of {{ $labels.cluster }} trails the leader.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiifollowerlagging
+          runbook: docs/operations.md#octopiifollowerlagging
 
       - alert: OctopiiNodeRecovering
         expr: octopii_node_recovering == 1
@@ -81,8 +75,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} does not vote.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiinoderecovering
+          runbook: docs/operations.md#octopiinoderecovering
 
       - alert: OctopiiStateMachineHalted
         expr: octopii_node_halted == 1
@@ -91,8 +84,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has stopped applying entries.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiistatemachinehalted
+          runbook: docs/operations.md#octopiistatemachinehalted
 
       - alert: OctopiiReplicaDiverged
         expr: octopii_alarm_active{type=~"logDiverged|stateDamaged|stateDiverged"} == 1
@@ -101,8 +93,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has the alarm {{ $labels.type }}.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiireplicadiverged
+          runbook: docs/operations.md#octopiireplicadiverged
 
       - alert: OctopiiDigestFailed
         expr: octopii_alarm_active{type="digestFailed"} == 1
@@ -112,8 +103,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} cannot compute its state digest.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiidigestfailed
+          runbook: docs/operations.md#octopiidigestfailed
 
       - alert: OctopiiClockSkew
         expr: octopii_alarm_active{type="clockSkew"} == 1
@@ -123,8 +113,7 @@ groups:
         annotations:
           summary: >-
             The clock of node {{ $labels.node }} differs from the rest of {{ $labels.cluster }}.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiiclockskew
+          runbook: docs/operations.md#octopiiclockskew
 
       - alert: OctopiiTimeAhead
         expr: octopii_alarm_active{type="timeAhead"} == 1
@@ -134,8 +123,7 @@ groups:
         annotations:
           summary: >-
             The store's time on node {{ $labels.node }} of {{ $labels.cluster }} is ahead.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiitimeahead
+          runbook: docs/operations.md#octopiitimeahead
 
       - alert: OctopiiQuotaExceeded
         expr: octopii_alarm_active{type="quotaExceeded"} == 1
@@ -144,8 +132,7 @@ groups:
         annotations:
           summary: >-
             The data of {{ $labels.cluster }} has reached its quota.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiiquotaexceeded
+          runbook: docs/operations.md#octopiiquotaexceeded
 
       - alert: OctopiiDiskLow
         expr: octopii_alarm_active{type="diskLow"} == 1
@@ -154,8 +141,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} is out of disk space or inodes.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiidisklow
+          runbook: docs/operations.md#octopiidisklow
 
       - alert: OctopiiMemoryLow
         expr: octopii_alarm_active{type="memoryLow"} == 1
@@ -164,8 +150,7 @@ groups:
         annotations:
           summary: >-
             The data of node {{ $labels.node }} of {{ $labels.cluster }} is filling its memory.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiimemorylow
+          runbook: docs/operations.md#octopiimemorylow
 
       - alert: OctopiiSpaceRunningOut
         expr: |
@@ -177,8 +162,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} is close to its quota or to a full disk.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiispacerunningout
+          runbook: docs/operations.md#octopiispacerunningout
 
       - alert: OctopiiSlowFsync
         expr: histogram_quantile(0.99, rate(octopii_wal_fsync_duration_seconds_bucket[5m])) > 0.25
@@ -188,8 +172,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has a slow disk.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiislowfsync
+          runbook: docs/operations.md#octopiislowfsync
 
       - alert: OctopiiNodeStalled
         expr: increase(octopii_raft_stalls_total[10m]) > 0
@@ -198,8 +181,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} had a stall in its {{ $labels.part }}.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiinodestalled
+          runbook: docs/operations.md#octopiinodestalled
 
       - alert: OctopiiEventLoopBlocked
         expr: |
@@ -211,8 +193,7 @@ groups:
         annotations:
           summary: >-
             The event loop at {{ $labels.instance }} is often blocked.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiieventloopblocked
+          runbook: docs/operations.md#octopiieventloopblocked
 
       - alert: OctopiiSnapshotsFailing
         expr: increase(octopii_raft_snapshots_total{phase="failed"}[30m]) > 0
@@ -221,8 +202,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} failed to take a snapshot.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiisnapshotsfailing
+          runbook: docs/operations.md#octopiisnapshotsfailing
 
       - alert: OctopiiCertificateExpiring
         expr: |
@@ -233,8 +213,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} needs a new {{ $labels.kind }} certificate.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiicertificateexpiring
+          runbook: docs/operations.md#octopiicertificateexpiring
 
       - alert: OctopiiBackupOverdue
         expr: |
@@ -246,8 +225,7 @@ groups:
         annotations:
           summary: >-
             Node {{ $labels.node }} of {{ $labels.cluster }} has no recent backup.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiibackupoverdue
+          runbook: docs/operations.md#octopiibackupoverdue
 
       - alert: OctopiiIndexFailed
         expr: max by (cluster) (octopii_store_failed_indexes) > 0
@@ -257,8 +235,7 @@ groups:
         annotations:
           summary: >-
             An index of {{ $labels.cluster }} cannot be built.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiiindexfailed
+          runbook: docs/operations.md#octopiiindexfailed
 
       - alert: OctopiiDeadLetters
         expr: max by (cluster) (octopii_store_dead_letters) > 0
@@ -268,5 +245,4 @@ groups:
         annotations:
           summary: >-
             Timers or jobs of {{ $labels.cluster }} failed permanently.
-          runbook_url: >-
-            https://github.com/octopii/octopii-node/blob/main/docs/operations.md#octopiideadletters
+          runbook: docs/operations.md#octopiideadletters

@@ -1,14 +1,18 @@
-import { readFileSync } from "node:fs";
-import { join, posix } from "node:path";
+import { join } from "node:path";
 import { defineConfig, type MarkdownRenderer } from "vitepress";
 import { inspectSite } from "../../tools/docs/inspect-site.js";
-import { inspectLinks, toAnchor } from "../../tools/lint/documents.js";
+import { linkToSourcePages, writeSourcePages } from "../../tools/docs/source-pages.js";
+import { toAnchor } from "../../tools/lint/documents.js";
 import { sidebar } from "./sidebar.js";
 
-const repository = "https://github.com/octopii/octopii-node";
+const root = join(import.meta.dirname, "../..");
+/** Vite serves the files in this directory unchanged, and copies them into the built site. */
+const publicDir = join(root, ".cache/docs-public");
+await writeSourcePages(root, publicDir);
 
 /** Renders Markdown that was written for GitHub. */
 function adaptMarkdown(markdown: MarkdownRenderer): void {
+  markdown.use(linkToSourcePages);
   markdown.core.ruler.push("github", (state) => {
     // The search index would contain the text of comments, such as the preludes of code blocks.
     state.tokens = state.tokens.filter(
@@ -17,11 +21,6 @@ function adaptMarkdown(markdown: MarkdownRenderer): void {
     for (const token of state.tokens.flatMap(({ children }) => children ?? [])) {
       // Vue would evaluate `{{ }}`.
       if (token.type === "code_inline") token.attrSet("v-pre", "");
-      const href = token.attrGet("href");
-      if (href === null || /^(#|[a-z]+:)/.test(href)) continue;
-      const path = posix.join("docs", posix.dirname(state.env.relativePath ?? ""), href);
-      if (!/^docs\/.*\.md(#|$)/.test(path))
-        token.attrSet("href", `${repository}/blob/main/${path}`);
     }
   });
 }
@@ -35,26 +34,22 @@ export default defineConfig({
   // `buildEnd` checks the links, including their anchors.
   ignoreDeadLinks: true,
   markdown: { anchor: { slugify: toAnchor }, config: adaptMarkdown },
-  // The search index is one large chunk, which loads when the search opens.
-  vite: { build: { chunkSizeWarningLimit: 4_000 } },
+  vite: {
+    publicDir,
+    // The search index is one large chunk, which loads when the search opens.
+    build: { chunkSizeWarningLimit: 4_000 },
+  },
   themeConfig: {
     nav: [
       { text: "Tutorial", link: "/tutorial/first-store" },
       { text: "API", link: "/api/" },
-      { text: "GitHub", link: repository },
     ],
     sidebar,
     outline: [2, 3],
     search: { provider: "local", options: { detailedView: true } },
   },
-  buildEnd({ outDir, pages, site, srcDir }) {
-    // Links to repository files are external in the built site, so check them in the sources.
-    const findings = pages
-      .filter((page) => !page.startsWith("api/"))
-      .flatMap((page) =>
-        inspectLinks(join(srcDir, ".."), `docs/${page}`, readFileSync(join(srcDir, page), "utf8")),
-      );
-    const problems = [...findings, ...inspectSite(outDir, site.base)];
+  buildEnd({ outDir, site }) {
+    const problems = inspectSite(outDir, site.base);
     if (problems.length > 0) throw new Error(`The site is broken:\n${problems.join("\n")}`);
   },
 });

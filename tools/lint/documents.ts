@@ -14,7 +14,8 @@ export function inspectLinks(root: string, path: string, text: string): string[]
   });
 }
 
-function findLinks(text: string): { target: string; line: number }[] {
+/** Returns the relative links of a Markdown text, including those of images. */
+export function findLinks(text: string): { target: string; line: number }[] {
   return listProseLines(text).flatMap(({ content, line }) =>
     [
       ...content
@@ -76,6 +77,18 @@ export function inspectWidth(path: string, text: string): string[] {
   return listProseLines(text)
     .filter(({ content }) => [...content].length > maxLineColumns && canWrap(content))
     .map(({ line }) => `${path}:${line}: wrap the text at ${maxLineColumns} columns`);
+}
+
+/** Matches an address under the name "octopii" at a code host, an image registry or a domain. */
+const ownAddress =
+  /(git(hub|lab)(usercontent)?(\.com)?|(ghcr|docker|quay)\.io)[/:]octopii\/|\/\/([\w-]+\.)*octopii\.(github\.io|dev|io|org|com)\b/i;
+
+/** Reports addresses of a hosted copy of this project, which has no repository URL or website. */
+export function inspectAddresses(path: string, text: string): string[] {
+  const problem = "the project has no such address; use a path in the source";
+  return text
+    .split("\n")
+    .flatMap((line, index) => (ownAddress.test(line) ? [`${path}:${index + 1}: ${problem}`] : []));
 }
 
 /** Checks that the pnpm catalog and docs/dependencies.md list the same packages. */

@@ -4,14 +4,17 @@ import { join } from "node:path";
 import { isDocument, isTypeScript, listFiles } from "../shared/files.js";
 import { repositoryRoot as root } from "../shared/root.js";
 import { slowTests } from "../suite/slow-tests.js";
-import { inspectDependencies, inspectLinks, inspectWidth } from "./documents.js";
+import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "./documents.js";
 import { inspectPackages } from "./packages.js";
 
 const read = (path: string) => readFileSync(join(root, path), "utf8");
 /** Blanks the code, so that the comments can be checked like Markdown. */
 const keepComments = (text: string) => text.replace(/^(?!\s*(\/\/|\/?\*)).*$/gm, "");
+const isText = (path: string) =>
+  /\.([cm]?[jt]sx?|md|json|ya?ml|toml|html|service|sh|go|mod)$|Dockerfile$|^\.ci\//.test(path);
 
 const problems = [
+  ...listFiles(root, ".", isText).flatMap((path) => inspectAddresses(path, read(path))),
   ...listFiles(root, ".", isTypeScript).flatMap((path) =>
     inspectWidth(path, keepComments(read(path))),
   ),

@@ -15,16 +15,15 @@ export function inspectPackages(root: string): string[] {
 
 function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
   const { folder, directory, manifest } = pkg;
-  const { license, type, engines, repository } = readJson<Record<string, object>>(
-    join(root, "package.json"),
-  );
+  const { license, type, engines } = readJson<Record<string, object>>(join(root, "package.json"));
   const expected = {
     name: `@octopii/${folder}`,
     license,
     type,
     engines,
     sideEffects: false,
-    repository: { ...repository, directory: `packages/${folder}` },
+    // The release workflow sets it.
+    repository: undefined,
     ...(manifest.private !== true && {
       files: ["dist", "!dist/.tsbuildinfo", "src", "README.md", "LICENSE"],
       publishConfig: { access: "public" },

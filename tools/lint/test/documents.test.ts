@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
-import { inspectDependencies, inspectLinks, inspectWidth } from "../documents.js";
+import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "../documents.js";
 import { formatMarkdown } from "../markdown.js";
 
 it.each([
@@ -16,6 +16,17 @@ it.each([
 it("accepts valid links and ignores links in code", () => {
   const text = "# A `b()`\n# A b\n[a](#a-b-1) [b](docs) `[c](gone.md)`\n```\n[d](gone.md)\n```";
   expect(inspectLinks(repositoryRoot, "a.md", text)).toEqual([]);
+});
+
+it.each([
+  "https://github.com/OWNER/a",
+  "git@github.com:OWNER/a.git",
+  "https://OWNER.github.io/a",
+  "image: ghcr.io/OWNER/a",
+])("rejects %s only as an address of this project", (address) => {
+  const inspect = (owner: string) => inspectAddresses("a.yml", address.replace("OWNER", owner));
+  expect(inspect("octopii")).toEqual([expect.stringContaining("a.yml:1: ")]);
+  expect(inspect("etcd-io")).toEqual([]);
 });
 
 it("rejects wide prose, which formatMarkdown wraps without padding tables", async () => {
