@@ -3,12 +3,9 @@ import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { benchClusterBulk } from "./cluster/bulk.js";
 import { benchClusterDatabases } from "./cluster/databases/databases.js";
-import { benchClusterMemory } from "./cluster/memory.js";
-import { benchClusterMetrics } from "./cluster/metrics.js";
 import { benchQuiet } from "./cluster/quiet.js";
 import { benchClusterSpeed } from "./cluster/speed.js";
 import { benchClusterSweep } from "./cluster/sweep.js";
-import { benchClusterVariants } from "./cluster/variants.js";
 import { benchEtcd } from "./etcd/etcd.js";
 import { benchFailover } from "./failover/failover.js";
 import { benchJobs } from "./jobs/jobs.js";
@@ -43,10 +40,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "cluster-speed": benchClusterSpeed,
   "cluster-sweep": benchClusterSweep,
   "cluster-databases": benchClusterDatabases,
-  "cluster-variants": benchClusterVariants,
-  "cluster-metrics": benchClusterMetrics,
   "cluster-bulk": benchClusterBulk,
-  "cluster-memory": benchClusterMemory,
   "walrus-speed": benchWalrusSpeed,
   "walrus-opening": benchWalrusOpening,
 };

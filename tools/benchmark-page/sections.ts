@@ -24,7 +24,7 @@ before they acknowledge a put. Each caller waits for its previous put, so latenc
   },
   {
     title: "Cluster",
-    benchmarks: /^cluster-(?!sweep$|metrics$|databases$)/,
+    benchmarks: /^cluster-(?!sweep$|databases$)/,
     method: `Three node processes and one client process, with mutual TLS and fsync. Gets are
 linearizable.`,
   },
@@ -114,11 +114,6 @@ group has a delayed job and one behind it. Appends to a topic are compared with 
     method: `Entries have 256 bytes unless the row states a size. A synced append is durable when it
 returns. The plain loops and fio use the same file system, without framing or checksums. Walrus in
 Rust always syncs a batch, so its unsynced figure is for single appends by two threads.`,
-  },
-  {
-    title: "Metrics",
-    benchmarks: /^cluster-metrics$/,
-    method: "A cluster whose metrics are scraped every second, against one with metrics off.",
   },
   {
     title: "Raft",

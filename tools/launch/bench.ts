@@ -28,10 +28,7 @@ Benchmarks (default: all):
     cluster-speed     puts, gets and latency on TCP and QUIC (5 minutes)
     cluster-sweep     throughput and latency by concurrency and by value size (4 minutes)
     cluster-databases a put and a transfer, against Redis and PostgreSQL (5 minutes)
-    cluster-variants  packets per put, an embedded caller, 1 to 5 nodes, a 5 ms round trip
-    cluster-metrics   throughput with metrics on, against metrics off
     cluster-bulk      listing many keys, reading a large value, and how long they delay a write
-    cluster-memory    resident memory over ten minutes of load
   walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
     walrus-speed      appends and reads, compared with bare loops and fio
     walrus-opening    opening, scanning and verifying a long log, and the memory of its index

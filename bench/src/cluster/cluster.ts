@@ -19,8 +19,6 @@ export interface ClusterOptions {
   readonly directory: string;
   /** Default: 3. */
   readonly size?: number | undefined;
-  /** Returns the port through which other members reach a member that listens on `port`. */
-  readonly route?: ((port: number) => Promise<number>) | undefined;
   /** Where each member runs. Default: {@link loopback}. */
   readonly hosts?: readonly Host[] | undefined;
 }

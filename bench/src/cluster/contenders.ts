@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { withDirectory } from "../store/cluster.js";
-import type { Cluster, ClusterOptions, Member } from "./cluster.js";
-import { type Etcd, type EtcdOptions, startEtcdCluster } from "./etcd-cluster.js";
+import type { Cluster, Member } from "./cluster.js";
+import { type Etcd, startEtcdCluster } from "./etcd-cluster.js";
 import type { Round, RoundResult } from "./load.js";
 import type { ClientSetup } from "./octopii-client.js";
 import { getProfileFlags, startOctopiiCluster } from "./octopii-cluster.js";
@@ -24,17 +24,12 @@ export interface Contender {
 
 export type Contenders = ReadonlyMap<ContenderName, Contender>;
 
-/** How to start the contenders. The floor always has three nodes on loopback. */
-export interface Setup extends Omit<ClusterOptions, "directory"> {
+/** How to start the contenders. Each has three nodes on loopback. */
+export interface Setup {
   /** Null if etcd is missing or was not selected. */
   readonly etcd: Etcd | null;
-  readonly etcdFlags?: EtcdOptions["flags"];
-  /** Runs Octopii's leader in the client's process. */
-  readonly isEmbedded?: boolean;
   /** Runs a store that also has transfers, instead of the CLI's. */
   readonly hasAccounts?: boolean;
-  /** The ports on which Octopii's nodes serve metrics. */
-  readonly httpPorts?: readonly number[];
 }
 
 /** The UDP payload of a 9,000-byte Ethernet frame over IPv6. */
@@ -65,7 +60,7 @@ export function withContenders<Result>(
 async function startContender(
   name: ContenderName,
   directory: string,
-  { etcd, etcdFlags: flags, isEmbedded, hasAccounts, ...shape }: Setup,
+  { etcd, hasAccounts }: Setup,
 ): Promise<Contender | null> {
   if (name === "floor") {
     writeSelfSignedCertificate(directory, ["127.0.0.1"]);
@@ -75,7 +70,7 @@ async function startContender(
     return startClient(name, getScriptCommand(`databases/${name}.ts`, directory));
   if (name === "etcd") {
     if (etcd === null) return null;
-    const cluster = await startEtcdCluster(etcd, { ...shape, directory, flags });
+    const cluster = await startEtcdCluster(etcd, { directory });
     return startClient(name, cluster.getClientCommand("rounds"), cluster);
   }
   const transport = name === "tcp" ? "tcp" : "quic";
@@ -84,13 +79,15 @@ async function startContender(
   const getCommand = hasAccounts
     ? (home: string) => getScriptCommand("databases/accounts-node.ts", home)
     : undefined;
-  const options = { ...shape, directory, isFirstEmbedded: isEmbedded, getCommand };
-  const cluster = await startOctopiiCluster({ ...options, transport, transportOptions });
-  const leader = isEmbedded ? (cluster.members[0] as Member) : await cluster.findLeader();
+  const cluster = await startOctopiiCluster({ directory, getCommand, transport, transportOptions });
+  const leader = await cluster.findLeader();
   const addresses = [...new Set([leader, ...cluster.members])].map(({ address }) => address);
-  const setup: ClientSetup = isEmbedded
-    ? { nodeDirectory: join(directory, "node-1") }
-    : { addresses, certificates: cluster.clientCertificates, transport, ...transportOptions };
+  const setup: ClientSetup = {
+    addresses,
+    certificates: cluster.clientCertificates,
+    transport,
+    ...transportOptions,
+  };
   const profileFlags = getProfileFlags(`${name}-client`);
   const command = getScriptCommand("octopii-client.ts", JSON.stringify(setup), profileFlags);
   if (profileFlags.length > 0)

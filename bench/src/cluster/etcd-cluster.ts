@@ -19,11 +19,6 @@ export interface Etcd {
   readonly version: string;
 }
 
-export interface EtcdOptions extends ClusterOptions {
-  /** Additional flags for each member. */
-  readonly flags?: readonly string[] | undefined;
-}
-
 /** What a client of the etcd API needs to reach a cluster. */
 export interface EtcdApi {
   /** The `host:port` of each member. */
@@ -73,7 +68,7 @@ export function buildEtcd(progress: (line: string) => void): Etcd | null {
 /**
  * Starts etcd with mutual TLS for clients and peers, and otherwise defaults. Waits for a leader.
  */
-export async function startEtcdCluster(etcd: Etcd, options: EtcdOptions): Promise<EtcdCluster> {
+export async function startEtcdCluster(etcd: Etcd, options: ClusterOptions): Promise<EtcdCluster> {
   writeSelfSignedCertificate(
     options.directory,
     (options.hosts ?? [loopback]).map(({ ip }) => ip),
@@ -109,15 +104,14 @@ export async function startEtcdCluster(etcd: Etcd, options: EtcdOptions): Promis
 
 async function configureMembers(
   { server }: Etcd,
-  { directory, size = 3, route, hosts, flags = [] }: EtcdOptions,
+  { directory, size = 3, hosts }: ClusterOptions,
 ): Promise<Member[]> {
   const nodes = [];
   for (let id = 1; id <= size; id++) {
     const { ip, commandPrefix } = hosts?.[id - 1] ?? loopback;
-    const peerPort = await findFreePort();
-    const peerUrl = `https://${ip}:${(await route?.(peerPort)) ?? peerPort}`;
+    const peerUrl = `https://${ip}:${await findFreePort()}`;
     const address = `${ip}:${await findFreePort()}`;
-    nodes.push({ name: `node-${id}`, peerPort, peerUrl, address, ip, commandPrefix });
+    nodes.push({ name: `node-${id}`, peerUrl, address, commandPrefix });
   }
   const initialCluster = nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
   const tlsFlags = ["--", "--peer-"].flatMap((prefix) => [
@@ -126,7 +120,7 @@ async function configureMembers(
     `${prefix}trusted-ca-file=${join(directory, "tls.crt")}`,
     `${prefix}client-cert-auth`,
   ]);
-  return nodes.map(({ name, peerPort, peerUrl, address, ip, commandPrefix }) => {
+  return nodes.map(({ name, peerUrl, address, commandPrefix }) => {
     const command = [
       ...commandPrefix,
       server,
@@ -134,13 +128,12 @@ async function configureMembers(
       `--data-dir=${join(directory, name)}`,
       `--listen-client-urls=https://${address}`,
       `--advertise-client-urls=https://${address}`,
-      `--listen-peer-urls=https://${ip}:${peerPort}`,
+      `--listen-peer-urls=${peerUrl}`,
       `--initial-advertise-peer-urls=${peerUrl}`,
       `--initial-cluster=${initialCluster}`,
       // At the default level, etcd spends CPU time on logging each slow request under load.
       "--log-level=error",
       ...tlsFlags,
-      ...flags,
     ];
     return new Member(address, command, join(directory, `${name}.log`));
   });

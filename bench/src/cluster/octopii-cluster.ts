@@ -24,8 +24,6 @@ import type { EtcdApi } from "./etcd-cluster.js";
 export interface OctopiiOptions extends ClusterOptions {
   readonly transport: "tcp" | "quic" | "auto";
   readonly transportOptions?: TransportOptions | undefined;
-  /** Does not start node 1, so that the caller can run it from `node-1/config.json`. */
-  readonly isFirstEmbedded?: boolean | undefined;
   /** Returns the command of the node whose files are in `home`. Default: `octopii node`. */
   readonly getCommand?: ((home: string) => string[]) | undefined;
   /** The port of each node's `--http`. Default: none, so the nodes record no metrics. */
@@ -46,23 +44,21 @@ export const cli: string = join(import.meta.dirname, "../../../packages/cli/dist
 
 /** Starts `octopii node` processes from the built CLI, with default options. Waits for a leader. */
 export async function startOctopiiCluster(options: OctopiiOptions): Promise<OctopiiCluster> {
-  const { directory, transport, isFirstEmbedded } = options;
+  const { directory, transport } = options;
   const authority = await createAuthority({ cluster });
   const members = await configureMembers(options, authority);
   const clientCertificates = join(directory, "client");
   const issued = await issueClientCertificate(authority, { cluster, name: "client" });
   writeCertificates(clientCertificates, authority, issued);
-  const started = members.slice(isFirstEmbedded ? 1 : 0);
-  for (const member of started) member.start();
+  for (const member of members) member.start();
   const readStatuses: OctopiiCluster["readStatuses"] = (chosen) =>
     queryStatuses(chosen, transport, clientCertificates);
   const findLeader = () =>
     waitForLeader(members, async () => {
-      const statuses = await readStatuses(started);
-      return started.find((_, position) => statuses[position]?.role === "leader");
+      const statuses = await readStatuses(members);
+      return members.find((_, position) => statuses[position]?.role === "leader");
     });
-  // The cluster bootstraps only when all initial members run.
-  if (!isFirstEmbedded) await findLeader();
+  await findLeader();
   const close = async (): Promise<void> => {
     // A process writes its profile only when it exits normally.
     const signal = process.env.OCTOPII_BENCH_PROFILES === undefined ? "SIGKILL" : "SIGTERM";
@@ -89,7 +85,7 @@ export function getProfileFlags(name: string): string[] {
 }
 
 async function configureMembers(
-  { directory, size = 3, route, hosts, httpPorts, getCommand, ...options }: OctopiiOptions,
+  { directory, size = 3, hosts, httpPorts, getCommand, ...options }: OctopiiOptions,
   authority: IssuedCertificate,
 ): Promise<Member[]> {
   const { transport, transportOptions, etcdEndpoints } = options;
@@ -97,19 +93,19 @@ async function configureMembers(
   for (let id = 1; id <= size; id++) {
     const { ip, commandPrefix } = hosts?.[id - 1] ?? loopback;
     const port = await findFreePort();
-    const address = `${ip}:${(await route?.(port)) ?? port}`;
-    nodes.push({ id, ip, commandPrefix, address, listenAddress: `${ip}:${port}` });
+    const address = `${ip}:${port}`;
+    nodes.push({ id, ip, commandPrefix, address });
   }
   const members = nodes.map(({ id, address }) => ({ id, address }));
   return Promise.all(
-    nodes.map(async ({ id, ip, listenAddress, commandPrefix }) => {
+    nodes.map(async ({ id, ip, address, commandPrefix }) => {
       const name = `node-${id}`;
       const home = join(directory, name);
       const subject = { cluster, nodeId: id, name, ...(etcdEndpoints && { hosts: [ip] }) };
       const issued = await issueNodeCertificate(authority, subject);
       writeCertificates(home, authority, issued);
       const files = { certificate: "tls.crt", privateKey: "tls.key", authorities: "ca.crt" };
-      const network = { listenAddress, transport, transportOptions };
+      const network = { listenAddress: address, transport, transportOptions };
       const config = { cluster, id, members, directory: join(home, "data"), ...network, ...files };
       const configFile = join(home, "config.json");
       writeFileSync(configFile, JSON.stringify(config));
@@ -118,7 +114,7 @@ async function configureMembers(
       const command = getCommand?.(home) ?? cliCommand;
       if (httpPorts !== undefined) command.push("--http", String(httpPorts[id - 1]));
       if (etcdEndpoints !== undefined) command.push("--etcd", String(etcdEndpoints[id - 1]));
-      return new Member(listenAddress, [...commandPrefix, ...command], join(home, "log"));
+      return new Member(address, [...commandPrefix, ...command], join(home, "log"));
     }),
   );
 }

@@ -31,7 +31,7 @@ export function createSmallPuts(inFlight: number): Load {
 }
 
 /** One call at a time takes seconds to reach the optimizing compiler. */
-export const warmUpRounds = 3;
+const warmUpRounds = 3;
 
 /** Runs interleaved rounds, after a longer one that warms up the compiler and the connections. */
 export async function runRounds(
