@@ -12,10 +12,3 @@ export function readRuns(root: string): Runs {
     names.sort().map((name) => [name, JSON.parse(readFileSync(join(directory, name), "utf8"))]),
   );
 }
-
-/** Returns the paths of the charts that exist, relative to `root`. */
-export function listCharts(root: string): string[] {
-  return readdirSync(join(root, "docs/images"))
-    .filter((name) => /^benchmark-.*\.svg$/.test(name))
-    .map((name) => `docs/images/${name}`);
-}

@@ -25,7 +25,7 @@ export function formatTable(headings: readonly string[], rows: readonly string[]
 }
 
 /** Whether Octopii's figure is worse than the peer's. */
-export function isBehind({ ratio, better }: Row): boolean {
+function isBehind({ ratio, better }: Row): boolean {
   return ratio !== null && (better === "more" ? ratio < 1 : ratio > 1);
 }
 

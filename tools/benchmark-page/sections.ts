@@ -1,4 +1,4 @@
-/** A part of the page. It is omitted if none of its benchmarks has results. */
+/** A part of bench/RESULTS.md. It is omitted if none of its benchmarks has results. */
 export interface Section {
   readonly title: string;
   /** Matches the names that `pnpm bench` accepts. */
@@ -91,7 +91,7 @@ snapshots.`,
 the worker runs, and the time ends when the servers have recorded the last completion. All three
 run a job at least once, but their other guarantees differ:
 
-- **Octopii** has default options, TCP, mutual TLS and automatic failover. Each enqueue, claim and
+- **Octopii** has TCP and otherwise default options, with mutual TLS and automatic failover. Each enqueue, claim and
   completion is fsynced on two nodes before it is acknowledged. Finished jobs are kept. A crashed
   worker's jobs run again after 5 s.
 - **BullMQ** has \`addBulk\` and \`removeOnComplete\`, on Redis with \`appendfsync always\` and two

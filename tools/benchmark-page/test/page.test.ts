@@ -4,8 +4,8 @@ import { describe, expect, it } from "vitest";
 import { createRow, type Row } from "../../../bench/src/row.js";
 import type { Run } from "../../../bench/src/run.js";
 import { repositoryRoot } from "../../shared/root.js";
-import { listCharts, readRuns } from "../files.js";
-import { renderPage } from "../page.js";
+import { readRuns } from "../files.js";
+import { renderFiles, renderResults } from "../page.js";
 
 function createRun(benchmarks: Run["benchmarks"], busyPercent = 0): Run {
   return {
@@ -36,17 +36,13 @@ function compare(
 }
 
 async function render(...runs: Run[]): Promise<string> {
-  const files = await renderPage(new Map(runs.map((run, index) => [`${index}.json`, run])));
-  return files.get("docs/benchmarks.md") ?? "";
+  return renderResults(new Map(runs.map((run, index) => [`${index}.json`, run])));
 }
 
 describe("the benchmark page", () => {
   it("matches the committed results", async () => {
-    const files = await renderPage(readRuns(repositoryRoot));
+    const files = await renderFiles(readRuns(repositoryRoot));
     const remedy = "is stale. Run pnpm bench:page";
-    expect(["docs/benchmarks.md", ...listCharts(repositoryRoot)].sort(), remedy).toEqual(
-      [...files.keys()].sort(),
-    );
     for (const [path, text] of files)
       expect(readFileSync(join(repositoryRoot, path), "utf8"), `${path} ${remedy}`).toBe(text);
   });
@@ -58,7 +54,6 @@ describe("the benchmark page", () => {
     ];
     const page = await render(createRun({ "cluster-speed": rows }));
     expect(page.split("\n").filter((line) => /^\|.*\d/.test(line))).toEqual([
-      "| [Cluster](#cluster) | **1 of 2** | | **1 of 1** |",
       "| TCP, put 256 B, 1,000 in flight | 4,000/s | 2,000/s (etcd 3.7) | 2× | **Missed**: ≥ 10× |",
       "| QUIC, put 256 B, 1 in flight, p50 latency | **3 ms** | 2 ms (etcd 3.7) | 1.5× | |",
     ]);
@@ -82,21 +77,18 @@ describe("the benchmark page", () => {
     ]);
   });
 
-  it("sorts a sweep by its axis and shows etcd once", async () => {
-    const rows = ["perSecond", "p50Ms", "p99Ms"].flatMap((figure) => [
-      compare(`cluster/tcp/by-concurrency/put-256B-64-in-flight/${figure}`, "calls/s", 90, 50),
-      compare(`cluster/quic/by-concurrency/put-256B-64-in-flight/${figure}`, "calls/s", 70, 50),
-      compare(`cluster/tcp/by-concurrency/put-256B-8-in-flight/${figure}`, "calls/s", 30, 20),
-      compare(`cluster/quic/by-concurrency/put-256B-8-in-flight/${figure}`, "calls/s", 10, 20),
-    ]);
-    expect(await render(createRun({ "cluster-sweep": rows }))).toContain(
-      [
-        "| Puts in flight | Octopii TCP | Octopii QUIC | etcd 3.7 |",
-        "| --- | --- | --- | --- |",
-        "| 8 | 30/s | **10/s** | 20/s |",
-        "| 64 | 90/s | 70/s | 50/s |",
-      ].join("\n"),
-    );
+  it("shows users one table of at most 15 rows, with losses and without goals", async () => {
+    const page = (await renderFiles(readRuns(repositoryRoot))).get("docs/benchmarks.md") ?? "";
+    const rows = page.split("\n").filter((line) => /^\|.*\d/.test(line));
+    expect(rows.length).toBeLessThanOrEqual(15);
+    expect(rows).toContainEqual(expect.stringContaining("**"));
+    expect(page).not.toMatch(/goal/i);
+  });
+
+  it("fails if a result of that table is missing", async () => {
+    const runs = new Map(readRuns(repositoryRoot));
+    runs.delete("quiet.json");
+    await expect(renderFiles(runs)).rejects.toThrow('has no "quiet/');
   });
 
   it("warns about a run on a busy machine", async () => {
