@@ -767,9 +767,6 @@ importers:
       '@octopii/shipping-lane':
         specifier: workspace:^
         version: link:../shipping-lane
-      '@octopii/simulator':
-        specifier: workspace:^
-        version: link:../simulator
       '@octopii/store':
         specifier: workspace:^
         version: link:../store
@@ -1050,9 +1047,6 @@ importers:
 
   packages/simulator:
     dependencies:
-      '@octopii/coordination':
-        specifier: workspace:^
-        version: link:../coordination
       '@octopii/core':
         specifier: workspace:^
         version: link:../core
@@ -1078,6 +1072,9 @@ importers:
       '@octopii/common':
         specifier: workspace:*
         version: link:../common
+      '@octopii/coordination':
+        specifier: workspace:*
+        version: link:../coordination
 
   packages/store:
     dependencies:

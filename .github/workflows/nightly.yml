@@ -17,11 +17,11 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: "24"
-      # Without --start, the seeds are derived from the current time, so each night covers new ones.
+      # The run number gives each night new seeds, even on the same commit. A rerun keeps its number.
       - name: Simulate clusters for an hour
         run: >-
-          npx -y pnpm@12 sim --profile nightly --seeds 100000 --minutes 60
-          --report .cache/sim-failures
+          npx -y pnpm@12 sim --profile nightly-mix --seeds 100000 --minutes 60
+          --start ${{ github.run_number }}000000 --report .cache/sim-failures
       - name: Upload the reports of failed seeds
         if: failure()
         uses: actions/upload-artifact@v7

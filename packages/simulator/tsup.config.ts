@@ -1,7 +1,4 @@
 import { defineConfig } from "tsup";
 import { base } from "../../tsup.base.ts";
 
-export default defineConfig({
-  ...base,
-  entry: { index: "src/index.ts", "adapters/sim-program": "src/adapters/sim-program.ts" },
-});
+export default defineConfig({ ...base, entry: { index: "src/index.ts" } });

@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
+import { buildSimulator } from "../sim/build-simulator.js";
 import { getTestFolder, type Mutant } from "./mutant.js";
 import { createSandbox, withMutant } from "./sandbox.js";
-import { buildSimulator, findFailingSeed, type SeedRange } from "./simulator.js";
+import { findFailingSeed, type SeedRange } from "./simulator.js";
 import { findFailingTest, runTestControl, type TestControl } from "./unit-tests.js";
 
 /** The result of running one mutant. */

@@ -1,7 +1,5 @@
 /** Kills mutants with the cluster simulator. */
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { join } from "node:path";
-import { build } from "tsup";
 import { run } from "../shared/run.js";
 
 /** The seeds to simulate. */
@@ -19,37 +17,6 @@ export interface SeedFailure {
 /** These failures do not kill a mutant, because an outdated patch that throws causes them too. */
 const inconclusiveOracles = ["error", "undecided"];
 const timeoutMs = 30 * 60_000;
-
-/** Bundles the simulator from the sandbox's current sources, and returns the program's path. */
-export async function buildSimulator(sandbox: string, name: string): Promise<string> {
-  const packages = join(sandbox, "packages");
-  await build({
-    config: false,
-    entry: { [name]: join(packages, "simulator/src/adapters/sim-program.ts") },
-    outDir: join(sandbox, "out"),
-    format: "esm",
-    target: "node20",
-    outExtension: () => ({ js: ".mjs" }),
-    tsconfig: join(packages, "simulator/tsconfig.json"),
-    // Real nodes load these two lazily, and simulated ones never do.
-    noExternal: [/^(?!@matrixai\/quic|piscina)/],
-    external: [/^@matrixai\/quic/, "piscina"],
-    splitting: false,
-    dts: false,
-    silent: true,
-    esbuildPlugins: [
-      {
-        name: "sources",
-        setup: (pluginBuild) =>
-          pluginBuild.onResolve({ filter: /^@octopii\// }, ({ path }) => {
-            const [, folder = "", ...entry] = path.split("/");
-            return { path: join(packages, folder, "src", ...entry, "index.ts") };
-          }),
-      },
-    ],
-  });
-  return join(sandbox, "out", `${name}.mjs`);
-}
 
 /**
  * Returns the first seed that fails in `program` but passes in `control`, a build without the

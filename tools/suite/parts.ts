@@ -81,7 +81,7 @@ function listFullParts(directory: string): Part[] {
 }
 
 function listLongParts(directory: string): Part[] {
-  const simulation = ["--profile", "nightly", "--seeds", "100000", "--minutes", "25"];
+  const simulation = ["--profile", "nightly-mix", "--seeds", "100000", "--minutes", "25"];
   return [
     createVitestPart(directory, "tests", { OCTOPII_TEST_LONG: "1" }, ...longTests),
     { name: "mutation", command: ["pnpm", "mutation", "--by", "simulator", "--min-score", "95"] },
@@ -117,8 +117,8 @@ function createScriptPart(directory: string, name: string, ...script: string[]):
 }
 
 function createSimulationPart(directory: string, seeds: number): Part {
-  // Starting at the current time gives every run new seeds.
-  const range = ["--seeds", String(seeds), "--start", String(Date.now())];
+  // `pnpm sim` derives the seeds from the commit, and gives the store half of the time.
+  const range = ["--seeds", String(seeds)];
   return createScriptPart(directory, "sim", "sim", ...range, "--report", ".cache/sim-failures");
 }
 

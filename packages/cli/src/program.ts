@@ -18,7 +18,6 @@ import { addRecoverCommand } from "./commands/recover.js";
 import { addResetTimeCommand } from "./commands/reset-time.js";
 import { addRestoreCommand } from "./commands/restore.js";
 import { addSendCommand } from "./commands/send.js";
-import { addSimCommand } from "./commands/sim.js";
 import { addSkipCommand } from "./commands/skip.js";
 import { addSnapshotCommand } from "./commands/snapshot.js";
 import { addStatusCommand } from "./commands/status.js";
@@ -53,7 +52,6 @@ const commands = [
   addReceiveCommand,
   addCertsCommand,
   addWalCommand,
-  addSimCommand,
 ];
 
 const help = `
@@ -94,10 +92,8 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
 
 async function dispatch(args: readonly string[], io: Io): Promise<number> {
   const context: CommandContext = { io, exitCode: 0 };
-  // The simulator prints its own help.
-  const argv = args[0] === "help" && args[1] === "sim" ? ["sim", "--help"] : args;
   try {
-    await createProgram(context).parseAsync(argv, { from: "user" });
+    await createProgram(context).parseAsync(args, { from: "user" });
     return context.exitCode;
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;

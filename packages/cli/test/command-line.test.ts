@@ -24,7 +24,6 @@ const commands = [
   "receive",
   "certs",
   "wal",
-  "sim",
 ];
 
 describe("octopii", () => {

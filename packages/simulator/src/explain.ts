@@ -1,7 +1,7 @@
 import { aNumber, anObject, checkArgument } from "@octopii/common";
 import type { TraceRecord } from "@octopii/testing";
+import { shrink } from "./plan/shrink.js";
 import type { ClusterRunResult } from "./run/options.js";
-import { shrink } from "./runner/shrink.js";
 import { type SimulateOptions, simulate } from "./simulate.js";
 import { renderPage } from "./viewer/page.js";
 

@@ -3,11 +3,11 @@ import {
   anObject,
   checkArgument,
   checkOptions,
+  defineErrorGuard,
   integer,
   rule,
   sleep,
 } from "@octopii/common";
-import { isCoordinationError } from "@octopii/coordination";
 import { CoreError } from "@octopii/core";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import {
@@ -19,11 +19,16 @@ import {
 } from "@octopii/store";
 import { createRandom } from "@octopii/testing";
 import { getStack, OracleViolation } from "./oracles/violation.js";
+import { drawPlan } from "./plan/draw.js";
 import type { ClusterPlan } from "./plan/plan.js";
-import { createPlan, runService } from "./run/cluster-run.js";
+import { storeProfile } from "./plan/profile.js";
+import { runService } from "./run/cluster-run.js";
 import type { ClusterRunResult } from "./run/options.js";
 import type { GeneratorContext } from "./service/service.js";
 import { createStoreService } from "./store/store-service.js";
+
+/** Matches by name, so that a store without locks need not install `@octopii/coordination`. */
+const isCoordinationError = defineErrorGuard("CoordinationError");
 
 /** The second argument of a store's workload. Its time is that of the node or client. */
 export interface StoreWorkloadContext extends GeneratorContext {
@@ -139,12 +144,16 @@ function runSeed<D extends StoreDefinition>(
       if (problem !== null) throw new OracleViolation("final check", problem);
     },
   });
-  const drawn = createPlan({ seed, profile: "store", plan });
+  const drawn = drawPlan(seed, storeProfile, plan);
   // Wrong wall clocks can put the store time so far ahead that a jump would not move it.
   const faults = drawn.faults.filter(
     (kind) => timeJumpMs === undefined || (kind !== "wallStep" && kind !== "wrongClock"),
   );
-  return runService({ seed, profile: "store" }, { ...drawn, faults }, { ...service, timeJumpMs });
+  return runService(
+    { seed, profile: storeProfile.name },
+    { ...drawn, faults },
+    { ...service, timeJumpMs },
+  );
 }
 
 /** The entries before the first leader's declaration have no indexes, and no rows. */

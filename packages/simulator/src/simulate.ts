@@ -1,5 +1,6 @@
 import type { StateMachine } from "@octopii/core";
 import type { HistoryEvent } from "./linearizability/index.js";
+import { drawPlan } from "./plan/draw.js";
 import {
   type ChangeKind,
   causesDataLoss,
@@ -7,7 +8,8 @@ import {
   isMembershipChange,
 } from "./plan/kinds.js";
 import type { ClusterPlan } from "./plan/plan.js";
-import { createPlan, runService } from "./run/cluster-run.js";
+import { swarmProfile } from "./plan/profile.js";
+import { runService } from "./run/cluster-run.js";
 import type { ClusterRunResult } from "./run/options.js";
 import type { RunRecord } from "./run/tracer.js";
 import type { Workload } from "./service/service.js";
@@ -73,7 +75,7 @@ export async function simulate<Input, Output>(
 ): Promise<ClusterRunResult> {
   validateOptions(options);
   const { seed, stateMachine, workload, digest, comparesSnapshots = false } = options;
-  const plan = createPlan({ seed, plan: { ...given(options), ...options.plan } });
+  const plan = drawPlan(seed, swarmProfile, { ...given(options), ...options.plan });
   return runService(options, plan, {
     source: () => stateMachine(),
     workload,
@@ -93,7 +95,7 @@ function given<Input, Output>({
 }: SimulateOptions<Input, Output>): Partial<ClusterPlan> {
   const drawsMembership =
     (plan?.changes ?? changes) === undefined &&
-    createPlan({ seed }).changes.some(isMembershipChange);
+    drawPlan(seed, swarmProfile).changes.some(isMembershipChange);
   const losslessFaults =
     drawsMembership && Array.isArray(faults) ? faults.filter((kind) => !causesDataLoss(kind)) : [];
   return {

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { checkEvents, checkLinearizability, registerModel, runCluster } from "../src/index.js";
+import { checkEvents, checkLinearizability, registerModel, simulate } from "../src/index.js";
 
 /** Passes a value that the types forbid. */
 const wrong = (value: unknown): never => value as never;
 
 test.each<[string, () => unknown]>([
-  ["options must be an object", () => runCluster(wrong(1))],
-  ["options.seed must be a number", () => runCluster({ seed: wrong("1") })],
+  ["stateMachine must be a function", () => simulate(wrong(1))],
+  ["seed must be an integer", () => simulate(wrong({ seed: "1" }))],
   ["model must be a model", () => checkLinearizability(wrong(registerModel), [])],
   [
     "options.limit is unknown",

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { type RunRecord, runCluster, simulate } from "../src/index.js";
+import { runCluster } from "../../../tools/sim/run-cluster.js";
+import { type RunRecord, simulate } from "../src/index.js";
 import { buildLanes } from "../src/viewer/lanes.js";
 
 const calm = { nodes: 3, operations: 20, faults: [], changes: [] };

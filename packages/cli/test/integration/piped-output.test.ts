@@ -72,7 +72,6 @@ describe.each([
     );
     await runPiped("certs rotate --config ada.json", "ada.pem");
     await runPiped("dev --once --nodes 1", "leader");
-    await runPiped("sim --seeds 1 --start 1 --repeat 0", "0 failures");
   });
 
   it("runs a node, its clients and the commands for its files", async ({ skip }) => {

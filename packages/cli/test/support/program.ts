@@ -21,8 +21,6 @@ const parts = [
   "certificates",
   "transport-quic",
   "transport-tcp",
-  "simulator",
-  "testing",
 ];
 
 /** The built executable. Child processes run JavaScript, so these tests need a current build. */

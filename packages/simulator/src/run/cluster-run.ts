@@ -1,11 +1,3 @@
-import {
-  aFunction,
-  aNumber,
-  anObject,
-  aString,
-  checkArgument,
-  checkOptions,
-} from "@octopii/common";
 import { isCoreError } from "@octopii/core";
 import type { Configuration } from "@octopii/raft";
 import { createSimulation, isTestingError, type World } from "@octopii/testing";
@@ -29,18 +21,11 @@ import { show } from "../oracles/configuration-history.js";
 import { RaftOracle } from "../oracles/raft-oracle.js";
 import { getStack, OracleViolation, toViolation } from "../oracles/violation.js";
 import { WriteLedger } from "../oracles/write-ledger.js";
-import { drawPlan } from "../plan/draw.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import { getHealthyDiskConfig } from "../plan/plan.js";
-import { getProfile, type Profile } from "../plan/profiles.js";
-import { keyValueService } from "../service/key-value-service.js";
+import { swarmProfile } from "../plan/profile.js";
 import type { SimulatedService } from "../service/service.js";
 import { ServiceGuard } from "../service/service-guard.js";
-import { bankService } from "../store/bank-service.js";
-import { crashService } from "../store/crash-service.js";
-import { jobService } from "../store/job-service.js";
-import { lockService } from "../store/lock-service.js";
-import { tableService } from "../store/table-service.js";
 import { describeMember } from "./convergence.js";
 import { Marks } from "./marks.js";
 import { createMemberObserver } from "./member-observer.js";
@@ -60,58 +45,14 @@ const faultLimitEvents = 12_000;
 const faultLimitEventsPerOperation = 60;
 /** More events than any run needs. */
 const maxEvents = 5_000_000;
-const defaultProfile = "swarm";
-const services: Record<
-  NonNullable<Profile["service"]>,
-  (plan: ClusterPlan) => SimulatedService<unknown, unknown>
-> = {
-  keyValue: keyValueService,
-  bank: bankService,
-  locks: lockService,
-  jobs: jobService,
-  crashes: crashService,
-  tables: tableService,
-};
 
 /**
- * Returns the plan that a seed gives, with overrides applied, without running it.
- * @throws {RangeError} if the profile is unknown or the overrides are invalid.
- */
-export function createPlan({
-  seed,
-  profile = defaultProfile,
-  plan,
-}: ClusterRunOptions): ClusterPlan {
-  return drawPlan(seed, getProfile(profile), plan);
-}
-
-/**
- * Runs a cluster of real nodes with the service of a profile on one thread, under the faults
- * and membership changes that the seed chooses. Then heals the cluster and checks that it
- * converges.
+ * Runs a cluster of real nodes with `service` on one thread, under the faults and membership
+ * changes of `plan`. Then heals the cluster and checks that it converges.
  *
  * A failed check is returned as `failure` in the result, never thrown.
- * @throws {RangeError} if the profile is unknown or the overrides are invalid.
+ * @throws {RangeError} if the nodes reject the plan's tuning.
  */
-export async function runCluster(options: ClusterRunOptions): Promise<ClusterRunResult> {
-  checkArgument("runCluster()", "options", options, anObject);
-  checkArgument("runCluster()", "options.seed", options.seed, aNumber);
-  checkOptions("runCluster()", options, {
-    seed: aNumber,
-    profile: aString,
-    plan: anObject,
-    onTrace: aFunction,
-    onHistory: aFunction,
-  });
-  const plan = createPlan(options);
-  return runService(
-    options,
-    plan,
-    services[getProfile(options.profile ?? defaultProfile).service ?? "keyValue"](plan),
-  );
-}
-
-/** Like {@link runCluster}, but with any state machine and workload. */
 export async function runService<Input, Output>(
   options: ClusterRunOptions,
   plan: ClusterPlan,
@@ -383,7 +324,7 @@ class ClusterRun<Input, Output> {
 
   #result(): ClusterRunResult {
     const violation = this.#violation;
-    const { seed, profile = defaultProfile } = this.#options;
+    const { seed, profile = swarmProfile.name } = this.#options;
     const machines = {
       machines: this.#fleet.members.length,
       configurations: this.#oracle.configurationChanges,

@@ -3,7 +3,7 @@ import type { HistoryEvent } from "../linearizability/index.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import type { RunRecord } from "./tracer.js";
 
-/** Options of `runCluster`. The seed determines everything that is not specified. */
+/** Options of one run. The seed determines everything that is not specified. */
 export interface ClusterRunOptions {
   readonly seed: number;
   /** The name of the profile that the plan is drawn from. Default: `swarm`. */

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { type ClusterPlan, type RunRecord, runCluster } from "../../src/index.js";
+import { runCluster } from "../../../../tools/sim/run-cluster.js";
+import type { ClusterPlan, RunRecord } from "../../src/index.js";
 
 const electionTimeoutMs = 1_000;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type ClusterPlan, type FaultKind, runCluster } from "../../src/index.js";
+import { createPlan, runCluster } from "../../../../tools/sim/run-cluster.js";
+import type { ClusterPlan, FaultKind } from "../../src/index.js";
 import { faultKinds, repairableFaults } from "../../src/plan/kinds.js";
-import { createPlan } from "../../src/run/cluster-run.js";
 
 /** A quiet cluster of three, with small segments and values that fill them. */
 const quiet: Partial<ClusterPlan> = {

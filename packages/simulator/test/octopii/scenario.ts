@@ -1,5 +1,6 @@
 import { afterAll, describe, expect, it } from "vitest";
-import { type ClusterPlan, type ClusterRunResult, runCluster } from "../../src/index.js";
+import { runCluster } from "../../../../tools/sim/run-cluster.js";
+import type { ClusterPlan, ClusterRunResult } from "../../src/index.js";
 
 /** Long mode uses as many seeds and operations as the simulation tests of Octopii in Rust. */
 const isLong = process.env.OCTOPII_TEST_LONG === "1";

@@ -1,6 +1,7 @@
 import type { TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { type RunRecord, runCluster } from "../../src/index.js";
+import { runCluster } from "../../../../tools/sim/run-cluster.js";
+import type { RunRecord } from "../../src/index.js";
 import { buildLanes } from "../../src/viewer/lanes.js";
 import { renderPage } from "../../src/viewer/page.js";
 

@@ -1,0 +1,38 @@
+import { join } from "node:path";
+import { build } from "tsup";
+
+/**
+ * Bundles program.ts with the current sources of the packages, and returns the bundle's path.
+ * @param root - the repository, or a copy of it that contains a mutant.
+ */
+export async function buildSimulator(root: string, name: string): Promise<string> {
+  const packages = join(root, "packages");
+  const outDir = join(root, ".cache", "sim");
+  await build({
+    config: false,
+    entry: { [name]: join(root, "tools/sim/program.ts") },
+    outDir,
+    format: "esm",
+    target: "node20",
+    outExtension: () => ({ js: ".mjs" }),
+    tsconfig: join(packages, "simulator/tsconfig.json"),
+    // Real nodes load these two lazily, and simulated ones never do.
+    noExternal: [/^(?!@matrixai\/quic|piscina)/],
+    external: [/^@matrixai\/quic/, "piscina"],
+    splitting: false,
+    dts: false,
+    silent: true,
+    esbuildPlugins: [
+      {
+        name: "sources",
+        setup: (pluginBuild) =>
+          pluginBuild.onResolve({ filter: /^@octopii\// }, ({ path, kind }) => {
+            const [, folder = "", entry = "index"] = path.split("/");
+            const resolveDir = join(packages, folder, "src");
+            return pluginBuild.resolve(`./${entry}`, { resolveDir, kind });
+          }),
+      },
+    ],
+  });
+  return join(outDir, `${name}.mjs`);
+}

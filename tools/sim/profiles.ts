@@ -1,0 +1,292 @@
+import {
+  dataLossFaults,
+  type FaultKind,
+  faultKinds,
+  nonMembershipChanges,
+  operatorFaults,
+  repairableFaults,
+  storeFaults,
+  targetedFaults,
+} from "../../packages/simulator/src/plan/kinds.js";
+import { noBackgroundFaults } from "../../packages/simulator/src/plan/plan.js";
+import {
+  type Profile,
+  storeProfile,
+  swarmProfile,
+} from "../../packages/simulator/src/plan/profile.js";
+
+/** A profile that `--profile` can select, with the service that it runs. */
+interface ServiceProfile extends Profile {
+  /** One line for `--help`. */
+  readonly summary: string;
+  /** `keyValue` is the key-value state machine of core. The others are stores. */
+  readonly service: "keyValue" | "bank" | "locks" | "crashes" | "tables" | "jobs";
+}
+
+const everything: ServiceProfile = {
+  ...swarmProfile,
+  summary: "1 to 7 nodes, all faults and admin requests, tiny limits",
+  service: "keyValue",
+};
+
+const without = (...left: readonly FaultKind[]): FaultKind[] =>
+  faultKinds.filter((kind) => !left.includes(kind));
+
+/** Every profile, by name. */
+export const profiles: Readonly<Record<string, ServiceProfile>> = {
+  swarm: everything,
+  nightly: {
+    ...everything,
+    name: "nightly",
+    summary: "like swarm; 1,000+ seeds must reach every coverage mark",
+    operations: [100, 500],
+  },
+  steady: {
+    ...everything,
+    name: "steady",
+    summary: "fixed membership: crashes, partitions, clocks",
+    faults: without(...dataLossFaults, ...repairableFaults, ...operatorFaults),
+    changes: nonMembershipChanges,
+  },
+  membership: {
+    ...everything,
+    name: "membership",
+    summary: "membership changes during crashes and partitions",
+    faults: without(...dataLossFaults, ...repairableFaults, ...operatorFaults),
+  },
+  disks: {
+    ...everything,
+    name: "disks",
+    summary: "failing, full, slow and corrupt disks; operator mistakes",
+    sizes: [1, 3, 3, 3, 5],
+    faults: [
+      "power",
+      "kill",
+      "blackout",
+      "powerAtCommit",
+      "slowDisk",
+      "latency",
+      "ioError",
+      "failedSync",
+      "shortWrite",
+      "diskFull",
+      "tooManyFiles",
+      "rotOnRead",
+      ...dataLossFaults,
+      ...repairableFaults,
+      ...operatorFaults,
+    ],
+    changes: nonMembershipChanges,
+    alwaysAllowDataLoss: true,
+  },
+  "data-loss": {
+    ...everything,
+    name: "data-loss",
+    summary: "members that lose data and are repaired during elections",
+    sizes: [3, 3, 3, 5],
+    changes: nonMembershipChanges,
+    operations: [200, 300],
+    fixed: {
+      faults: [...repairableFaults, "power", "isolate", "dropInbound", "lateLeader"],
+      meanMsBetweenFaults: 100,
+    },
+  },
+  leaders: {
+    ...everything,
+    name: "leaders",
+    summary: "isolated or paused leaders that miss their replacement",
+    sizes: [3],
+    faults: ["lateLeader", "isolate", "pause", "powerAtRestore"],
+    changes: nonMembershipChanges,
+    operations: [200, 300],
+    tuning: { leaseReads: false },
+    fixed: { meanMsBetweenFaults: 300 },
+  },
+  leases: {
+    ...everything,
+    name: "leases",
+    summary: "lease reads at isolated or paused leaders, with clock drift",
+    sizes: [3],
+    faults: ["lateLeader", "isolate", "pause", "leaseRace"],
+    changes: [],
+    tuning: { leaseReads: true, maxClockDrift: 0.3 },
+    fixed: { maxClockSkew: 150_000, meanMsBetweenFaults: 300 },
+  },
+  "leader-transfer": {
+    ...everything,
+    name: "leader-transfer",
+    summary: "lease reads during leadership transfers and restarts",
+    sizes: [3],
+    faults: ["lateLeader", "dropInbound", "clog", "bridge", "kill", "leaseRace"],
+    tuning: { leaseReads: true, maxClockDrift: 0.02 },
+    fixed: {
+      maxClockSkew: 0,
+      meanMsBetweenFaults: 200,
+      changes: ["transfer", "campaign"],
+      meanMsBetweenChanges: 100,
+    },
+  },
+  targeted: {
+    ...everything,
+    name: "targeted",
+    summary: "lost responses, joint elections, snapshots over stale logs",
+    sizes: [3, 3, 5],
+    operations: [200, 300],
+    tuning: { trailingEntries: 0 },
+    fixed: { faults: targetedFaults, meanMsBetweenFaults: 300, changes: ["replace"], spares: 3 },
+  },
+  "stale-membership": {
+    ...everything,
+    name: "stale-membership",
+    summary: "elections without pre-vote among nodes that missed changes",
+    sizes: [3],
+    faults: ["isolate", "dropInbound", "halves", "power", "pause", "latency", "splitAtJoint"],
+    operations: [100, 150],
+    tuning: { preVote: false },
+    fixed: {
+      changes: ["voter", "demote", "remove", "replace"],
+      meanMsBetweenChanges: 100,
+      spares: 4,
+      electionDelays: [0, 3, 20, 20],
+      mixed: true,
+      valueBytes: 0,
+    },
+  },
+  "large-values": {
+    ...everything,
+    name: "large-values",
+    summary: "large values, so that the state changes during a snapshot",
+    sizes: [3],
+    changes: nonMembershipChanges,
+    operations: [50, 100],
+    tuning: { snapshotThreshold: 3, snapshotBytesPerSecond: 64 * 1024 * 1024 },
+    fixed: { keys: 5, valueBytes: 100_000, streamWindowBytes: 256 * 1024 },
+  },
+  store: {
+    ...storeProfile,
+    summary: "the store under all faults: commands, timers, jobs, feeds",
+    service: "bank",
+  },
+  "store-locks": {
+    ...everything,
+    name: "store-locks",
+    summary: "locks and leases of @octopii/coordination under all faults",
+    service: "locks",
+    faults: [...faultKinds, ...storeFaults],
+    operations: [40, 100],
+  },
+  "store-tables": {
+    ...everything,
+    name: "store-tables",
+    summary: "indexes, expiry and live queries under faults and deploys",
+    service: "tables",
+    faults: [...faultKinds, ...storeFaults],
+    operations: [60, 150],
+  },
+  "store-jobs": {
+    ...everything,
+    name: "store-jobs",
+    summary: "jobs and a topic, with workers that crash and stall",
+    service: "jobs",
+    faults: [...faultKinds, ...storeFaults],
+    operations: [30, 70],
+  },
+  "store-clocks": {
+    ...everything,
+    name: "store-clocks",
+    summary: "locks and cron while a minority of clocks is wrong by days",
+    service: "locks",
+    sizes: [3, 3, 5],
+    operations: [40, 100],
+    fixed: {
+      faults: ["wrongClock", "isolate", "pause", "suspend", "kill", "blackout"],
+      meanMsBetweenFaults: 200,
+      changes: ["transfer", "campaign"],
+      meanMsBetweenChanges: 300,
+      repairs: false,
+    },
+  },
+  "store-crashes": {
+    ...everything,
+    name: "store-crashes",
+    summary: "commands, queries, timers and jobs that end their process",
+    service: "crashes",
+    sizes: [3, 3, 5],
+    faults: ["power", "kill", "close", "pause", "isolate", "lostResponse"],
+    changes: nonMembershipChanges,
+    operations: [60, 120],
+  },
+  "store-leaders": {
+    ...everything,
+    name: "store-leaders",
+    summary: "the same store with frequent elections and lost responses",
+    service: "bank",
+    sizes: [3],
+    operations: [100, 200],
+    fixed: {
+      faults: ["lateLeader", "isolate", "pause", "powerAtCommit", "lostResponse"],
+      meanMsBetweenFaults: 200,
+      changes: ["transfer", "campaign"],
+      meanMsBetweenChanges: 300,
+    },
+  },
+  "store-rows": {
+    ...everything,
+    name: "store-rows",
+    summary: "flipped bits in rows, during restarts and snapshot transfers",
+    service: "bank",
+    sizes: [1, 3, 3, 3, 5],
+    changes: nonMembershipChanges,
+    operations: [60, 150],
+    tuning: { snapshotThreshold: 10, trailingEntries: 0 },
+    fixed: { faults: ["rowRot", "isolate", "kill"], meanMsBetweenFaults: 100 },
+  },
+  "no-faults": {
+    ...everything,
+    name: "no-faults",
+    summary: "no faults at all",
+    faults: [],
+    fixed: noBackgroundFaults,
+    changes: nonMembershipChanges,
+  },
+};
+
+const storeProfiles = Object.values(profiles).filter(({ service }) => service !== "keyValue");
+
+/**
+ * A mix runs a store on one seed in `period`, and its key-value profile on the others. Store seeds
+ * are slower, and the periods are measured so that they take about half of the CPU time.
+ */
+export const mixes: ReadonlyMap<string, { readonly keyValue: string; readonly period: number }> =
+  new Map([
+    ["mix", { keyValue: "swarm", period: 5 }],
+    ["nightly-mix", { keyValue: "nightly", period: 4 }],
+  ]);
+
+/**
+ * Returns the name of the profile that a seed runs. In a mix, the store's profiles take turns.
+ * @param name - a profile or a mix.
+ * @throws {RangeError} if it is neither.
+ */
+export function chooseProfile(name: string, seed: number): string {
+  const mix = mixes.get(name);
+  if (mix === undefined) return getProfile(name).name;
+  if (seed % mix.period !== 0) return mix.keyValue;
+  return (storeProfiles[(seed / mix.period) % storeProfiles.length] as ServiceProfile).name;
+}
+
+/**
+ * Returns a profile by name.
+ * @throws {RangeError} if there is no such profile.
+ */
+export function getProfile(name: string): ServiceProfile {
+  const profile = Object.hasOwn(profiles, name) ? profiles[name] : undefined;
+  if (profile !== undefined) return profile;
+  throw new RangeError(
+    `unknown profile ${name}: choose one of ${[...mixes.keys(), ...Object.keys(profiles)].join(", ")}`,
+  );
+}
+
+/** Whether the operations of a profile are those of a key-value store, which can be exported. */
+export const hasHistory = (profile: string): boolean =>
+  ["keyValue", "bank"].includes(getProfile(profile).service);

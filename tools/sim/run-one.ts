@@ -1,0 +1,47 @@
+import { writeFileSync } from "node:fs";
+import {
+  encodeEdn,
+  encodeJson,
+  type HistoryEvent,
+  type StoreInput,
+  type StoreOutput,
+  storeJepsen,
+  toJepsen,
+} from "../../packages/simulator/src/linearizability/index.js";
+import type {
+  ClusterRunOptions,
+  ClusterRunResult,
+} from "../../packages/simulator/src/run/options.js";
+import { renderPage } from "../../packages/simulator/src/viewer/page.js";
+import type { TraceRecord } from "../../packages/testing/src/index.js";
+import type { Arguments } from "./arguments.js";
+import { runCluster } from "./run-cluster.js";
+
+/** One run and its optional output files. */
+export type SingleRun = { readonly seed: number } & Pick<Arguments, "profile"> &
+  Partial<Pick<Arguments, "plan" | "trace" | "view" | "edn" | "history">>;
+
+/** Runs one seed on this thread and writes the requested files. */
+export async function runOne({
+  seed,
+  profile,
+  plan = {},
+  trace = null,
+  view = null,
+  edn = null,
+  history = null,
+}: SingleRun): Promise<ClusterRunResult> {
+  const records: TraceRecord[] = [];
+  let events: readonly HistoryEvent<StoreInput, StoreOutput>[] = [];
+  const options: ClusterRunOptions = { seed, profile, plan, onHistory: (all) => (events = all) };
+  const isTraced = trace !== null || view !== null;
+  const result = await runCluster(
+    isTraced ? { ...options, onTrace: (record) => records.push(record) } : options,
+  );
+  if (trace !== null)
+    writeFileSync(trace, records.map((record) => `${JSON.stringify(record)}\n`).join(""));
+  if (view !== null) writeFileSync(view, renderPage(result, records));
+  if (edn !== null) writeFileSync(edn, encodeEdn(toJepsen(events, storeJepsen)));
+  if (history !== null) writeFileSync(history, encodeJson(toJepsen(events, storeJepsen)));
+  return result;
+}

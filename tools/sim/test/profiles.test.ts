@@ -1,0 +1,48 @@
+import { expect, it } from "vitest";
+import { runCluster } from "../run-cluster.js";
+
+const plan = { operations: 60, meanMsBetweenFaults: 200 };
+
+it.each([
+  [
+    "store",
+    ["timer fired", "job retried", "engine reopened", "migration step", "call during a rollback"],
+  ],
+  ["store-crashes", ["exit contained", "job abort reached its bound"]],
+  ["store-leaders", ["timer fired", "job retried"]],
+  ["store-clocks", ["lock granted", "cron job ran"]],
+  [
+    "store-jobs",
+    [
+      "job lost its worker",
+      "late completion refused",
+      "job concurrency reached",
+      "message consumed",
+      "worker killed",
+    ],
+  ],
+  ["store-rows", ["damaged rows repaired"]],
+  ["store-tables", ["duplicate fixed", "index build resumed", "index removed"]],
+  [
+    "store-locks",
+    [
+      "lock granted",
+      "coordinator got a lock",
+      "cron job ran",
+      "lock/semaphore shared",
+      "lock/read-write shared",
+    ],
+  ],
+])("passes the checks of the profile %s", { timeout: 240_000 }, async (profile, marks) => {
+  // Any change to the protocol changes what a given seed reaches.
+  let faultCount = 0;
+  let missing = marks;
+  for (let seed = 1; seed <= 20 && missing.length > 0; seed++) {
+    const { failure, reached, faults } = await runCluster({ profile, seed, plan });
+    expect(failure).toBeNull();
+    missing = missing.filter((mark) => !(mark in reached));
+    faultCount += Object.keys(faults).length;
+  }
+  expect(missing).toEqual([]);
+  expect(faultCount).toBeGreaterThan(0);
+});

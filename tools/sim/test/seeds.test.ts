@@ -1,0 +1,32 @@
+import { expect, it, onTestFinished, vi } from "vitest";
+import { repositoryRoot } from "../../shared/root.js";
+import { deriveFirstSeed, getCommit } from "../commit.js";
+import { chooseProfile, mixes, profiles } from "../profiles.js";
+
+it.each([...mixes])(
+  "runs every store profile once in each cycle of %s",
+  (mix, { keyValue, period }) => {
+    const stores = Object.keys(profiles).filter((name) => name.startsWith("store"));
+    const chosen = Array.from({ length: period * stores.length }, (_, i) =>
+      chooseProfile(mix, 4_000_000_003 + i),
+    );
+    expect(chosen.filter((name) => name !== keyValue).sort()).toEqual(stores.sort());
+  },
+);
+
+it("changes the seeds with the commit and their number, but not with uncommitted edits", () => {
+  const first = deriveFirstSeed("abc", 50);
+  expect(deriveFirstSeed("abc-dirty", 50)).toBe(first);
+  expect(deriveFirstSeed("abd", 50)).not.toBe(first);
+  expect(deriveFirstSeed("abc", 500)).not.toBe(first);
+});
+
+it("ignores a repository around a directory that has no .git", () => {
+  expect(getCommit(import.meta.dirname)).toBe("unknown");
+});
+
+it("reports an unknown commit if git is not installed", () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("PATH", import.meta.dirname);
+  expect(getCommit(repositoryRoot)).toBe("unknown");
+});

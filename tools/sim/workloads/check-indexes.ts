@@ -1,0 +1,85 @@
+import { sometimes } from "../../../packages/simulator/src/adapters/current-run.js";
+import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
+import {
+  decodeRow,
+  type EngineReader,
+  type IndexDefinition,
+} from "../../../packages/store/src/index.js";
+
+// These checks read the stored rows, because an index's own methods skip the entries of missing
+// rows. They do not share the store's encoder: each indexed value must be null or a `<word>`.
+
+interface StoredIndex extends IndexDefinition {
+  readonly id: number;
+  readonly state: string;
+}
+
+interface Catalog {
+  readonly tables: Map<string, { readonly indexes: readonly StoredIndex[] }>;
+  readonly dropped: readonly number[];
+}
+
+const listRows = (rows: EngineReader, prefix: string): [string, Uint8Array][] => [
+  ...rows.range(prefix, `${prefix}\xff`, false),
+];
+
+function readCatalog(rows: EngineReader, table: string) {
+  const row = listRows(rows, "$settings\0").find(([key]) => key.includes("catalog"));
+  const catalog = row && (decodeRow(...row).value as Catalog);
+  return { indexes: catalog?.tables.get(table)?.indexes ?? [], dropped: catalog?.dropped ?? [] };
+}
+
+/**
+ * Checks that no index of the store's only indexed table has a stale entry, and that a ready one
+ * lacks no entry and has no duplicate.
+ * @throws {OracleViolation} `index` or `unique`.
+ */
+export function checkIndexes(rows: EngineReader, table: string): void {
+  const { indexes, dropped } = readCatalog(rows, table);
+  if (dropped.length > 0) sometimes("index removed");
+  const ids = [...indexes.map(({ id }) => id), ...dropped];
+  for (const [key] of listRows(rows, "$index/")) {
+    const id = Number.parseInt(key.slice("$index/".length), 10);
+    if (!ids.includes(id)) throw new OracleViolation("index", `removed index ${id} still has rows`);
+  }
+  const decoded = listRows(rows, `${table}\0`).map(([rowKey, bytes]) => ({
+    pointer: rowKey.slice(table.length + 1),
+    ...decodeRow(rowKey, bytes),
+  }));
+  for (const { id, name, fields, isUnique, state } of indexes) {
+    const subject = `the ${state} index ${name}`;
+    const expected = new Map(
+      decoded.map(({ pointer, value }) => [pointer, fields.map((field) => Object(value)[field])]),
+    );
+    const distinct = [...expected.values()].filter((one) => !one.includes(null)).map(String);
+    const duplicate = distinct.find((one, position) => distinct.indexOf(one) < position);
+    if (isUnique && state === "ready" && duplicate !== undefined)
+      throw new OracleViolation("unique", `two rows have ${duplicate} in ${subject}`);
+    for (const [key, bytes] of listRows(rows, `$index/${id}\0e`)) {
+      const pointer = Buffer.from(bytes).toString("latin1");
+      const values = key.match(/<\w+>/g)?.join("") ?? "";
+      if (expected.get(pointer)?.join("") !== values)
+        throw new OracleViolation("index", `${subject} has the stale entry ${JSON.stringify(key)}`);
+      expected.delete(pointer);
+    }
+    const missing = decoded.find(({ pointer }) => expected.has(pointer));
+    if (state === "ready" && missing !== undefined)
+      throw new OracleViolation("index", `${subject} has no entry for row ${missing.key}`);
+  }
+}
+
+/** Describes a declared index that is not ready, or another index that has yet to be deleted. */
+export function findIndexWork(
+  rows: EngineReader,
+  table: string,
+  declared: readonly IndexDefinition[],
+  mayHaveOthers: boolean,
+): string | null {
+  const { indexes, dropped } = readCatalog(rows, table);
+  for (const { name, fields } of declared) {
+    const state = indexes.find((index) => String(index.fields) === String(fields))?.state;
+    if (state !== "ready") return `the ${state ?? "missing"} index ${name}`;
+  }
+  const hasOthers = indexes.length > declared.length && !mayHaveOthers;
+  return hasOthers || dropped.length > 0 ? "the deletion of a removed index" : null;
+}

@@ -1,0 +1,99 @@
+import type { Scheduler } from "../../../packages/interfaces/src/index.js";
+import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
+
+/** A watcher reopens its feed after this many changes, to test resuming. It must be even. */
+const changesPerWatch = 40;
+const retryMs = 100;
+
+/**
+ * A store in which each revision that writes to `journal` sets two rows to the next two numbers.
+ */
+interface Journal {
+  watch(
+    table: "journal",
+    options: { afterRevision: number; progress: true; prefix?: string },
+  ): AsyncIterable<{
+    readonly revision: number;
+    readonly key?: string | undefined;
+    readonly value?: number | undefined;
+  }>;
+}
+
+interface Watcher {
+  /** Selects one of the two rows. Default: both. */
+  readonly prefix: "second" | undefined;
+  position: number;
+  /** The last revision whose changes have all arrived. */
+  revision: number;
+  lastError: string;
+}
+
+/**
+ * Watches the journal on every node and client. Checks for gaps and duplicates, and that no change
+ * follows a report of progress that covers it.
+ */
+export class FeedChecker {
+  readonly #watchers = new WeakMap<Journal, Watcher[]>();
+  #violation: OracleViolation | null = null;
+
+  /** Watches from the first revision until `store` is closed or its process dies. */
+  watch(store: Journal, scheduler: Scheduler): void {
+    const watchers = ([undefined, "second"] as const).map((prefix) => ({
+      prefix,
+      position: 0,
+      revision: 0,
+      lastError: "no error",
+    }));
+    this.#watchers.set(store, watchers);
+    for (const watcher of watchers) this.#follow(store, watcher, scheduler);
+  }
+
+  #follow(store: Journal, watcher: Watcher, scheduler: Scheduler): void {
+    const open = (): void =>
+      void this.#read(store, watcher).then(
+        (isPaused) => isPaused && open(),
+        (error: unknown) => {
+          watcher.lastError = String(error);
+          if (Object(error).code !== "OCTOPII_CLOSED") scheduler.setTimer(retryMs, open);
+        },
+      );
+    open();
+  }
+
+  /** @throws {OracleViolation} if a watcher has seen a gap or a duplicate. */
+  check(): void {
+    if (this.#violation !== null) throw this.#violation;
+  }
+
+  /** Describes the watcher of `store` if it has not reached `position`. */
+  findLag(store: Journal, position: number): string | null {
+    const watcher = this.#watchers.get(store)?.find((one) => one.position < position);
+    if (watcher === undefined) return null;
+    return `change ${watcher.position + 1} of the feed (${watcher.lastError})`;
+  }
+
+  /** @returns whether the feed should be reopened. */
+  async #read(store: Journal, watcher: Watcher): Promise<boolean> {
+    // An error may have come between the two changes of a revision.
+    watcher.position -= watcher.position % 2;
+    const { prefix, revision: afterRevision } = watcher;
+    const options = { afterRevision, progress: true as const, ...(prefix && { prefix }) };
+    for await (const { revision, key, value = 0 } of store.watch("journal", options)) {
+      const isInOrder = revision > watcher.revision;
+      if (key === undefined && isInOrder && watcher.position % 2 === 0) {
+        watcher.revision = revision;
+        continue;
+      }
+      watcher.position += prefix === undefined ? 1 : 2;
+      if (value !== watcher.position || !isInOrder) {
+        const received = key === undefined ? "progress" : `change ${value}`;
+        const message = `a watcher expected change ${watcher.position} after revision ${watcher.revision}, but received ${received} at revision ${revision}`;
+        this.#violation ??= new OracleViolation("feed", message);
+        return false;
+      }
+      if (value % 2 === 0) watcher.revision = revision;
+      if (value % changesPerWatch === 0) return true;
+    }
+    return false;
+  }
+}
