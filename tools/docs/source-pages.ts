@@ -5,7 +5,7 @@
  */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
-import { createMarkdownRenderer, type MarkdownRenderer } from "vitepress";
+import { createMarkdownRenderer, disposeMdItInstance, type MarkdownRenderer } from "vitepress";
 import { findLinks, inspectLinks, toAnchor } from "../lint/documents.js";
 import { isDocument, listFiles } from "../shared/files.js";
 
@@ -68,6 +68,8 @@ export async function writeSourcePages(root: string, output: string): Promise<vo
     highlight: () => "",
     config: linkToSourcePages,
   });
+  // VitePress caches the first renderer, and would use this one for its own pages.
+  disposeMdItInstance();
   rmSync(output, { recursive: true, force: true });
   // The loop also visits the paths that it adds.
   const paths = new Set(listFiles(root, "docs", isDocument));
