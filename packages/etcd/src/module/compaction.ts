@@ -39,12 +39,12 @@ export function compactOnSchedule(context: CommandContext, retentionMs: number |
   const history = new History(context);
   const { retained, compactRevision } = history.state;
   const { now } = context;
-  let afterMs = retained === undefined ? 0 : retained[1] + retentionMs - now;
-  if (afterMs <= 0 && retained !== undefined && retained[0] > compactRevision)
-    compact(context, retained[0]);
+  let afterMs = retained === undefined ? 0 : retained.time + retentionMs - now;
+  if (afterMs <= 0 && retained !== undefined && retained.revision > compactRevision)
+    compact(context, retained.revision);
   // A longer wait means that an operator has reset the store's time.
   if (afterMs <= 0 || afterMs > retentionMs) {
-    history.updateState({ retained: [history.revision, now] });
+    history.updateState({ retained: { revision: history.revision, time: now } });
     afterMs = retentionMs;
   }
   context.schedule({ key, afterMs, reserved: true }, key, undefined);
@@ -57,8 +57,8 @@ export function compactOnSchedule(context: CommandContext, retentionMs: number |
  */
 export function recordElection(context: CommandContext): void {
   const history = new History(context);
-  const [previous] = history.state.election;
-  history.updateState({ election: [context.revision, context.now] });
+  const previous = history.state.election.storeRevision;
+  history.updateState({ election: { storeRevision: context.revision, time: context.now } });
   if (previous === 0 || context.revision - previous < minSkippedRevisions) return;
   const revision = Math.max(history.revision + minSkippedRevisions, context.revision);
   history.skipTo(revision);

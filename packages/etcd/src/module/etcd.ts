@@ -7,9 +7,8 @@ import {
   type QueryContext,
   StoreError,
 } from "@octopii/store";
-import { listClientUrls, setClientUrl } from "./client-urls.js";
 import { clean, compact, compactOnSchedule, readRevisions, recordElection } from "./compaction.js";
-import { History, tables } from "./history.js";
+import { History } from "./history.js";
 import {
   expireLease,
   grantLease,
@@ -20,6 +19,7 @@ import {
 } from "./leases.js";
 import { type RangeStep, runRangeStep } from "./ranges.js";
 import { getSchema } from "./schemas.js";
+import { getTable, tables } from "./tables.js";
 import { runTxn } from "./transaction.js";
 import type {
   Bytes,
@@ -154,4 +154,18 @@ function defineHandlers(transaction: object, retentionMs: number | undefined): o
       onSchedule(context);
     },
   } as object);
+}
+
+type ClientUrls = [nodeId: number, url: string][];
+
+/** Returns where each node last served the etcd API. Some clients switch to these URLs. */
+const listClientUrls = (context: QueryContext): ClientUrls =>
+  getTable<ClientUrls, string>(context, "state").get("clientUrls") ?? [];
+
+function setClientUrl(
+  context: CommandContext,
+  { nodeId, url }: { readonly nodeId: number; readonly url: string },
+): void {
+  const urls = new Map(listClientUrls(context)).set(nodeId, url);
+  getTable<ClientUrls, string>(context, "state").set("clientUrls", [...urls]);
 }

@@ -1,63 +1,31 @@
-import {
-  type CommandContext,
-  type Key,
-  type QueryContext,
-  type Table,
-  type Tables,
-  table,
-} from "@octopii/store";
+import type { CommandContext, QueryContext, Table } from "@octopii/store";
 import { contains, isPoint, reject, type Span, toBytes, toSpan } from "./keys.js";
+import {
+  type Change,
+  decodeChange,
+  decodeLogRecord,
+  decodeState,
+  decodeVersion,
+  encodeChange,
+  encodeLogRecord,
+  encodePosition,
+  encodeState,
+  encodeVersion,
+  getTable,
+  type LogKey,
+  type LogRow,
+  type State,
+  type StateRow,
+  type Version,
+  type VersionRow,
+} from "./tables.js";
 import type { EventPage, EventsRequest, KeyEvent, KeyValue, Position } from "./types.js";
-
-// A value is stored once, in the log of all changes. `keys` points to the current version of each
-// key, and `replaced` to its earlier ones, so counts and most comparisons read no value.
-
-/** A version of a key, without its value. `lease` is decimal, and empty if there is none. */
-export type Version = readonly [
-  modRevision: number,
-  index: number,
-  createRevision: number,
-  version: number,
-  lease: string,
-];
-
-/** Has all that a count or a filter needs, so that they decode no row. */
-type LogKey = readonly [revision: number, index: number, growth: -1 | 0 | 1, key: string];
-/** `change` is null for a deletion. */
-type LogRow = readonly [change: readonly [Version, Uint8Array] | null, previous: Version | null];
-/** The revision and index are those of the change that replaced the version. */
-type ReplacedKey = readonly [key: string, revision: number, index: number];
-
-/** What changes rarely. */
-export interface State {
-  readonly compactRevision: number;
-  /** Where the deletion of compacted versions continues, and whether it has finished. */
-  readonly cleanFrom: Position;
-  readonly isClean: boolean;
-  /** The store's revision and time at the last election. */
-  readonly election: readonly [revision: number, time: number];
-  /** The revision that the next scheduled compaction keeps, and when it was current. */
-  readonly retained?: readonly [revision: number, time: number];
-}
 
 /** Some keys of a span. `next` is the first key of the rest, if there is one. */
 export interface VersionPage {
-  readonly versions: (readonly [key: string, version: Version])[];
+  readonly versions: { readonly key: string; readonly version: Version }[];
   readonly next: string | undefined;
 }
-
-const names = ["keys", "log", "replaced", "leases", "leaseKeys", "state"] as const;
-
-/** They are consistent only with each other, so operators cannot edit them. */
-export const tables: Tables = Object.fromEntries(
-  names.map((name) => [`etcd.${name}`, { ...table(), isSystem: true }]),
-);
-
-/** Returns a table of the module. That of a query cannot write. */
-export const getTable = <Value, K extends Key>(
-  { db }: QueryContext,
-  name: (typeof names)[number],
-): Table<Value, K> => db[`etcd.${name}`] as never;
 
 /** These keep one step of a read to a few milliseconds. */
 export const maxStepKeys = 1_000;
@@ -71,23 +39,33 @@ const maxDirectCount = 150_000;
 
 const initialState: State = {
   compactRevision: -1,
-  cleanFrom: [0, 0],
+  cleanFrom: { revision: 0, index: 0 },
   isClean: true,
-  election: [0, 0],
+  election: { storeRevision: 0, time: 0 },
+};
+/** The fields that etcd reports and compares for a key that does not exist. */
+export const absentVersion: Version = {
+  modRevision: 0,
+  index: 0,
+  createRevision: 0,
+  version: 0,
+  lease: "",
 };
 const noBytes = new Uint8Array(0);
 
 const toBounds = ({ from, to }: Span) => (to === undefined ? { gte: from } : { gte: from, lt: to });
 
-const toLogKey = (key: string, [revision, index, , version]: Version): LogKey => [
-  revision,
-  index,
-  version === 1 ? 1 : 0,
-  key,
-];
+/** Returns the key of the log row that holds the value of a version. */
+const toLogKey = (key: string, { modRevision, index, version }: Version): LogKey =>
+  encodeChange({ revision: modRevision, index, keyCountDelta: version === 1 ? 1 : 0, key });
+
+function getPositionAfter(logKey: LogKey): Position {
+  const { revision, index } = decodeChange(logKey);
+  return { revision, index: index + 1 };
+}
 
 export function toKeyValue(key: string, stored: Version, value: Uint8Array = noBytes): KeyValue {
-  const [modRevision, , createRevision, version, lease] = stored;
+  const { modRevision, createRevision, version, lease } = stored;
   return { key: toBytes(key), value, createRevision, modRevision, version, lease: BigInt(lease) };
 }
 
@@ -97,10 +75,10 @@ export class History {
   /** The revision before this handler's changes. */
   readonly startRevision: number;
   /** The number of changes so far. */
-  changes = 0;
-  readonly #keys: Table<Version>;
+  changeCount = 0;
+  readonly #keys: Table<VersionRow>;
   readonly #log: Table<LogRow, LogKey>;
-  readonly #replaced: Table<Version, ReplacedKey>;
+  readonly #replaced: Table<VersionRow, readonly [key: string, revision: number, index: number]>;
   readonly #state: Table<unknown>;
 
   constructor(context: QueryContext | CommandContext) {
@@ -113,15 +91,16 @@ export class History {
   }
 
   get revision(): number {
-    return this.startRevision + Math.min(this.changes, 1);
+    return this.startRevision + Math.min(this.changeCount, 1);
   }
 
   get state(): State {
-    return (this.#state.get("state") as State | undefined) ?? initialState;
+    const row = this.#state.get("state") as StateRow | undefined;
+    return row === undefined ? initialState : decodeState(row);
   }
 
   updateState(change: Partial<State>): void {
-    this.#state.set("state", { ...this.state, ...change });
+    this.#state.set("state", encodeState({ ...this.state, ...change }));
   }
 
   /** Makes `revision` current. This object must not be used to change keys afterwards. */
@@ -142,11 +121,13 @@ export class History {
   }
 
   get(key: string): Version | undefined {
-    return this.#keys.get(key);
+    const row = this.#keys.get(key);
+    return row && decodeVersion(row);
   }
 
   readValue(key: string, version: Version): Uint8Array {
-    return ((this.#log.get(toLogKey(key, version)) as LogRow)[0] as [Version, Uint8Array])[1];
+    const { written } = decodeLogRecord(this.#log.get(toLogKey(key, version)) as LogRow);
+    return (written as NonNullable<typeof written>).value;
   }
 
   read(key: string, version: Version): KeyValue {
@@ -162,21 +143,22 @@ export class History {
     else {
       const entries = this.#keys.range({ ...toBounds(span), limit: limit + 1 });
       if (entries.length > limit) next = entries.pop()?.key;
-      for (const { key, value } of entries) current.set(key, value);
+      for (const { key, value } of entries) current.set(key, decodeVersion(value));
     }
-    const isOld = revision < this.revision;
-    if (isOld && !isPoint(span)) {
+    const isPast = revision < this.revision;
+    if (isPast && !isPoint(span)) {
       const deleted = this.#listReplaced({ from, to: next ?? span.to }, revision, limit);
       next = deleted.next ?? next;
       for (const key of deleted.keys) if (!current.has(key)) current.set(key, undefined);
     }
     const versions: VersionPage["versions"] = [];
-    for (const key of isOld ? [...current.keys()].sort() : current.keys()) {
+    for (const key of isPast ? [...current.keys()].sort() : current.keys()) {
       if (next !== undefined && key >= next) break;
       if (versions.length === limit) return { versions, next: key };
       let version = current.get(key);
-      if (isOld && !(version && version[0] <= revision)) version = this.#findOld(key, revision);
-      if (version !== undefined) versions.push([key, version]);
+      if (isPast && !(version && version.modRevision <= revision))
+        version = this.#findVersionAt(key, revision);
+      if (version !== undefined) versions.push({ key, version });
     }
     return { versions, next };
   }
@@ -186,51 +168,62 @@ export class History {
     const bounds =
       to === undefined ? { gte: [from] as const } : { gte: [from] as const, lt: [to] as const };
     const keys = new Set<string>();
-    const rows = this.#replaced.keys({ ...bounds, limit: Math.min(maxStepChanges, 16 * limit) });
+    const maxRows = Math.min(maxStepChanges, 16 * limit);
+    const rows = this.#replaced.keys({ ...bounds, limit: maxRows });
     for (const [key, replacedAt] of rows) if (replacedAt > revision) keys.add(key);
-    const last = rows[Math.min(maxStepChanges, 16 * limit) - 1]?.[0];
+    const [lastKey] = rows[maxRows - 1] ?? [];
     // The last key may have any number of further versions, which the next step skips.
-    return last === undefined ? { keys } : { keys: keys.add(last), next: `${last}\0` };
+    return lastKey === undefined ? { keys } : { keys: keys.add(lastKey), next: `${lastKey}\0` };
   }
 
-  #findOld(key: string, revision: number): Version | undefined {
+  #findVersionAt(key: string, revision: number): Version | undefined {
     const [first] = this.#replaced.range({ prefix: [key], gt: [key, revision], limit: 1 });
-    return first !== undefined && first.value[0] <= revision ? first.value : undefined;
+    const version = first && decodeVersion(first.value);
+    return version !== undefined && version.modRevision <= revision ? version : undefined;
   }
 
   /**
    * Counts the keys of the first part of a span at `revision`.
    * @param isFirst - Whether to try the whole span, which is slow to repeat if it is too large.
    */
-  count(span: Span, revision: number, isFirst: boolean): [count: number, next: string | undefined] {
-    const later = revision < this.revision ? this.#listChanges([revision + 1, 0]) : { keys: [] };
+  count(
+    span: Span,
+    revision: number,
+    isFirst: boolean,
+  ): { count: number; next: string | undefined } {
+    const later =
+      revision < this.revision
+        ? this.#listChanges({ revision: revision + 1, index: 0 })
+        : { changes: [] };
     if (later.next !== undefined) {
       const { versions, next } = this.scan(span, revision, maxStepKeys);
-      return [versions.length, next];
+      return { count: versions.length, next };
     }
     const bounds = toBounds(span);
     let count = isFirst ? this.#keys.count({ ...bounds, limit: maxDirectCount }) : maxDirectCount;
     let next: string | undefined;
     if (count === maxDirectCount) {
       const keys = this.#keys.keys({ ...bounds, limit: maxStepCount + 1 });
-      [count, next] = [Math.min(keys.length, maxStepCount), keys[maxStepCount]];
+      count = Math.min(keys.length, maxStepCount);
+      next = keys[maxStepCount];
     }
     const counted = { from: span.from, to: next ?? span.to };
-    for (const [, , growth, key] of later.keys) if (contains(counted, key)) count -= growth;
-    return [count, next];
+    for (const { keyCountDelta, key } of later.changes)
+      if (contains(counted, key)) count -= keyCountDelta;
+    return { count, next };
   }
 
   /** Lists the next changes. Even an unread value counts toward a handler's limit, so it pages. */
-  #listChanges(from: Position): { keys: LogKey[]; next?: Position } {
-    let keys: LogKey[] = [];
+  #listChanges(from: Position): { changes: Change[]; next?: Position } {
+    const changes: Change[] = [];
     let next = from;
     for (let pages = 0; pages < maxStepChanges / maxStepKeys; pages++) {
-      const { keys: page, cursor } = this.#log.keyPage({ gte: next, limit: maxStepKeys });
-      keys = keys.concat(page);
-      if (cursor === undefined) return { keys };
-      next = [cursor[0], cursor[1] + 1];
+      const { keys, cursor } = this.#log.keyPage({ gte: encodePosition(next), limit: maxStepKeys });
+      for (const logKey of keys) changes.push(decodeChange(logKey));
+      if (cursor === undefined) return { changes };
+      next = getPositionAfter(cursor);
     }
-    return { keys, next };
+    return { changes, next };
   }
 
   /** Writes a key whose current version is `previous`, or deletes it if `value` is undefined. */
@@ -241,27 +234,33 @@ export class History {
     lease = "",
   ): void {
     const revision = this.startRevision + 1;
-    const index = this.changes++;
+    const index = this.changeCount++;
     if (index === 0) this.#state.set("revision", revision);
-    if (previous !== undefined) this.#replaced.set([key, revision, index], previous);
-    const oldLease = previous?.[4] ?? "";
+    if (previous !== undefined) this.#replaced.set([key, revision, index], encodeVersion(previous));
+    const oldLease = previous?.lease ?? "";
     if (oldLease !== lease) {
-      if (oldLease !== "") this.#attach(oldLease, key, -1);
-      if (lease !== "") this.#attach(lease, key, 1);
+      if (oldLease !== "") this.#updateLeaseKeys(oldLease, key, -1);
+      if (lease !== "") this.#updateLeaseKeys(lease, key, 1);
     }
     if (value === undefined) {
       this.#keys.delete(key);
-      this.#log.set([revision, index, -1, key], [null, previous ?? null]);
+      this.#log.set(
+        encodeChange({ revision, index, keyCountDelta: -1, key }),
+        encodeLogRecord({ written: null, previous: previous ?? null }),
+      );
     } else {
-      const version: Version = [
-        revision,
+      const version: Version = {
+        modRevision: revision,
         index,
-        previous?.[2] ?? revision,
-        (previous?.[3] ?? 0) + 1,
+        createRevision: previous?.createRevision ?? revision,
+        version: (previous?.version ?? 0) + 1,
         lease,
-      ];
-      this.#keys.set(key, version);
-      this.#log.set(toLogKey(key, version), [[version, value], previous ?? null]);
+      };
+      this.#keys.set(key, encodeVersion(version));
+      this.#log.set(
+        toLogKey(key, version),
+        encodeLogRecord({ written: { version, value }, previous: previous ?? null }),
+      );
     }
   }
 
@@ -269,11 +268,11 @@ export class History {
     return (this.#state.get(`leaseKeys/${lease}`) as number | undefined) ?? 0;
   }
 
-  #attach(lease: string, key: string, growth: -1 | 1): void {
+  #updateLeaseKeys(lease: string, key: string, delta: -1 | 1): void {
     const leaseKeys = getTable<true, [string, string]>(this.context, "leaseKeys");
-    if (growth > 0) leaseKeys.set([lease, key], true);
+    if (delta > 0) leaseKeys.set([lease, key], true);
     else leaseKeys.delete([lease, key]);
-    const count = this.countLeaseKeys(lease) + growth;
+    const count = this.countLeaseKeys(lease) + delta;
     if (count > 0) this.#state.set(`leaseKeys/${lease}`, count);
     else this.#state.delete(`leaseKeys/${lease}`);
   }
@@ -283,52 +282,63 @@ export class History {
     const { revision } = this;
     const { compactRevision: compacted, cleanFrom } = this.state;
     // The limit excludes the jump after a restore, which every watcher must notice.
-    const isIntact = from[0] > cleanFrom[0] && compacted - from[0] < maxStepChanges;
+    const isIntact =
+      from.revision > cleanFrom.revision && compacted - from.revision < maxStepChanges;
     const compactRevision = request.isSynced && isIntact ? -1 : compacted;
     const events: KeyEvent[] = [];
     const page = { revision, compactRevision, events };
-    if (from[0] < compactRevision || from[0] > revision) return { ...page, next: from };
+    if (from.revision < compactRevision || from.revision > revision) return { ...page, next: from };
     const span = request.key === undefined ? undefined : toSpan(request);
-    const { keys, next = [revision + 1, 0] } = this.#listChanges(from);
+    const { changes, next = { revision: revision + 1, index: 0 } } = this.#listChanges(from);
     let bytes = 0;
-    for (const logKey of keys) {
+    for (const change of changes) {
       if (events.length === maxStepKeys || bytes >= maxStepBytes)
-        return { ...page, next: [logKey[0], logKey[1]] };
-      if (span !== undefined && !contains(span, logKey[3])) continue;
-      const event = this.#readEvent(logKey, prevKv === true && logKey[0] > compactRevision);
+        return { ...page, next: { revision: change.revision, index: change.index } };
+      if (span !== undefined && !contains(span, change.key)) continue;
+      const event = this.#readEvent(change, prevKv === true && change.revision > compactRevision);
       bytes += event.kv.key.length + event.kv.value.length + (event.prevKv?.value.length ?? 0);
       events.push(event);
     }
     return { ...page, next };
   }
 
-  #readEvent(logKey: LogKey, needsPrevious: boolean): KeyEvent {
-    const [revision, , , key] = logKey;
-    const [change, replaced] = this.#log.get(logKey) as LogRow;
-    const kv = change ? toKeyValue(key, ...change) : toKeyValue(key, [revision, 0, 0, 0, ""]);
-    const event = { type: change ? "PUT" : "DELETE", kv } as const;
+  #readEvent(change: Change, needsPrevious: boolean): KeyEvent {
+    const { revision, key } = change;
+    const row = this.#log.get(encodeChange(change)) as LogRow;
+    const { written, previous: replaced } = decodeLogRecord(row);
+    const kv = written
+      ? toKeyValue(key, written.version, written.value)
+      : toKeyValue(key, { ...absentVersion, modRevision: revision });
+    const event = { type: written ? "PUT" : "DELETE", kv } as const;
     if (!needsPrevious || replaced === null) return event;
     // A nested transaction can change a key twice in one revision.
-    const previous = replaced[0] < revision ? replaced : this.#findOld(key, revision - 1);
+    const previous =
+      replaced.modRevision < revision ? replaced : this.#findVersionAt(key, revision - 1);
     return previous ? { ...event, prevKv: this.read(key, previous) } : event;
   }
 
   /** Deletes some of the versions that no revision since the compaction has. */
   clean(): void {
     const { compactRevision, cleanFrom } = this.state;
-    const bounds = { gte: cleanFrom, lte: [compactRevision] as const, limit: maxCleanedChanges };
+    const bounds = {
+      gte: encodePosition(cleanFrom),
+      lte: [compactRevision] as const,
+      limit: maxCleanedChanges,
+    };
     const { entries, cursor } = this.#log.page(bounds);
     for (const { key: logKey, value } of entries) {
-      const [[revision, index, , key], [change, previous]] = [logKey, value];
-      if (previous !== null && previous[0] < compactRevision) {
+      const { revision, index, key } = decodeChange(logKey);
+      const { written, previous } = decodeLogRecord(value);
+      if (previous !== null && previous.modRevision < compactRevision) {
         this.#log.delete(toLogKey(key, previous));
         this.#replaced.delete([key, revision, index]);
       }
       // The events of the compacted revision can still be watched.
-      if (change === null && revision < compactRevision) this.#log.delete(logKey);
+      if (written === null && revision < compactRevision) this.#log.delete(logKey);
     }
-    if (cursor === undefined) this.updateState({ cleanFrom: [compactRevision, 0], isClean: true });
-    else this.updateState({ cleanFrom: [cursor[0], cursor[1] + 1] });
+    if (cursor === undefined)
+      this.updateState({ cleanFrom: { revision: compactRevision, index: 0 }, isClean: true });
+    else this.updateState({ cleanFrom: getPositionAfter(cursor) });
   }
 }
 

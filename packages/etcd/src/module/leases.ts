@@ -1,10 +1,8 @@
 import type { CommandContext, QueryContext, Table } from "@octopii/store";
-import { getTable, History } from "./history.js";
+import { History } from "./history.js";
 import { reject, toBytes } from "./keys.js";
+import { decodeLease, encodeLease, getTable, type Lease, type LeaseRow } from "./tables.js";
 import type { LeaseStatus } from "./types.js";
-
-/** `election` is the store's revision at the election before the last renewal. */
-type LeaseRow = readonly [ttl: number, renewedAt: number, election: number];
 
 /** The limits of etcd with its default election timeout, in seconds. */
 const minTtl = 2;
@@ -18,15 +16,23 @@ const getLeaseKeys = (context: QueryContext): Table<true, [lease: string, key: s
 const createNotFoundError = (id: string): Error =>
   reject("LEASE_NOT_FOUND", `Lease ${id} does not exist, or has expired. Grant a new one.`);
 
+function findLease(context: QueryContext, id: bigint): Lease | undefined {
+  const row = getLeases(context).get(String(id));
+  return row && decodeLease(row);
+}
+
 /** As in etcd, an election restarts every lease, because no keep-alive could succeed before it. */
-function getRemainingMs({ state, context }: History, [ttl, renewedAt, election]: LeaseRow): number {
-  const [lastElection, electedAt] = state.election;
-  return (election === lastElection ? renewedAt : electedAt) + ttl * 1_000 - context.now;
+function getRemainingMs({ state, context }: History, lease: Lease): number {
+  const { election } = state;
+  const startedAt =
+    lease.electionRevision === election.storeRevision ? lease.renewedAt : election.time;
+  return startedAt + lease.ttl * 1_000 - context.now;
 }
 
 function renew(history: History, id: string, ttl: number): LeaseStatus {
   const { context, revision, state } = history;
-  getLeases(context).set(id, [ttl, context.now, state.election[0]]);
+  const electionRevision = state.election.storeRevision;
+  getLeases(context).set(id, encodeLease({ ttl, renewedAt: context.now, electionRevision }));
   return { revision, id: BigInt(id), ttl, grantedTtl: ttl, keys: [] };
 }
 
@@ -49,8 +55,8 @@ export function grantLease(
 ): LeaseStatus {
   if (request.ttl > maxTtl)
     throw reject("LEASE_TTL_TOO_LARGE", `A lease lasts at most ${maxTtl} seconds.`);
-  const draw = (bits: number): bigint => BigInt(Math.floor(context.random() * 2 ** bits));
-  const id = String(request.id || (1n << 62n) | (draw(30) << 32n) | draw(32));
+  const randomBits = (bits: number): bigint => BigInt(Math.floor(context.random() * 2 ** bits));
+  const id = String(request.id || (1n << 62n) | (randomBits(30) << 32n) | randomBits(32));
   if (getLeases(context).get(id) !== undefined)
     throw reject("LEASE_EXISTS", `Lease ${id} exists. Choose another ID.`);
   const ttl = Math.max(request.ttl, minTtl);
@@ -60,9 +66,9 @@ export function grantLease(
 
 export function keepLeaseAlive(context: CommandContext, id: bigint): LeaseStatus {
   const history = new History(context);
-  const lease = getLeases(context).get(String(id));
+  const lease = findLease(context, id);
   if (lease !== undefined && getRemainingMs(history, lease) > 0)
-    return renew(history, String(id), lease[0]);
+    return renew(history, String(id), lease.ttl);
   return { revision: history.revision, id, ttl: 0, grantedTtl: 0, keys: [] };
 }
 
@@ -77,7 +83,7 @@ export function revokeLease(context: CommandContext, id: bigint): number {
 }
 
 export function expireLease(context: CommandContext, id: bigint): void {
-  const lease = getLeases(context).get(String(id));
+  const lease = findLease(context, id);
   if (lease === undefined) return;
   const remainingMs = getRemainingMs(new History(context), lease);
   if (remainingMs > 0) scheduleExpiry(context, String(id), remainingMs);
@@ -90,11 +96,17 @@ export function readLease(
 ): LeaseStatus {
   const history = new History(context);
   const { revision } = history;
-  const lease = getLeases(context).get(String(id));
+  const lease = findLease(context, id);
   if (lease === undefined) return { revision, id, ttl: -1, grantedTtl: 0, keys: [] };
   const ttl = Math.max(0, Math.floor(getRemainingMs(history, lease) / 1_000));
   const attached = keys ? getLeaseKeys(context).keys({ prefix: [String(id)] }) : [];
-  return { revision, id, ttl, grantedTtl: lease[0], keys: attached.map(([, key]) => toBytes(key)) };
+  return {
+    revision,
+    id,
+    ttl,
+    grantedTtl: lease.ttl,
+    keys: attached.map(([, key]) => toBytes(key)),
+  };
 }
 
 /** Returns the next IDs after `after`, in no useful order. The last page is empty. */

@@ -22,20 +22,20 @@ export interface RangeStepResult {
 }
 
 /** A key is read, encoded for the caller, decoded and encoded for the client in one turn. */
-const maxStepKeys = 250;
+const maxChunkKeys = 250;
 
 export function runRangeStep(history: History, step: RangeStep): RangeStepResult {
   const { span, limit, withValues } = step;
   const at = history.resolveRevision(step.revision);
   const { revision } = history;
   if (limit === 0) {
-    const [count, next] = history.count(span, at, step.isFirstCount);
+    const { count, next } = history.count(span, at, step.isFirstCount);
     return { revision, kvs: [], count, next };
   }
-  const { versions, next } = history.scan(span, at, Math.min(limit, maxStepKeys));
+  const { versions, next } = history.scan(span, at, Math.min(limit, maxChunkKeys));
   const kvs: KeyValue[] = [];
   let bytes = 0;
-  for (const [key, version] of versions) {
+  for (const { key, version } of versions) {
     if (bytes >= maxStepBytes) return { revision, kvs, count: kvs.length, next: key };
     const kv = withValues ? history.read(key, version) : toKeyValue(key, version);
     bytes += key.length + kv.value.length;
@@ -82,7 +82,7 @@ const isMatch = (request: RangeRequest, { modRevision, createRevision }: KeyValu
   isWithin(createRevision, request.minCreateRevision, request.maxCreateRevision);
 
 /** Estimates the memory that keys take. */
-const measureAll = (kvs: readonly KeyValue[]): number =>
+const estimateBytes = (kvs: readonly KeyValue[]): number =>
   kvs.reduce((sum, { key, value }) => sum + key.length + value.length + 256, 0);
 
 /**
@@ -97,18 +97,23 @@ export function* readRange(
   validateRange(request);
   const { limit = 0, countOnly, keysOnly } = request;
   const wanted = limit > 0 ? limit : Infinity;
-  const [compare, isFiltered] = [getComparator(request), hasFilters(request)];
+  const compare = getComparator(request);
+  const isFiltered = hasFilters(request);
   const withValues = !keysOnly || request.sortTarget === "VALUE";
   const span = toSpan(request);
   /** The sorted keys of each step. */
   const runs: KeyValue[][] = [];
-  let [at, revision, count, matches, isFirstCount] = [request.revision ?? 0, 0, 0, 0, true];
+  let readRevision = request.revision ?? 0;
+  let revision = 0;
+  let count = 0;
+  let matches = 0;
+  let isFirstCount = true;
   let kvs: KeyValue[] = [];
   for (let from: string | undefined = span.from; from !== undefined; ) {
     // Once the response and `more` are decided, the rest is only counted.
     const left = compare || (isFiltered && matches <= wanted) ? Infinity : wanted - matches;
-    const stepKeys = countOnly ? 0 : Math.max(0, Math.min(left, maxStepKeys));
-    const step = { span: { ...span, from }, revision: at, limit: stepKeys };
+    const stepKeys = countOnly ? 0 : Math.max(0, Math.min(left, maxChunkKeys));
+    const step = { span: { ...span, from }, revision: readRevision, limit: stepKeys };
     const result: RangeStepResult = yield { ...step, withValues, isFirstCount };
     const found = isFiltered ? result.kvs.filter((kv) => isMatch(request, kv)) : result.kvs;
     if (compare === undefined) {
@@ -119,21 +124,22 @@ export function* readRange(
       }
     } else {
       // With a small limit, one run keeps the best keys so far.
-      const kept = wanted <= maxStepKeys ? (runs.pop() ?? []) : [];
+      const kept = wanted <= maxChunkKeys ? (runs.pop() ?? []) : [];
       const run = [...kept, ...found].sort(compare).slice(0, wanted);
       runs.push(run);
-      yield { kvs, heldBytes: measureAll(run) - measureAll(kept) };
+      yield { kvs, heldBytes: estimateBytes(run) - estimateBytes(kept) };
     }
     revision ||= result.revision;
-    if (at <= 0) at = revision;
+    if (readRevision <= 0) readRevision = revision;
     count += result.count;
     matches += found.length;
-    [from, isFirstCount] = [result.next, stepKeys !== 0];
+    from = result.next;
+    isFirstCount = stepKeys !== 0;
   }
   let [taken, bytes] = [0, 0];
   for (const kv of compare ? merge(runs, compare) : []) {
     if (taken++ === wanted) break;
-    if (bytes >= maxStepBytes || kvs.length === maxStepKeys) {
+    if (bytes >= maxStepBytes || kvs.length === maxChunkKeys) {
       yield { kvs };
       [kvs, bytes] = [[], 0];
     }

@@ -59,7 +59,7 @@ const bytes = rule(
   (value) => typeof value === "string" || aUint8Array.accepts(value),
 );
 /** A client may send any 64-bit number, which loses only precision that no revision has. */
-const whole = rule("an integer", Number.isInteger);
+const anyInteger = rule("an integer", Number.isInteger);
 const leaseId = rule(
   "a bigint of 64 bits",
   (value) => typeof value === "bigint" && BigInt.asIntN(64, value) === value,
@@ -69,15 +69,15 @@ const keyRange = { key: bytes, rangeEnd: bytes };
 const range = objectOf(
   {
     ...keyRange,
-    ...{
-      limit: whole,
-      revision: whole,
-      serializable: boolean,
-      keysOnly: boolean,
-      countOnly: boolean,
-    },
-    ...{ minModRevision: whole, maxModRevision: whole },
-    ...{ minCreateRevision: whole, maxCreateRevision: whole },
+    limit: anyInteger,
+    revision: anyInteger,
+    serializable: boolean,
+    keysOnly: boolean,
+    countOnly: boolean,
+    minModRevision: anyInteger,
+    maxModRevision: anyInteger,
+    minCreateRevision: anyInteger,
+    maxCreateRevision: anyInteger,
     sortOrder: oneOf("NONE", "ASCEND", "DESCEND"),
     sortTarget: oneOf("KEY", "VERSION", "CREATE", "MOD", "VALUE"),
   },
@@ -98,7 +98,11 @@ const deleteRange = objectOf({ ...keyRange, prevKv: boolean }, ["key"]);
 const compare = objectOf(
   {
     ...keyRange,
-    ...{ version: whole, createRevision: whole, modRevision: whole, value: bytes, lease: leaseId },
+    version: anyInteger,
+    createRevision: anyInteger,
+    modRevision: anyInteger,
+    value: bytes,
+    lease: leaseId,
     result: oneOf("EQUAL", "GREATER", "LESS", "NOT_EQUAL"),
     target: oneOf("VERSION", "CREATE", "MOD", "VALUE", "LEASE"),
   },
@@ -122,10 +126,7 @@ function createTxnCheck(depth: number): Check {
   return objectOf({ compare: listOf(compare), success: operations, failure: operations }, []);
 }
 
-const position = rule(
-  "a revision and an index",
-  (value) => Array.isArray(value) && value.length === 2 && value.every(Number.isInteger),
-);
+const position = objectOf({ revision: anyInteger, index: anyInteger }, ["revision", "index"]);
 const span = objectOf({ from: aString, to: aString }, ["from"]);
 
 const txn = createTxnCheck(maxTxnDepth);
@@ -135,16 +136,16 @@ const checks = {
   deleteTxn: (value: unknown, path: string) =>
     txn(value, path) ?? (mayPut(value as TxnRequest) ? `${path} has a put` : undefined),
   rangeStep: objectOf(
-    { span, revision: whole, limit: integer(0), withValues: boolean, isFirstCount: boolean },
+    { span, revision: anyInteger, limit: integer(0), withValues: boolean, isFirstCount: boolean },
     ["span", "limit"],
   ),
   events: objectOf({ ...keyRange, from: position, prevKv: boolean, isSynced: boolean }, ["from"]),
-  grant: objectOf({ id: leaseId, ttl: whole }, ["id", "ttl"]),
+  grant: objectOf({ id: leaseId, ttl: anyInteger }, ["id", "ttl"]),
   readLease: objectOf({ id: leaseId, keys: boolean }, ["id"]),
   clientUrl: objectOf({ nodeId: integer(1), url: aString }, ["nodeId", "url"]),
   leaseId,
   optionalLeaseId: optional(leaseId),
-  revision: whole,
+  revision: anyInteger,
   nothing: rule("undefined", (value) => value === undefined),
 };
 

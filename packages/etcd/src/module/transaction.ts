@@ -1,5 +1,5 @@
 import type { QueryContext } from "@octopii/store";
-import { History, maxStepKeys, type Version, type VersionPage } from "./history.js";
+import { absentVersion, History, maxStepKeys, type VersionPage } from "./history.js";
 import { reject, type Span, toBuffer, toSpan, toText } from "./keys.js";
 import { validateAttachment } from "./leases.js";
 import {
@@ -9,6 +9,7 @@ import {
   readRange,
   runRangeStep,
 } from "./ranges.js";
+import type { Version } from "./tables.js";
 import type {
   Compare,
   DeleteRangeRequest,
@@ -25,9 +26,8 @@ import type {
 } from "./types.js";
 import { validateTxn } from "./validate-txn.js";
 
-const absent: Version = [0, 0, 0, 0, ""];
 /** A step of a range costs about as much as reading this many keys. */
-const keysPerStep = 4;
+const minStepCost = 4;
 
 /**
  * Runs a transaction in a handler. If it throws, the handler must fail, to roll its writes back.
@@ -51,15 +51,16 @@ class Transaction {
   }
 
   run(request: TxnRequest): TxnResponse {
-    this.#decide(request);
+    this.#chooseBranches(request);
     const response = this.#runBranch(request);
     return { ...response, revision: this.#history.revision };
   }
 
   /** Nested comparisons also see the state from before the first operation. */
-  #decide(request: TxnRequest): void {
-    this.#outcomes.set(request, request.compare?.every((one) => this.#holds(one)) ?? true);
-    for (const { requestTxn } of this.#getBranch(request)) if (requestTxn) this.#decide(requestTxn);
+  #chooseBranches(request: TxnRequest): void {
+    this.#outcomes.set(request, request.compare?.every((one) => this.#isSatisfied(one)) ?? true);
+    for (const { requestTxn } of this.#getBranch(request))
+      if (requestTxn) this.#chooseBranches(requestTxn);
   }
 
   #getBranch(request: TxnRequest): readonly RequestOp[] {
@@ -77,11 +78,11 @@ class Transaction {
     return { revision: 0, succeeded: this.#outcomes.get(request) as boolean, responses };
   }
 
-  #holds(condition: Compare): boolean {
+  #isSatisfied(condition: Compare): boolean {
     const versions = this.#list(toSpan(condition));
     if (versions.length === 0 && condition.target === "VALUE") return false;
-    if (versions.length === 0) versions.push(["", absent]);
-    return versions.every(([key, version]) => {
+    if (versions.length === 0) versions.push({ key: "", version: absentVersion });
+    return versions.every(({ key, version }) => {
       const order = this.#compare(condition, key, version);
       if (condition.result === "EQUAL") return order === 0;
       if (condition.result === "NOT_EQUAL") return order !== 0;
@@ -91,10 +92,10 @@ class Transaction {
 
   #compare(condition: Compare, key: string, stored: Version): number {
     const { target, version = 0, createRevision = 0, modRevision = 0, lease = 0n } = condition;
-    if (target === "MOD") return stored[0] - modRevision;
-    if (target === "CREATE") return stored[2] - createRevision;
-    if (target === "VERSION") return stored[3] - version;
-    if (target === "LEASE") return Number(BigInt(stored[4]) - lease);
+    if (target === "MOD") return stored.modRevision - modRevision;
+    if (target === "CREATE") return stored.createRevision - createRevision;
+    if (target === "VERSION") return stored.version - version;
+    if (target === "LEASE") return Number(BigInt(stored.lease) - lease);
     return Buffer.compare(this.#history.readValue(key, stored), toBuffer(condition.value));
   }
 
@@ -106,7 +107,7 @@ class Transaction {
       if ("span" in item) {
         // A later step names the revision of the first, which this transaction may be writing.
         result = runRangeStep(this.#history, { ...item, revision: request.revision ?? 0 });
-        this.#countReads(Math.max(result.kvs.length, result.next === undefined ? 0 : keysPerStep));
+        this.#countReads(Math.max(result.kvs.length, result.next === undefined ? 0 : minStepCost));
       } else {
         kvs.push(...item.kvs);
         if (item.end !== undefined) return { ...item.end, kvs };
@@ -120,7 +121,7 @@ class Transaction {
     const key = toText(request.key);
     const previous = history.get(key);
     const requested = request.lease ? String(request.lease) : "";
-    if (requested !== "" && requested !== previous?.[4])
+    if (requested !== "" && requested !== previous?.lease)
       validateAttachment(history, requested, this.#maxKeys);
     if ((ignoreValue || ignoreLease) && previous === undefined)
       throw reject("KEY_NOT_FOUND", "The key does not exist, so it has no value or lease to keep.");
@@ -131,7 +132,7 @@ class Transaction {
       key,
       previous,
       ignoreValue ? prevKv?.value : toBuffer(request.value),
-      ignoreLease ? previous?.[4] : requested,
+      ignoreLease ? previous?.lease : requested,
     );
     const { revision } = history;
     return request.prevKv && prevKv ? { revision, prevKv } : { revision };
@@ -140,9 +141,11 @@ class Transaction {
   #delete(request: DeleteRangeRequest): DeleteRangeResponse {
     const history = this.#history;
     const versions = this.#list(toSpan(request));
-    const prevKvs = request.prevKv ? versions.map((entry) => history.read(...entry)) : [];
+    const prevKvs = request.prevKv
+      ? versions.map(({ key, version }) => history.read(key, version))
+      : [];
     this.#countChanges(versions.length);
-    for (const [key, version] of versions) history.write(key, version, undefined);
+    for (const { key, version } of versions) history.write(key, version, undefined);
     return { revision: history.revision, deleted: versions.length, prevKvs };
   }
 
@@ -164,7 +167,7 @@ class Transaction {
   }
 
   #countChanges(count: number): void {
-    if (this.#history.changes + count > this.#maxKeys) throw this.#createLimitError();
+    if (this.#history.changeCount + count > this.#maxKeys) throw this.#createLimitError();
   }
 
   #createLimitError(): Error {

@@ -128,7 +128,10 @@ export interface KeyEvent {
 }
 
 /** A place in the history: a revision, and the number of its events that come before. */
-export type Position = readonly [revision: number, index: number];
+export interface Position {
+  readonly revision: number;
+  readonly index: number;
+}
 
 /** Reads the history from a position on. Without `key`, it selects all keys. */
 export interface EventsRequest extends Partial<KeyRange> {

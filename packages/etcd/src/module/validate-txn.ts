@@ -10,8 +10,8 @@ const maxOperations = 128;
  */
 export function validateTxn(txn: TxnRequest): void {
   validateOperations(txn, maxOperations);
-  listWrites(txn.success);
-  listWrites(txn.failure);
+  validateWrites(txn.success);
+  validateWrites(txn.failure);
 }
 
 /** Whether no branch of a transaction can write. */
@@ -56,26 +56,29 @@ function validatePut({ key, value, lease, ignoreValue, ignoreLease }: PutRequest
 
 interface Writes {
   readonly puts: Set<string>;
-  readonly deletes: (readonly [from: string, to: string])[];
+  readonly deletes: { readonly from: string; readonly to: string }[];
 }
 
 /**
  * Rejects the same overlaps as etcd. It therefore accepts a put beside a deletion without an upper
  * bound, or before that of a later nested transaction.
  */
-function listWrites(operations: readonly RequestOp[] = []): Writes {
+function validateWrites(operations: readonly RequestOp[] = []): Writes {
   const { puts, deletes }: Writes = { puts: new Set(), deletes: [] };
   const addPut = (key: string): void => {
-    if (puts.has(key) || deletes.some(([from, to]) => from <= key && key < to))
+    if (puts.has(key) || deletes.some(({ from, to }) => from <= key && key < to))
       throw reject("DUPLICATE_KEY", "The transaction writes one key twice. Leave one write out.");
     puts.add(key);
   };
   for (const { requestDeleteRange: range } of operations)
     if (range)
-      deletes.push([toText(range.key), toText(range.rangeEnd) || `${toText(range.key)}\0`]);
+      deletes.push({
+        from: toText(range.key),
+        to: toText(range.rangeEnd) || `${toText(range.key)}\0`,
+      });
   for (const { requestTxn } of operations) {
     if (requestTxn === undefined) continue;
-    const branches = [listWrites(requestTxn.success), listWrites(requestTxn.failure)];
+    const branches = [validateWrites(requestTxn.success), validateWrites(requestTxn.failure)];
     for (const key of new Set(branches.flatMap((branch) => [...branch.puts]))) addPut(key);
     for (const branch of branches) for (const range of branch.deletes) deletes.push(range);
   }

@@ -2,6 +2,7 @@ import { onAbort } from "@octopii/common";
 import type { Backend } from "../module/backend.js";
 import type { Compare, KeyEvent, KeyRange, KeyValue, RangeRequest } from "../module/types.js";
 import type { EventFeed } from "./event-feed.js";
+import type { MessageName } from "./messages.js";
 import { Outbox } from "./outbox.js";
 import {
   type Call,
@@ -38,7 +39,7 @@ const defaultTtl = 60;
 const notLeader = "election: not leader";
 
 const append = (name: Uint8Array, text: string): Buffer => Buffer.concat([name, Buffer.from(text)]);
-const toQueue = (name: Uint8Array): KeyRange => ({
+const toQueueRange = (name: Uint8Array): KeyRange => ({
   key: append(name, "/"),
   rangeEnd: append(name, "0"),
 });
@@ -51,11 +52,22 @@ function getLeaderKey({ leader }: LeaderRequest): LeaderKey {
   return leader;
 }
 
-function describe(service: "Lock" | "Election", name: string, ...types: Method["types"]) {
+function describe(
+  service: "Lock" | "Election",
+  name: string,
+  requestType: MessageName,
+  responseType: MessageName,
+) {
   const prefix = service.toLowerCase();
-  const access = types[0] === "LeaderRequest" ? "read" : "write";
+  const access = requestType === "LeaderRequest" ? "read" : "write";
   const gateway = [`${prefix}/${name.toLowerCase()}`];
-  return { path: `/v3${prefix}pb.${service}/${name}`, gateway, types, access } as const;
+  return {
+    path: `/v3${prefix}pb.${service}/${name}`,
+    gateway,
+    requestType,
+    responseType,
+    access,
+  } as const;
 }
 
 /** Returns the methods of the Lock and Election services. */
@@ -65,7 +77,11 @@ export function createConcurrencyServices({ backend }: ServiceContext, feed: Eve
     {
       ...describe("Lock", "Lock", "LockRequest", "LockResponse"),
       async unary(request: Candidate, { signal }: Call) {
-        const { leader, revision } = await queues.win(request, "mutex: session is expired", signal);
+        const { leader, revision } = await queues.acquire(
+          request,
+          "mutex: session is expired",
+          signal,
+        );
         return { revision, key: leader.key };
       },
     },
@@ -77,7 +93,7 @@ export function createConcurrencyServices({ backend }: ServiceContext, feed: Eve
     {
       ...describe("Election", "Campaign", "CampaignRequest", "CampaignResponse"),
       async unary(request: Candidate, { signal }: Call) {
-        const { leader, queuedAt } = await queues.win(request, notLeader, signal);
+        const { leader, queuedAt } = await queues.acquire(request, notLeader, signal);
         return { revision: queuedAt, leader };
       },
     },
@@ -120,7 +136,7 @@ class Queues {
    * Joins a queue, and waits until no earlier key is left. A call that fails leaves the queue.
    * @throws {GrpcError} with `lostMessage` if the candidate's own key is gone by then.
    */
-  async win(candidate: Candidate, lostMessage: string, signal: AbortSignal) {
+  async acquire(candidate: Candidate, lostMessage: string, signal: AbortSignal) {
     const { name, value } = candidate;
     const lease = candidate.lease || (await this.#backend.grantLease(0n, defaultTtl)).id;
     const key = append(name, `/${lease.toString(16)}`);
@@ -159,7 +175,7 @@ class Queues {
   }
 
   readHolder(name: Uint8Array, signal: AbortSignal): Promise<Found> {
-    return this.#readFirst({ ...toQueue(name), sortTarget: "CREATE" }, signal);
+    return this.#readFirst({ ...toQueueRange(name), sortTarget: "CREATE" }, signal);
   }
 
   /** Sends each holder and each of its values, until the call ends. */
@@ -170,7 +186,7 @@ class Queues {
       await outbox.drained;
       let { revision, kv: holder } = await this.readHolder(name, signal);
       if (holder !== undefined) outbox.send({ revision, kv: holder });
-      const range = holder === undefined ? toQueue(name) : { key: holder.key };
+      const range = holder === undefined ? toQueueRange(name) : { key: holder.key };
       await this.#waitFor(range, revision, signal, outbox, (event) => {
         const { type, kv } = event;
         holder ??= kv;
@@ -184,12 +200,18 @@ class Queues {
   /** Watches only the preceding key, so that a release wakes one candidate. */
   async #waitForEarlier({ name, rev }: LeaderKey, signal: AbortSignal): Promise<void> {
     const order = { sortTarget: "CREATE", sortOrder: "DESCEND", keysOnly: true } as const;
-    const earlier = { ...toQueue(name), ...order, maxCreateRevision: rev - 1 };
-    const unused = new Outbox({ send: () => Promise.resolve() });
+    const earlier = { ...toQueueRange(name), ...order, maxCreateRevision: rev - 1 };
+    const nullOutbox = new Outbox({ send: () => Promise.resolve() });
     for (;;) {
       const { revision, kv } = await this.#readFirst(earlier, signal);
       if (kv === undefined) return;
-      await this.#waitFor({ key: kv.key }, revision, signal, unused, (e) => e.type === "DELETE");
+      await this.#waitFor(
+        { key: kv.key },
+        revision,
+        signal,
+        nullOutbox,
+        (e) => e.type === "DELETE",
+      );
     }
   }
 

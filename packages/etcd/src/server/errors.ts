@@ -9,27 +9,27 @@ type ErrorName =
   | ("UNAVAILABLE" | "TIMEOUT" | "CLOSED" | "HALTED");
 
 /** Clients match these texts. The keys are rejection codes, or store codes without the prefix. */
-const statuses: Readonly<Record<ErrorName, readonly [code: number, text: string]>> = {
-  EMPTY_KEY: [Code.invalidArgument, "key is not provided"],
-  KEY_NOT_FOUND: [Code.invalidArgument, "key not found"],
-  VALUE_PROVIDED: [Code.invalidArgument, "value is provided"],
-  LEASE_PROVIDED: [Code.invalidArgument, "lease is provided"],
-  TOO_MANY_OPS: [Code.invalidArgument, "too many operations in txn request"],
-  DUPLICATE_KEY: [Code.invalidArgument, "duplicate key given in txn request"],
-  INVALID_SORT: [Code.invalidArgument, "invalid sort option"],
-  COMPACTED: [Code.outOfRange, "mvcc: required revision has been compacted"],
-  FUTURE_REVISION: [Code.outOfRange, "mvcc: required revision is a future revision"],
-  LEASE_NOT_FOUND: [Code.notFound, "requested lease not found"],
-  LEASE_EXISTS: [Code.failedPrecondition, "lease already exists"],
-  LEASE_TTL_TOO_LARGE: [Code.outOfRange, "too large lease TTL"],
-  TOO_LARGE: [Code.invalidArgument, "request is too large"],
-  NO_SPACE: [Code.resourceExhausted, "mvcc: database space exceeded"],
-  BUSY: [Code.resourceExhausted, "too many requests"],
-  PERMISSION_DENIED: [Code.permissionDenied, "permission denied"],
-  UNAVAILABLE: [Code.unavailable, "no leader"],
-  TIMEOUT: [Code.unavailable, "request timed out"],
-  CLOSED: [Code.unavailable, "server stopped"],
-  HALTED: [Code.unavailable, "unhealthy cluster"],
+const statuses: Readonly<Record<ErrorName, { code: number; text: string }>> = {
+  EMPTY_KEY: { code: Code.invalidArgument, text: "key is not provided" },
+  KEY_NOT_FOUND: { code: Code.invalidArgument, text: "key not found" },
+  VALUE_PROVIDED: { code: Code.invalidArgument, text: "value is provided" },
+  LEASE_PROVIDED: { code: Code.invalidArgument, text: "lease is provided" },
+  TOO_MANY_OPS: { code: Code.invalidArgument, text: "too many operations in txn request" },
+  DUPLICATE_KEY: { code: Code.invalidArgument, text: "duplicate key given in txn request" },
+  INVALID_SORT: { code: Code.invalidArgument, text: "invalid sort option" },
+  COMPACTED: { code: Code.outOfRange, text: "mvcc: required revision has been compacted" },
+  FUTURE_REVISION: { code: Code.outOfRange, text: "mvcc: required revision is a future revision" },
+  LEASE_NOT_FOUND: { code: Code.notFound, text: "requested lease not found" },
+  LEASE_EXISTS: { code: Code.failedPrecondition, text: "lease already exists" },
+  LEASE_TTL_TOO_LARGE: { code: Code.outOfRange, text: "too large lease TTL" },
+  TOO_LARGE: { code: Code.invalidArgument, text: "request is too large" },
+  NO_SPACE: { code: Code.resourceExhausted, text: "mvcc: database space exceeded" },
+  BUSY: { code: Code.resourceExhausted, text: "too many requests" },
+  PERMISSION_DENIED: { code: Code.permissionDenied, text: "permission denied" },
+  UNAVAILABLE: { code: Code.unavailable, text: "no leader" },
+  TIMEOUT: { code: Code.unavailable, text: "request timed out" },
+  CLOSED: { code: Code.unavailable, text: "server stopped" },
+  HALTED: { code: Code.unavailable, text: "unhealthy cluster" },
 };
 
 const aliases: Readonly<Record<string, string>> = {
@@ -38,7 +38,7 @@ const aliases: Readonly<Record<string, string>> = {
 };
 
 export function createEtcdError(name: ErrorName): GrpcError {
-  const [code, text] = statuses[name];
+  const { code, text } = statuses[name];
   return new GrpcError(code, `etcdserver: ${text}`);
 }
 
@@ -58,18 +58,18 @@ export function toGrpcError(error: unknown): GrpcError {
     : new GrpcError(Code.invalidArgument, message);
 }
 
-const remedies: readonly (readonly [RegExp, string])[] = [
-  [/auth/i, 'Certificates have roles instead. Use "octopii certs issue --role".'],
-  [/snapshot/i, 'Use "octopii backup".'],
-  [/member/i, 'Use "octopii members".'],
-  [/MoveLeader|transfer-leadership/, 'Use "octopii transfer".'],
-  [/defragment/i, "Compaction frees the space."],
-  [/alarm/i, 'An alarm ends with its cause, which "octopii status" shows.'],
+const remedies = [
+  { pattern: /auth/i, text: 'Certificates have roles instead. Use "octopii certs issue --role".' },
+  { pattern: /snapshot/i, text: 'Use "octopii backup".' },
+  { pattern: /member/i, text: 'Use "octopii members".' },
+  { pattern: /MoveLeader|transfer-leadership/, text: 'Use "octopii transfer".' },
+  { pattern: /defragment/i, text: "Compaction frees the space." },
+  { pattern: /alarm/i, text: 'An alarm ends with its cause, which "octopii status" shows.' },
 ];
 
 /** @param what - The path of a method, or a description. */
 export function createUnimplementedError(what: string): GrpcError {
-  const remedy = remedies.find(([pattern]) => pattern.test(what))?.[1] ?? "";
+  const remedy = remedies.find(({ pattern }) => pattern.test(what))?.text ?? "";
   const message = `Octopii does not implement ${what.slice(0, 100)}. ${remedy}`;
   return new GrpcError(Code.unimplemented, message.trim());
 }

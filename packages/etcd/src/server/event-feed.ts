@@ -20,7 +20,7 @@ export interface Watcher {
 const maxTurnEvents = 500;
 const retryDelayMs = 250;
 /** After this long without a quorum, a watch starts at the node's own revision. */
-const maxConfirmMs = 1_000;
+const linearizableTimeoutMs = 1_000;
 /** Above every key, whose characters are bytes. */
 const noBound = "\u0100";
 
@@ -35,16 +35,16 @@ export class EventFeed {
   /** The synced watchers, each with the function that returns it to the history. */
   readonly #synced = new Map<Watcher, (next: number) => void>();
   /** A node runs its waiting queries in one turn, so the watchers that are behind take turns. */
-  readonly #history = new Semaphore(1);
-  #watchers = 0;
+  readonly #historyReadLock = new Semaphore(1);
+  #watcherCount = 0;
   #prevKvWatchers = 0;
   #running: AbortController | undefined;
   #reading: Promise<void> | undefined;
   #isDispatching = false;
   /** The next revision of the shared reader. It never decreases. */
-  #next = 1;
+  #nextRevision = 1;
   /** The highest revision that the node is known to have applied. */
-  #applied = 0;
+  #appliedRevision = 0;
 
   constructor(context: ServiceContext) {
     this.#context = context;
@@ -52,12 +52,12 @@ export class EventFeed {
 
   /** The revision that the shared reader has reached. */
   get revision(): number {
-    return this.#next - 1;
+    return this.#nextRevision - 1;
   }
 
   /** Whether a watcher has got all of its events up to {@link revision}, and no later one. */
   isCurrent(watcher: Watcher): boolean {
-    return !this.#isDispatching && this.#synced.has(watcher) && watcher.next <= this.#next;
+    return !this.#isDispatching && this.#synced.has(watcher) && watcher.next <= this.#nextRevision;
   }
 
   /**
@@ -69,17 +69,17 @@ export class EventFeed {
     const readLocal = () => backend.readRevisions({ signal, consistency: "stale" });
     const { revision } = await (node.cluster.leader === null
       ? readLocal()
-      : backend.readRevisions({ signal, timeoutMs: maxConfirmMs }).catch(readLocal));
+      : backend.readRevisions({ signal, timeoutMs: linearizableTimeoutMs }).catch(readLocal));
     await this.catchUp(revision);
     return this.revision;
   }
 
   /** Resolves between two reads, once the shared reader has passed a revision that is applied. */
-  async catchUp(revision: number = this.#applied): Promise<void> {
-    this.#applied = Math.max(this.#applied, revision);
+  async catchUp(revision: number = this.#appliedRevision): Promise<void> {
+    this.#appliedRevision = Math.max(this.#appliedRevision, revision);
     if (this.#isDispatching) await this.#reading;
-    while (this.#next <= revision) {
-      if (this.#watchers === 0) this.#next = revision + 1;
+    while (this.#nextRevision <= revision) {
+      if (this.#watcherCount === 0) this.#nextRevision = revision + 1;
       else {
         this.#reading ??= this.#readShared().finally(() => {
           this.#reading = undefined;
@@ -96,26 +96,26 @@ export class EventFeed {
    * `signal` aborts.
    */
   async follow(watcher: Watcher, signal: AbortSignal): Promise<number | undefined> {
-    if (this.#watchers++ === 0) {
+    if (this.#watcherCount++ === 0) {
       this.#running = new AbortController();
       void this.#run(this.#running.signal);
     }
     try {
       while (!signal.aborted) {
-        if (watcher.next >= this.#next) await this.#join(watcher, signal);
-        const compactRevision = await this.#readAlone(watcher, signal);
+        if (watcher.next >= this.#nextRevision) await this.#followSynced(watcher, signal);
+        const compactRevision = await this.#readUnsynced(watcher, signal);
         if (compactRevision !== undefined) return compactRevision;
       }
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
-      if (--this.#watchers === 0) this.#running?.abort();
+      if (--this.#watcherCount === 0) this.#running?.abort();
     }
     return undefined;
   }
 
   /** Resolves when the watcher is no longer synced. */
-  #join(watcher: Watcher, signal: AbortSignal): Promise<void> {
+  #followSynced(watcher: Watcher, signal: AbortSignal): Promise<void> {
     const { from, to = noBound } = toSpan(watcher.range);
     const removeRange = this.#index.add(from, to, watcher);
     this.#prevKvWatchers += Number(watcher.prevKv);
@@ -134,28 +134,30 @@ export class EventFeed {
   }
 
   /** Delivers one page of the history, or returns the compacted revision. */
-  async #readAlone(watcher: Watcher, signal: AbortSignal): Promise<number | undefined> {
+  async #readUnsynced(watcher: Watcher, signal: AbortSignal): Promise<number | undefined> {
     const { outbox, range, prevKv, next } = watcher;
-    await outbox.turn.acquire(signal);
+    await outbox.readLock.acquire(signal);
     try {
       await outbox.drained;
-      await this.#history.acquire(signal);
-      const page = await this.#read({ ...range, prevKv, from: [next, 0] }).finally(() =>
-        this.#history.release(),
-      );
+      await this.#historyReadLock.acquire(signal);
+      const page = await this.#read({
+        ...range,
+        prevKv,
+        from: { revision: next, index: 0 },
+      }).finally(() => this.#historyReadLock.release());
       signal.throwIfAborted();
       if (next < page.compactRevision) return page.compactRevision;
-      watcher.next = page.next[0];
+      watcher.next = page.next.revision;
       if (page.events.length > 0) watcher.deliver(page.events, page.revision);
       return undefined;
     } finally {
-      outbox.turn.release();
+      outbox.readLock.release();
     }
   }
 
   /** Returns a page that ends with a whole revision, or is compacted. */
   async #read(request: EventsRequest): Promise<EventPage> {
-    const applied = this.#applied;
+    const applied = this.#appliedRevision;
     let events: KeyEvent[] = [];
     for (let { from } = request; ; ) {
       const page = await this.#context.backend.readEvents({ ...request, from });
@@ -163,11 +165,15 @@ export class EventFeed {
         const message = `This node is rebuilding its data, and is back at revision ${page.revision}. Use another node.`;
         throw new GrpcError(Code.unavailable, message);
       }
-      this.#applied = Math.max(this.#applied, page.revision);
+      this.#appliedRevision = Math.max(this.#appliedRevision, page.revision);
       events = events.concat(page.events);
-      const [next] = page.next;
-      if (next > from[0] || page.next[1] === from[1])
-        return { ...page, next: [next, 0], events: events.filter((e) => e.kv.modRevision < next) };
+      const next = page.next.revision;
+      if (next > from.revision || page.next.index === from.index)
+        return {
+          ...page,
+          next: { revision: next, index: 0 },
+          events: events.filter((e) => e.kv.modRevision < next),
+        };
       from = page.next;
     }
   }
@@ -188,25 +194,25 @@ export class EventFeed {
   }
 
   #unsyncAll(): void {
-    for (const leave of this.#synced.values()) leave(this.#next);
+    for (const leave of this.#synced.values()) leave(this.#nextRevision);
   }
 
   async #readShared(): Promise<void> {
-    const from = this.#next;
+    const from = this.#nextRevision;
     const prevKv = this.#prevKvWatchers > 0;
     const { events, compactRevision, next } = await this.#read({
-      from: [from, 0],
+      from: { revision: from, index: 0 },
       prevKv,
       isSynced: true,
     });
     if (from < compactRevision) {
       // A snapshot or a restore has skipped revisions, which only some watchers may need.
       this.#unsyncAll();
-      this.#next = Math.max(this.#next, compactRevision);
+      this.#nextRevision = Math.max(this.#nextRevision, compactRevision);
       return;
     }
     // Neither the first revision nor the one after a restore has events.
-    if (events.length === 0) this.#next = Math.max(this.#next, next[0]);
+    if (events.length === 0) this.#nextRevision = Math.max(this.#nextRevision, next.revision);
     this.#isDispatching = true;
     try {
       await this.#dispatch(events, prevKv);
@@ -220,7 +226,7 @@ export class EventFeed {
     for (const [revision, changes] of groupBy(events, ({ kv }) => [kv.modRevision])) {
       // A watcher that has joined since the read needs the rest to be read again.
       if (!hasPrevKv && this.#prevKvWatchers > 0) return;
-      this.#next = Math.max(this.#next, revision + 1);
+      this.#nextRevision = Math.max(this.#nextRevision, revision + 1);
       for (const [watcher, own] of groupBy(changes, ({ kv }) => this.#index.find(toText(kv.key)))) {
         const leave = this.#synced.get(watcher);
         if (leave === undefined || watcher.next > revision) continue;

@@ -16,28 +16,32 @@ export function createKvService({ backend }: ServiceContext, host: CallHost): Me
     {
       path: "/etcdserverpb.KV/Range",
       gateway: ["kv/range"],
-      types: ["RangeRequest", "RangeResponse"],
+      requestType: "RangeRequest",
+      responseType: "RangeResponse",
       access: "read",
       unary: (request: RangeRequest, call) => readRange(backend, request, call),
     },
     {
       path: "/etcdserverpb.KV/RangeStream",
       gateway: [],
-      types: ["RangeRequest", "RangeStreamResponse"],
+      requestType: "RangeRequest",
+      responseType: "RangeStreamResponse",
       access: "read",
       serverStream: (request: RangeRequest, call) => streamRange(backend, host, request, call),
     },
     {
       path: "/etcdserverpb.KV/Put",
       gateway: ["kv/put"],
-      types: ["PutRequest", "PutResponse"],
+      requestType: "PutRequest",
+      responseType: "PutResponse",
       access: "write",
       unary: async (requestPut, call) => (await run({ requestPut }, call)).responsePut as object,
     },
     {
       path: "/etcdserverpb.KV/DeleteRange",
       gateway: ["kv/deleterange"],
-      types: ["DeleteRangeRequest", "DeleteRangeResponse"],
+      requestType: "DeleteRangeRequest",
+      responseType: "DeleteRangeResponse",
       access: "write",
       unary: async (requestDeleteRange, call) =>
         (await run({ requestDeleteRange }, call)).responseDeleteRange as object,
@@ -45,7 +49,8 @@ export function createKvService({ backend }: ServiceContext, host: CallHost): Me
     {
       path: "/etcdserverpb.KV/Txn",
       gateway: ["kv/txn"],
-      types: ["TxnRequest", "TxnResponse"],
+      requestType: "TxnRequest",
+      responseType: "TxnResponse",
       access: "read",
       unary(request: TxnRequest, call) {
         if (!isReadOnly(request)) call.authorize("write");
@@ -55,7 +60,8 @@ export function createKvService({ backend }: ServiceContext, host: CallHost): Me
     {
       path: "/etcdserverpb.KV/Compact",
       gateway: ["kv/compaction"],
-      types: ["CompactionRequest", "HeaderResponse"],
+      requestType: "CompactionRequest",
+      responseType: "HeaderResponse",
       access: "write",
       async unary(request: { revision: number; physical?: boolean }, { signal }) {
         let state = await backend.compact(request.revision, { signal });

@@ -13,7 +13,8 @@ export const createLeaseService = ({ backend }: ServiceContext): Method[] => [
   {
     path: "/etcdserverpb.Lease/LeaseGrant",
     gateway: ["lease/grant"],
-    types: ["LeaseGrantRequest", "LeaseResponse"],
+    requestType: "LeaseGrantRequest",
+    responseType: "LeaseResponse",
     access: "write",
     unary: ({ id, ttl }: LeaseRequest & { ttl: number }, { signal }) =>
       backend.grantLease(id, ttl, { signal }),
@@ -21,7 +22,8 @@ export const createLeaseService = ({ backend }: ServiceContext): Method[] => [
   {
     path: "/etcdserverpb.Lease/LeaseRevoke",
     gateway: ["lease/revoke", "kv/lease/revoke"],
-    types: ["Lease", "HeaderResponse"],
+    requestType: "Lease",
+    responseType: "HeaderResponse",
     access: "write",
     unary: async ({ id }: LeaseRequest, { signal }) => ({
       revision: await backend.revokeLease(id, { signal }),
@@ -30,7 +32,8 @@ export const createLeaseService = ({ backend }: ServiceContext): Method[] => [
   {
     path: "/etcdserverpb.Lease/LeaseKeepAlive",
     gateway: ["lease/keepalive"],
-    types: ["Lease", "LeaseResponse"],
+    requestType: "Lease",
+    responseType: "LeaseResponse",
     access: "write",
     stream: (requests: AsyncIterable<LeaseRequest>, call) =>
       new Promise((resolve, reject) => {
@@ -40,7 +43,8 @@ export const createLeaseService = ({ backend }: ServiceContext): Method[] => [
   {
     path: "/etcdserverpb.Lease/LeaseTimeToLive",
     gateway: ["lease/timetolive", "kv/lease/timetolive"],
-    types: ["LeaseTimeToLiveRequest", "LeaseTimeToLiveResponse"],
+    requestType: "LeaseTimeToLiveRequest",
+    responseType: "LeaseTimeToLiveResponse",
     access: "read",
     unary: ({ id, keys }: LeaseRequest & { keys: boolean }, { signal }) =>
       backend.readLease(id, keys, { signal }),
@@ -48,7 +52,8 @@ export const createLeaseService = ({ backend }: ServiceContext): Method[] => [
   {
     path: "/etcdserverpb.Lease/LeaseLeases",
     gateway: ["lease/leases", "kv/lease/leases"],
-    types: ["Empty", "LeaseLeasesResponse"],
+    requestType: "Empty",
+    responseType: "LeaseLeasesResponse",
     access: "read",
     async unary(_, call) {
       const { revision, ids } = await backend.listLeases({ signal: call.signal });

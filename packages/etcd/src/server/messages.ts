@@ -82,7 +82,7 @@ export interface Field {
   /** Only for the kind `enum`. */
   readonly values: readonly string[];
   readonly isList: boolean;
-  readonly isFilled: boolean;
+  readonly hasDefault: boolean;
 }
 
 /** A decoded message. */
@@ -107,7 +107,7 @@ function parseFields(definition: string): Field[] {
         message: type as MessageName,
         values: type.split("|"),
         isList: list !== undefined,
-        isFilled: filled !== undefined,
+        hasDefault: filled !== undefined,
       };
     },
   );
@@ -122,8 +122,8 @@ const defaults = { bytes: new Uint8Array(0), string: "", bool: false, int: 0, id
 
 /** Gives a decoded message the fields that it must always have. */
 export function fillDefaults(fields: readonly Field[], message: Message): Message {
-  for (const { name, kind, values, isList, isFilled } of fields)
-    if (isFilled) message[name] ??= isList ? [] : (defaults[kind as "int"] ?? values[0]);
+  for (const { name, kind, values, isList, hasDefault } of fields)
+    if (hasDefault) message[name] ??= isList ? [] : (defaults[kind as "int"] ?? values[0]);
   return message;
 }
 

@@ -4,7 +4,7 @@ import type { StreamCall } from "./service.js";
 
 const maxPendingBytes = 8 * 1024 * 1024;
 /** Roughly the memory that a queued response takes beyond its events. */
-const responseBytes = 512;
+const responseOverheadBytes = 512;
 
 const measureKeyValue = (kv: KeyValue | undefined): number =>
   kv === undefined ? 0 : kv.key.length + kv.value.length + 32;
@@ -16,7 +16,7 @@ export const measureEvent = ({ kv, prevKv }: KeyEvent): number =>
 /** Counts the responses that the client of a stream has not taken yet. */
 export class Outbox {
   /** Lets one of the stream's watchers read the history at a time, which bounds their memory. */
-  readonly turn: Semaphore = new Semaphore(1);
+  readonly readLock: Semaphore = new Semaphore(1);
   /** Resolves when the client can take more than the responses so far. */
   drained: Promise<void> = Promise.resolve();
   readonly #call: Pick<StreamCall, "send">;
@@ -32,7 +32,7 @@ export class Outbox {
 
   /** Queues a response, even if the outbox is full. */
   send(response: object, events: readonly KeyEvent[] = []): void {
-    const bytes = events.reduce((sum, event) => sum + measureEvent(event), responseBytes);
+    const bytes = events.reduce((sum, event) => sum + measureEvent(event), responseOverheadBytes);
     this.#pendingBytes += bytes;
     this.drained = this.#call.send(response).then(() => {
       this.#pendingBytes -= bytes;

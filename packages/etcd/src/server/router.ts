@@ -86,7 +86,7 @@ export class Router {
     input.resume();
     try {
       this.#authorize(request.client, "read");
-      const [status, body] = await readPage(this.#context, path, new URLSearchParams(query));
+      const { status, body } = await readPage(this.#context, path, new URLSearchParams(query));
       if (output.destroyed) return;
       request.respond(status);
       output.end(JSON.stringify(body));

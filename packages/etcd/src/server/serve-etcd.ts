@@ -153,7 +153,7 @@ export async function serveEtcd(
   void publishUrl(context, host, url);
   void (async () => {
     while (!signal.aborted) {
-      listener.refresh();
+      listener.reloadCredentials();
       router.checkCalls();
       await sleep(scheduler, checkIntervalMs, signal);
     }

@@ -38,10 +38,10 @@ export interface CallHost {
 /** etcd's default `--max-request-bytes`. */
 const maxWriteBytes = 1.5 * 1024 * 1024;
 /** Roughly the memory of a stream without messages. */
-const callBytes = 8 * 1024;
+const callOverheadBytes = 8 * 1024;
 const unitsMs = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 /** Shared, because creating an error for every call is slow. */
-const overError = new GrpcError(Code.canceled, "context canceled");
+const callEndedError = new GrpcError(Code.canceled, "context canceled");
 /** From calls that have returned. A new signal for each call took 6 % of a node's CPU time. */
 const spareControllers: AbortController[] = [];
 const maxSpareControllers = 1_000;
@@ -63,7 +63,7 @@ export class ServerCall implements UnaryCall, StreamCall {
   #hasStarted = false;
   #hasInputEnded = false;
   #hasReturned = false;
-  #isWriting = false;
+  #isWritingParts = false;
   #isOver = false;
   #deadline: Timer | undefined;
   #drained: Promise<void> | undefined;
@@ -99,11 +99,11 @@ export class ServerCall implements UnaryCall, StreamCall {
         Math.min(Math.ceil(Number(amount) * unitsMs[unit as "m"]), maxTimerMs),
         () => this.#end(new GrpcError(Code.deadlineExceeded, "context deadline exceeded")),
       );
-    wire.output.on("close", () => this.#forget());
+    wire.output.on("close", () => this.#unregister());
     wire.input.on("data", (chunk: Buffer) => this.#receive(chunk));
     wire.input.on("end", () => this.#receive(undefined));
     if ("stream" in method) this.#settle(method.stream(this.#readRequests(), this));
-    this.hold(callBytes);
+    this.hold(callOverheadBytes);
   }
 
   authorize(access: Method["access"]): void {
@@ -129,7 +129,7 @@ export class ServerCall implements UnaryCall, StreamCall {
   }
 
   send(response: object): Promise<void> {
-    if (this.#isGone()) return Promise.resolve();
+    if (this.#checkOver()) return Promise.resolve();
     const bytes = Buffer.concat(this.#wire.frame([this.#encode(response)]));
     const drained = this.#write(bytes, () => this.hold(-bytes.length));
     this.hold(bytes.length);
@@ -138,7 +138,7 @@ export class ServerCall implements UnaryCall, StreamCall {
 
   async addPart(part: object): Promise<void> {
     await new Promise<void>((resolve) => this.#host.scheduler.nextTurn(resolve));
-    if (this.#isOver) throw overError;
+    if (this.#isOver) throw callEndedError;
     const bytes = this.#encode(part);
     this.#parts.push(bytes);
     this.hold(bytes.length);
@@ -189,7 +189,7 @@ export class ServerCall implements UnaryCall, StreamCall {
   }
 
   #decode(bytes: Buffer): never {
-    const [type] = this.method.types;
+    const type = this.method.requestType;
     const request = this.#wire.decode(type, bytes);
     // JSON is larger than the message that etcd measures.
     if (bytes.length > maxWriteBytes && encodeProtobuf(type, request).length > maxWriteBytes)
@@ -200,21 +200,21 @@ export class ServerCall implements UnaryCall, StreamCall {
   #encode(response: object): Uint8Array {
     const { revision } = response as { revision?: number };
     const header = revision === undefined ? undefined : this.#host.createHeader(revision);
-    return this.#wire.encode(this.method.types[1], header ? { ...response, header } : response);
+    return this.#wire.encode(this.method.responseType, header ? { ...response, header } : response);
   }
 
   async #reply(response: object): Promise<void> {
     this.#hasReturned = true;
-    if (this.#isGone()) return;
+    if (this.#checkOver()) return;
     const last = this.#encode(response);
     this.hold(last.length);
     if (this.#isOver) return;
     const isWhole = this.#parts.length === 0;
     const buffers = this.#wire.frame([...this.#parts.splice(0), last]);
     if (isWhole) return this.#end(undefined, Buffer.concat(buffers));
-    this.#isWriting = true;
-    for (const buffer of buffers) if (!this.#isGone()) await this.#write(buffer);
-    this.#isWriting = false;
+    this.#isWritingParts = true;
+    for (const buffer of buffers) if (!this.#checkOver()) await this.#write(buffer);
+    this.#isWritingParts = false;
   }
 
   async #write(bytes: Uint8Array, onWritten?: () => void): Promise<void> {
@@ -231,7 +231,7 @@ export class ServerCall implements UnaryCall, StreamCall {
   }
 
   /** A stream that the client has reset emits `close` only later. */
-  #isGone(): boolean {
+  #checkOver(): boolean {
     const { output } = this.#wire;
     if (output.destroyed || output.closed) this.#release();
     return this.#isOver;
@@ -257,9 +257,9 @@ export class ServerCall implements UnaryCall, StreamCall {
   }
 
   #end(error: GrpcError | undefined, last?: Uint8Array): void {
-    if (this.#isGone()) return;
+    if (this.#checkOver()) return;
     // A status cannot follow half a message.
-    if (this.#isWriting) this.#wire.output.destroy(error);
+    if (this.#isWritingParts) this.#wire.output.destroy(error);
     else this.#wire.end(error, last);
     this.#release();
   }
@@ -273,10 +273,10 @@ export class ServerCall implements UnaryCall, StreamCall {
     // A status would wait behind the responses that the client does not read.
     if (this.#isOver || this.#wire.output.writableLength > 0) this.#wire.output.destroy(error);
     else this.interrupt(error);
-    this.#forget();
+    this.#unregister();
   }
 
-  #forget(): void {
+  #unregister(): void {
     if (this.#host.calls.delete(this)) this.#host.bufferedBytes -= this.#heldBytes;
     this.#release();
   }
@@ -289,7 +289,7 @@ export class ServerCall implements UnaryCall, StreamCall {
     this.#wire.input.resume();
     this.#wakeReader?.();
     this.#wakeWriters?.();
-    if (!this.#hasReturned) this.#controller.abort(overError);
+    if (!this.#hasReturned) this.#controller.abort(callEndedError);
     else if (spareControllers.length < maxSpareControllers) spareControllers.push(this.#controller);
   }
 }

@@ -39,8 +39,9 @@ interface MethodBase {
   readonly path: string;
   /** The paths of the JSON gateway after `/v3/`, such as `kv/put`. */
   readonly gateway: readonly string[];
+  readonly requestType: MessageName;
   /** The server turns the `revision` of a response into its header. */
-  readonly types: readonly [request: MessageName, response: MessageName];
+  readonly responseType: MessageName;
   /** What the client's role must allow. */
   readonly access: "read" | "write";
 }

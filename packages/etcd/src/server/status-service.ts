@@ -21,7 +21,8 @@ export function createStatusService({ node, backend }: ServiceContext, url: stri
     {
       path: "/etcdserverpb.Maintenance/Status",
       gateway: ["maintenance/status"],
-      types: ["Empty", "StatusResponse"],
+      requestType: "Empty",
+      responseType: "StatusResponse",
       access: "read",
       unary: async (_, { signal }) => ({
         revision: await readRevision(signal),
@@ -31,7 +32,8 @@ export function createStatusService({ node, backend }: ServiceContext, url: stri
     {
       path: "/etcdserverpb.Maintenance/Alarm",
       gateway: ["maintenance/alarm"],
-      types: ["AlarmRequest", "AlarmResponse"],
+      requestType: "AlarmRequest",
+      responseType: "AlarmResponse",
       access: "read",
       async unary({ action, alarm = "NONE" }: { action: string; alarm?: string }, { signal }) {
         if (action !== "GET") throw createUnimplementedError("changes of alarms");
@@ -44,7 +46,8 @@ export function createStatusService({ node, backend }: ServiceContext, url: stri
     {
       path: "/etcdserverpb.Cluster/MemberList",
       gateway: ["cluster/member/list"],
-      types: ["MemberListRequest", "MemberListResponse"],
+      requestType: "MemberListRequest",
+      responseType: "MemberListResponse",
       access: "read",
       async unary({ linearizable }: { linearizable?: boolean }, { signal }) {
         const consistency = linearizable ? "linearizable" : "stale";
@@ -85,17 +88,17 @@ export async function readPage(
   { node, backend, signal }: ServiceContext,
   path: string,
   query: URLSearchParams,
-): Promise<[status: number, body: object]> {
+): Promise<{ status: number; body: object }> {
   if (path === "/version")
-    return [200, { etcdserver: version, etcdcluster: version, storage: version }];
-  if (path !== "/health") return [404, { code: 5, message: "Not Found" }];
-  const fail = (reason: string): [number, object] => [503, { health: "false", reason }];
+    return { status: 200, body: { etcdserver: version, etcdcluster: version, storage: version } };
+  if (path !== "/health") return { status: 404, body: { code: 5, message: "Not Found" } };
+  const fail = (reason: string) => ({ status: 503, body: { health: "false", reason } });
   const alarm = listAlarms(node).find((one) => !query.getAll("exclude").includes(one));
   if (alarm !== undefined) return fail(`ALARM ${alarm}`);
   const consistency = query.get("serializable") === "true" ? "stale" : "linearizable";
   if (consistency !== "stale" && node.cluster.leader === null) return fail("RAFT NO LEADER");
   return backend.readRevisions({ consistency, signal, timeoutMs: healthTimeoutMs }).then(
-    () => [200, { health: "true", reason: "" }],
+    () => ({ status: 200, body: { health: "true", reason: "" } }),
     (error: Error) => fail(`RANGE ERROR:${error.message}`),
   );
 }

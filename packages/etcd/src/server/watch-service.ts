@@ -45,7 +45,8 @@ export function createWatchService(context: ServiceContext, feed: EventFeed): Me
     {
       path: "/etcdserverpb.Watch/Watch",
       gateway: ["watch"],
-      types: ["WatchRequest", "WatchResponse"],
+      requestType: "WatchRequest",
+      responseType: "WatchResponse",
       access: "read",
       stream: (requests: AsyncIterable<WatchRequest>, call: StreamCall) =>
         new WatchStream(context, feed, call).run(requests),

@@ -82,12 +82,12 @@ describe("the history", () => {
       kv.modRevision,
       prevKv && toText(prevKv.value),
     ];
-    expect((await read([3, 0])).map(show)).toEqual([
+    expect((await read({ revision: 3, index: 0 })).map(show)).toEqual([
       ["PUT", 3, undefined],
       ["DELETE", 3, undefined],
       ["PUT", 4, "2"],
     ]);
-    expect(await read([2, 0])).toEqual([]);
+    expect(await read({ revision: 2, index: 0 })).toEqual([]);
   });
 
   it("frees its space when it is compacted on a schedule", async () => {

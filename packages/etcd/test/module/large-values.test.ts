@@ -8,7 +8,9 @@ it("reads and cleans a history whose values exceed what one handler may read", a
   const value = new Uint8Array(1_900_000);
   for (let i = 0; i < 112; i++) await write({ requestPut: { key: `${i}`, value } });
   const { revision } = await write({ requestDeleteRange: everything });
-  const page = await run(backend.readEvents({ key: "other", from: [2, 0] })).catch(String);
+  const page = await run(
+    backend.readEvents({ key: "other", from: { revision: 2, index: 0 } }),
+  ).catch(String);
   expect.soft(page).toMatchObject({ events: [] });
   const counted = await range({ ...everything, revision: 3, countOnly: true }).catch(String);
   expect.soft(counted).toMatchObject({ count: 2 });

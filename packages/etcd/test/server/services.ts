@@ -49,7 +49,7 @@ function serve(world: World, id: number, node: StoreNode) {
       responses.push(response as Response);
       return drained;
     };
-    const input = fillDefaults(messages[method.types[0]], { ...request }) as never;
+    const input = fillDefaults(messages[method.requestType], { ...request }) as never;
     const own = { signal: stop.signal, hold: () => undefined, send };
     const incoming = on(client, "request", { signal: stop.signal });
     async function* readRequests() {

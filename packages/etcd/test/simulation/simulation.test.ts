@@ -4,7 +4,8 @@ import { type CommandContext, defineStore, type QueryContext, table } from "@oct
 import { expect, it } from "vitest";
 import { etcd } from "../../src/index.js";
 import { Backend } from "../../src/module/backend.js";
-import { getTable, History } from "../../src/module/history.js";
+import { History } from "../../src/module/history.js";
+import { getTable } from "../../src/module/tables.js";
 import { type Model, toDeletion } from "./model.js";
 import { ttlMs, Workload } from "./workload.js";
 
@@ -58,7 +59,10 @@ const hasLease = (context: QueryContext, id: bigint): boolean =>
 function checkReplica(model: Model, context: QueryContext): void {
   const history = new History(context);
   const { revision, state } = history;
-  model.extend(revision, history.readEvents({ from: [model.revision + 1, 0] }).events);
+  model.extend(
+    revision,
+    history.readEvents({ from: { revision: model.revision + 1, index: 0 } }).events,
+  );
   model.compactRevision = Math.max(model.compactRevision, state.compactRevision);
   for (const { key, lease } of model.range(revision))
     assert(lease === 0n || hasLease(context, lease), `The key ${key} outlives lease ${lease}`);

@@ -114,7 +114,9 @@ export class Workload {
   }
 
   async #readEvents(backend: Backend, from: number): Promise<void> {
-    const { events, revision, compactRevision } = await backend.readEvents({ from: [from, 0] });
+    const { events, revision, compactRevision } = await backend.readEvents({
+      from: { revision: from, index: 0 },
+    });
     const changes = from < compactRevision ? [] : this.model.listChanges(from, revision);
     assert.deepEqual(events.map(toChange), changes);
     if (changes.length > 0) sometimes("etcd: events");

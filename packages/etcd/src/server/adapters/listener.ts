@@ -56,7 +56,7 @@ const http2Options = {
  * the open streams running, and moves new ones to another connection.
  */
 const maxResets = 500;
-const resetsPerMs = 0.03;
+const resetDecayPerMs = 0.03;
 const ignore = (): void => undefined;
 
 const toContext = ({ certificate, privateKey, authorities }: TlsCredentials) =>
@@ -86,13 +86,15 @@ export class Listener {
   readonly #pipelined = new WeakMap<Socket, number>();
   readonly #logger: Logger;
   /** Applies rotated credentials. */
-  refresh: () => void = ignore;
+  reloadCredentials: () => void = ignore;
 
   constructor(tls: TlsSettings | undefined, logger: Logger) {
     this.#logger = logger;
-    const accept = tls ? this.#createTlsAcceptor(tls) : (socket: Socket) => this.#detect(socket);
+    const accept = tls
+      ? this.#createTlsAcceptor(tls)
+      : (socket: Socket) => this.#detectProtocol(socket);
     this.#server.on("connection", (socket) => {
-      this.refresh();
+      this.reloadCredentials();
       this.#sockets.add(socket.on("error", ignore).on("close", () => this.#sockets.delete(socket)));
       accept(socket);
     });
@@ -132,7 +134,7 @@ export class Listener {
       ALPNProtocols: ["h2", "http/1.1"],
       handshakeTimeout: handshakeTimeoutMs,
     });
-    this.refresh = () => {
+    this.reloadCredentials = () => {
       const next = getCredentials();
       if (next === current) return;
       server.setSecureContext(toContext(next));
@@ -161,7 +163,7 @@ export class Listener {
   }
 
   /** HTTP/2 starts with `PRI`, and none of the methods that are served starts with `PR`. */
-  #detect(socket: Socket): void {
+  #detectProtocol(socket: Socket): void {
     const onTimeout = () => socket.destroy();
     const onReadable = (): void => {
       const start: Buffer | null = socket.read(2);
@@ -216,7 +218,7 @@ export class Listener {
     function countReset(this: ServerHttp2Stream): void {
       if (!this.rstCode) return;
       const now = performance.now();
-      resets = Math.max(0, resets - (now - lastResetAt) * resetsPerMs) + 1;
+      resets = Math.max(0, resets - (now - lastResetAt) * resetDecayPerMs) + 1;
       lastResetAt = now;
       if (resets > maxResets) session.close();
     }
