@@ -1,23 +1,19 @@
 import type { Job, JobState, JobTypeStatus } from "@octopii/store";
 import { type Command, Option } from "commander";
-import { integerParser } from "../argument-parsers.js";
-import { addClusterOptions, withAdmin } from "../cluster-command.js";
-import { type CommandContext, setDefaultAction } from "../command.js";
+import type { CommandContext } from "../command.js";
 import type { AdminCall } from "../data/calls.js";
 import { escapeText, showValue } from "../data/json.js";
 import { showTime } from "../data/row-table.js";
 import { CliError } from "../errors.js";
-import { defaultTimeoutMs } from "../requests.js";
 import { truncate } from "../text.js";
 import {
-  addChangeCommand,
+  addQueueCommand,
   type Change,
-  defaultLimit,
   printFields,
   printList,
   read,
   readPages,
-} from "./queue-actions.js";
+} from "./queue-command.js";
 
 const help = `
 Examples:
@@ -88,28 +84,24 @@ interface ListOptions {
 }
 
 export function addJobsCommand(program: Command, { io }: CommandContext): void {
-  const jobs = addClusterOptions(program.command("jobs"), defaultTimeoutMs)
-    .description("Inspect, retry, cancel and pause jobs")
-    .enablePositionalOptions(false)
-    .addHelpText("after", help);
-  jobs
-    .command("status")
-    .description("Count the jobs of each type by state (the default)")
-    .action(() => withAdmin(jobs, io, printStatus));
-  jobs
-    .command("list [type]")
-    .description("List jobs by state, starting with the dead letters")
-    .addOption(new Option("--state <state>", "only jobs in this state").choices(states))
-    .option("--limit <count>", "list at most this many", integerParser(1), defaultLimit)
-    .action((type: string | undefined, options: ListOptions) =>
-      withAdmin(jobs, io, (call) => list(type, options, call)),
-    );
-  jobs
-    .command("show <id>")
-    .description("Print a job with its input, result and error")
-    .action((id: string) => withAdmin(jobs, io, (call) => show(id, call)));
-  for (const change of changes) addChangeCommand(jobs, io, change);
-  setDefaultAction(jobs, () => withAdmin(jobs, io, printStatus));
+  addQueueCommand(program, io, {
+    name: "jobs",
+    description: "Inspect, retry, cancel and pause jobs",
+    help,
+    status: { description: "Count the jobs of each type by state (the default)", run: printStatus },
+    list: {
+      usage: "list [type]",
+      description: "List jobs by state, starting with the dead letters",
+      filter: new Option("--state <state>", "only jobs in this state").choices(states),
+      run: list,
+    },
+    show: {
+      usage: "show <id>",
+      description: "Print a job with its input, result and error",
+      run: show,
+    },
+    changes,
+  });
 }
 
 async function printStatus(call: AdminCall): Promise<void> {
@@ -121,7 +113,7 @@ async function printStatus(call: AdminCall): Promise<void> {
   });
 }
 
-async function list(type: string | undefined, only: ListOptions, call: AdminCall): Promise<void> {
+async function list(type: string | undefined, filter: ListOptions, call: AdminCall): Promise<void> {
   const { jobs } = call.client;
   const all = await read(call, (options) => jobs.status(options));
   const types = all.filter(({ name }) => name === (type ?? name));
@@ -130,12 +122,12 @@ async function list(type: string | undefined, only: ListOptions, call: AdminCall
     throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
   }
   let found: Job[] = [];
-  for (const state of only.state === undefined ? states : [only.state])
+  for (const state of filter.state === undefined ? states : [filter.state])
     for (const { name } of types.filter(({ counts }) => counts[state] > 0)) {
-      const more = await readPages(only.limit + 1 - found.length, async (limit, cursor) => {
+      const more = await readPages(filter.limit + 1 - found.length, async (limit, cursor) => {
         const selection = { name, state, limit, cursor };
         const page = await read(call, (options) => jobs.list(selection, options));
-        return [page.jobs, page.cursor];
+        return { items: page.jobs, cursor: page.cursor };
       });
       found = found.concat(more);
     }
@@ -147,7 +139,7 @@ async function list(type: string | undefined, only: ListOptions, call: AdminCall
     enqueued: (job: Job) => showTime(job.enqueuedAt),
     error: (job: Job) => truncate(escapeText(job.error?.message ?? ""), 80),
   };
-  printList(call, found, columns, only.limit);
+  printList(call, found, columns, filter.limit);
 }
 
 /** Replaces each job type with the IDs of its current dead letters. */
@@ -160,7 +152,7 @@ async function listDeadLetters(args: string[], call: AdminCall): Promise<string[
       ? await readPages(Infinity, async (limit, cursor) => {
           const selection = { name, state: "failed", limit, cursor } as const;
           const page = await read(call, (options) => jobs.list(selection, options));
-          return [page.jobs.map(({ id }) => id), page.cursor];
+          return { items: page.jobs.map(({ id }) => id), cursor: page.cursor };
         })
       : [name];
     if (found.length === 0) call.io.stderr.write(`${showValue(name)} has no dead letters.\n`);

@@ -9,10 +9,9 @@ import {
 import type { Command } from "commander";
 import { parseNodeAddress, parseNodeId } from "../argument-parsers.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
-import { type CommandContext, usageError } from "../command.js";
+import { type CommandContext, setDefaultAction } from "../command.js";
 import { fetchLeaderStatus } from "../leader-status.js";
 import { defaultTimeoutMs, runChange } from "../requests.js";
-import { suggest } from "../suggest.js";
 
 const help = `
 Examples:
@@ -162,13 +161,7 @@ export function addMembersCommand(program: Command, { io }: CommandContext): voi
   addChange("replace <old-id> <id> <address>", "Replace a member with a new node", replace);
   addChange("remove <id>", "Remove a member", remove);
   addChange("move <id> <address>", "Change the address of a member", move);
-  // With `isDefault`, commander would report a mistyped subcommand as an excess argument of `list`.
-  members.allowExcessArguments().action(() => {
-    const [unknown] = members.args;
-    if (unknown === undefined) return withCluster(members, io, list);
-    const names = members.commands.map((command) => command.name());
-    throw usageError(`unknown command '${unknown}'${suggest(unknown, names)}`);
-  });
+  setDefaultAction(members, () => withCluster(members, io, list));
 }
 
 async function applyChange(

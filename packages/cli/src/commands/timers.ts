@@ -1,23 +1,20 @@
 import type { PendingTimer } from "@octopii/store";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { integerParser } from "../argument-parsers.js";
-import { addClusterOptions, withAdmin } from "../cluster-command.js";
-import { type CommandContext, setDefaultAction } from "../command.js";
+import type { CommandContext } from "../command.js";
 import type { AdminCall } from "../data/calls.js";
 import { escapeText, showValue } from "../data/json.js";
 import { showTime } from "../data/row-table.js";
 import { CliError } from "../errors.js";
-import { defaultTimeoutMs } from "../requests.js";
 import { truncate } from "../text.js";
 import {
-  addChangeCommand,
+  addQueueCommand,
   type Change,
-  defaultLimit,
   printFields,
   printList,
   read,
   readPages,
-} from "./queue-actions.js";
+} from "./queue-command.js";
 
 const help = `
 Examples:
@@ -75,28 +72,23 @@ interface ListOptions {
 }
 
 export function addTimersCommand(program: Command, { io }: CommandContext): void {
-  const timers = addClusterOptions(program.command("timers"), defaultTimeoutMs)
-    .description("Inspect, run, cancel and pause timers")
-    .enablePositionalOptions(false)
-    .addHelpText("after", help);
-  timers
-    .command("status")
-    .description("Count the timers of each command (the default)")
-    .action(() => withAdmin(timers, io, printStatus));
-  timers
-    .command("list [command]")
-    .description("List pending timers by command and due time")
-    .option("--within <seconds>", "only those due within this time (0: overdue)", integerParser(0))
-    .option("--limit <count>", "list at most this many", integerParser(1), defaultLimit)
-    .action((command: string | undefined, options: ListOptions) =>
-      withAdmin(timers, io, (call) => list(command, options, call)),
-    );
-  timers
-    .command("show <key>")
-    .description("Print a timer with its input")
-    .action((key: string) => withAdmin(timers, io, (call) => show(key, call)));
-  for (const change of changes) addChangeCommand(timers, io, change);
-  setDefaultAction(timers, () => withAdmin(timers, io, printStatus));
+  addQueueCommand(program, io, {
+    name: "timers",
+    description: "Inspect, run, cancel and pause timers",
+    help,
+    status: { description: "Count the timers of each command (the default)", run: printStatus },
+    list: {
+      usage: "list [command]",
+      description: "List pending timers by command and due time",
+      filter: new Option(
+        "--within <seconds>",
+        "only those due within this time (0: overdue)",
+      ).argParser(integerParser(0)),
+      run: list,
+    },
+    show: { usage: "show <key>", description: "Print a timer with its input", run: show },
+    changes,
+  });
 }
 
 async function printStatus(call: AdminCall): Promise<void> {
@@ -110,14 +102,14 @@ async function printStatus(call: AdminCall): Promise<void> {
 
 async function list(
   command: string | undefined,
-  only: ListOptions,
+  filter: ListOptions,
   call: AdminCall,
 ): Promise<void> {
-  const dueBefore = only.within === undefined ? undefined : Date.now() + only.within * 1_000;
-  const found = await readPages(only.limit + 1, async (limit, cursor) => {
+  const dueBefore = filter.within === undefined ? undefined : Date.now() + filter.within * 1_000;
+  const found = await readPages(filter.limit + 1, async (limit, cursor) => {
     const selection = { command, dueBefore, limit, cursor };
     const page = await read(call, (options) => call.client.timers.list(selection, options));
-    return [page.timers, page.cursor];
+    return { items: page.timers, cursor: page.cursor };
   });
   const columns = {
     key: (timer: PendingTimer) => escapeText(timer.key ?? "(retried dead letter)"),
@@ -126,7 +118,7 @@ async function list(
     attempts: (timer: PendingTimer) => timer.attempts,
     input: ({ input }: PendingTimer) => (input === undefined ? "" : truncate(showValue(input), 60)),
   };
-  printList(call, found, columns, only.limit);
+  printList(call, found, columns, filter.limit);
 }
 
 async function show(key: string, call: AdminCall): Promise<void> {

@@ -1,6 +1,6 @@
 import type { DataReads, DataWrites, LockClaim } from "@octopii/dashboard";
 import { type AdminClient, isStoreRejection, type Job, type Key } from "@octopii/store";
-import { readPages } from "../commands/queue-actions.js";
+import { readPages } from "../commands/queue-command.js";
 import { describeRejection } from "../data/edit-row.js";
 import { fromJson, parseKey, parseValue, showValue, toJson } from "../data/json.js";
 import { readRows } from "./read-rows.js";
@@ -95,7 +95,7 @@ async function validateNewKey(admin: AdminClient, table: string, key: Key): Prom
 async function retryJobs({ jobs }: AdminClient, name: string): Promise<void> {
   const ids = await readPages(Infinity, async (limit, cursor) => {
     const page = await jobs.list({ name, state: "failed", limit, cursor });
-    return [page.jobs.map(({ id }) => id), page.cursor];
+    return { items: page.jobs.map(({ id }) => id), cursor: page.cursor };
   });
   for (let at = 0; at < ids.length; at += limit)
     await Promise.all(ids.slice(at, at + limit).map((id) => jobs.retry(id)));
@@ -122,7 +122,7 @@ function toJobJson(job: Job): Job {
 /** Joins a page of the claims of @octopii/coordination with their locks' holders and leases. */
 async function listClaims(admin: AdminClient, cursor: string | undefined, signal: AbortSignal) {
   const page = await admin.scan({ table: "lockClaims", cursor, limit }, { signal });
-  const keys = page.rows.map(({ key }) => key as [string, number]);
+  const keys = page.rows.map(({ key }) => key as [lockName: string, position: number]);
   if (keys.length === 0) return { claims: [], cursor: undefined };
   const names = { gte: keys[0]?.slice(0, 1), lte: keys.at(-1)?.slice(0, 1) };
   // Leases have no index by claim. Those of a larger store's older claims are left out.
@@ -138,15 +138,16 @@ async function listClaims(admin: AdminClient, cursor: string | undefined, signal
     }),
   );
   const claims = keys.map((key, index): LockClaim => {
+    const [lockName, position] = key;
     const claim = Object(page.rows[index]?.value);
     // Once a claim is granted, only the holder's row has its value and mode.
-    const holder = claim.token ? holderByName.get(key[0]) : undefined;
+    const holder = claim.token ? holderByName.get(lockName) : undefined;
     const mode: unknown = holder?.group?.mode ?? claim.mode;
-    const [, kind = "lock", name = key[0]] = /^(lock|election)\/(.*)$/s.exec(key[0]) ?? [];
+    const [, kind = "lock", name = lockName] = /^(lock|election)\/(.*)$/s.exec(lockName) ?? [];
     return {
       name: String(name),
       kind: typeof mode === "number" ? `semaphore of ${mode}` : [mode, kind].join(" ").trim(),
-      position: key[1],
+      position,
       token: Number(claim.token),
       value: toOptionalJson((holder ?? claim).value),
       lease: leaseByClaim.get(String(key)),

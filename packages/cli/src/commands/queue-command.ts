@@ -1,19 +1,23 @@
 // What `octopii jobs` and `octopii timers` share.
 import type { AdminClient, CallOptions } from "@octopii/store";
-import type { Command } from "commander";
-import { withAdmin } from "../cluster-command.js";
-import type { Io } from "../command.js";
+import type { Command, Option } from "commander";
+import { integerParser } from "../argument-parsers.js";
+import { addClusterOptions, withAdmin } from "../cluster-command.js";
+import { type Io, setDefaultAction } from "../command.js";
 import type { AdminCall } from "../data/calls.js";
 import { escapeText, showValue } from "../data/json.js";
 import { renderColumns, showTime } from "../data/row-table.js";
 import { CliError } from "../errors.js";
-import { runChange, runQuery } from "../requests.js";
+import { defaultTimeoutMs, runChange, runQuery } from "../requests.js";
 
-/** A subcommand that applies one change to each of its arguments. */
-export interface Change {
-  /** Such as `retry <id...>`. */
+interface Subcommand {
+  /** The name and arguments in commander's syntax, such as `retry <id...>`. */
   readonly usage: string;
   readonly description: string;
+}
+
+/** A subcommand that applies one change to each of its arguments. */
+export interface Change extends Subcommand {
   /** Such as `retried`. */
   readonly verb: string;
   /** Follows an argument for which `apply` returned false, such as `does not exist`. */
@@ -25,10 +29,54 @@ export interface Change {
   apply(client: AdminClient, argument: string, options: CallOptions): Promise<unknown>;
 }
 
-export const defaultLimit = 100;
+/** The parts in which `octopii jobs` and `octopii timers` differ. */
+interface QueueCommand<ListOptions> {
+  readonly name: string;
+  readonly description: string;
+  readonly help: string;
+  /** Also runs if no subcommand is given. */
+  readonly status: { readonly description: string; run(call: AdminCall): Promise<void> };
+  readonly list: Subcommand & {
+    /** The option that `list` takes besides `--limit`. */
+    readonly filter: Option;
+    run(name: string | undefined, options: ListOptions, call: AdminCall): Promise<void>;
+  };
+  readonly show: Subcommand & { run(id: string, call: AdminCall): Promise<void> };
+  readonly changes: readonly Change[];
+}
+
+const defaultLimit = 100;
 const maxPageItems = 1_000;
 
-export function addChangeCommand(group: Command, io: Io, change: Change): void {
+/** Adds a command with the subcommands `status`, `list` and `show`, and one for each change. */
+export function addQueueCommand<ListOptions>(
+  program: Command,
+  io: Io,
+  { name, description, help, status, list, show, changes }: QueueCommand<ListOptions>,
+): void {
+  const group = addClusterOptions(program.command(name), defaultTimeoutMs)
+    .description(description)
+    .enablePositionalOptions(false)
+    .addHelpText("after", help);
+  const printStatus = () => withAdmin(group, io, (call) => status.run(call));
+  group.command("status").description(status.description).action(printStatus);
+  group
+    .command(list.usage)
+    .description(list.description)
+    .addOption(list.filter)
+    .option("--limit <count>", "list at most this many", integerParser(1), defaultLimit)
+    .action((selected: string | undefined, options: ListOptions) =>
+      withAdmin(group, io, (call) => list.run(selected, options, call)),
+    );
+  group
+    .command(show.usage)
+    .description(show.description)
+    .action((id: string) => withAdmin(group, io, (call) => show.run(id, call)));
+  for (const change of changes) addChangeCommand(group, io, change);
+  setDefaultAction(group, printStatus);
+}
+
+function addChangeCommand(group: Command, io: Io, change: Change): void {
   const { usage, description, verb, refusal, expand, explain, apply } = change;
   const run = async (args: string[], call: AdminCall): Promise<void> => {
     const { client, timeoutMs, json } = call;
@@ -65,15 +113,18 @@ export const read = <T>(call: AdminCall, query: (options: CallOptions) => Promis
 /** Reads pages until it has `count` items, or there are no more. */
 export async function readPages<T>(
   count: number,
-  readPage: (limit: number, cursor: string | undefined) => Promise<[T[], string | undefined]>,
+  readPage: (
+    limit: number,
+    cursor: string | undefined,
+  ) => Promise<{ items: T[]; cursor: string | undefined }>,
 ): Promise<T[]> {
   const items: T[] = [];
   let cursor: string | undefined;
   while (items.length < count) {
-    const [page, next] = await readPage(Math.min(count - items.length, maxPageItems), cursor);
-    items.push(...page);
-    if (next === undefined) break;
-    cursor = next;
+    const page = await readPage(Math.min(count - items.length, maxPageItems), cursor);
+    items.push(...page.items);
+    if (page.cursor === undefined) break;
+    cursor = page.cursor;
   }
   return items;
 }
