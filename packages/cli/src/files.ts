@@ -38,7 +38,7 @@ export function writeFileAtomic(
   rmSync(temporary, { force: true });
   const descriptor = openSync(temporary, "wx", mode);
   try {
-    if (old !== undefined) copyAccess(descriptor, old);
+    if (old !== undefined) copyOwnerAndMode(descriptor, old);
     else if (owner !== "caller") giveOpenFileToDirectoryOwner(descriptor, path);
     writeFileSync(descriptor, text);
   } finally {
@@ -55,7 +55,7 @@ export function statReplacedFile(path: string): Stats | undefined {
   return entry.uid === 0 || entry.uid === target?.uid ? target : undefined;
 }
 
-function copyAccess(descriptor: number, { uid, gid, mode }: Stats): void {
+function copyOwnerAndMode(descriptor: number, { uid, gid, mode }: Stats): void {
   const own = fstatSync(descriptor);
   // Other users may be unable to change the owner, so they try only if a reader depends on it.
   const losesReader =
@@ -70,15 +70,15 @@ function copyAccess(descriptor: number, { uid, gid, mode }: Stats): void {
  * @param onCreated - Called for each new directory, outermost first.
  */
 export function makePrivateDirectory(path: string, onCreated?: (path: string) => void): void {
-  if (makeOne(path, onCreated)) return;
+  if (tryMakeDirectory(path, onCreated)) return;
   const parent = dirname(path);
   if (parent !== path) makePrivateDirectory(parent, onCreated);
-  if (!makeOne(path, onCreated))
+  if (!tryMakeDirectory(path, onCreated))
     throw Object.assign(new Error(`ENOENT: cannot create ${path}`), { code: "ENOENT", path });
 }
 
 /** @returns False if the parent directory is missing. */
-function makeOne(path: string, onCreated?: (path: string) => void): boolean {
+function tryMakeDirectory(path: string, onCreated?: (path: string) => void): boolean {
   try {
     mkdirSync(path, { mode: 0o700 });
     onCreated?.(path);

@@ -7,16 +7,16 @@ export type Tone = "good" | "bad" | "warning" | "quiet" | "strong";
 export type Paint = (tone: Tone, text: string) => string;
 
 /** The Select Graphic Rendition codes (ECMA-48 section 8.3.117) that begin and end each style. */
-const codes: Readonly<Record<Tone, readonly [begin: number, end: number]>> = {
-  good: [32, 39],
-  bad: [31, 39],
-  warning: [33, 39],
-  quiet: [2, 22],
-  strong: [1, 22],
+const codes: Readonly<Record<Tone, { begin: number; end: number }>> = {
+  good: { begin: 32, end: 39 },
+  bad: { begin: 31, end: 39 },
+  warning: { begin: 33, end: 39 },
+  quiet: { begin: 2, end: 22 },
+  strong: { begin: 1, end: 22 },
 };
 
 export const colourful: Paint = (tone, text) =>
-  text === "" ? "" : `\x1b[${codes[tone][0]}m${text}\x1b[${codes[tone][1]}m`;
+  text === "" ? "" : `\x1b[${codes[tone].begin}m${text}\x1b[${codes[tone].end}m`;
 export const plain: Paint = (_, text) => text;
 
 /** Colours are used on a terminal, unless NO_COLOR is set (no-color.org) or TERM is `dumb`. */
@@ -27,15 +27,15 @@ export function wantsColour(
   return stream.isTTY === true && (env.NO_COLOR ?? "") === "" && env.TERM !== "dumb";
 }
 
-const wide =
+const doubleWidth =
   /[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]|\p{Emoji_Presentation}/u;
-const unseen = /\p{Mn}|\p{Me}|\p{Cf}/u;
+const zeroWidth = /\p{Mn}|\p{Me}|\p{Cf}/u;
 
 /** Returns the width of `text` in terminal columns, ignoring escape sequences. */
 export function measureWidth(text: string): number {
   let width = 0;
   for (const character of stripVTControlCharacters(text)) {
-    if (!unseen.test(character)) width += wide.test(character) ? 2 : 1;
+    if (!zeroWidth.test(character)) width += doubleWidth.test(character) ? 2 : 1;
   }
   return width;
 }

@@ -1,12 +1,14 @@
+import { resolve } from "node:path";
 import { createInterface } from "node:readline";
+import { stripVTControlCharacters } from "node:util";
 import type { HttpServer } from "@octopii/http";
 import type { Command } from "commander";
 import { integerParser, parseHttpAddress, parsePath } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
-import { introduceApp, printOutput } from "../dev/app-output.js";
+import { defaultClientConfigPath } from "../config/client-config.js";
 import { type DevCluster, openDevCluster } from "../dev/cluster.js";
 import { serveDashboard } from "../dev/dashboard.js";
-import { introduceEtcd, toEtcdArguments } from "../dev/etcd.js";
+import { createLayout } from "../dev/layout.js";
 import { Shell } from "../dev/shell.js";
 import { createLiveView, createPlainView, shortPath, type View } from "../dev/view.js";
 import { signalDebounceMs } from "../interruption.js";
@@ -145,13 +147,14 @@ async function runDev(
       ...clusterOptions,
       ...(etcd && { getNodeArguments: (id) => toEtcdArguments(etcd, id, etcdInsecure) }),
       onUpdate,
-      ...(clusterOptions.app && view && { onOutput: (id, line) => printOutput(view, id, line) }),
+      ...(clusterOptions.app &&
+        view && { onOutput: (id, line) => printNodeOutput(view, id, line) }),
       onChange: () => view?.update(),
       signal: stopper.signal,
     });
     if (view === null) return await showOnce(cluster, json, stopper.signal, io);
-    if (cluster.appUrl !== null) introduceApp(cluster, view, io);
-    if (etcd) introduceEtcd(cluster, etcd, etcdInsecure, view);
+    if (cluster.appUrl !== null) printAppHint(cluster, view, io);
+    if (etcd) printEtcdHint(cluster, etcd, etcdInsecure, view);
     dashboard = await serveDashboard(cluster, http);
     view.printMessage(` The dashboard is at ${dashboard.url}`);
     await serve(cluster, view, commands, stopper, interactive ? null : io.stdin);
@@ -331,4 +334,54 @@ class Stopper {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
       process.off(signal, this.request);
   }
+}
+
+/** Prints the application's address, and a command line that lists its tables. */
+function printAppHint({ appUrl, directory }: DevCluster, view: View, { env }: Io): void {
+  // A project's own commands are on the PATH only inside its scripts.
+  const command = env.OCTOPII_COMMAND ?? (env.npm_execpath ? "npx octopii" : "octopii");
+  const { config } = createLayout(directory).client;
+  const isDefault = config === resolve(env.OCTOPII_CLIENT_CONFIG ?? defaultClientConfigPath);
+  const option = isDefault ? "" : ` --config ${quoteForShell(shortPath(config))}`;
+  view.printMessage(` The application is at ${appUrl}`);
+  view.print([` To see its data, run: ${command} data${option}`]);
+}
+
+/** Prints a line of a node's log, which may contain stored values. */
+function printNodeOutput(view: View, id: number, line: string): void {
+  const text = stripVTControlCharacters(line).replace(/\p{Cc}/gu, " ");
+  view.print([`${view.paint("quiet", `[node ${id}]`)} ${text}`]);
+}
+
+function quoteForShell(path: string): string {
+  return /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+}
+
+const defaultEtcdPort = 2379;
+
+/** @param firstPort - The port of node 1, or true for the default. */
+const getEtcdAddress = (firstPort: number | true, id: number): string =>
+  `127.0.0.1:${(firstPort === true ? defaultEtcdPort : firstPort) + id - 1}`;
+
+const toEtcdArguments = (firstPort: number | true, id: number, isInsecure = false): string[] => [
+  ...["--etcd", getEtcdAddress(firstPort, id)],
+  ...(isInsecure ? ["--etcd-insecure"] : []),
+];
+
+/** Prints a command that reaches the nodes. */
+function printEtcdHint(
+  cluster: DevCluster,
+  firstPort: number | true,
+  isInsecure: boolean | undefined,
+  view: View,
+): void {
+  const { authority, client } = createLayout(cluster.directory);
+  const endpoints = cluster.members.map(({ id }) => getEtcdAddress(firstPort, id));
+  const files = { cacert: authority.certificate, cert: client.certificate, key: client.privateKey };
+  const flags = Object.entries(isInsecure ? {} : files).map(
+    ([name, path]) => ` --${name} ${shortPath(path)}`,
+  );
+  view.printMessage(
+    ` Try: etcdctl --endpoints ${endpoints.join()}${flags.join("")} endpoint status`,
+  );
 }

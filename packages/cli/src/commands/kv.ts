@@ -1,4 +1,4 @@
-import type { Comparison } from "@octopii/coordination";
+import { type Comparison, createCoordinator, type KeyValueEvent } from "@octopii/coordination";
 import { isStoreRejection } from "@octopii/store";
 import type { Command } from "commander";
 import { integerParser } from "../argument-parsers.js";
@@ -7,9 +7,9 @@ import { type CommandContext, usageError } from "../command.js";
 import { toBytes } from "../coordination-client.js";
 import { readInput } from "../data/read-value.js";
 import { CliError } from "../errors.js";
+import { Interruption } from "../interruption.js";
 import { writeAndDrain } from "../output.js";
 import { defaultTimeoutMs, hasUnknownOutcome, runChange, runQuery } from "../requests.js";
-import { type WatchRange, watchKeys } from "./kv-watch.js";
 
 const help = `
 Examples:
@@ -78,7 +78,7 @@ export function addKvCommand(program: Command, { io }: CommandContext): void {
     .option("--after-revision <revision>", "resume after this revision", integerParser(0))
     .option("--after-key <key>", "resume within that revision, after this key")
     .option("--count <count>", "exit after this many changes", integerParser(1))
-    .action((prefix: string | undefined, range: WatchRange) =>
+    .action((prefix: string | undefined, range: WatchOptions) =>
       withStore(kv, io, (call) => watchKeys(prefix ?? "", range, call)),
     );
 }
@@ -234,4 +234,52 @@ function createCompareError(key: string): CliError {
 
 function createNoSuchKeyError(key: string): CliError {
   return new CliError("OCTOPII_CLI_FAILED", `Key ${JSON.stringify(key)} not found.`);
+}
+
+/** The options of `octopii kv watch`. */
+interface WatchOptions {
+  readonly afterRevision?: number;
+  readonly afterKey?: string;
+  readonly count?: number;
+}
+
+/** Prints changes until `count` is reached, the reader closes the pipe, or a signal arrives. */
+async function watchKeys(
+  prefix: string,
+  { afterRevision, afterKey, count }: WatchOptions,
+  { client, timeoutMs, json, io }: StoreCall,
+): Promise<void> {
+  if (afterKey !== undefined && afterRevision === undefined)
+    throw usageError("--after-key requires --after-revision");
+  const { kv } = createCoordinator(client);
+  const interruption = new Interruption("Interrupted.");
+  const { signal } = interruption;
+  try {
+    // A watch retries forever, so a read first reports an unreachable cluster.
+    const { revision } = await runQuery(
+      (ms) => kv.range({ lt: "", limit: 1 }, { timeoutMs: ms, signal }),
+      { timeoutMs },
+    );
+    const start = afterRevision ?? revision;
+    if (!json) io.stderr.write(`Watching after revision ${start}.\n`);
+    let printed = 0;
+    for await (const event of kv.watch({ prefix, afterRevision: start, afterKey, signal })) {
+      const line = json ? formatEventJson(event) : formatEventText(event);
+      if (!(await writeAndDrain(io.stdout, `${line}\n`)) || ++printed === count) return;
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    interruption.release();
+  }
+}
+
+function formatEventJson({ revision, key, entry }: KeyValueEvent): string {
+  return JSON.stringify({ revision, key, value: entry ? toBytes(entry).toString("base64") : null });
+}
+
+function formatEventText({ revision, key, entry }: KeyValueEvent): string {
+  return entry === undefined
+    ? `${revision} del ${JSON.stringify(key)}`
+    : `${revision} put ${JSON.stringify(key)} ${JSON.stringify(toBytes(entry).toString())}`;
 }

@@ -46,11 +46,15 @@ interface Call {
 }
 
 const subcommands = [
-  ["info", "Summarise the segments, topics and cursors", info],
-  ["dump", "Print every record, one per line", dump],
-  ["verify", "Read and check every byte", verify],
-  ["repair", "Repair a corrupt log, back up changed files and report losses", repair],
-  ["tail", "Print records as they are written, until Ctrl-C", tail],
+  { name: "info", description: "Summarise the segments, topics and cursors", action: info },
+  { name: "dump", description: "Print every record, one per line", action: dump },
+  { name: "verify", description: "Read and check every byte", action: verify },
+  {
+    name: "repair",
+    description: "Repair a corrupt log, back up changed files and report losses",
+    action: repair,
+  },
+  { name: "tail", description: "Print records as they are written, until Ctrl-C", action: tail },
 ] as const;
 
 export function addWalCommand(program: Command, context: CommandContext): void {
@@ -61,7 +65,7 @@ export function addWalCommand(program: Command, context: CommandContext): void {
     .enablePositionalOptions(false)
     .option("--json", "print JSON; for dump and tail, one object per line")
     .addHelpText("after", help);
-  for (const [name, description, action] of subcommands) {
+  for (const { name, description, action } of subcommands) {
     wal
       .command(name)
       .description(description)

@@ -168,8 +168,12 @@ export function readClientConfig(path: string): ClientConfig {
 }
 
 /** Opens a client's configuration. The user did not name the default file, so errors explain it. */
-export function openClientConfig(path: string, known: readonly string[], more = ""): ConfigFile {
-  const unreadable = `Run "octopii dev" in this directory, or pass --config${more}`;
+export function openClientConfig(
+  path: string,
+  known: readonly string[],
+  extraAdvice = "",
+): ConfigFile {
+  const unreadable = `Run "octopii dev" in this directory, or pass --config${extraAdvice}`;
   return new ConfigFile(path, known, path === defaultClientConfigPath ? { unreadable } : {});
 }
 
@@ -186,19 +190,19 @@ export function readClusterName(file: ConfigFile): string {
  * @param requestTimeoutMs - For calls that take no timeout, such as a backup.
  */
 export function connect(config: ClientConfig, requestTimeoutMs?: number): Client {
-  const [options, dependencies] = toClientArguments(config);
+  const { options, dependencies } = toClientArguments(config);
   return createClient({ ...options, ...(requestTimeoutMs && { requestTimeoutMs }) }, dependencies);
 }
 
 /** Creates a client for the store of `octopii node`. The caller must close it. */
 export function connectStore(config: ClientConfig): CoordinationClient {
-  const [options, dependencies] = toClientArguments(config);
+  const { options, dependencies } = toClientArguments(config);
   return connectToStore({ ...options, name: coordinationStore.name }, dependencies);
 }
 
 /** Creates a client for any store. The caller must close it. */
 export function connectAdminClient(config: ClientConfig, requestTimeoutMs?: number): AdminClient {
-  const [options, dependencies] = toClientArguments(config);
+  const { options, dependencies } = toClientArguments(config);
   const given = {
     ...(requestTimeoutMs && { requestTimeoutMs }),
     ...(config.store && { name: config.store }),
@@ -206,19 +210,22 @@ export function connectAdminClient(config: ClientConfig, requestTimeoutMs?: numb
   return connectAdmin({ ...options, ...given }, dependencies);
 }
 
-function toClientArguments(config: ClientConfig): [ClientOptions, ClientDependencies] {
+function toClientArguments(config: ClientConfig): {
+  options: ClientOptions;
+  dependencies: ClientDependencies;
+} {
   const { cluster, addresses, certificates, credentials, connectTimeoutMs } = config;
   const transport = createConfiguredTransport(config, {
     credentials,
     identify: identifyForCluster({ cluster }),
     idleTimeoutMs,
   });
-  return [
-    { addresses, ...(connectTimeoutMs !== undefined && { connectTimeoutMs }) },
-    {
+  return {
+    options: { addresses, ...(connectTimeoutMs !== undefined && { connectTimeoutMs }) },
+    dependencies: {
       transport: certificates
         ? withCertificateReload(transport, { certificates, credentials })
         : transport,
     },
-  ];
+  };
 }

@@ -12,8 +12,8 @@ import { ProgressLine } from "../lane/progress.js";
 import { writeAndDrain } from "../output.js";
 import { runQuery } from "../requests.js";
 import { type AdminCall, describeStore, formatRowCount, validateTables } from "./calls.js";
-import { replaceFile, withTemporaryPath } from "./files.js";
 import { formatLine } from "./lines.js";
+import { replaceFile, withTemporaryPath } from "./replace-file.js";
 
 const chunkChars = 64 * 1024;
 

@@ -11,8 +11,8 @@ import { ProgressLine } from "../lane/progress.js";
 import { defaultTimeoutMs, runQuery } from "../requests.js";
 import { type AdminCall, describeStore, formatRowCount } from "./calls.js";
 import { describeRejection } from "./edit-row.js";
-import { replaceFile } from "./files.js";
 import { createLineError, type Line, readLines } from "./lines.js";
+import { replaceFile } from "./replace-file.js";
 import { halve, ImportValidator, isInvalidBatch, toBatches } from "./validate-import.js";
 
 /** The store keeps an idempotency key for 24 hours. The margin allows for clock skew. */
@@ -67,8 +67,10 @@ export async function importRows(
       ? `${file} has ${formatRowCount(rows)} and is valid.`
       : `Imported ${formatRowCount(rows)}.`;
     run.close();
-    if (run.skipped.size > 0)
-      io.stderr.write(`Skipped the rows of the system tables ${[...run.skipped].join(", ")}.\n`);
+    if (run.skippedTables.size > 0)
+      io.stderr.write(
+        `Skipped the rows of the system tables ${[...run.skippedTables].join(", ")}.\n`,
+      );
     io.stdout.write(`${json ? JSON.stringify({ rows }) : text}\n`);
   } catch (error) {
     run.close();
@@ -87,15 +89,15 @@ function statInput(file: string): Stats {
 
 class Import {
   /** The system tables that the file has rows of. */
-  readonly skipped = new Set<string>();
+  readonly skippedTables = new Set<string>();
   readonly #store: StoreDescription;
   readonly #file: string;
   readonly #stats: Stats;
-  readonly #path: string;
+  readonly #checkpointPath: string;
   readonly #call: AdminCall;
   readonly #progress: ProgressLine;
   readonly #interruption = new Interruption("The import was interrupted.");
-  #state: Checkpoint;
+  #checkpoint: Checkpoint;
   /** False until a saved checkpoint is known to belong to this file and this store. */
   #isResumable = true;
   #writtenRows = 0;
@@ -104,10 +106,10 @@ class Import {
     this.#store = store;
     this.#file = file;
     this.#stats = stats;
-    this.#path = path;
+    this.#checkpointPath = path;
     this.#call = call;
     this.#progress = new ProgressLine(call.io);
-    this.#state = { target: `${call.config.cluster}/${store.name}`, revision: store.revision };
+    this.#checkpoint = { target: `${call.config.cluster}/${store.name}`, revision: store.revision };
   }
 
   /**
@@ -116,12 +118,12 @@ class Import {
    */
   async resume(): Promise<void> {
     this.#isResumable = false;
-    const restart = `Delete ${this.#path} to import the whole file again`;
-    const saved = readObject(this.#path, { malformed: restart }) as unknown as Checkpoint;
+    const restart = `Delete ${this.#checkpointPath} to import the whole file again`;
+    const saved = readObject(this.#checkpointPath, { malformed: restart }) as unknown as Checkpoint;
     const { target, revision, done, pending } = saved;
-    if (target !== this.#state.target || !(revision <= this.#state.revision))
+    if (target !== this.#checkpoint.target || !(revision <= this.#checkpoint.revision))
       throw usageError(
-        `${this.#path} is for ${target} at revision ${revision} or later. ${restart}`,
+        `${this.#checkpointPath} is for ${target} at revision ${revision} or later. ${restart}`,
       );
     const last = pending ?? done;
     const batch: Line[] = [];
@@ -134,11 +136,12 @@ class Import {
       const message = `Lines ${batch[0]?.number} to ${pending.number} were sent too long ago for the store to know whether it has applied them. Look at those rows, and import the missing lines from a new file.`;
       throw new CliError("OCTOPII_CLI_FAILED", message);
     }
-    [this.#state, this.#isResumable] = [saved, true];
+    this.#checkpoint = saved;
+    this.#isResumable = true;
     if (pending === undefined) return;
     await this.#send(batch).catch((error: unknown) => {
       // The batch was never applied, so it is validated and written with the remaining lines.
-      if (this.#state.pending !== undefined) throw error;
+      if (this.#checkpoint.pending !== undefined) throw error;
     });
     await this.#save();
   }
@@ -159,20 +162,20 @@ class Import {
     try {
       for await (const batch of this.#readBatches("Importing")) await this.#writeBatch(batch);
     } catch (error) {
-      const { done, pending } = this.#state;
+      const { done, pending } = this.#checkpoint;
       // If this fails, the previous checkpoint is still correct.
       if (done ?? pending) await this.#save().catch(() => undefined);
-      else rmSync(this.#path, { force: true });
+      else rmSync(this.#checkpointPath, { force: true });
       throw error;
     }
-    rmSync(this.#path, { force: true });
+    rmSync(this.#checkpointPath, { force: true });
     return this.#writtenRows;
   }
 
   /** Adds to an error what has been imported, and how to continue. */
   explain(cause: unknown): unknown {
     if (!this.#isResumable) return cause;
-    const { done, pending } = this.#state;
+    const { done, pending } = this.#checkpoint;
     const state = [
       done && `Lines 1 to ${done.number} are imported.`,
       pending && `Lines ${(done?.number ?? 0) + 1} to ${pending.number} may be imported.`,
@@ -194,14 +197,14 @@ class Import {
     const system = new Set(this.#store.tables.flatMap((one) => (one.isSystem ? [one.name] : [])));
     for await (const line of readLines(this.#file, after)) {
       const { table } = line.edit;
-      if (system.has(table) && table[0] !== "$") this.skipped.add(table);
+      if (system.has(table) && table[0] !== "$") this.skippedTables.add(table);
       else yield line;
     }
   }
 
   async *#readBatches(step: string): AsyncGenerator<Line[]> {
     const { size, mtimeMs, ino } = this.#stats;
-    for await (const batch of toBatches(this.#readLines(this.#state.done?.number ?? 0))) {
+    for await (const batch of toBatches(this.#readLines(this.#checkpoint.done?.number ?? 0))) {
       // A signal waits for the batch in flight, so that its outcome is known.
       this.#interruption.signal.throwIfAborted();
       const now = statSync(this.#file);
@@ -221,12 +224,13 @@ class Import {
       idempotencyKey: randomUUID(),
       sentAt: systemClock.wallTime(),
     };
-    await this.#save({ ...this.#state, pending });
+    await this.#save({ ...this.#checkpoint, pending });
     try {
       await this.#send(batch);
     } catch (error) {
       // This was the only attempt with the key, so its outcome is that of the batch.
-      if (Object(error).outcome === "failed") this.#state = { ...this.#state, pending: undefined };
+      if (Object(error).outcome === "failed")
+        this.#checkpoint = { ...this.#checkpoint, pending: undefined };
       if (!isStoreError(error, "OCTOPII_TOO_LARGE") || error.outcome !== "failed") throw error;
       if (batch.length === 1) throw createLineError(this.#file, number, error.message);
       for (const half of halve(batch)) await this.#writeBatch(half);
@@ -236,27 +240,27 @@ class Import {
   /** Sends the pending batch. It stays pending after an error that an earlier attempt may lack. */
   async #send(batch: readonly Line[]): Promise<void> {
     const { client, timeoutMs = defaultTimeoutMs } = this.#call;
-    const { target, pending } = this.#state;
+    const { target, pending } = this.#checkpoint;
     const { number, digest, idempotencyKey } = pending as NonNullable<typeof pending>;
     try {
       const edits = batch.map(({ edit }) => edit);
       const revision = await client.edit(edits, { timeoutMs, idempotencyKey });
-      this.#state = { target, revision, done: { number, digest } };
+      this.#checkpoint = { target, revision, done: { number, digest } };
       this.#writtenRows += batch.length;
     } catch (error) {
       if (isStoreRejection(error) || isInvalidBatch(error))
-        this.#state = { ...this.#state, pending: undefined };
+        this.#checkpoint = { ...this.#checkpoint, pending: undefined };
       throw error;
     }
   }
 
-  async #save(state: Checkpoint = this.#state): Promise<void> {
+  async #save(state: Checkpoint = this.#checkpoint): Promise<void> {
     try {
-      await replaceFile(this.#path, [JSON.stringify(state)]);
+      await replaceFile(this.#checkpointPath, [JSON.stringify(state)]);
     } catch (error) {
       const message = `Cannot record the progress: ${getErrorMessage(error).replace(/\.$/, "")}. Pass a writable path to --checkpoint.`;
       throw new CliError("OCTOPII_CLI_FAILED", message);
     }
-    this.#state = state;
+    this.#checkpoint = state;
   }
 }

@@ -11,8 +11,12 @@ interface JsonObject {
   [key: string]: JsonValue;
 }
 
-/** What a tag's content must be, and a function that returns `invalid` for other content. */
-type Tag = readonly [expected: string, read: (content: unknown) => unknown];
+interface Tag {
+  /** Describes valid content, for error messages. */
+  readonly expected: string;
+  /** Converts the content of the tag to a value, or returns the symbol `invalid`. */
+  readonly read: (content: unknown) => unknown;
+}
 const invalid = Symbol("invalid");
 
 const typedArrayClasses = [
@@ -29,21 +33,45 @@ const typedArrayClasses = [
 ] as unknown as { name: string; from(items: unknown[]): ArrayLike<unknown> }[];
 
 const tags = new Map<string, Tag>([
-  ["$undefined", ["true", (content) => (content === true ? undefined : invalid)]],
-  ["$number", ['"NaN", "Infinity" or "-Infinity"', readText(/^(NaN|-?Infinity|-0)$/, Number)]],
-  ["$bigint", ["an integer in quotes", readText(/^-?\d{1,2500}$/, BigInt)]],
-  ["$date", ['a date such as "2030-01-31" or "2030-01-31T12:00:00Z"', readDate]],
-  ["$bytes", ["base64", (content) => readBase64(content, (bytes) => new Uint8Array(bytes))]],
-  ["$buffer", ["base64", (content) => readBase64(content, (bytes) => bytes)]],
+  ["$undefined", { expected: "true", read: (content) => (content === true ? undefined : invalid) }],
+  [
+    "$number",
+    {
+      expected: '"NaN", "Infinity" or "-Infinity"',
+      read: readText(/^(NaN|-?Infinity|-0)$/, Number),
+    },
+  ],
+  ["$bigint", { expected: "an integer in quotes", read: readText(/^-?\d{1,2500}$/, BigInt) }],
+  ["$date", { expected: 'a date such as "2030-01-31" or "2030-01-31T12:00:00Z"', read: readDate }],
+  [
+    "$bytes",
+    {
+      expected: "base64",
+      read: (content) => readBase64(content, (bytes) => new Uint8Array(bytes)),
+    },
+  ],
+  ["$buffer", { expected: "base64", read: (content) => readBase64(content, (bytes) => bytes) }],
   [
     "$set",
-    ["an array", (items) => (Array.isArray(items) ? new Set(items.map(fromJson)) : invalid)],
+    {
+      expected: "an array",
+      read: (items) => (Array.isArray(items) ? new Set(items.map(fromJson)) : invalid),
+    },
   ],
-  ["$map", ["an array of [key, value] pairs", readMap]],
-  ["$object", ["an object", (item) => (isRecord(item) ? mapValues(item, fromJson) : invalid)]],
+  ["$map", { expected: "an array of [key, value] pairs", read: readMap }],
+  [
+    "$object",
+    {
+      expected: "an object",
+      read: (item) => (isRecord(item) ? mapValues(item, fromJson) : invalid),
+    },
+  ],
   ...typedArrayClasses.map((Class): [string, Tag] => [
     `$${Class.name}`,
-    ["an array of elements of that type", (content) => readTypedArray(Class, content)],
+    {
+      expected: "an array of elements of that type",
+      read: (content) => readTypedArray(Class, content),
+    },
   ]),
 ]);
 
@@ -75,7 +103,7 @@ export function fromJson(json: unknown): unknown {
   if (!isRecord(json)) return json;
   const name = findTag(json);
   if (name === undefined) return mapValues(json, fromJson);
-  const [expected, read] = tags.get(name) as Tag;
+  const { expected, read } = tags.get(name) as Tag;
   const value = read(json[name]);
   if (value !== invalid) return value;
   const shown = escapeText(JSON.stringify(json[name]).slice(0, 60));
@@ -184,7 +212,7 @@ function mapValues<T>(record: object, convert: (value: unknown) => T): Record<st
   return Object.fromEntries(Object.entries(record).map(([name, item]) => [name, convert(item)]));
 }
 
-function readText(pattern: RegExp, convert: (text: string) => unknown): Tag[1] {
+function readText(pattern: RegExp, convert: (text: string) => unknown): Tag["read"] {
   return (text) => (typeof text === "string" && pattern.test(text) ? convert(text) : invalid);
 }
 

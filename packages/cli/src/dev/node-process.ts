@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, fstatSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
+import { StringDecoder } from "node:string_decoder";
 import { CliError } from "../errors.js";
 import { makePrivateDirectory } from "../files.js";
-import { followLog } from "./follow-log.js";
 import type { NodePaths } from "./layout.js";
 
 /** How to run an application's script as one node. */
@@ -251,4 +251,32 @@ function readLastLine(path: string, start: number): string | null {
   } finally {
     closeSync(file);
   }
+}
+
+const logPollMs = 100;
+
+/**
+ * Reports each line that is appended to a log after the byte offset `start`.
+ * @returns A function that reports the remaining lines and stops.
+ */
+function followLog(path: string, start: number, onLine: (line: string) => void): () => void {
+  const file = openSync(path, "r");
+  const bytes = Buffer.alloc(64 * 1024);
+  const decoder = new StringDecoder();
+  let position = start;
+  let partial = "";
+  const read = (): void => {
+    const length = readSync(file, bytes, 0, bytes.length, position);
+    position += length;
+    const lines = (partial + decoder.write(bytes.subarray(0, length))).split("\n");
+    partial = lines.pop() ?? "";
+    for (const line of lines) onLine(line);
+  };
+  const timer = setInterval(read, logPollMs);
+  return () => {
+    clearInterval(timer);
+    for (let before = -1; before !== position; read()) before = position;
+    if (partial !== "") onLine(partial);
+    closeSync(file);
+  };
 }

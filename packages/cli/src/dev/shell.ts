@@ -25,7 +25,12 @@ export interface ShellOutput {
   readonly status: () => void;
 }
 
-type ShellCommand = [usage: string, description: string, run: (rest: string) => unknown];
+interface ShellCommand {
+  readonly usage: string;
+  readonly description: string;
+  /** Receives the text that follows the name of the command. */
+  readonly run: (rest: string) => unknown;
+}
 
 /** Executes the commands entered at the `octopii dev` prompt. */
 export class Shell {
@@ -47,30 +52,44 @@ export class Shell {
     this.#quit = quit;
     this.#signal = signal;
     const keyCommands: ShellCommand[] = [
-      [
-        "put KEY VALUE",
-        "store a value durably on a majority of the nodes",
-        (rest) => this.#put(rest),
-      ],
-      ["get KEY", "read a value (linearizable)", (rest) => this.#get(rest)],
-      ["del KEY", "remove a key", (rest) => this.#delete(rest)],
+      {
+        usage: "put KEY VALUE",
+        description: "store a value durably on a majority of the nodes",
+        run: (rest) => this.#put(rest),
+      },
+      {
+        usage: "get KEY",
+        description: "read a value (linearizable)",
+        run: (rest) => this.#get(rest),
+      },
+      { usage: "del KEY", description: "remove a key", run: (rest) => this.#delete(rest) },
     ];
     const appCommands: ShellCommand[] = [
-      ["deploy", "restart the nodes one at a time, with the current code", () => this.#deploy()],
+      {
+        usage: "deploy",
+        description: "restart the nodes one at a time, with the current code",
+        run: () => this.#deploy(),
+      },
     ];
     const commands: ShellCommand[] = [
       ...(cluster.appUrl ? appCommands : keyCommands),
-      ["kill N", "send SIGKILL to node N", (rest) => this.#kill(rest)],
-      [
-        "restart N",
-        "start node N, stopping it first if it is running",
-        (rest) => this.#restart(rest),
-      ],
-      ["status", "show the status of the nodes", () => this.#status()],
-      ["help", "show this help", () => this.#help()],
-      ["quit", "stop all nodes and exit (same as Ctrl-C)", () => this.#quit()],
+      { usage: "kill N", description: "send SIGKILL to node N", run: (rest) => this.#kill(rest) },
+      {
+        usage: "restart N",
+        description: "start node N, stopping it first if it is running",
+        run: (rest) => this.#restart(rest),
+      },
+      { usage: "status", description: "show the status of the nodes", run: () => this.#status() },
+      { usage: "help", description: "show this help", run: () => this.#help() },
+      {
+        usage: "quit",
+        description: "stop all nodes and exit (same as Ctrl-C)",
+        run: () => this.#quit(),
+      },
     ];
-    this.#commands = new Map(commands.map((command) => [command[0].replace(/ .*/, ""), command]));
+    this.#commands = new Map(
+      commands.map((command) => [command.usage.replace(/ .*/, ""), command]),
+    );
   }
 
   /** Executes a line. Errors are printed, not thrown. */
@@ -86,8 +105,7 @@ export class Shell {
       );
     }
     try {
-      const [, , run] = command;
-      await run(rest);
+      await command.run(rest);
     } catch (error) {
       if (this.#signal.aborted)
         this.#printWarning(
@@ -121,7 +139,7 @@ export class Shell {
   }
 
   async #put(rest: string): Promise<void> {
-    const [key, value] = splitKey(rest);
+    const { key, value } = splitKey(rest);
     if (key === "" || value === null) return this.#printWarning("Usage: put KEY VALUE");
     const bytes = new TextEncoder().encode(value);
     const started = performance.now();
@@ -132,7 +150,7 @@ export class Shell {
   }
 
   async #get(rest: string): Promise<void> {
-    const [key, extra] = splitKey(rest);
+    const { key, value: extra } = splitKey(rest);
     if (key === "" || extra !== null) return this.#printWarning("Usage: get KEY");
     const started = performance.now();
     const signal = this.#signal;
@@ -146,7 +164,7 @@ export class Shell {
   }
 
   async #delete(rest: string): Promise<void> {
-    const [key, extra] = splitKey(rest);
+    const { key, value: extra } = splitKey(rest);
     if (key === "" || extra !== null) return this.#printWarning("Usage: del KEY");
     const started = performance.now();
     const existed = await this.#write(key, "removed", (limits) =>
@@ -214,10 +232,14 @@ export class Shell {
   }
 
   #help(): void {
-    const width = Math.max(...[...this.#commands.values()].map(([usage]) => usage.length));
+    const width = Math.max(...[...this.#commands.values()].map(({ usage }) => usage.length));
     const { paint, columns, print } = this.#output;
-    const lines = [...this.#commands.values()].flatMap(([usage, what]) => {
-      const [first = "", ...more] = wrap(`  ${usage.padEnd(width)}  ${what}`, columns(), width + 4);
+    const lines = [...this.#commands.values()].flatMap(({ usage, description }) => {
+      const [first = "", ...more] = wrap(
+        `  ${usage.padEnd(width)}  ${description}`,
+        columns(),
+        width + 4,
+      );
       return [`  ${paint("strong", first.slice(2, 2 + width))}${first.slice(2 + width)}`, ...more];
     });
     print(lines);
@@ -268,11 +290,11 @@ function takesNode(command: string | undefined): boolean {
  * without surrounding quotes). The key is empty if it is missing or its quote is not closed. The
  * value is null if it is missing.
  */
-function splitKey(rest: string): [key: string, value: string | null] {
+function splitKey(rest: string): { key: string; value: string | null } {
   const [, quote, quotedKey, word, value] =
     /^(?:(["'])(.+?)\1|([^\s"']\S*))(?:\s+(.+))?$/su.exec(rest) ?? [];
   const key = (quote === undefined ? word : quotedKey) ?? "";
-  if (value === undefined) return [key, null];
+  if (value === undefined) return { key, value: null };
   const quoted = /^(["'])(.*)\1$/su.exec(value)?.[2];
-  return [key, quoted ?? value];
+  return { key, value: quoted ?? value };
 }
