@@ -23,7 +23,10 @@ export class Backend {
   readonly #queries: Calls;
   readonly #live: { "etcd.revisions"(input: undefined, options: LiveOptions): RevisionResults };
 
-  /** @param node - Not a client, whose stale reads could reach a node that is behind. */
+  /**
+   * @param node - Must be a node, not a remote client. Some methods follow a linearizable read with
+   *   stale reads, and a client could send those to another node that is behind.
+   */
   constructor(node: {
     readonly commands: object;
     readonly queries: object;
@@ -34,7 +37,11 @@ export class Backend {
     this.#live = node.live as never;
   }
 
-  /** Also runs a single put or deletion. One that cannot write needs no log entry. */
+  /**
+   * Runs a transaction. The server also wraps each single put or deletion in one. A read-only
+   * transaction runs as a query, so it needs no log entry. One without puts runs as `deleteTxn`,
+   * which is allowed when the store is over its quota.
+   */
   txn(request: TxnRequest, options: CallOptions = {}): Promise<TxnResponse> {
     if (!isReadOnly(request))
       return this.#command(mayPut(request) ? "txn" : "deleteTxn", request, options);
@@ -58,13 +65,14 @@ export class Backend {
       if (!("span" in item.value)) yield item.value;
       else {
         result = await this.#query<RangeStepResult>("rangeStep", item.value, limits);
-        // This node has applied the revision of the first step.
+        // Later steps read at the revision of the first, which this node has now applied. They can
+        // therefore be stale reads, which need no round trip to the leader.
         limits = toStale(options);
       }
     }
   }
 
-  /** Reads what this node has applied. */
+  /** Reads one page of events from this node's own state, without contacting the leader. */
   readEvents(request: EventsRequest, options: CallOptions = {}): Promise<EventPage> {
     return this.#query("events", request, toStale(options));
   }
@@ -73,7 +81,10 @@ export class Backend {
     return this.#query("revisions", undefined, options);
   }
 
-  /** Yields the extent of the history, and then its changes. Throws as a live query does. */
+  /**
+   * Yields the current and the compacted revision, first immediately and then when they change.
+   * This is a live query of the store, and throws the same errors.
+   */
   followRevisions(signal: AbortSignal): RevisionResults {
     return this.#live["etcd.revisions"](undefined, { signal });
   }
@@ -82,16 +93,17 @@ export class Backend {
     return this.#command("compact", revision, options);
   }
 
-  /** @param id - 0 lets the store choose. */
+  /** Creates a lease that lasts `ttl` seconds. If `id` is 0, the store chooses an ID. */
   grantLease(id: bigint, ttl: number, options: CallOptions = {}): Promise<LeaseStatus> {
     return this.#command("grantLease", { id, ttl }, options);
   }
 
+  /** Renews a lease. Uses reserved capacity, so that a backlog of writes cannot delay it. */
   keepLeaseAlive(id: bigint, options: CallOptions = {}): Promise<LeaseStatus> {
     return this.#command("keepLeaseAlive", id, { ...options, reserved: true });
   }
 
-  /** Returns the revision. */
+  /** Deletes a lease and its keys, and returns the revision after the deletion. */
   revokeLease(id: bigint, options: CallOptions = {}): Promise<number> {
     return this.#command("revokeLease", id, options);
   }

@@ -57,7 +57,7 @@ export interface Etcd
   range(context: ReadContext, request: RangeRequest): RangeResponse;
   /** Writes one key. */
   put(context: WriteContext, request: PutRequest): PutResponse;
-  /** Deletes at most `maxTxnKeys` keys. It makes no revision if none exists. */
+  /** Deletes at most `maxTxnKeys` keys. The revision does not change if no key matches. */
   deleteRange(context: WriteContext, request: DeleteRangeRequest): DeleteRangeResponse;
   /** Runs the comparisons, and then one branch of the request. */
   txn(context: WriteContext, request: TxnRequest): TxnResponse;
@@ -91,6 +91,8 @@ export function etcd(options: EtcdOptions = {}): Etcd {
     try {
       return transaction.run(context as QueryContext, request);
     } catch (error) {
+      // Mark the whole handler as rejected, so that the transaction's partial writes are rolled
+      // back even if the application catches the error.
       context.reject(
         isStoreRejection(error) ? error.code : "REQUEST_TOO_LARGE",
         Object(error).message,
@@ -116,7 +118,8 @@ export function etcd(options: EtcdOptions = {}): Etcd {
 function defineHandlers(transaction: object, retentionMs: number | undefined): object {
   const [leaseId, nothing] = [getSchema("leaseId"), getSchema("nothing")];
   const protectsTimers = true;
-  // A deletion adds to the history, and only a compaction then frees the space.
+  // Deleting a key first adds rows to the history, and only a compaction frees the space. Both must
+  // work when the store is over its quota, or it could never get below the quota again.
   const ignoresQuota = true;
   const onSchedule = (context: CommandContext) => compactOnSchedule(context, retentionMs);
   return defineModule({
@@ -158,7 +161,10 @@ function defineHandlers(transaction: object, retentionMs: number | undefined): o
 
 type ClientUrls = [nodeId: number, url: string][];
 
-/** Returns where each node last served the etcd API. Some clients switch to these URLs. */
+/**
+ * Returns the URL at which each node last served the etcd API. MemberList reports these, and some
+ * clients replace their endpoints with them.
+ */
 const listClientUrls = (context: QueryContext): ClientUrls =>
   getTable<ClientUrls, string>(context, "state").get("clientUrls") ?? [];
 

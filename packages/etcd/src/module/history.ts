@@ -21,20 +21,27 @@ import {
 } from "./tables.js";
 import type { EventPage, EventsRequest, KeyEvent, KeyValue, Position } from "./types.js";
 
-/** Some keys of a span. `next` is the first key of the rest, if there is one. */
+/** One page of a scan. `next` is the key at which to continue, or undefined at the end. */
 export interface VersionPage {
   readonly versions: { readonly key: string; readonly version: Version }[];
   readonly next: string | undefined;
 }
 
-/** These keep one step of a read to a few milliseconds. */
+/**
+ * A large read is split into steps, each of which blocks the event loop. These limits on keys,
+ * bytes and log rows keep a step to a few milliseconds.
+ */
 export const maxStepKeys = 1_000;
 export const maxStepBytes: number = 1024 * 1024;
 const maxStepChanges = 4_000;
-/** Deleting a large value counts as reading up to 200 rows, of the 20,000 that a handler may. */
+/**
+ * The number of log rows that one call of `clean` processes. A handler may read 20,000 rows, and
+ * deleting a large value counts as up to 200 reads, so the batch must be small.
+ */
 const maxCleanedChanges = 64;
+/** The number of keys that one step counts by listing them. */
 const maxStepCount = 10_000;
-/** An engine counts this many keys without reading them. */
+/** A span with fewer keys is counted in one call to the engine, which does not list them. */
 const maxDirectCount = 150_000;
 
 const initialState: State = {
@@ -69,12 +76,15 @@ export function toKeyValue(key: string, stored: Version, value: Uint8Array = noB
   return { key: toBytes(key), value, createRevision, modRevision, version, lease: BigInt(lease) };
 }
 
-/** The keys and their history, as one handler sees them. Its changes share one revision. */
+/**
+ * Reads and writes the keys and their history inside one command or query. All writes through one
+ * instance belong to the same new revision. tables.ts describes how the data is stored.
+ */
 export class History {
   readonly context: QueryContext;
-  /** The revision before this handler's changes. */
+  /** The revision that was current when this instance was created. */
   readonly startRevision: number;
-  /** The number of changes so far. */
+  /** The number of puts and deletions made through this instance. */
   changeCount = 0;
   readonly #keys: Table<VersionRow>;
   readonly #log: Table<LogRow, LogKey>;
@@ -90,6 +100,7 @@ export class History {
     this.startRevision = (this.#state.get("revision") as number | undefined) ?? 1;
   }
 
+  /** The current revision: `startRevision`, plus one after the first write. */
   get revision(): number {
     return this.startRevision + Math.min(this.changeCount, 1);
   }
@@ -134,7 +145,10 @@ export class History {
     return toKeyValue(key, version, this.readValue(key, version));
   }
 
-  /** Returns up to `limit` of the keys that existed at `revision`. It may return fewer, or none. */
+  /**
+   * Returns up to `limit` of the keys in `span` that existed at `revision`, in key order. The work
+   * per call is bounded, so a page may be short or empty. Only an undefined `next` marks the end.
+   */
   scan(span: Span, revision: number, limit: number): VersionPage {
     const { from } = span;
     const current = new Map<string, Version | undefined>();
@@ -147,6 +161,8 @@ export class History {
     }
     const isPast = revision < this.revision;
     if (isPast && !isPoint(span)) {
+      // Keys that were deleted after `revision` are missing from `keys`, so add them from
+      // `replaced`.
       const deleted = this.#listReplaced({ from, to: next ?? span.to }, revision, limit);
       next = deleted.next ?? next;
       for (const key of deleted.keys) if (!current.has(key)) current.set(key, undefined);
@@ -163,7 +179,10 @@ export class History {
     return { versions, next };
   }
 
-  /** Returns the first keys with a version that was replaced after `revision`. */
+  /**
+   * Lists the keys in a span that were overwritten or deleted after `revision`. It reads a bounded
+   * number of rows. If it stops early, `next` is the key at which to continue.
+   */
   #listReplaced({ from, to }: Span, revision: number, limit: number) {
     const bounds =
       to === undefined ? { gte: [from] as const } : { gte: [from] as const, lt: [to] as const };
@@ -172,10 +191,15 @@ export class History {
     const rows = this.#replaced.keys({ ...bounds, limit: maxRows });
     for (const [key, replacedAt] of rows) if (replacedAt > revision) keys.add(key);
     const [lastKey] = rows[maxRows - 1] ?? [];
-    // The last key may have any number of further versions, which the next step skips.
+    // If the row limit was reached, `lastKey` may have any number of unread rows. Include it as a
+    // candidate, which the caller looks up, and continue after it instead of reading those rows.
     return lastKey === undefined ? { keys } : { keys: keys.add(lastKey), next: `${lastKey}\0` };
   }
 
+  /**
+   * Returns the version that a key had at `revision`, or undefined if it did not exist then. Only
+   * for keys that have changed since: it finds what the first later change replaced.
+   */
   #findVersionAt(key: string, revision: number): Version | undefined {
     const [first] = this.#replaced.range({ prefix: [key], gt: [key, revision], limit: 1 });
     const version = first && decodeVersion(first.value);
@@ -183,8 +207,11 @@ export class History {
   }
 
   /**
-   * Counts the keys of the first part of a span at `revision`.
-   * @param isFirst - Whether to try the whole span, which is slow to repeat if it is too large.
+   * Counts the keys in `span` that existed at `revision`. It counts the current keys, and then
+   * undoes the creations and deletions since that revision. If it counts only a part of the span,
+   * `next` is the key at which to continue.
+   * @param isFirst - True for the first step of a count. Only that step tries to count the whole
+   *   span at once, because the attempt is wasted on a span of `maxDirectCount` keys or more.
    */
   count(
     span: Span,
@@ -196,6 +223,7 @@ export class History {
         ? this.#listChanges({ revision: revision + 1, index: 0 })
         : { changes: [] };
     if (later.next !== undefined) {
+      // There are too many later changes to undo in one step, so list the old keys instead.
       const { versions, next } = this.scan(span, revision, maxStepKeys);
       return { count: versions.length, next };
     }
@@ -213,7 +241,11 @@ export class History {
     return { count, next };
   }
 
-  /** Lists the next changes. Even an unread value counts toward a handler's limit, so it pages. */
+  /**
+   * Lists up to `maxStepChanges` changes, starting at `from`. `next` is set if more may follow. It
+   * uses `keyPage`, which can stop early, because large values count toward a handler's read limit
+   * even when only their keys are listed.
+   */
   #listChanges(from: Position): { changes: Change[]; next?: Position } {
     const changes: Change[] = [];
     let next = from;
@@ -268,6 +300,7 @@ export class History {
     return (this.#state.get(`leaseKeys/${lease}`) as number | undefined) ?? 0;
   }
 
+  /** Attaches a key to a lease (`delta` 1) or detaches it (-1), and updates the lease's count. */
   #updateLeaseKeys(lease: string, key: string, delta: -1 | 1): void {
     const leaseKeys = getTable<true, [string, string]>(this.context, "leaseKeys");
     if (delta > 0) leaseKeys.set([lease, key], true);
@@ -281,7 +314,8 @@ export class History {
     const { from, prevKv } = request;
     const { revision } = this;
     const { compactRevision: compacted, cleanFrom } = this.state;
-    // The limit excludes the jump after a restore, which every watcher must notice.
+    // A synced reader may read compacted events as long as `clean` has not deleted them. The limit
+    // on the distance excludes the huge compaction after a restore, which must cancel all watches.
     const isIntact =
       from.revision > cleanFrom.revision && compacted - from.revision < maxStepChanges;
     const compactRevision = request.isSynced && isIntact ? -1 : compacted;
@@ -311,13 +345,17 @@ export class History {
       : toKeyValue(key, { ...absentVersion, modRevision: revision });
     const event = { type: written ? "PUT" : "DELETE", kv } as const;
     if (!needsPrevious || replaced === null) return event;
-    // A nested transaction can change a key twice in one revision.
+    // `prevKv` is the version before this revision. Nested transactions can change a key twice in
+    // one revision, and `replaced` is then only the intermediate version.
     const previous =
       replaced.modRevision < revision ? replaced : this.#findVersionAt(key, revision - 1);
     return previous ? { ...event, prevKv: this.read(key, previous) } : event;
   }
 
-  /** Deletes some of the versions that no revision since the compaction has. */
+  /**
+   * Deletes one batch of the versions that the last compaction made unreadable, and saves its
+   * progress in `cleanFrom` and `isClean`.
+   */
   clean(): void {
     const { compactRevision, cleanFrom } = this.state;
     const bounds = {
@@ -333,7 +371,7 @@ export class History {
         this.#log.delete(toLogKey(key, previous));
         this.#replaced.delete([key, revision, index]);
       }
-      // The events of the compacted revision can still be watched.
+      // Keep the deletions of `compactRevision` itself, because a watch may start at that revision.
       if (written === null && revision < compactRevision) this.#log.delete(logKey);
     }
     if (cursor === undefined)

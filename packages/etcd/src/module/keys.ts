@@ -9,9 +9,15 @@ export interface Span {
   readonly to: string | undefined;
 }
 
-/** Leaves room for a table's name and three numbers within the store's limit of 1,024 bytes. */
+/**
+ * The longest etcd key. The store limits its keys to 1,024 bytes, and a key of the log table also
+ * contains the table's name and three numbers.
+ */
 const maxKeyBytes = 960;
-/** A client continues a range after a key by appending a byte to it. */
+/**
+ * The bound of a range may be slightly longer than a key, because a client requests the next page
+ * by appending a byte to the last key that it received.
+ */
 const maxBoundBytes = maxKeyBytes + 16;
 
 export const reject = (code: EtcdRejectionCode, message: string): StoreRejection =>
@@ -22,6 +28,7 @@ export const toBuffer = (bytes: Bytes = ""): Buffer =>
     ? Buffer.from(bytes)
     : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
+/** Converts a key to its stored form, with one character per byte. `toBytes` reverses this. */
 export const toText = (bytes: Bytes | undefined): string => toBuffer(bytes).toString("latin1");
 
 export const toBytes = (key: string): Uint8Array => Buffer.from(key, "latin1");
@@ -29,7 +36,7 @@ export const toBytes = (key: string): Uint8Array => Buffer.from(key, "latin1");
 export const contains = ({ from, to }: Span, key: string): boolean =>
   key >= from && (to === undefined || key < to);
 
-/** Whether a span is that of a single key. */
+/** Whether a span covers exactly one key. */
 export const isPoint = ({ from, to }: Span): boolean => to === `${from}\0`;
 
 export function toSpan({ key, rangeEnd }: Partial<KeyRange>): Span {
@@ -42,8 +49,9 @@ export function toSpan({ key, rangeEnd }: Partial<KeyRange>): Span {
 export function validateKey(bytes: Bytes, maxBytes: number = maxKeyBytes): void {
   const { length } = bytes;
   if (length === 0) throw reject("EMPTY_KEY", "The key is empty. Pass at least one byte.");
+  // A key this short fits however it is encoded, so skip the exact measurement.
   if (length <= maxBytes / 8) return;
-  // The store needs two bytes for each of these.
+  // The store's key encoding takes two bytes for 0, for 1 and for each byte above 127.
   const extra = toBuffer(bytes).filter((byte) => byte < 2 || byte > 127).length;
   if (toBuffer(bytes).length + extra <= maxBytes) return;
   const message = `The key exceeds ${maxKeyBytes} bytes, of which 0, 1 and those above 127 count twice. Use a shorter key.`;

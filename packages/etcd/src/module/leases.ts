@@ -4,7 +4,7 @@ import { reject, toBytes } from "./keys.js";
 import { decodeLease, encodeLease, getTable, type Lease, type LeaseRow } from "./tables.js";
 import type { LeaseStatus } from "./types.js";
 
-/** The limits of etcd with its default election timeout, in seconds. */
+/** The shortest and longest TTL in seconds, as in etcd with its default election timeout. */
 const minTtl = 2;
 const maxTtl = 9_000_000_000;
 const maxListedLeases = 5_000;
@@ -21,7 +21,10 @@ function findLease(context: QueryContext, id: bigint): Lease | undefined {
   return row && decodeLease(row);
 }
 
-/** As in etcd, an election restarts every lease, because no keep-alive could succeed before it. */
+/**
+ * Returns the time until a lease expires. As in etcd, an election restarts the TTL of every lease,
+ * because clients could not renew their leases while there was no leader.
+ */
 function getRemainingMs({ state, context }: History, lease: Lease): number {
   const { election } = state;
   const startedAt =
@@ -36,7 +39,10 @@ function renew(history: History, id: string, ttl: number): LeaseStatus {
   return { revision, id: BigInt(id), ttl, grantedTtl: ttl, keys: [] };
 }
 
-/** A keep-alive leaves the timer alone, which moves itself when it fires too early. */
+/**
+ * Sets the timer that runs `expireLease`. To stay cheap, a keep-alive does not move this timer.
+ * Instead, `expireLease` sets it again if the lease still has time left.
+ */
 const scheduleExpiry = (context: CommandContext, id: string, afterMs: number): void =>
   context.schedule({ key: `etcd.lease/${id}`, afterMs }, "etcd.expireLease", BigInt(id));
 
@@ -64,6 +70,7 @@ export function grantLease(
   return renew(new History(context), id, ttl);
 }
 
+/** Renews a lease. As in etcd, a missing or expired lease gets a TTL of 0 instead of an error. */
 export function keepLeaseAlive(context: CommandContext, id: bigint): LeaseStatus {
   const history = new History(context);
   const lease = findLease(context, id);
@@ -109,7 +116,10 @@ export function readLease(
   };
 }
 
-/** Returns the next IDs after `after`, in no useful order. The last page is empty. */
+/**
+ * Returns one page of lease IDs, sorted as strings. An empty page marks the end.
+ * @param after - The last ID of the previous page.
+ */
 export function listLeases(
   context: QueryContext,
   after: bigint | undefined,

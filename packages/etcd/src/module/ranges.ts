@@ -2,18 +2,19 @@ import { type History, maxStepBytes, toKeyValue } from "./history.js";
 import { type Span, toSpan, validateRange } from "./keys.js";
 import type { KeyValue, RangeRequest, RangeResponse } from "./types.js";
 
-/** One step of a range, at a fixed revision. */
+/** One of the short reads into which `readRange` splits a range request. */
 export interface RangeStep {
   readonly span: Span;
-  /** 0 for the current one. */
+  /** The revision to read, or 0 for the current one. */
   readonly revision: number;
   /** The most keys to return. With 0, the step counts keys instead. */
   readonly limit: number;
   readonly withValues: boolean;
+  /** False if the previous step also only counted keys. See `History.count`. */
   readonly isFirstCount: boolean;
 }
 
-/** The result of a {@link RangeStep}. `next` is the first key of the rest, if there is one. */
+/** The result of a {@link RangeStep}. `next` is the key at which to continue, if any. */
 export interface RangeStepResult {
   readonly revision: number;
   readonly kvs: KeyValue[];
@@ -21,7 +22,10 @@ export interface RangeStepResult {
   readonly next: string | undefined;
 }
 
-/** A key is read, encoded for the caller, decoded and encoded for the client in one turn. */
+/**
+ * The most keys in one step or chunk. It is low because each key is read, encoded as a query
+ * result, decoded, and encoded for the etcd client, all in one turn of the event loop.
+ */
 const maxChunkKeys = 250;
 
 export function runRangeStep(history: History, step: RangeStep): RangeStepResult {
@@ -44,12 +48,15 @@ export function runRangeStep(history: History, step: RangeStep): RangeStepResult
   return { revision, kvs, count: kvs.length, next };
 }
 
-/** Some keys of a range, in order. */
+/** One part of the response to a range request. */
 export interface RangeChunk {
   readonly kvs: KeyValue[];
-  /** By how much the keys that the reader keeps for sorting have grown. */
+  /**
+   * The change, since the previous chunk, in the memory that `readRange` holds for sorting. The
+   * server counts it toward `maxBufferedBytes`.
+   */
   readonly heldBytes?: number;
-  /** Only the last chunk has it. */
+  /** The remaining fields of the response. Set only on the last chunk. */
   readonly end?: Omit<RangeResponse, "kvs">;
 }
 
@@ -63,7 +70,7 @@ const comparators: Record<NonNullable<RangeRequest["sortTarget"]>, Comparator> =
   VALUE: (a, b) => Buffer.compare(a.value, b.value),
 };
 
-/** Returns undefined for the order in which keys are stored. */
+/** Returns the requested order, or undefined for ascending keys, which need no sorting. */
 function getComparator({ sortTarget = "KEY", sortOrder }: RangeRequest): Comparator | undefined {
   const compare = comparators[sortTarget];
   if (sortOrder === "DESCEND") return (a, b) => compare(b, a);
@@ -86,9 +93,13 @@ const estimateBytes = (kvs: readonly KeyValue[]): number =>
   kvs.reduce((sum, { key, value }) => sum + key.length + value.length + 256, 0);
 
 /**
- * Answers a range request. It yields the chunks of the response, and the steps whose results it
- * needs, which a transaction runs at once and a server in turns. The work between two yields
- * is short.
+ * Computes the response to a range request, without reading the store itself. It yields:
+ *
+ * - a `RangeStep`, which the caller must run, passing the result to the next call of `next()`;
+ * - a `RangeChunk`, which is the next part of the response.
+ *
+ * A transaction runs all steps inside its handler. The server runs each as a separate query, so
+ * that a large range does not block the event loop.
  * @throws {StoreRejection} `EMPTY_KEY` or `REQUEST_TOO_LARGE`.
  */
 export function* readRange(
@@ -101,7 +112,7 @@ export function* readRange(
   const isFiltered = hasFilters(request);
   const withValues = !keysOnly || request.sortTarget === "VALUE";
   const span = toSpan(request);
-  /** The sorted keys of each step. */
+  /** With a custom order, the keys of each step are sorted separately, and merged at the end. */
   const runs: KeyValue[][] = [];
   let readRevision = request.revision ?? 0;
   let revision = 0;
@@ -110,20 +121,22 @@ export function* readRange(
   let isFirstCount = true;
   let kvs: KeyValue[] = [];
   for (let from: string | undefined = span.from; from !== undefined; ) {
-    // Once the response and `more` are decided, the rest is only counted.
+    // `left` is the number of keys still to read. Sorting needs all keys, and a filter needs one
+    // match beyond the limit to set `more`. After that, the steps only count the remaining keys.
     const left = compare || (isFiltered && matches <= wanted) ? Infinity : wanted - matches;
     const stepKeys = countOnly ? 0 : Math.max(0, Math.min(left, maxChunkKeys));
     const step = { span: { ...span, from }, revision: readRevision, limit: stepKeys };
     const result: RangeStepResult = yield { ...step, withValues, isFirstCount };
     const found = isFiltered ? result.kvs.filter((kv) => isMatch(request, kv)) : result.kvs;
     if (compare === undefined) {
-      // Kubernetes stops reading at its limit, so the last keys must arrive with the revision.
+      // Hold back the newest keys until more are found. Kubernetes stops reading a stream when it
+      // has `limit` keys, so the final keys must be in the last chunk, which has the revision.
       if (found.length > 0 && matches < wanted) {
         if (kvs.length > 0) yield { kvs };
         kvs = found.slice(0, wanted - matches);
       }
     } else {
-      // With a small limit, one run keeps the best keys so far.
+      // With a small limit, merge into the previous run, so only `wanted` keys stay in memory.
       const kept = wanted <= maxChunkKeys ? (runs.pop() ?? []) : [];
       const run = [...kept, ...found].sort(compare).slice(0, wanted);
       runs.push(run);
@@ -150,7 +163,7 @@ export function* readRange(
   yield { kvs, end: { revision, more, count } };
 }
 
-/** Merges sorted runs lazily. Of equal keys, that of the earlier run comes first. */
+/** Merges sorted runs lazily. The merge is stable: on a tie, the earlier run comes first. */
 function* merge(runs: readonly KeyValue[][], compare: Comparator): Generator<KeyValue, void> {
   if (runs.length <= 1) return yield* runs.flat();
   const half = runs.length >> 1;

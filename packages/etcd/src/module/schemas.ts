@@ -16,7 +16,10 @@ import { mayPut } from "./validate-txn.js";
 /** Returns what is wrong with a value, or undefined. */
 type Check = (value: unknown, path: string) => string | undefined;
 
-/** The store's codec allows 256 levels, and each transaction takes three. */
+/**
+ * The deepest nesting of transactions. The store's codec allows values 256 levels deep, and each
+ * transaction takes three: the request, its list of operations, and the operation.
+ */
 const maxTxnDepth = 64;
 
 const toCheck = (expects: Rule | Check): Check =>
@@ -58,7 +61,10 @@ const bytes = rule(
   "a string or a Uint8Array",
   (value) => typeof value === "string" || aUint8Array.accepts(value),
 );
-/** A client may send any 64-bit number, which loses only precision that no revision has. */
+/**
+ * Also accepts integers above 2^53, because a client may send any int64. Rounding them is harmless,
+ * since no real revision or count is that large.
+ */
 const anyInteger = rule("an integer", Number.isInteger);
 const leaseId = rule(
   "a bigint of 64 bits",
@@ -149,7 +155,10 @@ const checks = {
   nothing: rule("undefined", (value) => value === undefined),
 };
 
-/** Returns a Standard Schema, because a remote caller of the store can send any input. */
+/**
+ * Returns the Standard Schema that validates a handler's input. Handlers need one because any
+ * client of the store can call them directly, bypassing the etcd server's decoder.
+ */
 export function getSchema(
   name:
     | "txn"

@@ -26,7 +26,10 @@ import type {
 } from "./types.js";
 import { validateTxn } from "./validate-txn.js";
 
-/** A step of a range costs about as much as reading this many keys. */
+/**
+ * Each range step except the last counts as reading at least this many keys. `maxTxnKeys` then also
+ * bounds the number of steps that return no keys, such as those of a count.
+ */
 const minStepCost = 4;
 
 /**
@@ -41,7 +44,7 @@ export function runTxn(context: QueryContext, request: TxnRequest, maxKeys: numb
 class Transaction {
   readonly #history: History;
   readonly #maxKeys: number;
-  /** The result of the comparisons of each transaction on the path that runs. */
+  /** Whether the comparisons succeeded, for the transaction and each nested one that will run. */
   readonly #outcomes = new Map<TxnRequest, boolean>();
   #readKeys = 0;
 
@@ -56,7 +59,10 @@ class Transaction {
     return { ...response, revision: this.#history.revision };
   }
 
-  /** Nested comparisons also see the state from before the first operation. */
+  /**
+   * Evaluates the comparisons of a transaction, and of the nested ones in the chosen branch. As in
+   * etcd, this happens before any operation runs, so no comparison sees the transaction's writes.
+   */
   #chooseBranches(request: TxnRequest): void {
     this.#outcomes.set(request, request.compare?.every((one) => this.#isSatisfied(one)) ?? true);
     for (const { requestTxn } of this.#getBranch(request))
@@ -105,7 +111,8 @@ class Transaction {
     for (let result: RangeStepResult | undefined; ; ) {
       const item = reader.next(result as RangeStepResult).value as RangeStep | RangeChunk;
       if ("span" in item) {
-        // A later step names the revision of the first, which this transaction may be writing.
+        // `readRange` pins later steps to the revision of the first. If this transaction has
+        // written, that revision would be rejected as a future one, so use the request's own.
         result = runRangeStep(this.#history, { ...item, revision: request.revision ?? 0 });
         this.#countReads(Math.max(result.kvs.length, result.next === undefined ? 0 : minStepCost));
       } else {

@@ -13,22 +13,28 @@ export interface KeyValue {
   readonly lease: bigint;
 }
 
-/** Bytes. A string stands for its UTF-8. */
+/** A key or a value. A string is encoded as UTF-8. */
 export type Bytes = Uint8Array | string;
 
-/** One key, or with `rangeEnd` the keys before that one. A zero byte as the end has no bound. */
+/**
+ * Selects `key` alone or, with `rangeEnd`, the keys from `key` up to but excluding `rangeEnd`. A
+ * `rangeEnd` of one zero byte (`"\0"`) selects all keys from `key` on.
+ */
 export interface KeyRange {
   readonly key: Bytes;
   readonly rangeEnd?: Bytes | undefined;
 }
 
-/** Reads keys. A number that is 0 or absent sets no condition. */
+/**
+ * Reads keys. `limit` and the minimum and maximum revisions are ignored if they are 0 or absent. A
+ * `revision` that is 0 or absent means the current one.
+ */
 export interface RangeRequest extends KeyRange {
   readonly limit?: number | undefined;
   readonly revision?: number | undefined;
   readonly sortOrder?: "NONE" | "ASCEND" | "DESCEND" | undefined;
   readonly sortTarget?: "KEY" | "VERSION" | "CREATE" | "MOD" | "VALUE" | undefined;
-  /** Whether the node may answer without asking the leader. */
+  /** Allows the node to respond without contacting the leader, so the result may be stale. */
   readonly serializable?: boolean | undefined;
   readonly keysOnly?: boolean | undefined;
   readonly countOnly?: boolean | undefined;
@@ -44,7 +50,7 @@ export interface RangeResponse {
   readonly kvs: KeyValue[];
   /** Whether `limit` has left keys out. */
   readonly more: boolean;
-  /** The keys in the range, regardless of the limit and the filters. */
+  /** The number of keys in the range, regardless of the limit and the filters. */
   readonly count: number;
 }
 
@@ -89,7 +95,7 @@ export interface Compare extends KeyRange {
   readonly lease?: bigint | undefined;
 }
 
-/** One operation of a transaction. It has exactly one member. */
+/** One operation of a transaction. Set exactly one of its fields. */
 export interface RequestOp {
   readonly requestRange?: RangeRequest | undefined;
   readonly requestPut?: PutRequest | undefined;
@@ -120,14 +126,14 @@ export interface TxnResponse {
   readonly responses: ResponseOp[];
 }
 
-/** A change of a key. That of a deletion has only `key` and `modRevision` set in its `kv`. */
+/** A change of a key. For a deletion, only `key` and `modRevision` are set in `kv`. */
 export interface KeyEvent {
   readonly type: "PUT" | "DELETE";
   readonly kv: KeyValue;
   readonly prevKv?: KeyValue;
 }
 
-/** A place in the history: a revision, and the number of its events that come before. */
+/** Identifies a change: its revision, and its index within that revision, counted from 0. */
 export interface Position {
   readonly revision: number;
   readonly index: number;
@@ -136,7 +142,10 @@ export interface Position {
 /** Reads the history from a position on. Without `key`, it selects all keys. */
 export interface EventsRequest extends Partial<KeyRange> {
   readonly from: Position;
-  /** Ignores a compaction that has not deleted these events yet, for a reader that keeps up. */
+  /**
+   * Set by the reader that serves the synced watchers. It still receives compacted events that are
+   * not deleted yet, so a compaction of the newest revision does not cancel those watchers.
+   */
   readonly isSynced?: boolean | undefined;
   readonly prevKv?: boolean | undefined;
 }
@@ -144,10 +153,13 @@ export interface EventsRequest extends Partial<KeyRange> {
 /** About 1 MiB of events at most. The page may be empty, and may end inside a revision. */
 export interface EventPage {
   readonly revision: number;
-  /** If `from` is before it, the page is empty and `next` is `from`. -1 before any compaction. */
+  /**
+   * The oldest readable revision, or -1 if no compaction applies. If the request's `from` is
+   * earlier, `events` is empty and `next` equals `from`.
+   */
   readonly compactRevision: number;
   readonly events: KeyEvent[];
-  /** The reader has caught up if its revision is above `revision`. */
+  /** Where the next page starts. No events are left if `next.revision` is above `revision`. */
   readonly next: Position;
 }
 
@@ -155,13 +167,13 @@ export interface EventPage {
 export interface LeaseStatus {
   readonly revision: number;
   readonly id: bigint;
-  /** The remaining time. For a lease that does not exist, -1, or 0 after a keep-alive. */
+  /** The remaining time. For a missing lease, a read reports -1 and a keep-alive reports 0. */
   readonly ttl: number;
   readonly grantedTtl: number;
   readonly keys: Uint8Array[];
 }
 
-/** The extent of the history. */
+/** The newest and the oldest revision that can be read. */
 export interface Revisions {
   readonly revision: number;
   /** -1 before any compaction. */
@@ -185,7 +197,7 @@ export type EtcdRejectionCode =
   | "LEASE_TTL_TOO_LARGE"
   | "REQUEST_TOO_LARGE";
 
-/** Options of `etcd()`. Give every node the same. */
+/** Options of `etcd()`. Use the same values on every node. */
 export interface EtcdOptions {
   /**
    * The most keys that one transaction may change, that it may read, and that a lease may have. A
@@ -194,8 +206,8 @@ export interface EtcdOptions {
    */
   readonly maxTxnKeys?: number | undefined;
   /**
-   * Compacts the history on a schedule, and keeps between this long and twice as long of it.
-   * Default: only clients compact.
+   * Compacts the history at this interval, so a revision stays readable for one to two intervals.
+   * At least 1,000. Default: the history is compacted only when a client requests it.
    */
   readonly retentionMs?: number | undefined;
 }

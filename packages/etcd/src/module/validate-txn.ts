@@ -14,7 +14,7 @@ export function validateTxn(txn: TxnRequest): void {
   validateWrites(txn.failure);
 }
 
-/** Whether no branch of a transaction can write. */
+/** Whether a transaction only reads, in both branches and in all nested transactions. */
 export const isReadOnly = ({ success = [], failure = [] }: TxnRequest): boolean =>
   [...success, ...failure].every(({ requestRange, requestTxn }) =>
     requestTxn ? isReadOnly(requestTxn) : requestRange !== undefined,
@@ -60,8 +60,11 @@ interface Writes {
 }
 
 /**
- * Rejects the same overlaps as etcd. It therefore accepts a put beside a deletion without an upper
- * bound, or before that of a later nested transaction.
+ * Rejects a branch that puts a key twice, or both puts and deletes it. Returns the branch's writes,
+ * for the check of the enclosing transaction.
+ *
+ * To match etcd, it misses the same two overlaps: a put inside a deletion with no upper bound, and
+ * a put in a nested transaction whose key a later nested transaction deletes.
  */
 function validateWrites(operations: readonly RequestOp[] = []): Writes {
   const { puts, deletes }: Writes = { puts: new Set(), deletes: [] };

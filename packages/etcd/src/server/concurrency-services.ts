@@ -13,9 +13,9 @@ import {
   type StreamCall,
 } from "./service.js";
 
-// A lock or an election is a queue with the keys of Go's `concurrency` package, so that its users
-// exclude those of these services. Each candidate has the key `NAME/LEASE`, with the lease's ID in
-// hexadecimal. The key with the lowest create revision is the holder.
+// A lock or an election is a queue of candidates. Each has the key `NAME/LEASE`, with its lease ID
+// in hexadecimal, and the key with the lowest create revision is the holder. etcd's Go package
+// `concurrency` uses the same keys, so its users and those of these services can share a lock.
 
 interface Candidate {
   readonly name: Uint8Array;
@@ -23,7 +23,7 @@ interface Candidate {
   readonly value?: Uint8Array;
 }
 
-/** A place in a queue. `rev` is the key's create revision. */
+/** A candidate that has joined a queue. `rev`, its key's create revision, is its position. */
 interface LeaderKey extends Candidate {
   readonly key: Uint8Array;
   readonly rev: number;
@@ -34,11 +34,12 @@ interface LeaderRequest {
   readonly value?: Uint8Array;
 }
 
-/** The TTL in seconds of the lease that a candidate without one gets. */
+/** A candidate that passes no lease is granted one with this TTL, in seconds. */
 const defaultTtl = 60;
 const notLeader = "election: not leader";
 
 const append = (name: Uint8Array, text: string): Buffer => Buffer.concat([name, Buffer.from(text)]);
+/** Selects the keys that start with `NAME/`. The character "0" follows "/" in ASCII. */
 const toQueueRange = (name: Uint8Array): KeyRange => ({
   key: append(name, "/"),
   rangeEnd: append(name, "0"),
@@ -140,7 +141,8 @@ class Queues {
     const { name, value } = candidate;
     const lease = candidate.lease || (await this.#backend.grantLease(0n, defaultTtl)).id;
     const key = append(name, `/${lease.toString(16)}`);
-    // This call has no signal, because only its result can remove the key of a cancelled call.
+    // Do not pass `signal`. An aborted write might still commit, and without its result the cleanup
+    // below would not know the create revision that it needs to delete the key.
     const { revision: queuedAt, responses } = await this.#backend.txn({
       compare: isCreatedAt(key, 0),
       success: [{ requestPut: { key, value, lease } }],
@@ -156,7 +158,7 @@ class Queues {
       if (kv?.createRevision !== leader.rev) throw new GrpcError(Code.unknown, lostMessage);
       return { leader, revision, queuedAt };
     } catch (error) {
-      // If this fails too, the key ends with its lease.
+      // Leave the queue. If that fails too, the key is deleted when its lease expires.
       await this.resign(leader).catch(() => undefined);
       throw error;
     }
@@ -178,7 +180,7 @@ class Queues {
     return this.#readFirst({ ...toQueueRange(name), sortTarget: "CREATE" }, signal);
   }
 
-  /** Sends each holder and each of its values, until the call ends. */
+  /** Sends the holder's key whenever the holder or its value changes, until the call ends. */
   async observe(name: Uint8Array, call: StreamCall): Promise<void> {
     const { signal } = call;
     const outbox = new Outbox(call);
@@ -197,7 +199,10 @@ class Queues {
     }
   }
 
-  /** Watches only the preceding key, so that a release wakes one candidate. */
+  /**
+   * Waits until all earlier candidates have left the queue. Each candidate watches only the key
+   * directly before its own, so a release wakes one candidate instead of all.
+   */
   async #waitForEarlier({ name, rev }: LeaderKey, signal: AbortSignal): Promise<void> {
     const order = { sortTarget: "CREATE", sortOrder: "DESCEND", keysOnly: true } as const;
     const earlier = { ...toQueueRange(name), ...order, maxCreateRevision: rev - 1 };
@@ -215,7 +220,11 @@ class Queues {
     }
   }
 
-  /** Resolves at the last event that the caller needs, at a compaction, or when `signal` aborts. */
+  /**
+   * Passes each event of `range` after `afterRevision` to `isLast`, until that returns true. Also
+   * resolves if the events are compacted or `signal` aborts, so the caller must read the keys
+   * again.
+   */
   async #waitFor(
     range: KeyRange,
     afterRevision: number,

@@ -8,7 +8,10 @@ type ErrorName =
   | ("INVALID_SORT" | "TOO_LARGE" | "NO_SPACE" | "BUSY" | "PERMISSION_DENIED")
   | ("UNAVAILABLE" | "TIMEOUT" | "CLOSED" | "HALTED");
 
-/** Clients match these texts. The keys are rejection codes, or store codes without the prefix. */
+/**
+ * etcd's gRPC statuses. Clients compare these texts, so they must not change. Each key is a
+ * rejection code of the module, or an error code of the store without `OCTOPII_`.
+ */
 const statuses: Readonly<Record<ErrorName, { code: number; text: string }>> = {
   EMPTY_KEY: { code: Code.invalidArgument, text: "key is not provided" },
   KEY_NOT_FOUND: { code: Code.invalidArgument, text: "key not found" },
@@ -42,7 +45,7 @@ export function createEtcdError(name: ErrorName): GrpcError {
   return new GrpcError(code, `etcdserver: ${text}`);
 }
 
-/** Converts what a method has thrown. */
+/** Converts an error that a method threw to the gRPC status that etcd's clients expect. */
 export function toGrpcError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
   const { code = "", outcome } = Object(error) as { code?: unknown; outcome?: string };
@@ -74,7 +77,10 @@ export function createUnimplementedError(what: string): GrpcError {
   return new GrpcError(Code.unimplemented, message.trim());
 }
 
-/** Bounds the work of decoding one request, far above what etcd's 128 operations need. */
+/**
+ * Limits the number and depth of the messages in one request, so that decoding it cannot block the
+ * event loop or overflow the stack. A transaction of 128 operations needs far fewer.
+ */
 export class DecodeBudget {
   #messages = 20_000;
 

@@ -10,31 +10,45 @@ export interface Watcher {
   readonly prevKv: boolean;
   /** The watcher gets no events while this is full. */
   readonly outbox: Outbox;
-  /** The first revision that it still needs. The feed advances this, lazily while it is synced. */
+  /**
+   * The first revision that the watcher has not received. While the watcher is synced, the feed
+   * does not update this field; it does so when the watcher becomes unsynced.
+   */
   next: number;
-  /** Takes the events of whole revisions. They may have a `prevKv` that it did not request. */
+  /**
+   * Receives the events of one or more complete revisions. Events are shared between watchers, so
+   * they may have a `prevKv` that this watcher did not request.
+   */
   deliver(events: KeyEvent[], revision: number): void;
 }
 
 /** The shared reader yields to the event loop after delivering this many events. */
 const maxTurnEvents = 500;
 const retryDelayMs = 250;
-/** After this long without a quorum, a watch starts at the node's own revision. */
+/** How long `sync` waits for a quorum before it falls back to the node's own revision. */
 const linearizableTimeoutMs = 1_000;
-/** Above every key, whose characters are bytes. */
+/** The end of an unbounded range. It sorts after all keys, whose characters are at most 0xff. */
 const noBound = "\u0100";
 
 /**
- * Delivers the module's log to the watchers of one server. One shared reader serves the synced
- * watchers through an index, and runs only while there are watchers. A watcher that is behind, or
- * whose client is slow, reads the history by itself. The feed therefore buffers no events.
+ * Delivers events to the watchers of one server. As in etcd, a watcher is in one of two states:
+ *
+ * - Synced: it has caught up. One shared reader reads each new revision once, and finds the
+ *   watchers of each key in an index. That reader runs only while there are watchers.
+ * - Unsynced: it started at an old revision, or its client is slow. It reads the stored history at
+ *   its own pace until it has caught up.
+ *
+ * The feed therefore never buffers events for a slow watcher.
  */
 export class EventFeed {
   readonly #context: ServiceContext;
   readonly #index = new RangeIndex<Watcher>();
-  /** The synced watchers, each with the function that returns it to the history. */
+  /** The synced watchers. Calling a watcher's function makes it unsynced from revision `next`. */
   readonly #synced = new Map<Watcher, (next: number) => void>();
-  /** A node runs its waiting queries in one turn, so the watchers that are behind take turns. */
+  /**
+   * Lets only one unsynced watcher read at a time. A node runs all queued queries in one turn of
+   * the event loop, so many concurrent reads would block it.
+   */
   readonly #historyReadLock = new Semaphore(1);
   #watcherCount = 0;
   #prevKvWatchers = 0;
@@ -55,14 +69,15 @@ export class EventFeed {
     return this.#nextRevision - 1;
   }
 
-  /** Whether a watcher has got all of its events up to {@link revision}, and no later one. */
+  /** Whether a watcher has received all of its events up to {@link revision}, and no later ones. */
   isCurrent(watcher: Watcher): boolean {
     return !this.#isDispatching && this.#synced.has(watcher) && watcher.next <= this.#nextRevision;
   }
 
   /**
-   * Returns the current revision once the synced watchers have reached it. A follower acknowledges
-   * a write before it applies it, so the read is linearizable if the node has a quorum.
+   * Reads the current revision, waits until the synced watchers have reached it, and returns the
+   * feed's revision. The read is linearizable, because a follower may respond to a write before it
+   * has applied it. Without a quorum, it falls back to a local read.
    */
   async sync(signal: AbortSignal): Promise<number> {
     const { backend, node } = this.#context;
@@ -74,7 +89,10 @@ export class EventFeed {
     return this.revision;
   }
 
-  /** Resolves between two reads, once the shared reader has passed a revision that is applied. */
+  /**
+   * Waits until the shared reader has dispatched all events up to `revision`, which this node must
+   * have applied. If a dispatch is in progress, it also waits for that one to finish.
+   */
   async catchUp(revision: number = this.#appliedRevision): Promise<void> {
     this.#appliedRevision = Math.max(this.#appliedRevision, revision);
     if (this.#isDispatching) await this.#reading;
@@ -91,9 +109,10 @@ export class EventFeed {
 
   /**
    * Delivers a watcher's events in order and without gaps. Call {@link catchUp} or {@link sync}
-   * first, or an idle feed starts with the revisions that it has skipped.
+   * first: the shared reader does not advance while there are no watchers, and would otherwise read
+   * all revisions since it stopped.
    * @returns The compacted revision, if the watcher needs an earlier one, or undefined once
-   * `signal` aborts.
+   *   `signal` aborts.
    */
   async follow(watcher: Watcher, signal: AbortSignal): Promise<number | undefined> {
     if (this.#watcherCount++ === 0) {
@@ -114,7 +133,7 @@ export class EventFeed {
     return undefined;
   }
 
-  /** Resolves when the watcher is no longer synced. */
+  /** Registers a watcher with the shared reader. Resolves when it becomes unsynced or aborts. */
   #followSynced(watcher: Watcher, signal: AbortSignal): Promise<void> {
     const { from, to = noBound } = toSpan(watcher.range);
     const removeRange = this.#index.add(from, to, watcher);
@@ -133,7 +152,10 @@ export class EventFeed {
     });
   }
 
-  /** Delivers one page of the history, or returns the compacted revision. */
+  /**
+   * Reads and delivers one page of events for an unsynced watcher, once its client can accept more.
+   * Returns the compacted revision if those events are no longer available.
+   */
   async #readUnsynced(watcher: Watcher, signal: AbortSignal): Promise<number | undefined> {
     const { outbox, range, prevKv, next } = watcher;
     await outbox.readLock.acquire(signal);
@@ -155,7 +177,10 @@ export class EventFeed {
     }
   }
 
-  /** Returns a page that ends with a whole revision, or is compacted. */
+  /**
+   * Reads events, and returns only complete revisions, joining pages if a revision spans several.
+   * The result is empty if the requested revision is compacted or does not exist yet.
+   */
   async #read(request: EventsRequest): Promise<EventPage> {
     const applied = this.#appliedRevision;
     let events: KeyEvent[] = [];
@@ -168,6 +193,7 @@ export class EventFeed {
       this.#appliedRevision = Math.max(this.#appliedRevision, page.revision);
       events = events.concat(page.events);
       const next = page.next.revision;
+      // Stop once a revision is complete, or if the read made no progress.
       if (next > from.revision || page.next.index === from.index)
         return {
           ...page,
@@ -178,6 +204,7 @@ export class EventFeed {
     }
   }
 
+  /** Advances the shared reader whenever the node applies a revision, until `signal` aborts. */
   async #run(signal: AbortSignal): Promise<void> {
     const { backend, scheduler } = this.#context;
     while (!signal.aborted) {
@@ -186,7 +213,8 @@ export class EventFeed {
           await this.catchUp(result.revision);
       } catch {
         await this.#reading?.catch(() => undefined);
-        // Each watcher's own read reports a lasting error. That read needs no quorum.
+        // Let each watcher read for itself, which needs no quorum. If the error persists, that read
+        // fails too and reports it to the watcher's client.
         if (!signal.aborted) this.#unsyncAll();
       }
       await sleep(scheduler, retryDelayMs, signal);
@@ -206,12 +234,14 @@ export class EventFeed {
       isSynced: true,
     });
     if (from < compactRevision) {
-      // A snapshot or a restore has skipped revisions, which only some watchers may need.
+      // The next revisions are gone, for example after a snapshot was installed. Let each watcher
+      // read for itself, so that only those that need a missing revision are cancelled.
       this.#unsyncAll();
       this.#nextRevision = Math.max(this.#nextRevision, compactRevision);
       return;
     }
-    // Neither the first revision nor the one after a restore has events.
+    // `#dispatch` advances only past revisions that have events. Revision 1 and the revision that a
+    // restore jumps to have none, so skip them here.
     if (events.length === 0) this.#nextRevision = Math.max(this.#nextRevision, next.revision);
     this.#isDispatching = true;
     try {
@@ -224,7 +254,8 @@ export class EventFeed {
   async #dispatch(events: readonly KeyEvent[], hasPrevKv: boolean): Promise<void> {
     let delivered = 0;
     for (const [revision, changes] of groupBy(events, ({ kv }) => [kv.modRevision])) {
-      // A watcher that has joined since the read needs the rest to be read again.
+      // A watcher that needs `prevKv` was added after these events were read without it. Stop, so
+      // that `catchUp` reads the remaining revisions again.
       if (!hasPrevKv && this.#prevKvWatchers > 0) return;
       this.#nextRevision = Math.max(this.#nextRevision, revision + 1);
       for (const [watcher, own] of groupBy(changes, ({ kv }) => this.#index.find(toText(kv.key)))) {
@@ -240,7 +271,10 @@ export class EventFeed {
   }
 }
 
-/** A watcher that fails reads the revision again by itself, so the error ends only its stream. */
+/**
+ * Returns false if `deliver` throws. The caller then makes the watcher unsynced, so it retries the
+ * revision alone, and a repeated error ends only its own stream instead of the shared reader.
+ */
 function tryDeliver(watcher: Watcher, events: KeyEvent[], revision: number): boolean {
   try {
     watcher.deliver(events, revision);
@@ -250,7 +284,7 @@ function tryDeliver(watcher: Watcher, events: KeyEvent[], revision: number): boo
   }
 }
 
-/** Adds each event to all of its groups, which are in the order of their first events. */
+/** Groups events, keeping their order. One event may belong to several groups. */
 function groupBy<Group>(
   events: readonly KeyEvent[],
   getGroups: (event: KeyEvent) => Group[],

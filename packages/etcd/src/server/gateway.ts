@@ -13,7 +13,7 @@ import {
 import type { Wire } from "./server-call.js";
 import { Code, GrpcError } from "./service.js";
 
-/** An HTTP request of either version. */
+/** The request body and the response of an HTTP/1.1 or HTTP/2 request. */
 export interface HttpExchange {
   readonly input: Readable;
   readonly output: Writable;
@@ -21,13 +21,16 @@ export interface HttpExchange {
   respond(status: number): void;
 }
 
-/** The base64 of the largest gRPC message. */
+/** Large enough for the largest gRPC message, 2 MiB, in base64. */
 const maxRequestBytes = 3 * 1024 * 1024;
-/** By gRPC code. */
+/** The HTTP status for each gRPC status code, which is the index. */
 const httpStatuses = [200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503];
 const [quote, backslash, openBrace, closeBrace] = Buffer.from('"\\{}');
 
-/** etcd's JSON gateway. A stream has concatenated requests, and one response in each line. */
+/**
+ * Carries a call in the format of etcd's JSON gateway. In a streaming call, the requests are
+ * concatenated JSON objects, and each response is one line.
+ */
 export class GatewayWire implements Wire {
   readonly input: Readable;
   readonly output: Writable;
@@ -45,6 +48,7 @@ export class GatewayWire implements Wire {
     this.#isStream = isStream;
   }
 
+  /** Finds the end of each JSON object by counting the braces outside strings. */
   split(chunk: Buffer): Buffer[] {
     const requests: Buffer[] = [];
     const scan = this.#scan;
@@ -117,7 +121,10 @@ export class GatewayWire implements Wire {
   }
 }
 
-/** Keeps every digit of a large integer, as a string. Python clients send lease IDs as numbers. */
+/**
+ * Parses JSON, but returns integers of 16 or more digits as strings. Python clients send 64-bit
+ * lease IDs as JSON numbers, which `JSON.parse` would round.
+ */
 function parseJson(text: string): unknown {
   const quote = (token: string) => (/^-?[1-9]\d{15,}$/.test(token) ? `"${token}"` : token);
   return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"?|-?\d[\d.eE+-]*/g, quote));

@@ -6,9 +6,9 @@ import { decodeProtobuf, encodeProtobuf } from "./protobuf.js";
 import type { Wire } from "./server-call.js";
 import { Code, GrpcError } from "./service.js";
 
-/** A flag for compression, and the length. */
+/** Each gRPC message starts with a compression flag (1 byte) and its length (4 bytes). */
 const prefixBytes = 5;
-/** etcd's default. */
+/** The largest gRPC message that etcd accepts by default. */
 const maxMessageBytes = 2 * 1024 * 1024;
 const responseHeaders = { ":status": 200, "content-type": "application/grpc" };
 
@@ -61,7 +61,10 @@ export class GrpcWire implements Wire {
     return encodeProtobuf(type, message);
   }
 
-  /** Concatenated messages are one message, in which the lists are joined. */
+  /**
+   * Puts one length prefix before all parts. Protobuf decodes concatenated messages as a single
+   * message whose repeated fields are joined, so the parts need no re-encoding.
+   */
   frame(parts: readonly Uint8Array[]): Uint8Array[] {
     if (!this.output.headersSent) this.output.respond(responseHeaders, { waitForTrailers: true });
     const prefix = Buffer.allocUnsafe(prefixBytes);
@@ -92,6 +95,7 @@ function readLength(prefix: Buffer): number {
   throw new GrpcError(Code.resourceExhausted, message);
 }
 
+/** Percent-encodes a message, as gRPC requires for the `grpc-message` header. */
 const escapeStatus = (message: string): string =>
   Buffer.from(message.slice(0, 1_000))
     .toString("latin1")

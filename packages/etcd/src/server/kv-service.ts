@@ -67,7 +67,8 @@ export function createKvService({ backend }: ServiceContext, host: CallHost): Me
         let state = await backend.compact(request.revision, { signal });
         while (request.physical && !state.isClean) {
           await sleep(host.scheduler, cleaningPollMs, signal);
-          // The compaction has committed, so no later error may suggest otherwise.
+          // The compaction has already committed. Report any failure as a timeout, because clients
+          // take other errors to mean that nothing changed.
           state = await backend.readRevisions({ signal }).catch(() => {
             throw createEtcdError("TIMEOUT");
           });
@@ -78,7 +79,7 @@ export function createKvService({ backend }: ServiceContext, host: CallHost): Me
   ];
 }
 
-/** The decoder leaves an unknown value of an enum as a number. */
+/** Rejects unknown sort options. The decoder returns known ones as names, others as numbers. */
 function validateSort({ sortOrder, sortTarget }: RangeRequest): void {
   if (typeof sortOrder === "number" || typeof sortTarget === "number")
     throw createEtcdError("INVALID_SORT");

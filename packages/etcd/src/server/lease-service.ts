@@ -5,7 +5,10 @@ interface LeaseRequest {
   readonly id: bigint;
 }
 
-/** A client renews all of its leases on one stream, so they must share log entries. */
+/**
+ * The number of keep-alives of one stream that run concurrently. A client renews all of its leases
+ * on one stream, and running them concurrently lets the store batch them into few log entries.
+ */
 const maxPendingKeepAlives = 256;
 const maxPartLeases = 5_000;
 
@@ -64,7 +67,10 @@ export const createLeaseService = ({ backend }: ServiceContext): Method[] => [
   },
 ];
 
-/** Responds in order. `fail` ends the stream without waiting for the next request. */
+/**
+ * Renews leases concurrently, and sends the responses in the order of the requests.
+ * @param fail - Called as soon as a renewal fails, because the loop may be waiting for a request.
+ */
 async function keepAlive(
   backend: Backend,
   requests: AsyncIterable<LeaseRequest>,

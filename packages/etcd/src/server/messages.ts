@@ -73,15 +73,16 @@ export type MessageName = keyof typeof definitions;
 /** A field of a message. */
 export interface Field {
   readonly number: number;
-  /** The property of a decoded message. */
+  /** The field's name in a decoded message, in camel case. */
   readonly name: string;
   readonly protoName: string;
   readonly kind: "bytes" | "string" | "bool" | "int" | "id" | "uid" | "enum" | "message";
-  /** Only for the kind `message`. */
+  /** The type of the nested message. Meaningful only if `kind` is `message`. */
   readonly message: MessageName;
-  /** Only for the kind `enum`. */
+  /** The names of the values, indexed by their numbers. Meaningful only if `kind` is `enum`. */
   readonly values: readonly string[];
   readonly isList: boolean;
+  /** Whether the field is marked with `!`, so that it gets its zero value if it is absent. */
   readonly hasDefault: boolean;
 }
 
@@ -120,7 +121,7 @@ export const messages: Readonly<Record<MessageName, readonly Field[]>> = Object.
 
 const defaults = { bytes: new Uint8Array(0), string: "", bool: false, int: 0, id: 0n, uid: 0n };
 
-/** Gives a decoded message the fields that it must always have. */
+/** Sets each absent field that is marked with `!` to the zero value of its type. */
 export function fillDefaults(fields: readonly Field[], message: Message): Message {
   for (const { name, kind, values, isList, hasDefault } of fields)
     if (hasDefault) message[name] ??= isList ? [] : (defaults[kind as "int"] ?? values[0]);
@@ -130,7 +131,7 @@ export function fillDefaults(fields: readonly Field[], message: Message): Messag
 /** Returns what to encode for a field, or undefined if it has its default value. */
 export function getValue({ name, kind, values }: Field, message: Message): unknown {
   const value = message[name];
-  // The module's responses have only the revision of their header.
+  // The responses inside a transaction have `revision` instead of a header, so build one from it.
   if (value === undefined)
     return name === "header" && "revision" in message ? { revision: message.revision } : undefined;
   const isDefault = !value || (value as unknown[]).length === 0;

@@ -13,11 +13,14 @@ const measureKeyValue = (kv: KeyValue | undefined): number =>
 export const measureEvent = ({ kv, prevKv }: KeyEvent): number =>
   measureKeyValue(kv) + measureKeyValue(prevKv);
 
-/** Counts the responses that the client of a stream has not taken yet. */
+/** Sends the responses of a stream, and tracks how many bytes are waiting for a slow client. */
 export class Outbox {
-  /** Lets one of the stream's watchers read the history at a time, which bounds their memory. */
+  /**
+   * Held while a watcher of this stream reads past events. Only one reads at a time, so a stream
+   * with many unsynced watchers still holds only one page in memory.
+   */
   readonly readLock: Semaphore = new Semaphore(1);
-  /** Resolves when the client can take more than the responses so far. */
+  /** Resolves when the stream has room again after the most recent `send`. */
   drained: Promise<void> = Promise.resolve();
   readonly #call: Pick<StreamCall, "send">;
   #pendingBytes = 0;

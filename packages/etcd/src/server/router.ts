@@ -7,13 +7,16 @@ import { type CallHost, ServerCall } from "./server-call.js";
 import type { Method, ServiceContext } from "./service.js";
 import { readPage } from "./status-service.js";
 
-/** As in etcd, streams outlast an ordinary election, because reconnecting them is expensive. */
+/**
+ * A stream that requires a leader ends after this many consecutive checks, one per second, find
+ * none. As in etcd, the delay lets streams survive an election, because reconnecting is expensive.
+ */
 const maxChecksWithoutLeader = 3;
 
 const requiresLeader = (headers: HttpRequest["headers"]): boolean =>
   (headers.hasleader ?? headers["grpc-metadata-hasleader"]) === "true";
 
-/** Starts the call for each request, and ends the calls that may no longer run. */
+/** Authorizes each HTTP request, and starts a call of the method that its path names. */
 export class Router {
   readonly #context: ServiceContext;
   readonly #host: CallHost;
@@ -45,7 +48,8 @@ export class Router {
       if (method === undefined) throw createUnimplementedError(url);
       if (request.method !== "POST") throw createUnimplementedError(`${request.method} requests`);
       if (this.#context.signal.aborted) throw createEtcdError("CLOSED");
-      // Any web page can make a browser post to a local port. Only browsers send this header.
+      // Reject browsers, which are the only clients that send `Origin`. Otherwise any web page
+      // could write keys by posting to a local port.
       if (headers.origin !== undefined) throw createEtcdError("PERMISSION_DENIED");
       authorize(method.access);
       if (requiresLeader(headers) && this.#context.node.cluster.leader === null)
@@ -57,7 +61,10 @@ export class Router {
     }
   }
 
-  /** Ends the calls of revoked and expired certificates, and the streams that need a leader. */
+  /**
+   * Runs periodically. Ends the calls whose client certificate was revoked or has expired. If the
+   * leader has been missing for a while, also ends the streams that set `hasleader`.
+   */
   checkCalls(): void {
     const hasLeader = this.#context.node.cluster.leader !== null;
     this.#checksWithoutLeader = hasLeader ? 0 : this.#checksWithoutLeader + 1;

@@ -45,7 +45,7 @@ import { createWatchService } from "./watch-service.js";
 export interface ServeEtcdOptions {
   /** `host:port` to listen on. Port 0 selects a free one. Default: `127.0.0.1:2379`. */
   readonly address?: string | undefined;
-  /** Serves plain text, in which every client may read and write every key. Default: false. */
+  /** Disables TLS and authentication, so any client may read and write any key. Default: false. */
   readonly insecure?: boolean | undefined;
   /**
    * A certificate directory, as in the options of a node. Renewed files are loaded within seconds.
@@ -57,8 +57,9 @@ export interface ServeEtcdOptions {
   /** The time between the progress notifications of an idle watch. Default: 10 minutes. */
   readonly progressIntervalMs?: number | undefined;
   /**
-   * The most memory for the requests, unsent responses and watches of all calls. Above it, the
-   * largest calls end. A response other than a stream must fit. At least 1 MiB. Default: 1 GiB.
+   * The memory limit for the requests, unsent responses and watches of all calls together. When it
+   * is exceeded, the server ends the calls that hold the most. A response that is not streamed must
+   * fit within it. At least 1 MiB. Default: 1 GiB.
    */
   readonly maxBufferedBytes?: number | undefined;
 }
@@ -100,7 +101,7 @@ const optionRules = {
   certificates: aPath,
   credentials: anObject,
   progressIntervalMs: integer(1, maxTimerMs),
-  // A gRPC message has a length of 32 bits.
+  // The maximum keeps every response within gRPC's 32-bit length prefix.
   maxBufferedBytes: integer(2 ** 20, 2 ** 32 - 1),
 };
 
@@ -209,7 +210,7 @@ async function loadTls(
     });
     onAbort(signal, () => watch.cancel());
   }
-  // A node that has closed has no credentials.
+  // `cluster.credentials` becomes null when the node closes, so remember the last value.
   let last = cluster.credentials as TlsCredentials;
   const getCredentials = (): TlsCredentials => {
     last = own ?? cluster.credentials ?? last;
@@ -233,7 +234,7 @@ function createHost(
   signal: AbortSignal,
 ): CallHost {
   const memberId = BigInt(cluster.id);
-  // The node's status is too slow to read for every response.
+  // Cache the term, because `cluster.status()` is too slow to call for every response header.
   let raftTerm = cluster.status().term;
   const setTerm = ({ term }: { term: number }): void => {
     raftTerm = term;
@@ -269,7 +270,7 @@ async function shutDown(listener: Listener, host: CallHost, stop: AbortControlle
   stop.abort(error);
   if (await settlesWithin(closed, closeTimeoutMs, scheduler)) return;
   for (const call of calls) call.interrupt(error);
-  // Lets the statuses reach the clients.
+  // Wait briefly, so that clients receive these errors before their connections are destroyed.
   await settlesWithin(closed, closeTimeoutMs / 10, scheduler);
   listener.destroyConnections();
   await closed;

@@ -7,19 +7,28 @@ import type { Message, MessageName } from "./messages.js";
 import { encodeProtobuf } from "./protobuf.js";
 import { Code, GrpcError, type Method, type StreamCall, type UnaryCall } from "./service.js";
 
-/** How one protocol carries a call. The methods that read throw a `GrpcError`. */
+/**
+ * The framing and encoding of one call, in gRPC or in the JSON gateway's format. `split`, `flush`
+ * and `decode` throw a `GrpcError` for invalid input.
+ */
 export interface Wire {
   readonly input: Readable;
   readonly output: Writable;
-  /** Returns the requests that `chunk` completes. */
+  /** Buffers a chunk of input, and returns the encoded requests that are now complete. */
   split(chunk: Buffer): Buffer[];
-  /** Returns the requests that the end of the input completes. */
+  /**
+   * Called at the end of the input. Returns any request that is still buffered.
+   * @param isRequired - True if the method needs one request and has not received it yet.
+   */
   flush(isRequired: boolean): Buffer[];
   decode(type: MessageName, bytes: Buffer): Message;
   encode(type: MessageName, message: object): Uint8Array;
-  /** Starts the response if necessary, and returns what to write for the parts of one message. */
+  /**
+   * Returns the buffers to write for one response message, which was encoded in `parts`. Sends the
+   * response headers first, unless they have been sent.
+   */
   frame(parts: readonly Uint8Array[]): Uint8Array[];
-  /** Writes `last`, and then the status. */
+  /** Ends the response: writes the final bytes `last`, if any, and reports success or `error`. */
   end(error: GrpcError | undefined, last?: Uint8Array): void;
 }
 
@@ -27,7 +36,10 @@ export interface Wire {
 export interface CallHost {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
-  /** The calls whose streams are open. One that is over may still hold an unsent response. */
+  /**
+   * The calls whose HTTP streams are open. This includes finished calls whose clients have not read
+   * the whole response, because those still hold memory.
+   */
   readonly calls: Set<ServerCall>;
   readonly maxBufferedBytes: number;
   /** The memory that all calls hold. */
@@ -40,9 +52,12 @@ const maxWriteBytes = 1.5 * 1024 * 1024;
 /** Roughly the memory of a stream without messages. */
 const callOverheadBytes = 8 * 1024;
 const unitsMs = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
-/** Shared, because creating an error for every call is slow. */
+/** The abort reason of all calls. It is shared because creating an error per call is slow. */
 const callEndedError = new GrpcError(Code.canceled, "context canceled");
-/** From calls that have returned. A new signal for each call took 6 % of a node's CPU time. */
+/**
+ * A pool of controllers that were never aborted, left by unary calls that returned normally.
+ * Creating a new signal for each call took 6 % of a node's CPU time.
+ */
 const spareControllers: AbortController[] = [];
 const maxSpareControllers = 1_000;
 
@@ -57,13 +72,16 @@ export class ServerCall implements UnaryCall, StreamCall {
   readonly #parts: Uint8Array[] = [];
   readonly #requests: Buffer[] = [];
   #heldBytes = 0;
-  /** The size of a stream's incomplete request. */
+  /** The bytes received so far of the current request, which are included in `#heldBytes`. */
   #inputBytes = 0;
   #mayWrite: boolean;
+  /** Whether a method that takes a single request has been invoked. */
   #hasStarted = false;
   #hasInputEnded = false;
+  /** Whether a unary method has returned its response. */
   #hasReturned = false;
   #isWritingParts = false;
+  /** Whether the call has ended, for any reason. Nothing more is read or sent. */
   #isOver = false;
   #deadline: Timer | undefined;
   #drained: Promise<void> | undefined;
@@ -117,12 +135,16 @@ export class ServerCall implements UnaryCall, StreamCall {
     this.#heldBytes += bytes;
     host.bufferedBytes += bytes;
     if (host.bufferedBytes <= host.maxBufferedBytes) return;
-    // Ending the largest calls spares the clients that read their responses.
+    // End the calls that hold the most memory, until 10 % of the limit is free. Clients that read
+    // their responses promptly hold little, so they are usually unaffected.
     for (const call of [...host.calls].sort((a, b) => b.#heldBytes - a.#heldBytes))
       if (host.bufferedBytes > 0.9 * host.maxBufferedBytes) call.#evict();
   }
 
-  /** Ends the call from outside. A unary method that has started may have written already. */
+  /**
+   * Ends the call with `error`, without waiting for its method. If a unary write has started, it
+   * may still commit, so the client receives a timeout instead, which means an unknown outcome.
+   */
   interrupt(error: unknown): void {
     const isUnknown = this.#hasStarted && this.#mayWrite && "unary" in this.method;
     this.#fail(isUnknown ? createEtcdError("TIMEOUT") : error);
@@ -191,7 +213,8 @@ export class ServerCall implements UnaryCall, StreamCall {
   #decode(bytes: Buffer): never {
     const type = this.method.requestType;
     const request = this.#wire.decode(type, bytes);
-    // JSON is larger than the message that etcd measures.
+    // etcd's limit applies to the protobuf encoding. JSON is larger, so re-encode a request that
+    // seems too large before rejecting it.
     if (bytes.length > maxWriteBytes && encodeProtobuf(type, request).length > maxWriteBytes)
       throw createEtcdError("TOO_LARGE");
     return request as never;
@@ -230,7 +253,10 @@ export class ServerCall implements UnaryCall, StreamCall {
     return this.#drained;
   }
 
-  /** A stream that the client has reset emits `close` only later. */
+  /**
+   * Returns whether the call is over, and ends it first if the client has reset the stream. This
+   * checks the stream directly, because its `close` event arrives later.
+   */
   #checkOver(): boolean {
     const { output } = this.#wire;
     if (output.destroyed || output.closed) this.#release();
@@ -247,7 +273,8 @@ export class ServerCall implements UnaryCall, StreamCall {
   #fail(cause: unknown): void {
     if (this.#isOver) return;
     const error = toGrpcError(cause);
-    // etcd's texts have no room for the cause and the remedy.
+    // Log the original error if it is unexpected, or if the client receives only etcd's fixed text
+    // for "too large" or "permission denied", which omits the cause and the remedy.
     if (error !== cause && (error.code === Code.unknown || /large|denied/.test(error.message)))
       this.#host.logger.warn(
         { method: this.method.path, error: getErrorMessage(cause) },
@@ -258,29 +285,33 @@ export class ServerCall implements UnaryCall, StreamCall {
 
   #end(error: GrpcError | undefined, last?: Uint8Array): void {
     if (this.#checkOver()) return;
-    // A status cannot follow half a message.
+    // If only some parts of the response were written, no status can follow, so reset the stream.
     if (this.#isWritingParts) this.#wire.output.destroy(error);
     else this.#wire.end(error, last);
     this.#release();
   }
 
+  /** Ends this call to free its memory. */
   #evict(): void {
     const { logger, maxBufferedBytes } = this.#host;
     const fields = { method: this.method.path, bytes: this.#heldBytes, maxBufferedBytes };
     logger.warn(fields, "Ended an etcd call that held too much memory");
     const message = `Calls hold more than maxBufferedBytes (${maxBufferedBytes}), and this is one of the largest. Set a limit, or use RangeStream.`;
     const error = new GrpcError(Code.resourceExhausted, message);
-    // A status would wait behind the responses that the client does not read.
+    // Reset the stream if it has unsent data. A status would queue behind that data, and the memory
+    // would stay in use until the client read it.
     if (this.#isOver || this.#wire.output.writableLength > 0) this.#wire.output.destroy(error);
     else this.interrupt(error);
     this.#unregister();
   }
 
+  /** Removes the call from the server's memory accounting, and ends it if it is still running. */
   #unregister(): void {
     if (this.#host.calls.delete(this)) this.#host.bufferedBytes -= this.#heldBytes;
     this.#release();
   }
 
+  /** Marks the call as over, wakes everything that waits on it, and aborts a running method. */
   #release(): void {
     if (this.#isOver) return;
     this.#isOver = true;

@@ -10,7 +10,10 @@ export interface Call {
    * result. After a unary method has returned, another call may get the same signal.
    */
   readonly signal: AbortSignal;
-  /** Counts memory that the method keeps until the call is over. A negative size releases it. */
+  /**
+   * Counts `bytes` toward the server's `maxBufferedBytes` until the call ends. A negative number
+   * releases them. Exceeding the limit may end this call or others.
+   */
   hold(bytes: number): void;
 }
 
@@ -19,8 +22,10 @@ export interface UnaryCall extends Call {
   /** @throws unless the client's role allows `access`. */
   authorize(access: Method["access"]): void;
   /**
-   * Encodes some items of the response's only list, in a turn of its own. The response must then
-   * leave the list out. `part` has only that list, which is not empty.
+   * Encodes a part of a large response in a separate turn of the event loop, so that encoding does
+   * not block it for long. The response type must have exactly one list.
+   * @param part - An object with only that list, such as `{ kvs }`, which must not be empty. The
+   *   response that the method finally returns must then omit the list.
    */
   addPart(part: object): Promise<void>;
 }
@@ -28,8 +33,8 @@ export interface UnaryCall extends Call {
 /** A call of a streaming method. */
 export interface StreamCall extends Call {
   /**
-   * Queues a response at once, so responses keep the order of the calls. Resolves when the client
-   * can take more, or the call is over. Never rejects.
+   * Queues a response synchronously, so responses keep their order even if the caller does not
+   * await. Resolves when the stream has room for more, or the call is over. Never rejects.
    */
   send(response: object): Promise<void>;
 }
@@ -47,9 +52,12 @@ interface MethodBase {
 }
 
 /**
- * A method. It may throw a `GrpcError`, or let an error of the `Backend` pass. A `stream` ends when
- * its promise settles. Its requests end when the client has sent the last one or the call is over,
- * and the client waits while the method does not read them.
+ * One method of the etcd API. The server converts the errors that it throws to gRPC statuses.
+ *
+ * - `unary` takes one request and returns one response.
+ * - `serverStream` takes one request, and sends responses until its promise settles.
+ * - `stream` also takes many requests. They end after the client's last one, or when the call is
+ *   over. While the method does not read them, the client is under back-pressure.
  */
 export type Method = MethodBase &
   (

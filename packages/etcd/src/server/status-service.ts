@@ -2,7 +2,7 @@ import type { StoreNode } from "@octopii/store";
 import { createUnimplementedError } from "./errors.js";
 import type { Method, ServiceContext } from "./service.js";
 
-/** The version of etcd whose API is served. Clients enable features by it. */
+/** The etcd version that the server reports. Clients use it to decide which features to use. */
 const version = "3.7.0";
 const corruptions = new Set(["logDiverged", "stateDamaged", "stateDiverged"]);
 const healthTimeoutMs = 5_000;

@@ -32,10 +32,10 @@ interface OpenWatch extends Watcher {
 
 /** The ID of a response that concerns no watch, or all of them. */
 const noWatchId = -1n;
-/** etcd's default request limit, with its allowance for gRPC. */
+/** With `fragment`, responses are split at this size: etcd's 1.5 MiB plus 512 KiB for gRPC. */
 const maxFragmentBytes = 2 * 1024 * 1024;
 
-/** Estimates the memory of a watch, which has its range as bytes and as text. */
+/** Estimates the memory of a watch. Its range counts twice, because the feed's index has a copy. */
 const measureWatch = ({ key, rangeEnd }: CreateRequest): number =>
   4_096 + 2 * (key.length + (rangeEnd?.length ?? 0));
 
@@ -75,7 +75,10 @@ class WatchStream {
     this.#outbox = new Outbox(call);
   }
 
-  /** The watches outlive the last request, so this settles only with an error or the call. */
+  /**
+   * Handles the stream's requests. Watches keep running after the client's last request, so the
+   * promise resolves only when the call is over. It rejects if a watch fails.
+   */
   run(requests: AsyncIterable<WatchRequest>): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#signal.throwIfAborted();
@@ -163,7 +166,10 @@ class WatchStream {
     this.#outbox.send({ revision, watchId, events }, events);
   }
 
-  /** As in etcd, there is no response while a watch is behind or starts in the future. */
+  /**
+   * Notifies the client that `watches` have received all events up to the current revision. As in
+   * etcd, it sends nothing if one of them is behind or starts at a future revision.
+   */
   #sendProgress(watchId: bigint, watches: readonly OpenWatch[]): void {
     const { revision } = this.#feed;
     const isCurrent = (watch: OpenWatch): boolean =>
@@ -171,6 +177,7 @@ class WatchStream {
     if (watches.every(isCurrent)) this.#outbox.send({ revision, watchId });
   }
 
+  /** Periodically sends progress to the watches that set `progressNotify` and had no events. */
   async #notifyIdle(): Promise<void> {
     const { scheduler, progressIntervalMs } = this.#context;
     this.#isNotifying = true;

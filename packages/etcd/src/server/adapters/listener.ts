@@ -16,18 +16,18 @@ import type { HostPort } from "@octopii/common";
 import type { Identify, Logger, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
 import type { HttpExchange } from "../gateway.js";
 
-/** The holder of a client certificate. */
+/** The identity and the expiry time in a client's certificate. */
 export interface Client {
   readonly peer: PeerIdentity;
   readonly notAfterMs: number;
 }
 
-/** An HTTP request of either version. */
+/** An HTTP/1.1 or HTTP/2 request. */
 export interface HttpRequest extends HttpExchange {
   readonly method: string;
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
-  /** Undefined in plain text. */
+  /** The authenticated client, or undefined if the server runs without TLS. */
   readonly client: Client | undefined;
   /** Undefined in HTTP/1.1. */
   readonly stream?: ServerHttp2Stream;
@@ -36,12 +36,15 @@ export interface HttpRequest extends HttpExchange {
 /** The settings of mutual TLS. */
 export interface TlsSettings {
   readonly identify: Identify;
-  /** Returns another object after a rotation. */
+  /** Must return the same object until the credentials rotate, because `===` detects a rotation. */
   getCredentials(): TlsCredentials;
 }
 
 const handshakeTimeoutMs = 10_000;
-/** node:http stops reading only for unsent responses, so it would queue any number of requests. */
+/**
+ * An HTTP/1.1 connection is closed if more requests wait on it. node:http applies back-pressure
+ * only when responses are unsent, so it would queue any number of requests behind a slow call.
+ */
 const maxPipelinedRequests = 128;
 const json = { "content-type": "application/json" };
 const windowBytes = 1024 * 1024;
@@ -51,9 +54,10 @@ const http2Options = {
   settings: { initialWindowSize: windowBytes / 4, maxConcurrentStreams: 10_000 },
 };
 /**
- * After 1,000 cancelled streams, of which it forgives 33 a second, node:http2 sends a GOAWAY with
- * an error, on which some clients drop all of their streams. A graceful GOAWAY before that keeps
- * the open streams running, and moves new ones to another connection.
+ * A session is closed gracefully when its client cancels streams too quickly. node:http2 has its
+ * own limit, a burst of 1,000 resets plus 33 per second, and then sends a GOAWAY with an error, on
+ * which some clients drop all of their streams. Closing at this lower limit keeps the open streams
+ * running, and moves new ones to another connection.
  */
 const maxResets = 500;
 const resetDecayPerMs = 0.03;
@@ -62,7 +66,7 @@ const ignore = (): void => undefined;
 const toContext = ({ certificate, privateKey, authorities }: TlsCredentials) =>
   ({ cert: certificate, key: privateKey, ca: authorities, minVersion: "TLSv1.2" }) as const;
 
-/** @throws if TLS cannot use them, for example because the key belongs to another certificate. */
+/** @throws if the credentials are unusable, for example if the key and certificate do not match. */
 export function validateCredentials(credentials: TlsCredentials): void {
   createSecureContext(toContext(credentials));
 }
@@ -80,9 +84,9 @@ export class Listener {
   readonly #sockets = new Set<Socket>();
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #clients = new WeakMap<Socket, Client | undefined>();
-  /** The connections without HTTP/2 that have no request in progress. */
+  /** The HTTP/1.1 connections with no request in progress, which `close()` can end immediately. */
   readonly #idle = new Set<Socket>();
-  /** The number of requests that wait for their turn on each connection. */
+  /** For each HTTP/1.1 connection, the number of requests queued behind the current one. */
   readonly #pipelined = new WeakMap<Socket, number>();
   readonly #logger: Logger;
   /** Applies rotated credentials. */
@@ -104,7 +108,7 @@ export class Listener {
     });
   }
 
-  /** Returns the address that it has bound. */
+  /** Starts listening, and returns the bound address. */
   async listen({ host, port }: HostPort): Promise<HostPort> {
     await once(this.#server.listen(port, host), "listening");
     this.#server.on("error", (error) => this.#logger.warn({ error }, "etcd listener failed"));
@@ -138,7 +142,7 @@ export class Listener {
       const next = getCredentials();
       if (next === current) return;
       server.setSecureContext(toContext(next));
-      // Every client must prove that it is still trusted.
+      // If the trusted authorities changed, force every client through a new handshake.
       if (next.authorities !== current.authorities) this.destroyConnections();
       current = next;
     };
@@ -148,7 +152,7 @@ export class Listener {
     };
     server.on("tlsClientError", (error: NodeJS.ErrnoException, socket) => {
       const reason = String(socket.authorizationError ?? error.code);
-      // A probe of the port is not worth a warning.
+      // TCP health checks disconnect without a handshake. Do not log a warning for each.
       if (reason === "ECONNRESET") socket.destroy();
       else refuse(socket, reason);
     });
@@ -162,7 +166,10 @@ export class Listener {
     return (socket) => server.emit("connection", socket);
   }
 
-  /** HTTP/2 starts with `PRI`, and none of the methods that are served starts with `PR`. */
+  /**
+   * Detects the HTTP version of a connection without TLS from its first two bytes. The HTTP/2
+   * preface starts with `PRI`, and no HTTP/1.1 method that this server supports starts with `PR`.
+   */
   #detectProtocol(socket: Socket): void {
     const onTimeout = () => socket.destroy();
     const onReadable = (): void => {
@@ -185,7 +192,10 @@ export class Listener {
     (isHttp2 ? this.#http2 : this.#http1).emit("connection", socket);
   }
 
-  /** A pipelined response has no socket until its turn, so it would not notice that it closes. */
+  /**
+   * Delays a pipelined request until the previous response has finished. Until then its response
+   * has no socket, so a call that started early would not notice if the connection closed.
+   */
   #queueHttp1(input: IncomingMessage, output: ServerResponse): void {
     const { socket } = input;
     const count = (change: number) =>
@@ -201,7 +211,8 @@ export class Listener {
   #serveHttp1(input: IncomingMessage, output: ServerResponse): void {
     const { method = "", url = "", headers, socket } = input;
     this.#idle.delete(socket);
-    // This precedes the listener that gives the socket to the next response.
+    // Run before node:http's own `finish` listener, which starts the next pipelined request.
+    // Otherwise the socket would be marked as idle while that request is running.
     output.prependListener("finish", () => {
       if (!this.#server.listening) socket.destroySoon();
       else if (!socket.destroyed) this.#idle.add(socket);
