@@ -26,8 +26,10 @@ export function usageError(problem: string): CliError {
 }
 
 /**
- * Runs `action` if no subcommand is given. With `isDefault`, commander would report a mistyped one
- * as an excess argument. Call it last, or the subcommands also accept excess arguments.
+ * Runs `action` if no subcommand is given, and suggests a name for a mistyped one. Commander's own
+ * `isDefault` would report the typo as an excess argument of the default subcommand.
+ *
+ * Call this after adding the subcommands, or they inherit `allowExcessArguments`.
  */
 export function setDefaultAction(group: Command, action: () => Promise<void>): void {
   group.allowExcessArguments().action(() => {

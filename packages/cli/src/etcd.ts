@@ -50,7 +50,8 @@ export async function loadEtcd(flags: EtcdFlags): Promise<EtcdSupport | null> {
     definition: defineStore({
       name: coordinationStore.name,
       include: [coordination(), keys],
-      // Otherwise a node without --etcd can count as newer code, lead, and reject every etcd write.
+      // Mark this definition as newer than the one without etcd. Otherwise a node started without
+      // --etcd could count as newer code, become the leader, and reject every etcd write.
       release: 1,
     }),
     async serve(node, logger) {

@@ -18,11 +18,15 @@ import { giveOpenFileToDirectoryOwner, isRoot } from "./ownership.js";
 
 /**
  * Replaces a file atomically, so that a reader sees either the old or the new text. Creates its
- * directory.
- * @param mode - The mode of a new file.
- * @param owner - With `previous`, a replaced file keeps its owner and mode, so that its readers
- *   keep their access. Otherwise, root gives the file to the owner of its directory, unless this
- *   is `caller`. With `Stats`, the file gets that owner and mode.
+ * directory. `owner` selects who owns the result:
+ *
+ * - `previous`: the owner and mode of the replaced file, so that its readers keep their access. If
+ *   there is no such file, this acts like `directory`.
+ * - `directory`: the owner of the directory if root runs the command, and otherwise the caller.
+ * - `caller`: the user who runs the command.
+ * - A `Stats` object: the owner and mode in it.
+ *
+ * @param mode - The file's mode, unless `owner` supplies one.
  */
 export function writeFileAtomic(
   path: string,
@@ -34,7 +38,8 @@ export function writeFileAtomic(
   const given = typeof owner === "object" ? owner : undefined;
   const old = owner === "previous" ? statReplacedFile(path) : given;
   const temporary = `${path}.new`;
-  // The owner of the directory could have put a symbolic link there.
+  // Remove anything at the temporary path and create the file exclusively. The directory's owner
+  // could have put a symbolic link there, to make root overwrite another file.
   rmSync(temporary, { force: true });
   const descriptor = openSync(temporary, "wx", mode);
   try {
@@ -47,7 +52,11 @@ export function writeFileAtomic(
   renameSync(temporary, path);
 }
 
-/** Ignores a user's link to someone else's file, with which that user could choose the mode. */
+/**
+ * Returns the owner and mode that a replacement of `path` should keep, or undefined if there is no
+ * file. Follows a symbolic link only if it belongs to root or to the target's owner. Otherwise a
+ * user could link to any file, and so choose the owner and mode of the replacement.
+ */
 export function statReplacedFile(path: string): Stats | undefined {
   const entry = lstatSync(path, { throwIfNoEntry: false });
   if (entry?.isSymbolicLink() !== true) return entry;
@@ -57,7 +66,8 @@ export function statReplacedFile(path: string): Stats | undefined {
 
 function copyOwnerAndMode(descriptor: number, { uid, gid, mode }: Stats): void {
   const own = fstatSync(descriptor);
-  // Other users may be unable to change the owner, so they try only if a reader depends on it.
+  // Root always restores the owner. For other users chown may fail, so they try it only if the
+  // previous owner or group could otherwise no longer read the file.
   const losesReader =
     (mode & 0o004) === 0 && (uid !== own.uid || (gid !== own.gid && (mode & 0o040) !== 0));
   if (isRoot() ? uid !== own.uid || gid !== own.gid : losesReader) fchownSync(descriptor, uid, gid);

@@ -29,7 +29,10 @@ export class Interruption {
     return this.#controller.signal;
   }
 
-  /** Stops listening. After a signal, the time limit still applies to the cleanup and the exit. */
+  /**
+   * Removes the signal handlers. If a signal has already arrived, the process is still killed
+   * unless it exits within `stopTimeoutMs` of that signal.
+   */
   release(): void {
     process.off("SIGINT", this.#onSignal);
     process.off("SIGTERM", this.#onSignal);
@@ -50,6 +53,6 @@ export class Interruption {
 export function killProcess(signal: NodeJS.Signals): never {
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);
-  // The first process of a container ignores its own signals.
+  // PID 1, such as the main process of a container, survives a signal to itself, so abort instead.
   process.abort();
 }

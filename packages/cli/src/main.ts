@@ -3,7 +3,10 @@ import { createReadStream, fstatSync } from "node:fs";
 import { openStdout, superviseOutput } from "./output.js";
 import { run } from "./program.js";
 
-/** `process.stdin` is empty, without an error, if it is a block device or a directory. */
+/**
+ * Returns the process's stdin. If it is a block device or a directory, `process.stdin` would appear
+ * empty, so this reads the descriptor directly to get the data or an error.
+ */
 function openStdin(): NodeJS.ReadStream {
   // See `openStdout()` for why `bigint` is needed.
   const stats = process.platform === "win32" ? null : fstatSync(0, { bigint: true });

@@ -4,7 +4,10 @@ import { Writable } from "node:stream";
 import type { Io } from "./command.js";
 
 const stdoutDescriptor = 1;
-/** How long blocked output may delay the exit after a signal. For stderr, it always applies. */
+/**
+ * How long the process waits for a blocked stdout after a stop signal, and for a blocked stderr
+ * after the command has finished.
+ */
 const exitGraceMs = 1_000;
 
 let maxBlockedMs = Number.POSITIVE_INFINITY;
@@ -15,8 +18,9 @@ let onLimit: () => void = () => undefined;
  * example on a full disk), which Node's own stream ignores.
  */
 export function openStdout(): NodeJS.WriteStream {
-  // Node.js 20 keeps the last non-bigint stat result in an array that `realpathSync` also reads. If
-  // it describes a pipe, `require` stops resolving symlinks and cannot find pnpm's packages.
+  // `bigint` avoids a bug in Node.js 20, which keeps the last non-bigint stat result in an array
+  // that `realpathSync` also reads. If that result describes a pipe, `require` stops resolving
+  // symlinks and cannot find pnpm's packages.
   if (!fstatSync(stdoutDescriptor, { bigint: true }).isFile()) return process.stdout;
   const write = (chunk: Uint8Array, _encoding: unknown, done: (error?: Error) => void): void => {
     try {
@@ -121,6 +125,7 @@ export function setNonBlocking(output: NodeJS.WriteStream): void {
     fd?: number;
     _handle?: { fd: number; setBlocking?(isBlocking: boolean): void };
   };
-  // Unless libuv could reopen the terminal, the mode is shared with other processes.
+  // Change a terminal only if libuv has reopened it under a new descriptor. Otherwise the change
+  // would also affect other processes on that terminal, such as the user's shell.
   if (!output.isTTY || handle?.fd !== fd) handle?.setBlocking?.(false);
 }

@@ -14,7 +14,10 @@ import { CliError } from "./errors.js";
 
 export const isRoot = (): boolean => process.geteuid?.() === 0;
 
-/** File times are coarse, and a file server has its own clock. */
+/**
+ * The tolerance when a file's mtime is compared with this machine's clock. File times are coarse,
+ * and a file server has its own clock.
+ */
 const clockSlackMs = 5_000;
 
 /** If root has created this open file in another user's directory, gives it to that user. */
@@ -24,9 +27,10 @@ export function giveOpenFileToDirectoryOwner(descriptor: number, path: string): 
 }
 
 /**
- * Like {@link giveOpenFileToDirectoryOwner}, for a closed file or a directory. The directory's
- * owner could have renamed another file of root to `path`, so an older one stays with root.
- * @param startedAt - A wall time before `path` was written.
+ * Like {@link giveOpenFileToDirectoryOwner}, for a closed file or a directory. It leaves a file
+ * that is older than `startedAt` unchanged, because the directory's owner could have renamed
+ * another of root's files to `path` in order to gain access to it.
+ * @param startedAt - The wall time just before `path` was written.
  */
 export function giveToDirectoryOwner(path: string, startedAt: number): void {
   if (!isRoot()) return;
@@ -40,10 +44,10 @@ export function giveToDirectoryOwner(path: string, startedAt: number): void {
 }
 
 /**
- * Keeps root from creating private files among another user's data, which would stop that user's
- * node from starting.
- * @param mayCreate - Lets root create a missing directory for itself. Otherwise such a directory
- *   counts as its closest existing parent.
+ * Throws if root runs a command on another user's directory. That user's node could not read the
+ * private files that root would create there, and would fail to start.
+ * @param mayCreate - Accepts a directory that does not exist yet. Without it, the owner of the
+ *   closest existing parent is checked.
  * @throws `OCTOPII_CLI_INVALID_INPUT`
  */
 export function validateDirectoryOwner(
@@ -59,7 +63,10 @@ export function validateDirectoryOwner(
   throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
 }
 
-/** Some mounts, such as NFS with root_squash, give root's files to another user. */
+/**
+ * Returns the user who would own a file that this process creates in `directory`. On some mounts,
+ * such as NFS with root_squash, root's files belong to another user.
+ */
 function findOwnerOfNewFiles(directory: string): number | null {
   try {
     const probe = mkdtempSync(join(directory, ".owner-"));

@@ -83,7 +83,8 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     io.stderr.write(`octopii: Failed to write to stdout: ${oneLine(writeError.message)}.\n`);
     return Math.max(code, 1);
   } catch (error) {
-    // A message may quote a stored value. Only a stack trace has several lines.
+    // Escape control characters, because a message may quote a stored value. Do it line by line, so
+    // that a stack trace keeps its line breaks.
     const lines = describeError(error).split("\n").map(escapeText);
     io.stderr.write(`octopii: ${lines.join("\n")}\n`);
     return getExitCode(error);
@@ -133,7 +134,10 @@ function createProgram(context: CommandContext): Command {
   return program;
 }
 
-/** Commander would parse `--directory --once` as a directory named "--once". */
+/**
+ * Rejects option values that start with `--`, which usually mean that the value was forgotten.
+ * Commander would parse `--directory --once` as a directory named "--once".
+ */
 function rejectOptionsAsValues(command: Command): void {
   const values = command.optsWithGlobals();
   for (const option of [...command.options, ...(command.parent?.options ?? [])]) {

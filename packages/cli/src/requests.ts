@@ -36,10 +36,17 @@ export interface ChangeOptions<Value = unknown> {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A shorter attempt would only replace the cause of the failure with a timeout. */
+/**
+ * No retry starts with less time left than this. It would only time out, and that timeout would
+ * hide the more useful error of the previous attempt.
+ */
 const minAttemptMs = 50;
 
-/** Repeats an idempotent request to chosen members, which the client sends only once. */
+/**
+ * Retries an idempotent request until `deadline`. This is for requests that the client does not
+ * retry itself, such as those to a specific member. The timeout per attempt starts at
+ * `firstAttemptMs`, and doubles after each attempt that used at least half of it.
+ */
 async function retry<Value>(
   call: (timeoutMs: number) => Promise<Value>,
   deadline: number,
@@ -52,8 +59,9 @@ async function retry<Value>(
       return await call(Math.max(1, Math.min(attemptMs, deadline - startedAt)));
     } catch (error) {
       const delayMs = state.recordFailure(error);
-      // Members time out slightly early so that their response arrives. If this attempt had all the
-      // remaining time, that time is used up.
+      // Do not retry a timeout of an attempt that had all the remaining time. A little seems to be
+      // left only because members time out early, so that their response arrives before the
+      // deadline.
       const isTimeout = isCoreError(error, "OCTOPII_TIMEOUT");
       if (delayMs === null || (isTimeout && startedAt + attemptMs >= deadline)) throw error;
       if (performance.now() + delayMs + minAttemptMs >= deadline) throw error;

@@ -33,7 +33,9 @@ export async function runGuarded(
   signal.throwIfAborted();
   let isStopping = false;
   let killTimer: NodeJS.Timeout | undefined;
-  /** Returns false if the group has no processes left. */
+  /**
+   * Signals the command's process group. Returns false if it is empty; signal 0 only tests that.
+   */
   const send = (name: NodeJS.Signals | 0): boolean => {
     isStopping ||= name !== 0 && stopSignals.includes(name);
     try {
@@ -47,7 +49,8 @@ export async function runGuarded(
     send("SIGTERM");
     killTimer = setTimeout(send, killAfterMs, "SIGKILL");
   };
-  // Ctrl-Z would suspend only this process, and the command would continue without the lock.
+  // Ignore Ctrl-Z. It would suspend only this process, so the lock would expire while the command
+  // kept running.
   const ignore = (): void => undefined;
   const watchdog = startWatchdog(killAfterMs);
   signal.addEventListener("abort", terminate);
@@ -59,7 +62,8 @@ export async function runGuarded(
     if (child.pid !== undefined) watchdog?.stdin?.write(`${child.pid}\n`);
     const [code, name] = (await once(child, "exit")) as [number | null, NodeJS.Signals];
     if (isStopping) {
-      // A shell exits on the signal immediately, while the program that it started still works.
+      // Wait for the rest of the process group. If the command is a shell, it exits on the signal
+      // immediately, while the program that it started may still be running.
       const deadline = performance.now() + killAfterMs;
       while (send(0) && performance.now() < deadline) await sleep(pollIntervalMs);
       send("SIGKILL");
@@ -85,7 +89,7 @@ function startWatchdog(killAfterMs: number): ChildProcess | undefined {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,
   });
-  // An image without a shell runs the command without a watchdog.
+  // Ignore errors: without /bin/sh, as in a minimal container, the command runs without a watchdog.
   for (const emitter of [watchdog, watchdog.stdin]) emitter?.on("error", () => undefined);
   return watchdog;
 }

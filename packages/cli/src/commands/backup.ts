@@ -69,7 +69,7 @@ async function takeBackup(file: string, call: ClusterCall): Promise<void> {
   }
 }
 
-/** Returns a noun phrase without an article. */
+/** Describes a backup for use inside a sentence: "backup of cluster NAME from TIME (…)". */
 export function describeBackup({ cluster, createdAt, index, bytes }: BackupInfo): string {
   const time = new Date(createdAt).toISOString();
   return `backup of cluster ${cluster} from ${time} (entry ${index}, ${formatSize(bytes)})`;

@@ -120,7 +120,7 @@ async function init(options: IssueOptions & { readonly cluster: string }, io: Io
   const authority = await withUsageErrors(() =>
     createAuthority({ cluster, ...toValidity(options) }),
   );
-  // No service needs this key, so it stays with the caller.
+  // If root runs this command, root keeps the authority's key, because no node needs to read it.
   writeNew(paths, authority, "caller");
   printPaths(options, io, paths);
 }
@@ -148,7 +148,7 @@ async function issue(
   printPaths(options, io, paths);
 }
 
-/** Fills one directory that identical replicas can share. */
+/** Issues the certificates of nodes 1 to `nodes` into one directory, which all of them can use. */
 async function issueForNodes(
   options: IssueOptions & { readonly nodes: number; readonly out: string },
   io: Io,
@@ -169,7 +169,10 @@ async function issueForNodes(
   copyAuthority(authority, out);
 }
 
-/** Completes a directory for the option `certificates`. An existing file may list several. */
+/**
+ * Copies authority.pem to `out`, so that the directory can be used as the option `certificates`. An
+ * existing file is kept, because it may list several authorities.
+ */
 function copyAuthority({ certificate }: IssuedCertificate, out: string): void {
   const copy = join(out, "authority.pem");
   if (!existsSync(copy)) writeFileAtomic(copy, certificate, 0o644, "directory");
@@ -230,8 +233,8 @@ function issueCertificate(
 }
 
 /**
- * A certificate from an untrusted authority would replace a working one and be rejected at the next
- * start.
+ * Throws unless the file `authorities` lists the signing authority. Otherwise a rotation would
+ * replace a working certificate with one that the node rejects at its next start.
  */
 function assertTrusted({ certificate }: IssuedCertificate, authorities: string): void {
   const { fingerprint } = readCertificate(certificate);
@@ -274,7 +277,7 @@ function describe(file: string, info: CertificateInfo): string {
   return `${file}: ${subject} of cluster ${String(cluster)}, ${period}. ${checkValidity(info).message}\n  SHA-256 ${fingerprint}\n  Serial number ${info.serialNumber}`;
 }
 
-/** A PEM file may hold several certificates, for example while a cluster changes its authority. */
+/** Reads all certificates in a PEM file. It has several while a cluster changes its authority. */
 function readAll(path: string): CertificateInfo[] {
   const blocks = findPemCertificates(readText(path));
   if (blocks.length > 0) return blocks.map((block) => readCertificate(block));

@@ -30,7 +30,7 @@ Examples:
   octopii dashboard --dev
   octopii dashboard --config client.json --http 7800`;
 
-/** A member that does not respond to two attempts within this time each is shown as down. */
+/** The timeout of one status request. A member is shown as down after two failed attempts. */
 const statusTimeoutMs = 1_000;
 
 export function addDashboardCommand(program: Command, { io }: CommandContext): void {
@@ -70,7 +70,10 @@ async function serve(config: ClientConfig, address: string | undefined, io: Io):
   }
 }
 
-/** An outage does not end the command, because the cluster page helps to diagnose it. */
+/**
+ * Returns a sentence that says whether the dashboard can change data. If the cluster is down, it
+ * says so instead of throwing, because the dashboard helps to diagnose an outage.
+ */
 async function describeAccess(admin: AdminClient, signal: AbortSignal): Promise<string> {
   try {
     return (await admin.mayEdit({ signal }))
@@ -82,7 +85,10 @@ async function describeAccess(admin: AdminClient, signal: AbortSignal): Promise<
   }
 }
 
-/** Remembers the id at each address, so that members stay listed while all are down. */
+/**
+ * Returns a function that queries the status of all members. It remembers the node ID at each
+ * address, so that members stay listed when no node is up to report the membership.
+ */
 function createPoll(client: Client, addresses: readonly string[]): () => Promise<MemberReport[]> {
   const ids = new Map<string | null, number>();
   return async () => {

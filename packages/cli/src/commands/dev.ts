@@ -54,7 +54,7 @@ interface DevOptions {
   readonly app?: string;
   readonly port?: number | "auto";
   readonly fresh?: boolean;
-  /** True for the default port. */
+  /** The etcd port of node 1, or true if `--etcd` was given without a port. */
   readonly etcd?: number | true;
   readonly etcdInsecure?: true;
   readonly http?: string;
@@ -298,7 +298,10 @@ class Stopper {
   #requestedAt = 0;
   readonly requested: Promise<void>;
   readonly #parent = process.ppid;
-  /** npm signals only the shell that runs its script, so the exit of that shell is a request. */
+  /**
+   * Requests a stop if `npm run` started this command and the parent process has exited. npm sends
+   * its signals only to the shell that runs the script, so they may never reach this process.
+   */
   readonly #parentWatch = setInterval(() => {
     const isOrphan =
       process.env.npm_lifecycle_script?.startsWith("octopii dev") && process.ppid !== this.#parent;
@@ -338,7 +341,8 @@ class Stopper {
 
 /** Prints the application's address, and a command line that lists its tables. */
 function printAppHint({ appUrl, directory }: DevCluster, view: View, { env }: Io): void {
-  // A project's own commands are on the PATH only inside its scripts.
+  // Under a package manager, suggest npx: a locally installed `octopii` is on the PATH of package
+  // scripts, but not on that of the user's shell.
   const command = env.OCTOPII_COMMAND ?? (env.npm_execpath ? "npx octopii" : "octopii");
   const { config } = createLayout(directory).client;
   const isDefault = config === resolve(env.OCTOPII_CLIENT_CONFIG ?? defaultClientConfigPath);
@@ -347,7 +351,7 @@ function printAppHint({ appUrl, directory }: DevCluster, view: View, { env }: Io
   view.print([` To see its data, run: ${command} data${option}`]);
 }
 
-/** Prints a line of a node's log, which may contain stored values. */
+/** Prints a line of a node's log. Removes control characters, which stored values may contain. */
 function printNodeOutput(view: View, id: number, line: string): void {
   const text = stripVTControlCharacters(line).replace(/\p{Cc}/gu, " ");
   view.print([`${view.paint("quiet", `[node ${id}]`)} ${text}`]);
@@ -368,7 +372,7 @@ const toEtcdArguments = (firstPort: number | true, id: number, isInsecure = fals
   ...(isInsecure ? ["--etcd-insecure"] : []),
 ];
 
-/** Prints a command that reaches the nodes. */
+/** Prints an etcdctl command line with the endpoints and certificates of this cluster. */
 function printEtcdHint(
   cluster: DevCluster,
   firstPort: number | true,

@@ -142,7 +142,10 @@ async function list(type: string | undefined, filter: ListOptions, call: AdminCa
   printList(call, found, columns, filter.limit);
 }
 
-/** Replaces each job type with the IDs of its current dead letters. */
+/**
+ * Expands the arguments of `jobs retry` to job IDs. The name of a job type stands for all of its
+ * failed jobs (dead letters). Any other argument is taken as an ID.
+ */
 async function listDeadLetters(args: string[], call: AdminCall): Promise<string[]> {
   const { jobs } = call.client;
   const types = await read(call, (options) => jobs.status(options));

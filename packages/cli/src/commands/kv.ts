@@ -126,7 +126,8 @@ async function put(
 ): Promise<void> {
   const { client, timeoutMs, json, io } = call;
   const { ttl } = options;
-  // An unused lease expires, so a grant with an unknown outcome is as harmless as a read.
+  // The TTL is implemented with a lease. Its grant uses `runQuery`, which does not report unknown
+  // outcomes, because a lease that was granted unnoticed has no keys and simply expires.
   const lease =
     ttl &&
     (await runQuery((ms) => client.commands.leaseGrant(ttl * 1_000, { timeoutMs: ms }), {
@@ -144,7 +145,8 @@ async function put(
     throw new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause });
   });
   if (revision === null) {
-    // A script that polls with a long TTL would otherwise pile up leases.
+    // The condition failed, so revoke the unused lease. Otherwise a script that retries with a long
+    // TTL would accumulate leases.
     if (lease)
       await client.commands
         .leaseRevoke(lease, { timeoutMs: timeoutMs ?? defaultTimeoutMs })
@@ -255,7 +257,8 @@ async function watchKeys(
   const interruption = new Interruption("Interrupted.");
   const { signal } = interruption;
   try {
-    // A watch retries forever, so a read first reports an unreachable cluster.
+    // Read the current revision even if `--after-revision` is given. The read fails if the cluster
+    // is unreachable, whereas the watch would retry silently forever.
     const { revision } = await runQuery(
       (ms) => kv.range({ lt: "", limit: 1 }, { timeoutMs: ms, signal }),
       { timeoutMs },

@@ -32,7 +32,7 @@ Exit codes: that of the command, or 128 plus the signal that ended it; 1 the
 lock was not acquired or may be lost; 2 invalid input; 126 the command cannot
 run; 127 it was not found.`;
 
-/** How long the cluster may take to respond before a warning, or to confirm a release. */
+/** The time until an unresponsive cluster causes a warning. Also limits the wait for a release. */
 const maxWaitMs = 5_000;
 
 interface LockOptions {
@@ -71,7 +71,8 @@ async function runLocked(
     const { token, signal, assertHeld } = await acquire(coordinator, name, ttl * 1_000, call);
     const env = { ...io.env, OCTOPII_FENCING_TOKEN: String(token) };
     const code = await runGuarded(words, { env, signal, killAfterMs: killAfter * 1_000 });
-    // If this process was paused, the signal may not have aborted yet.
+    // Check the lock directly. If this process was suspended, the lock may have expired although
+    // `signal` has not aborted yet.
     assertHeld();
     return code;
   } catch (cause) {
@@ -83,7 +84,8 @@ async function runLocked(
     io.stderr.write(`octopii: Cannot run ${JSON.stringify(words[0])}: ${getErrorMessage(cause)}\n`);
     return getErrorCode(cause) === "ENOENT" ? 127 : 126;
   } finally {
-    // The release retries for the whole TTL. Closing the client ends that, and the lock expires.
+    // Limit the wait, because the release would retry for the whole TTL if the cluster is down. The
+    // caller then closes the client, which stops the retries, and the lock expires by itself.
     await Promise.race([coordinator.close(), sleep(maxWaitMs, undefined, { ref: false })]);
   }
 }
@@ -95,7 +97,8 @@ async function acquire(
   { client, timeoutMs, io }: StoreCall,
 ): Promise<Lock> {
   const interruption = new Interruption("Interrupted. The command was not started.");
-  // lock() retries silently, so an unreachable cluster would look like another holder.
+  // lock() retries silently, so the user cannot tell an unreachable cluster from a lock that is
+  // taken. Read an arbitrary key in parallel, and print a warning if that fails.
   const probe = new AbortController();
   client.queries.kvGet("-", { timeoutMs: maxWaitMs, signal: probe.signal }).catch((error) => {
     if (probe.signal.aborted) return;

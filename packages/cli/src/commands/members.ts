@@ -52,18 +52,23 @@ const isVoter = ({ members }: NodeStatus, id: number): boolean =>
 
 const pollIntervalMs = 100;
 
-/** Returns a `resume` that sends no change, but waits until the leader shows the lost one. */
+/**
+ * Creates a `resume` that does not repeat the change. It polls the leader until member `id`
+ * satisfies `isChanged`, which shows that the request was applied although its response was lost.
+ */
 const awaitMember =
   (id: number, isChanged: (member: MemberStatus) => boolean): MembershipChange["resume"] =>
   async ({ client, config }, { timeoutMs }) => {
-    // A longer timeout is meant for catching up, which the lost connection has cancelled.
+    // Wait at most the default timeout. A longer `--timeout` gives a learner time to catch up, but
+    // the leader stopped waiting for that when the connection broke.
     const deadline = performance.now() + Math.min(timeoutMs, defaultTimeoutMs) - pollIntervalMs;
     let barrierIndex: number | undefined;
     do {
       const status = await fetchLeaderStatus(client, config, deadline - performance.now());
       const member = status.members.find((one) => one.id === id);
       if (status.id === status.leaderId && member !== undefined && isChanged(member)) {
-        // A demoted node is needed until a quorum has stored the entry that follows the change.
+        // Also wait until the leader's current last entry commits. The operator may stop a demoted
+        // node next, but the cluster needs it until a quorum has stored the entry after the change.
         barrierIndex ??= status.lastIndex;
         if (status.commitIndex >= barrierIndex) return;
       }
@@ -109,10 +114,12 @@ const replace = (oldId: number, id: number, address: string): MembershipChange =
   resume: ({ client, config }, options) =>
     client.replaceMember(oldId, id, address, options).catch(async (error: unknown) => {
       if (!isCoreError(error, "OCTOPII_CORE_CHANGE_REJECTED")) throw error;
-      // Without a status, the rejection is the more useful error.
+      // The retry is also rejected if the first attempt succeeded, so check the membership. If the
+      // status is unavailable, report the rejection.
       const status = await fetchLeaderStatus(client, config, options.timeoutMs).catch(() => null);
       if (status === null || !isVoter(status, id)) throw error;
-      // The earlier attempt was applied. The removal waits until a quorum has confirmed it.
+      // The first attempt was applied. Removing the old node again changes nothing, but waits until
+      // a quorum has confirmed the change.
       await client.remove(oldId, options);
     }),
   waitsForCatchUp: true,

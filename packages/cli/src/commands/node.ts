@@ -189,7 +189,10 @@ function listHttpHosts(address: string | null, names = ""): string[] {
   return [...(own.includes(":") ? [] : [own]), ...names.split(/[\s,]+/)].filter(Boolean);
 }
 
-/** Commander would set a flag whenever its variable exists, even with the value `false`. */
+/**
+ * Reads an environment variable that is `true` or `false`. Commander's `.env()` cannot do this,
+ * because it sets a flag whenever the variable exists, even with the value `false`.
+ */
 function readBoolean(io: Io, variable: string): boolean {
   const text = io.env[variable]?.trim() || "false";
   if (text === "true" || text === "false") return text === "true";
@@ -212,7 +215,7 @@ async function startUnlessStopping(
   shutdown: ShutdownListener,
 ): Promise<void> {
   try {
-    // On a hung disk, `start()` never settles.
+    // Also return on a stop request, because `start()` never settles if the disk hangs.
     await Promise.race([node.start(), shutdown.stopped]);
   } catch (error) {
     if (!shutdown.isStopping) throw error;
@@ -272,7 +275,10 @@ class ShutdownListener {
     if (!this.#supervised) this.#onSignal(signal);
   };
 
-  /** Log rotation and renewal hooks send SIGHUP, but the node has nothing to reopen. */
+  /**
+   * Ignores SIGHUP, which would otherwise end the process. Log rotation and certificate renewal
+   * hooks send it, but the node logs to stderr and reloads its certificates by itself.
+   */
   readonly #onHangup = (): void => undefined;
 
   readonly #onDisconnect = (): void => this.end({ by: "request" });

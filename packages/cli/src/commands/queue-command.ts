@@ -1,4 +1,4 @@
-// What `octopii jobs` and `octopii timers` share.
+// The subcommands and output formats that `octopii jobs` and `octopii timers` share.
 import type { AdminClient, CallOptions } from "@octopii/store";
 import type { Command, Option } from "commander";
 import { integerParser } from "../argument-parsers.js";
@@ -18,13 +18,13 @@ interface Subcommand {
 
 /** A subcommand that applies one change to each of its arguments. */
 export interface Change extends Subcommand {
-  /** Such as `retried`. */
+  /** The past participle for messages, such as `retried`. Also the field name in JSON output. */
   readonly verb: string;
-  /** Follows an argument for which `apply` returned false, such as `does not exist`. */
+  /** Why `apply` may return false. Completes "because it …", as in `is not a failed job`. */
   readonly refusal?: string;
   /** Returns the targets that the arguments stand for. Default: the arguments themselves. */
   readonly expand?: (args: string[], call: AdminCall) => Promise<string[]>;
-  /** Returns a sentence about a target for which `apply` returned false. */
+  /** Returns a further sentence for that error message, such as the target's actual state. */
   readonly explain?: (target: string, call: AdminCall) => Promise<string>;
   apply(client: AdminClient, argument: string, options: CallOptions): Promise<unknown>;
 }
@@ -144,7 +144,7 @@ export function printList<T extends object>(
     io.stderr.write(`octopii: Only the first ${limit} are shown. Raise --limit for more.\n`);
 }
 
-/** Prints one field on each line. A name that ends in `At` is a time. */
+/** Prints a job or a timer, one field per line. Fields named `…At` are formatted as times. */
 export function printFields({ json, io }: AdminCall, item: object): void {
   if (json) return void io.stdout.write(toJsonLine(item));
   const { error, ...fields } = item as { error?: object };

@@ -107,15 +107,16 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
     line.printLine(`Listening on ${address} and ${action}. Press Ctrl-C to stop.`);
     if (json) io.stdout.write(`${JSON.stringify({ event: "listening", address })}\n`);
     await over;
-    // The last sender still has to receive its acknowledgement, and then disconnects.
+    // Wait briefly for the senders to disconnect, so that the last one gets its acknowledgement.
     if (ended >= count)
       await Promise.race([
         Promise.all(connections),
         pause(disconnectTimeoutMs, null, { ref: false }),
       ]);
-    // Incomplete output must not exit with 0.
+    // With `--stdout`, an interruption leaves the output incomplete, so it must not exit with 0.
     else if (stdout) interruption.signal.throwIfAborted();
-    // The sender's invalid input is a failure here.
+    // Wrap the error to exit with 1. Code 2 would blame this command's input for a sender's
+    // mistake.
     if (pipeError !== null) throw new CliError("OCTOPII_CLI_FAILED", describeError(pipeError));
   } finally {
     interruption.release();

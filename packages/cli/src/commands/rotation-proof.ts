@@ -6,12 +6,14 @@ import { CliError } from "../errors.js";
 import { statReplacedFile } from "../files.js";
 
 /**
- * Keeps root from signing an identity that another user has planted. A user who can read the new
- * key must already hold the key of a genuine certificate with the same identity.
- * @param certificate - The text from which the identity is taken.
- * @param authority - The certificate of the authority that will sign.
- * @returns The owner and mode for the new key. They come from the file that was checked, because
- *   its path may lead elsewhere by the time it is replaced.
+ * Checks that root can safely rotate a certificate. A rotation copies the identity from the old
+ * certificate, so a user who can write that file could forge one, such as an admin's, and have root
+ * sign it. Unless only root can access the key, the old certificate must therefore match the old
+ * key and be signed by a trusted authority.
+ * @param certificate - The old certificate, as PEM.
+ * @param authority - The certificate of the authority that will sign, as PEM.
+ * @returns The owner and mode for the new key. They come from the open file that was checked,
+ *   because a user could replace the file at that path afterwards.
  * @throws `OCTOPII_CLI_INVALID_INPUT`
  */
 export function validateKeyHolder(
@@ -33,7 +35,8 @@ export function validateKeyHolder(
     throw refuse(`${paths.privateKey} is not the key of ${paths.certificate}`);
   const signer = new X509Certificate(authority);
   if (old.verify(signer.publicKey)) return key.stats;
-  // While a cluster changes its authority, only this file names the previous one.
+  // The cluster may be changing its authority. Accept the previous one if the `authorities` file
+  // lists both, and only root can write that file.
   const { text, stats } = readWithStats(paths.authorities);
   const listed = findPemCertificates(text).map((block) => new X509Certificate(block));
   if (
@@ -51,7 +54,8 @@ export function validateKeyHolder(
 
 function isKeyOf(certificate: X509Certificate, key: string): boolean {
   try {
-    // A key file states its public half, which anyone can copy, so only a signature is proof.
+    // Sign and verify instead of comparing public keys. A private key file contains its public key
+    // as a separate field, which a forger could copy from the certificate.
     const challenge = certificate.raw;
     const signature = sign(null, challenge, createPrivateKey(key));
     return verify(null, challenge, certificate.publicKey, signature);

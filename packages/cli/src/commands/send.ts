@@ -118,8 +118,8 @@ async function send(
 }
 
 /**
- * Whether the error affects only the current file. An invalid name of the only file is invalid
- * input instead.
+ * Whether to skip the current file and continue. If there is only one file, an invalid name is
+ * thrown instead, so that the command exits with code 2.
  */
 function isPerFileError(code: string, fileCount: number): boolean {
   return (

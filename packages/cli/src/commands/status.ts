@@ -79,7 +79,8 @@ interface NodeResponse {
 }
 
 async function queryAllNodes(config: ClientConfig): Promise<NodeResponse[]> {
-  // There is no other member to fail over to, so a slow handshake may span both attempts.
+  // The connect timeout exists to fail over to another member, but each query here is for one
+  // specific node. Raise it, so that a slow handshake can use the time of both attempts.
   const connectTimeoutMs = Math.max(config.connectTimeoutMs ?? 0, 2 * responseTimeoutMs);
   const client = connect({ ...config, connectTimeoutMs });
   try {
@@ -89,7 +90,9 @@ async function queryAllNodes(config: ClientConfig): Promise<NodeResponse[]> {
   }
 }
 
-/** Returns a row for each address, and for each member that has another one. */
+/**
+ * Queries the nodes at `addresses`, then any other members that they report. Returns a row each.
+ */
 export async function pollNodes(
   client: Client,
   addresses: readonly string[],

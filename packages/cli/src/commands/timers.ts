@@ -34,7 +34,7 @@ Changes need the role read-write.
 Exit codes: 0 success; 1 no such timer, no quorum, or unknown outcome; 2 invalid
 input.`;
 
-/** The store counts no further. */
+/** The store stops counting a command's timers at this number, so it is shown as "10000+". */
 const maxCountedTimers = 10_000;
 
 const changes: readonly Change[] = [

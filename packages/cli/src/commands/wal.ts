@@ -74,7 +74,8 @@ export function addWalCommand(program: Command, context: CommandContext): void {
         try {
           context.exitCode = await action({ directory, json: wal.opts().json === true, io });
         } catch (error) {
-          // Corruption is a finding here, so the exit code is 1 rather than 2 (invalid input).
+          // A corrupt log normally gives exit code 2 (invalid input). These commands exist to find
+          // corruption, so they report it with 1.
           if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
           io.stderr.write(`octopii: ${describeError(error)}\n`);
           context.exitCode = 1;

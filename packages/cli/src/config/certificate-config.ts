@@ -51,9 +51,10 @@ export function readCredentials(file: ConfigFile): {
 export function readCertificatesOption(file: ConfigFile): string | CertificateFiles {
   if (file.get("certificates") !== undefined) return readDirectoryField(file) || ".";
   const paths = findCertificateFiles(file);
-  // Reports unreadable files together with the other problems.
+  // Read each file only to record a problem if it is unreadable. The node loads the files itself.
   for (const name of fileFields) file.fileText(name, paths[name]);
-  // An invalid path has been recorded, and the node must not report it again.
+  // An invalid path is "" and is already in `file.problems`. Substitute a placeholder, so that the
+  // validation of the node's options does not report it a second time.
   return mapFields((name) => paths[name] || name);
 }
 

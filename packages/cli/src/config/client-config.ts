@@ -34,7 +34,7 @@ export interface ClientConfig extends TransportConfig {
   readonly cluster: string;
   readonly addresses: readonly string[];
   readonly credentials: TlsCredentials;
-  /** The files of `credentials`, to reload them from. */
+  /** The paths from which `credentials` were read. The client reloads them when they change. */
   readonly certificates?: CertificateFiles;
   /**
    * How long to wait for one member before trying the next. Default: the client's default, which
@@ -48,7 +48,7 @@ export interface ClientConfig extends TransportConfig {
 /** Where `octopii dev` writes the client configuration for its cluster. */
 export const defaultClientConfigPath = ".octopii/dev/client.json";
 
-/** Where `startNode` listens if nothing describes a cluster. */
+/** The address of a development node, which `startNode` runs if no cluster is configured. */
 const devAddress = "127.0.0.1:7001";
 
 /** Adds the options that select a cluster, which {@link loadClientConfig} reads. */
@@ -117,8 +117,8 @@ function findFiles(directory: string): CertificateFiles {
 }
 
 /**
- * A connection that receives nothing for this long is closed. It outlasts a pause of 3 s on either
- * side, because closing it makes the outcome of a pending admin operation unknown.
+ * A connection that receives nothing for this long is closed. The value tolerates a 3 s pause of
+ * the client or the node, because closing makes the outcome of a pending admin operation unknown.
  */
 const idleTimeoutMs = 5_000;
 
@@ -167,7 +167,11 @@ export function readClientConfig(path: string): ClientConfig {
   return { cluster, addresses, ...identity, connectTimeoutMs, ...transport } as ClientConfig;
 }
 
-/** Opens a client's configuration. The user did not name the default file, so errors explain it. */
+/**
+ * Opens a client's configuration. If the default file is unreadable, the error explains how to
+ * create it, because the user never typed that path.
+ * @param extraAdvice - Appended to that explanation.
+ */
 export function openClientConfig(
   path: string,
   known: readonly string[],

@@ -20,8 +20,8 @@ export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...paths
 );
 
 /**
- * Reads the configuration of `octopii node` from a file, and what that omits from the environment.
- * Changes nothing on disk.
+ * Reads the configuration of `octopii node` from a file. Options that the file omits come from the
+ * `OCTOPII_*` variables. Changes nothing on disk.
  * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
 export function readNodeConfig(path: string | undefined): NodeOptions {
@@ -61,8 +61,8 @@ function resolveDirectory(base: string, backup: unknown): unknown {
 }
 
 /**
- * Returns the problems that `createNode` finds in options that have no `reported` problem yet. The
- * node is never started, so this has no side effects.
+ * Validates the options by creating a node that is never started, which has no side effects.
+ * Returns the problems, except for options that already have one in `reported`.
  */
 function validateInCore(options: NodeOptions, reported: readonly string[]): string[] {
   try {

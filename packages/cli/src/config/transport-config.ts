@@ -10,7 +10,10 @@ export interface TransportConfig {
   readonly transportOptions?: TransportOptions;
 }
 
-/** Lets a transport validate its other options. It parses credentials only on first use. */
+/**
+ * Dummy credentials for a transport that is created only to validate `transportOptions`. They need
+ * not be valid, because a transport parses its credentials on first use.
+ */
 const placeholders: TlsTransportOptions = {
   credentials: { certificate: "-", privateKey: "-", authorities: "-" },
   identify: () => ({ accepted: false, reason: "not in use" }),

@@ -5,7 +5,7 @@ import { describeRejection } from "../data/edit-row.js";
 import { fromJson, parseKey, parseValue, showValue, toJson } from "../data/json.js";
 import { readRows } from "./read-rows.js";
 
-/** Gives each method a signal, which aborts when the browser closes the request. */
+/** The server side of an API: each method also takes a signal that aborts with the HTTP request. */
 type Served<Api extends Record<keyof Api, (input: never) => unknown>> = {
   readonly [Name in keyof Api]: (
     input: Parameters<Api[Name]>[0],
@@ -15,7 +15,7 @@ type Served<Api extends Record<keyof Api, (input: never) => unknown>> = {
 
 const limit = 50;
 
-/** Creates the requests that any certificate may make. */
+/** Creates the handlers of the dashboard's read requests, which every role may use. */
 export function createReads(admin: AdminClient): Served<DataReads> {
   return {
     async describe(_, signal) {
@@ -47,7 +47,10 @@ export function createReads(admin: AdminClient): Served<DataReads> {
   };
 }
 
-/** Creates the requests that need the admin role. Closing the browser does not abort them. */
+/**
+ * Creates the handlers of the dashboard's write requests, which need the admin role. They take no
+ * signal, so a write continues if the browser disconnects.
+ */
 export function createWrites(admin: AdminClient): DataWrites {
   return {
     edit: (input) => editRow(admin, input),
@@ -67,7 +70,8 @@ async function editRow(
   const value = text === undefined ? undefined : parseValue(text);
   const expected = { value: previous && fromJson(previous.value) };
   if (previous === undefined) await validateNewKey(admin, table, key);
-  // Without it, the table's TTL would start again. The expiry that the page shows may be old.
+  // Keep the row's expiry, because a write without `expiresAt` restarts the table's TTL. Read it
+  // from the store, since it may have changed after the page was loaded.
   const expiresAt = previous && ((await admin.get(table, key))?.expiresAt ?? Infinity);
   await admin.edit([{ table, key, value, expected, expiresAt }]).catch((error: unknown) => {
     if (!isStoreRejection(error)) throw error;
@@ -81,7 +85,10 @@ async function editRow(
   });
 }
 
-/** No schema checks keys, and the application would not find the row 42 under the key "42". */
+/**
+ * Rejects a new key whose type differs from that of the table's first key. Schemas check only
+ * values, and an application that looks up the number 42 would not find a row stored under "42".
+ */
 async function validateNewKey(admin: AdminClient, table: string, key: Key): Promise<void> {
   const [sample] = (await admin.scan({ table, limit: 1 })).rows;
   const getType = (one: Key) => (Array.isArray(one) ? `[${typeof one[0]}]` : typeof one);
@@ -91,7 +98,10 @@ async function validateNewKey(admin: AdminClient, table: string, key: Key): Prom
   );
 }
 
-/** Lists the dead letters first, so that a job that fails again is not retried twice. */
+/**
+ * Retries all failed jobs of a type. It lists them all before it retries any, so that a job that
+ * fails again meanwhile is not retried twice.
+ */
 async function retryJobs({ jobs }: AdminClient, name: string): Promise<void> {
   const ids = await readPages(Infinity, async (limit, cursor) => {
     const page = await jobs.list({ name, state: "failed", limit, cursor });
@@ -119,13 +129,17 @@ function toJobJson(job: Job): Job {
   return { ...job, input, progress, result };
 }
 
-/** Joins a page of the claims of @octopii/coordination with their locks' holders and leases. */
+/**
+ * Lists one page of the holders and waiters of locks. @octopii/coordination stores a claim for
+ * each, which this function joins with the tables of holders and leases.
+ */
 async function listClaims(admin: AdminClient, cursor: string | undefined, signal: AbortSignal) {
   const page = await admin.scan({ table: "lockClaims", cursor, limit }, { signal });
   const keys = page.rows.map(({ key }) => key as [lockName: string, position: number]);
   if (keys.length === 0) return { claims: [], cursor: undefined };
   const names = { gte: keys[0]?.slice(0, 1), lte: keys.at(-1)?.slice(0, 1) };
-  // Leases have no index by claim. Those of a larger store's older claims are left out.
+  // Leases cannot be looked up by claim, so read the newest 1,000. A claim with an older lease is
+  // shown without it.
   const [holders, leases] = await Promise.all([
     admin.scan({ table: "lockHolders", ...names }, { signal }),
     admin.scan({ table: "leases", reverse: true, limit: 1_000 }, { signal }),

@@ -22,14 +22,17 @@ export async function readRows(
   return { rows, cursor: page.cursor };
 }
 
-/** Converts what the user typed to bounds. A stored row shows which types the text stands for. */
+/**
+ * Converts the user's search terms to the bounds of a scan. A term such as `42` could be a number
+ * or a string, so each is parsed as the type that the same key or field has in a sample row.
+ */
 async function parseTerms(
   admin: AdminClient,
   { table, index, terms, operator }: RowQuery,
   signal: AbortSignal,
 ): Promise<Partial<RowSelection>> {
   if (terms.length === 0) return {};
-  // Missing fields sort first, so the last row is the better sample.
+  // Take the last row as the sample, because rows that lack an indexed field sort first.
   const [sample] = (await admin.scan({ table, index, reverse: true, limit: 1 }, { signal })).rows;
   if (index === undefined) {
     const key = parseKeyLike(terms[0] as string, sample);

@@ -77,7 +77,7 @@ function findOriginError({ headers, method }: IncomingMessage, isPage: boolean):
   // Any port is allowed, because a tunnel may change it.
   if (!/^(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/.test(host))
     return "Host header rejected. Use 127.0.0.1 or localhost.";
-  // A link on another site may open the page, which that site can neither read nor frame.
+  // Allow links from other sites to the page itself. Such a site can neither read nor frame it.
   if (isPage && method === "GET") return null;
   const isOwn = origin === `http://${host}` || (origin === undefined && method === "GET");
   return isOwn && ["same-origin", "none"].includes(site) ? null : "Cross-origin request rejected.";
@@ -102,7 +102,8 @@ function createApi(admin: AdminClient) {
       const input = await readJson(request);
       const method = reads.get(name) ?? writes.get(name);
       if (method === undefined) return reply(response, 404, "Not found");
-      // The nodes would let the role read-write control jobs and timers.
+      // The dashboard is read-only for all but admins. Enforce that here, because the nodes also
+      // allow the read-write role to change jobs and timers.
       if (writes.has(name) && !(await admin.mayEdit({ signal })))
         return reply(response, 403, "Changes need a certificate with the admin role.");
       const body = JSON.stringify((await method(input, signal)) ?? null);

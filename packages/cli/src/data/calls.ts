@@ -4,10 +4,10 @@ import { CliError } from "../errors.js";
 import { runQuery } from "../requests.js";
 import { suggest } from "../suggest.js";
 
-/** A command that needs a cluster. */
+/** The client and options of a command that needs a running cluster. */
 export type AdminCall = ClusterCall<AdminClient>;
 
-/** A command that reads a cluster or a backup. */
+/** The reader and options of a command that works on either a cluster or a backup. */
 export type ReadCall = Omit<ClusterCall<DataReader>, "config">;
 
 export function describeStore(call: ReadCall): Promise<StoreDescription> {

@@ -36,7 +36,10 @@ export async function setRow(
   await editRow(options.merge ? await mergeEdit(edit, call) : edit, call);
 }
 
-/** Keeps the row's other fields and its expiry. The edit fails if the value changes meanwhile. */
+/**
+ * Implements `--merge`: returns an edit that keeps the row's other fields and, without `--ttl`, its
+ * expiry. The edit is conditional on the value read here, so it cannot undo a concurrent write.
+ */
 async function mergeEdit(edit: RowEdit, call: AdminCall): Promise<RowEdit> {
   const { value, expiresAt = Infinity } = await requireRow(edit.table, edit.key, call);
   if (!isPlainObject(value) || !isPlainObject(edit.value))
@@ -55,7 +58,7 @@ export async function deleteRow(
   call: AdminCall,
 ): Promise<void> {
   const expected = toCondition(options);
-  // The store would accept the deletion of a mistyped key.
+  // Deleting a missing row succeeds in the store, so check first in order to report a mistyped key.
   await requireRow(table, key, call);
   await editRow({ table, key, expected }, call);
 }

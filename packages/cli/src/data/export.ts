@@ -38,7 +38,8 @@ export async function exportCluster(
   validateExport(file, tables, store);
   await runExport(file, call, async (run) => {
     const { progress, signal } = run;
-    // The certificate of a development node is not allowed to take a backup either.
+    // A backup gives a consistent view, but only an admin certificate may take one. All others,
+    // including that of a development node, scan the live tables instead.
     if (readCertificate(config.credentials.certificate).role !== "admin")
       return writeRows(scanUnchanged(store, tables, call), store.revision, run);
     const directory = mkdtempSync(join(tmpdir(), "octopii-export-"));
@@ -53,7 +54,8 @@ export async function exportCluster(
       }
       const backup = await openBackup(path);
       const saved = await backup.describe({ signal });
-      // A backup lacks the empty tables, and does not mark the system tables of modules.
+      // Export the tables that the backup has, which excludes empty ones. Prefer the live store's
+      // description of each, because a backup does not mark the system tables of modules.
       const known = saved.tables.map(
         (one) => store.tables.find(({ name }) => name === one.name) ?? one,
       );
@@ -96,7 +98,10 @@ const selectTables = (
     .filter(({ name, isSystem }) => (names.length === 0 ? !isSystem : names.includes(name)))
     .map(({ name }) => name);
 
-/** Reads pages, which are of one revision only if no command writes meanwhile. */
+/**
+ * Yields the rows of a running store, page by page. Throws at the end if the store's revision has
+ * changed, because the pages may then be inconsistent with each other.
+ */
 async function* scanUnchanged(
   store: StoreDescription,
   tables: readonly string[],
@@ -128,7 +133,8 @@ async function runExport(
   try {
     await write({ file, io, json, progress, signal });
   } catch (error) {
-    // A pipe hides the exit code. This line is not JSON, so it also fails the reader.
+    // The next program in a pipeline does not see the exit code. Write a line that is not JSON, so
+    // that it fails instead of accepting a truncated export.
     if (file === "-" && io.stdout.writable) io.stdout.write("The export is incomplete.\n");
     throw signal.aborted ? signal.reason : error;
   } finally {

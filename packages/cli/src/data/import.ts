@@ -15,7 +15,10 @@ import { createLineError, type Line, readLines } from "./lines.js";
 import { replaceFile } from "./replace-file.js";
 import { halve, ImportValidator, isInvalidBatch, toBatches } from "./validate-import.js";
 
-/** The store keeps an idempotency key for 24 hours. The margin allows for clock skew. */
+/**
+ * For how long a batch with an unknown outcome can safely be sent again. The store keeps its
+ * idempotency key for 24 hours, and one hour is left as a margin for clock skew.
+ */
 const maxPendingMs = 23 * 60 * 60 * 1_000;
 
 /** The options of `octopii data import`. */
@@ -31,11 +34,17 @@ type Position = Pick<Line, "number" | "digest">;
 interface Checkpoint {
   /** The names of the cluster and its store. */
   readonly target: string;
-  /** A store with a lower revision does not have the imported rows. */
+  /**
+   * The store's revision after the last imported batch. `--resume` rejects a store with a lower
+   * one, because that store cannot contain the imported rows.
+   */
   readonly revision: number;
   /** The last line that is known to be imported. */
   readonly done?: Position | undefined;
-  /** The end of a batch that may be imported. Its key keeps it from being applied again. */
+  /**
+   * The last line of a batch whose outcome is unknown. `--resume` sends that batch again with the
+   * same idempotency key, so it is applied at most once.
+   */
   readonly pending?: (Position & { idempotencyKey: string; sentAt: number }) | undefined;
 }
 
@@ -88,7 +97,7 @@ function statInput(file: string): Stats {
 }
 
 class Import {
-  /** The system tables that the file has rows of. */
+  /** The system tables whose rows in the file were skipped. */
   readonly skippedTables = new Set<string>();
   readonly #store: StoreDescription;
   readonly #file: string;
@@ -98,7 +107,10 @@ class Import {
   readonly #progress: ProgressLine;
   readonly #interruption = new Interruption("The import was interrupted.");
   #checkpoint: Checkpoint;
-  /** False until a saved checkpoint is known to belong to this file and this store. */
+  /**
+   * False while `resume` checks that the saved checkpoint matches this file and this store. An
+   * error in that phase must not advise the user to run `--resume` again.
+   */
   #isResumable = true;
   #writtenRows = 0;
 
@@ -113,8 +125,8 @@ class Import {
   }
 
   /**
-   * Loads the checkpoint, and completes its pending batch. That precedes the validation, because
-   * the application may have changed those rows since.
+   * Loads the checkpoint, and sends its pending batch again. Call it before `validate`: if that
+   * batch was applied and the application has changed its rows since, it could fail the validation.
    */
   async resume(): Promise<void> {
     this.#isResumable = false;
@@ -140,7 +152,8 @@ class Import {
     this.#isResumable = true;
     if (pending === undefined) return;
     await this.#send(batch).catch((error: unknown) => {
-      // The batch was never applied, so it is validated and written with the remaining lines.
+      // If `#send` cleared `pending`, the store rejected the batch and has never applied it.
+      // Continue, so that its lines are validated and written with the remaining ones.
       if (this.#checkpoint.pending !== undefined) throw error;
     });
     await this.#save();
@@ -163,7 +176,7 @@ class Import {
       for await (const batch of this.#readBatches("Importing")) await this.#writeBatch(batch);
     } catch (error) {
       const { done, pending } = this.#checkpoint;
-      // If this fails, the previous checkpoint is still correct.
+      // Save the progress. If that fails, the previous checkpoint is still safe to resume from.
       if (done ?? pending) await this.#save().catch(() => undefined);
       else rmSync(this.#checkpointPath, { force: true });
       throw error;
@@ -192,7 +205,10 @@ class Import {
     this.#interruption.release();
   }
 
-  /** Skips the system tables, because the export of a backup includes those of modules. */
+  /**
+   * Yields the rows after line number `after`. Skips those in the system tables of modules, which
+   * cannot be edited but appear in a file that was exported with `--backup`.
+   */
   async *#readLines(after: number): AsyncGenerator<Line> {
     const system = new Set(this.#store.tables.flatMap((one) => (one.isSystem ? [one.name] : [])));
     for await (const line of readLines(this.#file, after)) {
@@ -205,7 +221,7 @@ class Import {
   async *#readBatches(step: string): AsyncGenerator<Line[]> {
     const { size, mtimeMs, ino } = this.#stats;
     for await (const batch of toBatches(this.#readLines(this.#checkpoint.done?.number ?? 0))) {
-      // A signal waits for the batch in flight, so that its outcome is known.
+      // Check for Ctrl-C only between batches, so that the outcome of each batch is known.
       this.#interruption.signal.throwIfAborted();
       const now = statSync(this.#file);
       if (now.size !== size || now.mtimeMs !== mtimeMs || now.ino !== ino)
@@ -228,7 +244,8 @@ class Import {
     try {
       await this.#send(batch);
     } catch (error) {
-      // This was the only attempt with the key, so its outcome is that of the batch.
+      // The idempotency key is new, so no earlier attempt can have applied this batch. If this
+      // attempt definitely failed, the batch is no longer pending.
       if (Object(error).outcome === "failed")
         this.#checkpoint = { ...this.#checkpoint, pending: undefined };
       if (!isStoreError(error, "OCTOPII_TOO_LARGE") || error.outcome !== "failed") throw error;
@@ -237,7 +254,11 @@ class Import {
     }
   }
 
-  /** Sends the pending batch. It stays pending after an error that an earlier attempt may lack. */
+  /**
+   * Sends the pending batch. Clears `pending` if the store applies it or rejects its rows. After
+   * any other error, such as a timeout, it stays pending, because an earlier attempt may have
+   * succeeded.
+   */
   async #send(batch: readonly Line[]): Promise<void> {
     const { client, timeoutMs = defaultTimeoutMs } = this.#call;
     const { target, pending } = this.#checkpoint;

@@ -137,7 +137,10 @@ export function parseValue(text: string, subject = "The value"): unknown {
   }
 }
 
-/** `JSON.parse` rounds a long integer, such as a 64-bit ID, and turns 1e999 into Infinity. */
+/**
+ * Throws if `JSON.parse` would silently change a number in the text. It rounds long integers, such
+ * as 64-bit IDs, and turns 1e999 into Infinity.
+ */
 function validateNumbers(json: string): void {
   if (!/\d{16}|\de\+?\d{3}/i.test(json)) return;
   for (const [token] of json.replace(/\\./g, "").matchAll(/"[^"]*"|\d[\d.eE+-]*/g)) {
@@ -207,7 +210,10 @@ function findTag(record: object): string | undefined {
   return names.length === 1 && tags.has(names[0] as string) ? names[0] : undefined;
 }
 
-/** `Object.fromEntries` makes `__proto__` an own property, which an assignment would not. */
+/**
+ * Converts each value of an object. Uses `Object.fromEntries`, because assigning a field named
+ * `__proto__` would set the prototype instead of creating the field.
+ */
 function mapValues<T>(record: object, convert: (value: unknown) => T): Record<string, T> {
   return Object.fromEntries(Object.entries(record).map(([name, item]) => [name, convert(item)]));
 }
@@ -216,7 +222,10 @@ function readText(pattern: RegExp, convert: (text: string) => unknown): Tag["rea
   return (text) => (typeof text === "string" && pattern.test(text) ? convert(text) : invalid);
 }
 
-/** Requires a zone with a time, and rejects days such as February 30, which `Date` would move. */
+/**
+ * Parses an ISO 8601 date. If it has a time of day, it must have a time zone. Rejects days such as
+ * February 30, which `Date` would turn into a day in March.
+ */
 function readDate(content: unknown): unknown {
   if (typeof content !== "string") return invalid;
   const day = /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)(?:T[\d:.]+(?:Z|[+-]\d\d:\d\d))?$/.exec(
@@ -227,7 +236,10 @@ function readDate(content: unknown): unknown {
   return new Date(day).toJSON()?.startsWith(day) ? date : invalid;
 }
 
-/** `Buffer.from` skips invalid characters, so this encodes the result again and compares. */
+/**
+ * Decodes base64 strictly. `Buffer.from` skips invalid characters, so the result is encoded again
+ * and compared with the input.
+ */
 function readBase64(content: unknown, convert: (bytes: Buffer) => unknown): unknown {
   if (typeof content !== "string") return invalid;
   const bytes = Buffer.from(content, "base64");

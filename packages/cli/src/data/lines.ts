@@ -7,7 +7,10 @@ import { CliError } from "../errors.js";
 import { isKey, parseValue, showValue } from "./json.js";
 import { decodeText } from "./read-value.js";
 
-/** Several times the largest value in base64. Bounds the memory for a file without line breaks. */
+/**
+ * Bounds the memory for a file without line breaks. The limit is several times the size of the
+ * largest valid value in base64.
+ */
 const maxLineBytes = 128 * 1024 * 1024;
 const lineFeed = 0x0a;
 
@@ -18,13 +21,13 @@ export function formatLine(table: string, { key, value, expiresAt }: Row): strin
 
 /** One row of a file. */
 export interface Line {
-  /** Starts at 1. */
+  /** The line number, starting at 1. */
   readonly number: number;
   readonly edit: RowEdit;
   readonly bytes: number;
-  /** The offset of its end in the file. */
+  /** The byte offset in the file at which this line ends. */
   readonly end: number;
-  /** The SHA-256 of the file up to that end. */
+  /** The SHA-256 of the file up to `end`. A resumed import uses it to detect a changed file. */
   readonly digest: string;
 }
 
@@ -57,7 +60,10 @@ export function createLineError(file: string, number: number, problem: string): 
   return new CliError("OCTOPII_CLI_INVALID_INPUT", message);
 }
 
-/** Unlike `readline`, splits only at line feeds, and keeps invalid UTF-8 detectable. */
+/**
+ * Yields each line of a file as bytes. `readline` is unsuitable, because it also splits at carriage
+ * returns and silently replaces invalid UTF-8.
+ */
 async function* splitLines(file: string): AsyncGenerator<Buffer> {
   let parts: Buffer[] = [];
   let size = 0;

@@ -113,7 +113,7 @@ function toSelection(table: string, options: ScanOptions): RowSelection {
   return { table, index, reverse, ...Object.fromEntries(bounds) };
 }
 
-/** A number has no prefix, so digits are the start of a string. */
+/** Parses `--prefix` like a key, except that `42` is a string, because numbers have no prefixes. */
 export function parsePrefix(text: string): Exclude<Key, number> {
   const key = parseKey(text);
   return typeof key === "number" ? text : key;

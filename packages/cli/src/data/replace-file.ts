@@ -22,8 +22,10 @@ function removeAndExit(signal: NodeJS.Signals): void {
 }
 
 /**
- * Removes a file or a directory after `run`, or if the process ends first.
- * @param signal - Removes it at once, because a second Ctrl-C leaves no time for that.
+ * Calls `run`, and then removes the file or directory at `path`. Also removes it if the process
+ * exits or receives a fatal signal first.
+ * @param signal - When it aborts, all temporary paths are removed immediately, because a second
+ *   Ctrl-C kills the process without any cleanup.
  */
 export async function withTemporaryPath<Result>(
   path: string,
@@ -50,7 +52,9 @@ export async function replaceFile(
   chunks: AsyncIterable<string> | Iterable<string>,
   signal?: AbortSignal,
 ): Promise<void> {
-  // The rename would replace a device or a pipe. /dev/stdout may be a link to a regular file.
+  // Accept only regular files, because the rename would replace a device or a pipe instead of
+  // writing to it. Check /dev/stdout and its siblings by name, since they may link to a regular
+  // file.
   const existing = statSync(path, { bigint: true, throwIfNoEntry: false });
   if (existing?.isFile() === false || /^\/dev\/std(in|out|err)$/.test(path))
     throw usageError(`${path} is not a regular file`);

@@ -32,7 +32,11 @@ export function renderRows(rows: readonly Row[], width: number | undefined): str
   return renderColumns(shorten(limit));
 }
 
-/** Aligns cells, which must be safe in a terminal. Each line ends with a line break. */
+/**
+ * Aligns cells in columns, and ends each line with a line break. The caller must escape control
+ * characters.
+ * @param numeric - The indexes of the columns to align to the right.
+ */
 export function renderColumns(lines: readonly string[][], numeric: readonly number[] = []): string {
   const widths = measureColumns(lines);
   const pad = (cell: string, at: number): string => {
@@ -42,7 +46,7 @@ export function renderColumns(lines: readonly string[][], numeric: readonly numb
   return lines.map((cells) => `${cells.map(pad).join(gap).trimEnd()}\n`).join("");
 }
 
-/** Formats epoch milliseconds. A TTL can end after the last valid date. */
+/** Formats epoch milliseconds as an ISO date, or as a number if they exceed the range of `Date`. */
 export const showTime = (ms: number): string => new Date(ms).toJSON() ?? String(ms);
 
 function measureColumns(lines: readonly string[][]): number[] {

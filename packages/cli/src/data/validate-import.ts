@@ -32,7 +32,10 @@ export function halve(batch: readonly Line[]): Line[][] {
   return [batch.slice(0, middle), batch.slice(middle)];
 }
 
-/** Whether the store refused the rows themselves, as opposed to the caller or the moment. */
+/**
+ * Whether the store rejected a batch for its content, so that sending it again cannot succeed.
+ * False for other errors, such as a missing permission or a timeout.
+ */
 export const isInvalidBatch = (error: unknown): error is Error =>
   isStoreError(error) &&
   error.outcome === "failed" &&
@@ -42,8 +45,9 @@ export const isInvalidBatch = (error: unknown): error is Error =>
 export class ImportValidator {
   readonly #file: string;
   readonly #call: AdminCall;
-  /** The line of each row so far, and of each unique entry that those rows take. */
+  /** The number of the line that writes each row seen so far, by `toRowId`. */
   readonly #rows = new Map<string, number>();
+  /** The number of the line that occupies each entry of a unique index. */
   readonly #entries = new Map<string, number>();
 
   constructor(file: string, call: AdminCall) {
@@ -62,6 +66,7 @@ export class ImportValidator {
       if (!isInvalidBatch(error)) throw error;
       if (batch.length === 1)
         throw createLineError(this.#file, batch[0]?.number ?? 0, error.message);
+      // The error names no row, so bisect the batch to find the line that causes it.
       for (const half of halve(batch)) await this.validate(half);
       return;
     }
@@ -92,6 +97,9 @@ export class ImportValidator {
   }
 }
 
-/** The store does not distinguish 0 from -0. */
+/**
+ * Returns a string that identifies a row. Numbers are converted to tagged text, so that 0 and -0
+ * are the same key, as in the store, and JSON does not turn infinities into null.
+ */
 const toRowId = (table: string, key: Key): string =>
   JSON.stringify([table, key], (_, part) => (typeof part === "number" ? { n: `${part}` } : part));

@@ -7,10 +7,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { getErrorMessage } from "@octopii/common";
 import type { HttpServer } from "@octopii/http";
 
-/** How long a request waits for a node that listens. */
+/** How long a request waits for any node to accept a connection. */
 const connectTimeoutMs = 10_000;
 const retryDelayMs = 50;
-/** The request may be what ended the node's process, so it must not go to every node. */
+/** A request is retried only once. If it crashed the node, more attempts could crash them all. */
 const maxAttempts = 2;
 
 /** Connects to a port on the loopback interface. Returns null if nothing listens there. */
@@ -88,7 +88,8 @@ async function forward(
     response.once("close", () => socket.destroy());
     const outgoing = request({ method, path, headers, createConnection: () => socket });
     try {
-      // The request also reports an error that follows the response. `relay` handles that one.
+      // `outgoing` also emits errors after the response has begun. Ignore those here, so that they
+      // do not crash the process; `relay` receives them through the response.
       outgoing.on("error", () => undefined).end(body);
       const [reply] = await once(outgoing, "response");
       return relay(reply, response);
@@ -101,7 +102,8 @@ async function forward(
 function relay(reply: IncomingMessage, response: ServerResponse): void {
   const { connection: _, "keep-alive": __, ...headers } = reply.headers;
   response.writeHead(reply.statusCode ?? 502, headers);
-  // A browser reconnects when an event stream ends. Any other body must not look complete.
+  // If the node fails during the body, end an event stream normally, so that the browser
+  // reconnects. Destroy any other response, so that a truncated body does not look complete.
   const isEventStream = headers["content-type"]?.startsWith("text/event-stream") === true;
   if (isEventStream) response.flushHeaders();
   reply.on("error", () => (isEventStream ? response.end() : response.destroy())).pipe(response);

@@ -19,8 +19,10 @@ export interface PreparedApp {
 const defaultPort = 3000;
 
 /**
- * Stops a node whose supervisor was killed, with the processes that it has started. The channel
- * must not keep the process alive, and `fork()` must not pass this script on.
+ * A script that is preloaded into each application process. If `octopii dev` is killed, the IPC
+ * channel closes, and the script terminates the application's process group. It removes its own
+ * `--import` from `execArgv`, so that forked children do not inherit it, and unrefs the channel, so
+ * that the application can still exit by itself.
  */
 const stopWithSupervisor = `process.execArgv.splice(0, 2);
 process.once("disconnect", () => {

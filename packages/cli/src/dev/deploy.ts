@@ -22,13 +22,14 @@ export async function deploy(cluster: DevCluster, signal: AbortSignal): Promise<
     await cluster.stop(id);
     signal.throwIfAborted();
     await cluster.start(id);
-    // Without a majority, a node cannot be ready until more have started.
+    // Wait only if a majority is running. Otherwise no leader can be elected until more nodes
+    // start.
     if (cluster.report().filter(({ pid }) => pid !== null).length * 2 > ids.length)
       await waitUntilReady(cluster, id, servesHttp, signal);
   }
 }
 
-/** A node is ready when it has caught up with a leader, and listens if the application does. */
+/** Waits until a node has caught up with the leader and, if `servesHttp`, listens on its port. */
 async function waitUntilReady(
   cluster: DevCluster,
   id: number,

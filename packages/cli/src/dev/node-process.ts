@@ -21,7 +21,10 @@ export interface NodeMessage {
 /** The environment variable that marks a node as a child of `octopii dev`, sharing its terminal. */
 export const supervisedVariable = "OCTOPII_SUPERVISED";
 
-/** Variables that describe one deployed node. Development nodes must not share their values. */
+/**
+ * The variables that development nodes do not inherit. They configure a single deployed node, and
+ * would give all nodes the same address, certificates or backup directory.
+ */
 const deploymentVariable = /^OCTOPII_(LISTEN_ADDRESS|JOIN|DISCOVERY|CERTIFICATES|HTTP|ETCD|BACKUP)/;
 
 /**
@@ -99,7 +102,10 @@ export class NodeProcess {
     return this.#child !== null;
   }
 
-  /** An application sends no message when its node has started. See {@link markStarted}. */
+  /**
+   * Whether the process runs the user's script instead of `octopii node`. A script sends no
+   * `started` message, so `NodeWatch` polls its status and calls {@link markStarted}.
+   */
   get isApp(): boolean {
     return typeof this.#program !== "string";
   }
@@ -134,7 +140,8 @@ export class NodeProcess {
     const child = spawn(process.execPath, args, {
       env,
       stdio: ["ignore", log, log, "ipc"],
-      // An application would otherwise receive the terminal's SIGINT, and seem to have crashed.
+      // Give an application its own process group. Otherwise Ctrl-C in the terminal would end it
+      // directly, and the supervisor would report a crash.
       detached: this.isApp,
       windowsHide: true,
     });
@@ -224,7 +231,10 @@ export class NodeProcess {
   }
 }
 
-/** Ends the processes that an application has left behind, which no terminal signals. */
+/**
+ * Kills the child processes that an application has left running. They are in the application's
+ * process group, so Ctrl-C in the terminal does not reach them.
+ */
 function killGroup({ pid }: ChildProcess): void {
   try {
     if (pid !== undefined) process.kill(-pid, "SIGKILL");

@@ -202,7 +202,7 @@ export class Shell {
     const id = this.#nodeId("restart", rest);
     if (id === null) return;
     await this.#cluster.stop(id);
-    // The cluster is closing, and would not stop the new process.
+    // Do not start a node while the cluster is closing, because nothing would stop it again.
     if (this.#signal.aborted) return;
     try {
       await this.#cluster.start(id);
