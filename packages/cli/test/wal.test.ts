@@ -85,7 +85,7 @@ describe("octopii wal", () => {
     expect(repaired.code).toBe(0);
     expect(repaired.stdout).toMatch(/^lost: entries 1 to 5 of topic "jobs"$/m);
     expect(repaired.stdout).toMatch(
-      /^The log has a new ID, [0-9a-f]{32}, .*cluster member, run "octopii members replace"\.$/m,
+      /^The log has a new ID, [0-9a-f]{32}, .*cluster member, that node quarantines it .*"octopii recover"\.$/m,
     );
     expect(repaired.stdout).toMatch(/repair-backup-1\.$/m);
     expect((await octopii("wal", "verify", directory)).code).toBe(0);

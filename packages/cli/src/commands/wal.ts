@@ -29,8 +29,10 @@ Only repair modifies the log. It requires that no process has the log open, and
 must run as the user who owns the log. dump, verify and repair print progress to
 stderr. info reads only as much as opening the log does.
 
-If a repair loses data, the cluster member that owns the log no longer starts,
-because it may have lost votes. Replace it with "octopii members replace".
+A cluster member with a corrupt log needs no repair: at its next start it
+quarantines the log, and the leader sends it the data again. The same happens
+after a repair that loses data. Without a quorum of other voters, see
+"octopii recover".
 
 Exit codes: 0 the log is intact or was repaired; 1 the log is corrupt or
 missing, or a writer removed segments during a dump; 2 invalid input, including
@@ -197,7 +199,7 @@ async function repair({ directory, json, io }: Call): Promise<number> {
   if (report.lostBytes > 0) io.stdout.write(`lost: ${report.lostBytes} bytes in total\n`);
   if (report.newLogId !== null)
     io.stdout.write(
-      `The log has a new ID, ${report.newLogId}, because data may have been lost. If it belongs to a cluster member, run "octopii members replace".\n`,
+      `The log has a new ID, ${report.newLogId}, because data may have been lost. If it belongs to a cluster member, that node quarantines it at its next start, and the leader repairs the node. Without a quorum of other voters, see "octopii recover".\n`,
     );
   if (report.backup !== null) io.stdout.write(`The original files are in ${report.backup}.\n`);
   return 0;
