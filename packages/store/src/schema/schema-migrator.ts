@@ -96,7 +96,7 @@ export class SchemaMigrator {
     router.handle(announceMethod, (report) => this.#receive(report));
     const { cluster, reads, scheduler } = dependencies;
     this.#announcer = new Announcer(cluster.id, scheduler, async (leaderId, signal) => {
-      // A node that is still catching up would keep calls waiting as the leader.
+      // Catch up before announcing. If a lagging node became the leader, calls would wait for it.
       if (!this.#hasCaughtUp) await reads.barrier({ signal });
       this.#hasCaughtUp = true;
       return cluster.call(leaderId, announceMethod, this.#report(), { signal });

@@ -116,7 +116,7 @@ export class Handlers {
     } finally {
       this.#isGuardingQueries = false;
       stop();
-      // That work fails on its closed context, which must not end the process.
+      // These promises reject if they use the closed context, which must not end the process.
       for (const promise of promises) promise.catch(() => undefined);
     }
   }
@@ -309,7 +309,7 @@ export class Handlers {
     } finally {
       stop();
       if (promises.length > 0) this.#mayBeAsync.set(handler, true);
-      // That work fails on its closed context, which must not end the process.
+      // These promises reject if they use the closed context, which must not end the process.
       for (const promise of promises) promise.catch(() => undefined);
     }
   }
