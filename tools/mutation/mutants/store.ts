@@ -236,8 +236,8 @@ export const storeMutants: readonly Mutant[] = [
     file: "packages/store/src/data/tables/write-row.ts",
     patches: [
       {
-        find: "of described.indexes)",
-        replace: 'of described.indexes.filter((one) => one.state === "ready"))',
+        find: "of storedTable.indexes)",
+        replace: 'of storedTable.indexes.filter((one) => one.state === "ready"))',
       },
     ],
     profile: "store-tables",
