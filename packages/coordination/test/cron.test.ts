@@ -1,8 +1,8 @@
 import { defineStore, table } from "@octopii/store";
 import { expect, expectTypeOf, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { Schedule } from "../src/adapters/schedule.js";
 import { type CronJob, type CronRun, withCron } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
 
 const epoch = Date.UTC(2030, 0, 1);
 const notified = new Set<string>();
@@ -24,7 +24,7 @@ const app = defineStore({
 });
 
 async function start(definition: typeof app) {
-  const cluster = await startCluster(definition, epoch);
+  const cluster = await startCluster(definition, { simulation: { startWallTime: epoch } });
   const getRunsAt = async (timeMs: number) => {
     await cluster.world.runUntil(timeMs);
     return cluster.run(cluster.leader().queries.runs());
@@ -55,7 +55,7 @@ it("enqueues a job once for each time across failovers", async () => {
     withCron(defineStore({ name: "app", jobs: { note } }), {
       note: { schedule: "*/2 * * * * *", missed: "all" },
     }),
-    epoch,
+    { simulation: { startWallTime: epoch } },
   );
   for (const timeMs of [2_001, 5_900]) {
     await world.runUntil(timeMs);
@@ -80,7 +80,7 @@ it("continues the schedule of a job that cannot be enqueued", async () => {
   const definition = defineStore({ name: "app", jobs: { note } });
   const { world } = await startCluster(
     withCron(definition, { note: { schedule: "*/2 * * * * *" } }),
-    epoch,
+    { simulation: { startWallTime: epoch } },
   );
   await world.runUntil(7_000);
   expect(times).toEqual([4_000, 6_000]);
@@ -97,7 +97,7 @@ it("runs the command if a job type has the same name", async () => {
   expectTypeOf<{ mail: CronJob }>().not.toExtend<Schedules>();
   const { world } = await startCluster(
     withCron(definition, { both: { schedule: "*/2 * * * * *" } }),
-    epoch,
+    { simulation: { startWallTime: epoch } },
   );
   await world.runUntil(5_000);
   expect(calls).toEqual(["command", "command"]);
@@ -113,7 +113,9 @@ it("runs a command whose schema has no scheduledAt", async () => {
     queries: { runs: ({ db }) => db.runs.range().map(({ value }) => value) },
   });
   const jobs = { job: { schedule: "*/2 * * * * *" } };
-  const { world, run, leader } = await startCluster(withCron(definition, jobs), epoch);
+  const { world, run, leader } = await startCluster(withCron(definition, jobs), {
+    simulation: { startWallTime: epoch },
+  });
   await world.runUntil(5_000);
   expect(await run(leader().queries.runs())).toEqual([7, 7]);
 });
@@ -129,7 +131,9 @@ it("runs a command and a job whose schemas accept no input", async () => {
     jobs: { job: { input, run: () => void calls.push("job") } },
   });
   const every = { schedule: "*/2 * * * * *" };
-  const { world } = await startCluster(withCron(definition, { command: every, job: every }), epoch);
+  const { world } = await startCluster(withCron(definition, { command: every, job: every }), {
+    simulation: { startWallTime: epoch },
+  });
   await world.runUntil(5_000);
   expect(calls.sort()).toEqual(["command", "command", "job", "job"]);
 });
@@ -140,7 +144,7 @@ it.each<[CronJob["missed"] & string, number[]]>([
   ["skip", [90, 120]],
 ])("applies the policy %s to missed times", async (missed, expected) => {
   const cluster = await start(withCron(app, { job: { schedule: "*/30 * * * * *", missed } }));
-  await cluster.restart(125_000);
+  await cluster.powerCycle([1, 2, 3], 125_000);
   expect(await cluster.getRunsAt(130_000)).toEqual(expected);
 });
 
@@ -163,12 +167,12 @@ it.each(["latest", "skip"] as const)(
 );
 
 it("follows deploys that add, change and remove a job", async () => {
-  const { restart, getRunsAt } = await start(app);
-  await restart(4_000, withCron(app, { job: { schedule: "*/4 * * * * *" } }));
+  const { powerCycle, getRunsAt } = await start(app);
+  await powerCycle([1, 2, 3], 4_000, withCron(app, { job: { schedule: "*/4 * * * * *" } }));
   expect(await getRunsAt(8_500)).toEqual([8]);
-  await restart(0, withCron(app, { job: { schedule: "8,11,17 * * * * *" } }));
+  await powerCycle([1, 2, 3], 0, withCron(app, { job: { schedule: "8,11,17 * * * * *" } }));
   expect(await getRunsAt(13_000)).toEqual([8, 11]);
-  await restart(0, withCron(app, {}));
+  await powerCycle([1, 2, 3], 0, withCron(app, {}));
   expect(await getRunsAt(18_000)).toEqual([8, 11]);
 });
 

@@ -1,11 +1,12 @@
 import { defineStore, table } from "@octopii/store";
 import { expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { coordination, coordinationStore, createCoordinator } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
+import { connectCoordinator } from "./connect-coordinator.js";
 
 async function start() {
   const cluster = await startCluster(coordinationStore);
-  return { ...cluster, ...cluster.connect("a") };
+  return { ...cluster, ...connectCoordinator(cluster.world, "a") };
 }
 
 it("tracks revisions and versions beside an application's tables", async () => {
@@ -99,10 +100,10 @@ it("revokes a lease whose keys do not fit in one transaction", async () => {
 });
 
 it("does not count the time without a leader against a lease", async () => {
-  const { run, world, grantLease, kv, restart, leader } = await start();
+  const { run, world, grantLease, kv, powerCycle, leader } = await start();
   const lease = await run(grantLease({ ttlMs: 2_000, keepAlive: false }));
   await run(kv.put("k", "", { lease: lease.id }));
-  await restart(10_000);
+  await powerCycle([1, 2, 3], 10_000);
   await world.runFor(1_800);
   expect(await run(leader().queries.kvGet("k"))).toBeDefined();
   await world.runFor(400);

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { coordinationStore } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
 
 const dayMs = 86_400_000;
 
@@ -16,13 +16,13 @@ async function start(ttlMs: number) {
 }
 
 it.each([500, 3_000])("expires a lease although a leader lasts only %d ms", async (termMs) => {
-  const { world, restart, grant, isAlive } = await start(4_000);
+  const { world, powerCycle, grant, isAlive } = await start(4_000);
   await grant();
   let servedMs = 0;
   while (servedMs < 20_000 && (await isAlive())) {
     await world.runFor(250);
     servedMs += 250;
-    if (servedMs % termMs === 0) await restart(10_000);
+    if (servedMs % termMs === 0) await powerCycle([1, 2, 3], 10_000);
   }
   expect(servedMs).toBeGreaterThanOrEqual(3_750);
   expect(servedMs).toBeLessThanOrEqual(5_500);

@@ -1,12 +1,17 @@
 import { expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { coordinationStore, createCoordinator } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
+import { connectCoordinator } from "./connect-coordinator.js";
 
 const notHeld = expect.objectContaining({ code: "OCTOPII_COORDINATION_NOT_HELD" });
 
 async function start() {
   const cluster = await startCluster(coordinationStore);
-  return { ...cluster, a: cluster.connect("a"), b: cluster.connect("b") };
+  return {
+    ...cluster,
+    a: connectCoordinator(cluster.world, "a"),
+    b: connectCoordinator(cluster.world, "b"),
+  };
 }
 
 it("grants a lock in request order, and changes only the next waiter's row", async () => {
@@ -74,7 +79,7 @@ it("counts the deadline from when the keep-alive was sent", async () => {
 });
 
 it("leaves no waiter after a timeout, an abort with unknown outcome, or close()", async () => {
-  const { run, world, a, b, connect } = await start();
+  const { run, world, a, b } = await start();
   const options = { ttlMs: 600_000 };
   const held = await run(a.lock("x", options));
   await expect(run(b.lock("x", { ...options, timeoutMs: 300 }))).rejects.toMatchObject({
@@ -91,7 +96,7 @@ it("leaves no waiter after a timeout, an abort with unknown outcome, or close()"
     world.network.heal();
     expect(await run(attempt)).toBe("stop");
   }
-  const c = connect("c");
+  const c = connectCoordinator(world, "c");
   const closed = c.lock("x", options).catch((error) => error.code);
   await world.runFor(200);
   await run(c.close());

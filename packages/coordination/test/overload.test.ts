@@ -1,8 +1,9 @@
 import { defineStore, type Store, table } from "@octopii/store";
 import type { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { coordination, createCoordinator } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
+import { connectCoordinator } from "./connect-coordinator.js";
 
 /** Simulates the time that handlers take on the leader. */
 let blockLeader: (ms: number) => void;
@@ -52,15 +53,15 @@ describe.each(["leader", "follower", "client"])("a %s with a backlog", (kind) =>
     async (_name, { count, input, isOneBatchEach }) => {
       // A resumed process runs its events in random order, so one can miss several turns in a row.
       // With a short election timeout, that would depose the leader and extend the leases.
-      const cluster = await startCluster(app, undefined, { tickMs: 100 });
-      const { run, world, leader, follower, connect } = cluster;
+      const cluster = await startCluster(app, { options: { tickMs: 100 } });
+      const { run, world, leader, follower } = cluster;
       const { term } = leader().cluster.status();
       const node = kind === "leader" ? leader() : follower();
-      const client = connect("a");
+      const client = connectCoordinator(world, "a");
       const store = kind === "client" ? (client.store as unknown as Store<typeof app>) : node;
       const { clock, scheduler } = world.process(`n${node.cluster.id}`);
       const busy = kind === "client" ? client : createCoordinator(node, { clock, scheduler });
-      const [lost, idle] = [connect("lost"), connect("idle")];
+      const [lost, idle] = [connectCoordinator(world, "lost"), connectCoordinator(world, "idle")];
       const kept = await run(busy.lock("kept", { ttlMs: 1_500 }));
       await run(lost.lock("expired", { ttlMs: 1_500 }));
       const grantedAt = (name: string) => idle.lock(name).then(() => world.now());

@@ -1,7 +1,8 @@
 import { defineStore } from "@octopii/store";
 import { expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { type RateLimiterOptions, rateLimiter } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
+import { connectCoordinator } from "./connect-coordinator.js";
 
 const dayMs = 86_400_000;
 const name = "n".repeat(40);
@@ -26,8 +27,8 @@ function define(options: RateLimiterOptions) {
 
 async function start(options: RateLimiterOptions, limits?: { maxDataBytes: number }) {
   const { limiter, app } = define(options);
-  const cluster = await startCluster(app, undefined, limits);
-  const client = cluster.connect("client").store;
+  const cluster = await startCluster(app, { options: limits });
+  const client = connectCoordinator(cluster.world, "client").store;
   const take = (cost = 1, key = "a") => cluster.run(limiter.take(client, { key, cost }));
   return { ...cluster, limiter, client, take };
 }
@@ -81,12 +82,12 @@ it("writes no row for a refusal, and deletes a bucket once it is full", async ()
 
 it("holds the rate for competing clients while leaders crash", async () => {
   const cluster = await start({ limit: 2, intervalMs: 1_000, burst: 10 });
-  const { run, world, limiter, connect, crashLeader } = cluster;
+  const { run, world, limiter, crashLeader } = cluster;
   const { clock } = world.process("client");
   const startedAt = clock.now();
   let [allowed, isDone] = [0, false];
   const callers = ["a", "b", "c"].map(async (id) => {
-    const { store, process } = connect(id);
+    const { store, process } = connectCoordinator(world, id);
     while (!isDone) {
       const result = await limiter.take(store, { key: "a" });
       if (result.allowed) allowed++;
@@ -118,9 +119,9 @@ it.each(["with", "without"])("refills after the clocks step back, %s a reset", a
 });
 
 it("applies deployed options to the existing buckets", async () => {
-  const { world, restart, take } = await start({ limit: 100, intervalMs: dayMs });
+  const { world, powerCycle, take } = await start({ limit: 100, intervalMs: dayMs });
   await take(100);
-  await restart(100, define({ limit: 1, intervalMs: 5_000 }).app);
+  await powerCycle([1, 2, 3], 100, define({ limit: 1, intervalMs: 5_000 }).app);
   const { allowed, retryAfterMs } = await take();
   expect([allowed, retryAfterMs < 5_000]).toEqual([false, true]);
   await world.runFor(retryAfterMs);

@@ -2,12 +2,13 @@ import { serialize } from "node:v8";
 import { sleep } from "@octopii/common";
 import { createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { coordinationStore, type Lock, type Permit } from "../src/index.js";
 import type { ClaimMode } from "../src/module/types.js";
-import { startCluster } from "./support/cluster.js";
+import { connectCoordinator } from "./connect-coordinator.js";
 
 async function start(limits: { maxDataBytes?: number } = {}) {
-  const cluster = await startCluster(coordinationStore, undefined, limits);
+  const cluster = await startCluster(coordinationStore, { options: limits });
   /** Joins a queue without a coordinator. */
   const enqueue = async (mode: ClaimMode | undefined, wait = true) => {
     const { commands } = cluster.leader();
@@ -17,7 +18,13 @@ async function start(limits: { maxDataBytes?: number } = {}) {
   };
   const readClaim = async (position: number) =>
     (await cluster.leader().queries.lockClaim(["lock/x", position])).claim;
-  return { ...cluster, enqueue, readClaim, a: cluster.connect("a"), b: cluster.connect("b") };
+  return {
+    ...cluster,
+    enqueue,
+    readClaim,
+    a: connectCoordinator(cluster.world, "a"),
+    b: connectCoordinator(cluster.world, "b"),
+  };
 }
 
 it("takes a free lock with tryLock(), and never queues for a held one", async () => {
@@ -180,7 +187,7 @@ it.each(kinds)(
 );
 
 it("keeps holders exclusive while holders and leaders crash", async () => {
-  const { world, connect, crashLeader } = await start();
+  const { world, crashLeader } = await start();
   const random = createRandom(1);
   const holders = new Map<string, { resource: string; lock: Lock }>();
   const highest = new Map<string, number>();
@@ -189,7 +196,7 @@ it("keeps holders exclusive while holders and leaders crash", async () => {
   const conflicts = (one: string, other: string): boolean =>
     one === "read" ? other === "write" : one === other || (one === "write" && other === "read");
   const work = async (name: string): Promise<void> => {
-    const client = connect(name);
+    const client = connectCoordinator(world, name);
     const [semaphore, shared] = [client.semaphore("s", 2), client.readWriteLock("rw")];
     const calls = { ...semaphore, ...shared };
     for (;;) {

@@ -1,12 +1,13 @@
 import { defineStore, table } from "@octopii/store";
 import { expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { type CronRun, coordinationStore, withCron } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
+import { connectCoordinator } from "./connect-coordinator.js";
 
 it("renews and expires leases at the quota, and the expiry makes room", async () => {
-  const cluster = await startCluster(coordinationStore, undefined, { maxDataBytes: 5_000 });
+  const cluster = await startCluster(coordinationStore, { options: { maxDataBytes: 5_000 } });
   const { run, world } = cluster;
-  const { commands, queries } = cluster.connect("a").store;
+  const { commands, queries } = connectCoordinator(cluster.world, "a").store;
   const lease = await run(commands.leaseGrant(2_000));
   await run(commands.kvPut({ key: "big", value: "x".repeat(5_000), lease }));
   const noSpace = { code: "OCTOPII_NO_SPACE", outcome: "failed" };
@@ -24,10 +25,10 @@ it("renews and expires leases at the quota, and the expiry makes room", async ()
 it.each(["resigns", "crashes"])(
   "hands an election over at the quota if the leader %s",
   async (how) => {
-    const { run, world, connect } = await startCluster(coordinationStore, undefined, {
-      maxDataBytes: 5_000,
+    const { run, world } = await startCluster(coordinationStore, {
+      options: { maxDataBytes: 5_000 },
     });
-    const [a, b] = [connect("a"), connect("b")];
+    const [a, b] = [connectCoordinator(world, "a"), connectCoordinator(world, "b")];
     const first = await run(a.campaign("x", "a", { ttlMs: 1_000 }));
     const value = "b".repeat(2_000);
     const second = b.campaign("x", value);
@@ -54,10 +55,9 @@ it("runs a cron job that only deletes at the quota, and keeps the schedule of on
     queries: { runs: ({ db }) => db.runs.range().map(({ key }) => key) },
   });
   const schedule = "* * * * * *";
-  const { run, world, leader, restart } = await startCluster(
+  const { run, world, leader, powerCycle } = await startCluster(
     withCron(app, { prune: { schedule }, record: { schedule, missed: "all" } }),
-    epoch,
-    { maxDataBytes: 5_000 },
+    { options: { maxDataBytes: 5_000 }, simulation: { startWallTime: epoch } },
   );
   await world.runUntil(2_500);
   await run(leader().commands.fill());
@@ -65,7 +65,7 @@ it("runs a cron job that only deletes at the quota, and keeps the schedule of on
   await world.runFor(1_100);
   const fullBytes = getDataBytes();
   // The jobs also miss some times.
-  await restart(4_000);
+  await powerCycle([1, 2, 3], 4_000);
   await world.runUntil(19_500);
   expect(getDataBytes()).toBe(fullBytes);
   expect(Math.max(...(await run(leader().queries.runs())))).toBe(2);

@@ -1,7 +1,8 @@
 import { defineStore, isStoreRejection, type StandardSchema, table } from "@octopii/store";
 import { expect, expectTypeOf, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { type Topic, type TopicMessage, type TopicOptions, topic } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
+import { connectCoordinator } from "./connect-coordinator.js";
 
 const dayMs = 86_400_000;
 const count = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i);
@@ -34,8 +35,11 @@ function define(options: TopicOptions<string> = {}) {
 
 async function start(options?: TopicOptions<string>, limits?: { maxDataBytes: number }) {
   const { events, app } = define(options);
-  const cluster = await startCluster(app, undefined, limits);
-  const client = cluster.connect("client").store;
+  const cluster = await startCluster(app, {
+    simulation: { startWallTime: Date.UTC(2030, 0, 1) },
+    options: limits,
+  });
+  const client = connectCoordinator(cluster.world, "client").store;
   const publish = (length: number, value = "x") =>
     cluster.run(cluster.leader().commands.publish({ values: count(length).map(() => value) }));
   const getOffsets = (consumer?: string) => cluster.run(events.getOffsets(client, consumer));
@@ -129,9 +133,9 @@ it("follows without a gap or a duplicate while leaders crash", async () => {
 });
 
 it("fails the readers of messages that a restore has lost, and no others", async () => {
-  const { run, world, events, client, publish, backUp, restore } = await start();
+  const { run, world, events, client, publish, node, restore } = await start();
   await publish(2, "kept");
-  await backUp();
+  await run(node(1).backup("/a.backup"));
   const [behind, paused] = [events.follow(client), events.follow(client, { from: 2 })];
   const kept = (await run(behind.next())).value as TopicMessage<string>;
   await publish(2, "lost");
@@ -140,7 +144,7 @@ it("fails the readers of messages that a restore has lost, and no others", async
   const waiting = events.follow(client, { from: 4 }).next();
   waiting.catch(() => undefined);
   await world.runFor(500);
-  await restore();
+  await restore("/a.backup", "/restored");
   const error = { code: "OFFSET_LOST", data: { topic: "events", offset: 3 } };
   await expect(run(waiting)).rejects.toMatchObject(error);
   expect(await publish(3, "new")).toEqual([2, 3, 4]);
@@ -177,11 +181,11 @@ it("reads a page at a time for a slow follower, and nothing for an idle one", as
 });
 
 it("applies each message once if two consumers share a name and the leader crashes", async () => {
-  const { run, world, events, app, leader, publish, connect, crashLeader } = await start();
+  const { run, world, events, app, leader, publish, crashLeader } = await start();
   await publish(40);
   let [applied, conflicts] = [0, 0];
   const consume = async (name: string): Promise<void> => {
-    const { store } = connect(name);
+    const { store } = connectCoordinator(world, name);
     const apply = Reflect.get(store.commands, "apply") as (offset: number) => Promise<void>;
     for await (const { offset } of events.follow(store, { from: 0 })) {
       try {
@@ -204,11 +208,11 @@ it("applies each message once if two consumers share a name and the leader crash
 });
 
 it("resumes a consumer at its position, which only seek() moves freely", async () => {
-  const { run, events, client, publish, getOffsets, restart } = await start();
+  const { run, events, client, publish, getOffsets, powerCycle } = await start();
   const consumer = "c";
   await publish(10);
   await run(events.commit(client, { consumer, offset: 2, count: 3 }));
-  await restart(100);
+  await powerCycle([1, 2, 3], 100);
   expect((await run(events.follow(client, { consumer }).next())).value?.offset).toBe(5);
   const conflict = { code: "OFFSET_CONFLICT", data: { topic: "events", position: 5 } };
   for (const offset of [4, 6]) {
@@ -268,9 +272,9 @@ it("trims while one command appends far more than the topic keeps", async () => 
 });
 
 it("applies a deployed retention to a full store", async () => {
-  const { world, publish, getOffsets, restart } = await start({}, { maxDataBytes: 50_000 });
+  const { world, publish, getOffsets, powerCycle } = await start({}, { maxDataBytes: 50_000 });
   await publish(100, "x".repeat(928));
-  await restart(100, define({ maxBytes: 10_000 }).app);
+  await powerCycle([1, 2, 3], 100, define({ maxBytes: 10_000 }).app);
   await world.runFor(1_000);
   expect(await getOffsets()).toMatchObject({ first: 90, end: 100 });
 });

@@ -1,15 +1,15 @@
 import type { DashboardState } from "@octopii/dashboard";
 import { describe, expect, it, vi } from "vitest";
-import { createSimulatedCluster } from "./support/simulated-cluster.js";
+import { createHosts } from "./hosts.js";
 
-const createCluster = () =>
-  createSimulatedCluster(() => ({ apply: () => new Uint8Array(), query: () => new Uint8Array() }));
+const createIdleHosts = () =>
+  createHosts(() => ({ apply: () => new Uint8Array(), query: () => new Uint8Array() }));
 const read = async ({ get }: { get(path: string): Promise<string> }): Promise<DashboardState> =>
   JSON.parse((await get("/dashboard.json")).slice("200 ".length));
 
 describe("/dashboard.json", () => {
   it("shows the whole cluster's roles, throughput, latency and disks on a follower", async () => {
-    const { start, run } = await createCluster();
+    const { start, run } = createIdleHosts();
     const [leader, follower] = await start();
     await follower.sleep(1_000);
     await read(follower);
@@ -28,7 +28,7 @@ describe("/dashboard.json", () => {
   });
 
   it("keeps the figures of a member that is down, and shows its growing lag", async () => {
-    const { start, run } = await createCluster();
+    const { start, run } = createIdleHosts();
     const [leader, follower] = await start();
     await follower.sleep(1_000);
     await read(follower);
@@ -43,7 +43,7 @@ describe("/dashboard.json", () => {
   });
 
   it("lists an alarm that was raised and cleared while no page was open", async () => {
-    const [leader] = await (await createCluster()).start();
+    const [leader] = await createIdleHosts().start();
     const alarm = { type: "logDiverged", index: 1, message: "Why." } as const;
     for (const name of ["alarm", "alarm", "alarm:cleared"] as const)
       leader.node.events.emit(name, alarm);
@@ -55,7 +55,7 @@ describe("/dashboard.json", () => {
   });
 
   it("polls once for many viewers", async () => {
-    const [leader] = await (await createCluster()).start();
+    const [leader] = await createIdleHosts().start();
     const requests = vi.spyOn(leader.node, "memberStatus");
     for (let i = 0; i < 5; i++) await read(leader);
     expect(requests).toHaveBeenCalledTimes(3);

@@ -1,10 +1,10 @@
 import type { NodeStatus, StateMachine } from "@octopii/core";
 import { describe, expect, it, vi } from "vitest";
-import { createSimulatedCluster } from "./support/simulated-cluster.js";
+import { createHosts } from "./hosts.js";
 
 describe("/livez and /readyz", () => {
   it("follow a node from before its start until after its close", async () => {
-    const { hosts, start, run } = await createSimulatedCluster();
+    const { hosts, start, run } = createHosts();
     const [{ node, get }] = hosts;
     expect(await get("/livez")).toBe("200 ok\n");
     expect(await get("/readyz")).toMatch(/^503 notRunning: /);
@@ -15,7 +15,7 @@ describe("/livez and /readyz", () => {
   });
 
   it("report a node without a quorum as live but not ready", async () => {
-    const { start, run, world } = await createSimulatedCluster();
+    const { start, run, world } = createHosts();
     const [leader, first, second] = await start();
     await run(Promise.all([first.node.close(), second.node.close()]));
     await world.runUntil(() => leader.node.leader === null);
@@ -24,13 +24,13 @@ describe("/livez and /readyz", () => {
   });
 
   it("name the members that a bootstrap waits for", async () => {
-    const { hosts, run } = await createSimulatedCluster();
+    const { hosts, run } = createHosts();
     await run(hosts[0].node.start());
     expect(await hosts[0].get("/readyz")).toMatch(/^503 noLeader: .* node 2 and node 3/);
   });
 
   it("report a follower that lacks entries, although it has applied its own log", async () => {
-    const { start } = await createSimulatedCluster();
+    const { start } = createHosts();
     const [leader, follower] = await start();
     const status = leader.node.status();
     const ahead = vi.spyOn(leader.node, "status").mockReturnValue({ ...status, commitIndex: 99 });
@@ -40,7 +40,7 @@ describe("/livez and /readyz", () => {
   });
 
   it("report a leader that does not respond, with one request for all callers", async () => {
-    const { start, run } = await createSimulatedCluster();
+    const { start, run } = createHosts();
     const [leader, { node, handler }] = await start();
     vi.spyOn(node, "status").mockReturnValue(node.status());
     await run(leader.node.close());
@@ -59,7 +59,7 @@ describe("/livez and /readyz", () => {
       /^503 alarm: logDiverged: Why/,
     ],
   ])("report %o", async (change, expected) => {
-    const [{ node, get }] = await (await createSimulatedCluster()).start();
+    const [{ node, get }] = await createHosts().start();
     vi.spyOn(node, "status").mockReturnValue({ ...node.status(), ...change });
     expect(await get("/readyz")).toMatch(expected);
     expect(await get("/livez")).toBe("200 ok\n");
@@ -72,7 +72,7 @@ describe("/livez and /readyz", () => {
       },
       query: () => new Uint8Array(),
     };
-    const { start, run } = await createSimulatedCluster(() => failing);
+    const { start, run } = createHosts(() => failing);
     const [{ node, get }] = await start();
     await expect(run(node.propose(new Uint8Array(1)))).rejects.toThrow("hunter2");
     const alarms = [{ type: "digestFailed", message: "cannot hash hunter2" }] as const;
@@ -89,7 +89,7 @@ describe("/livez and /readyz", () => {
     ["diskLow", { freeBytes: 1e3 }, 503],
     ["diskLow", { freeInodes: 0 }, 503],
   ] as const)("stay ready while deletes can make room: %s %o", async (type, space, code) => {
-    const [{ node, get, sleep }] = await (await createSimulatedCluster()).start();
+    const [{ node, get, sleep }] = await createHosts().start();
     await sleep(1_100);
     const status = node.status();
     const disk = status.disk && { ...status.disk, ...space };
@@ -99,7 +99,7 @@ describe("/livez and /readyz", () => {
 
   it("stays ready with an alarm about time", async () => {
     const idle = { apply: () => new Uint8Array(), query: () => new Uint8Array() };
-    const { start, run } = await createSimulatedCluster(() => idle);
+    const { start, run } = createHosts(() => idle);
     const [{ node, get }] = await start();
     await run(node.propose(new Uint8Array(1)));
     const alarms = (["clockSkew", "timeAhead"] as const).map((type) => ({ type, message: "" }));

@@ -9,9 +9,9 @@ import { Hono } from "hono";
 import { Counter, Registry } from "prom-client";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createHttpHandler, type ObservedNode, serveHttp } from "../src/index.js";
-import { createSimulatedCluster } from "./support/simulated-cluster.js";
+import { createHosts } from "./hosts.js";
 
-const createNode = async () => (await createSimulatedCluster()).hosts[0].node;
+const createNode = () => createHosts().hosts[0].node;
 
 async function listen(listener: RequestListener, address: number | string = 0): Promise<string> {
   const server = await serveHttp(listener, address);
@@ -40,7 +40,7 @@ const servers: Record<string, (node: ObservedNode, prefix: string) => RequestLis
 
 describe.each(Object.entries(servers))("in %s", (_, mount) => {
   it.each(["/", "/ops/db"])("serves every path below %s, read-only", async (prefix) => {
-    const origin = await listen(mount(await createNode(), prefix));
+    const origin = await listen(mount(createNode(), prefix));
     const base = origin + prefix.replace(/\/$/, "");
     const statuses = {
       "": 200,
@@ -64,7 +64,7 @@ describe("createHttpHandler", () => {
   it("adds the node's metrics to the application's registry", async () => {
     const registry = new Registry();
     new Counter({ name: "orders_total", help: "Orders.", registers: [registry] }).inc();
-    const url = await listen(createHttpHandler(await createNode(), { registry }));
+    const url = await listen(createHttpHandler(createNode(), { registry }));
     const response = await fetch(`${url}/metrics`);
     expect(response.headers.get("content-type")).toBe(registry.contentType);
     const body = await response.text();
@@ -76,13 +76,13 @@ describe("createHttpHandler", () => {
     const registry = new Registry();
     const collect = () => Promise.reject(new Error("broken"));
     new Counter({ name: "orders_total", help: "Orders.", registers: [registry], collect });
-    const url = await listen(createHttpHandler(await createNode(), { registry }));
+    const url = await listen(createHttpHandler(createNode(), { registry }));
     expect((await fetch(`${url}/constructor`)).status).toBe(404);
     expect((await fetch(`${url}/metrics`)).status).toBe(500);
   });
 
   it("scrapes at most ten times a second, however many requests arrive", async () => {
-    const { hosts, world, run } = await createSimulatedCluster();
+    const { hosts, world, run } = createHosts();
     const { clock, scheduler } = world.process("monitor");
     const registry = new Registry();
     const scrapes = vi.spyOn(registry, "metrics");
@@ -96,7 +96,7 @@ describe("createHttpHandler", () => {
   });
 
   it("stops its timer and removes the node's metrics when it is closed", async () => {
-    const node = await createNode();
+    const node = createNode();
     const registry = new Registry();
     vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
     onTestFinished(() => void vi.useRealTimers());
@@ -107,7 +107,7 @@ describe("createHttpHandler", () => {
   });
 
   it("rejects invalid arguments", async () => {
-    const node = await createNode();
+    const node = createNode();
     expect(() => createHttpHandler(Promise.resolve(node) as never)).toThrow(/await missing/);
     expect(() => createHttpHandler(node, { basePath: "ops" })).toThrow(/starts with \//);
     expect(() => createHttpHandler(node, { port: 1 } as never)).toThrow(/port is unknown/);

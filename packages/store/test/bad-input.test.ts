@@ -1,7 +1,7 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { defineModule, defineStore, type Table, table } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
 import { toErrorCode } from "./support/error-code.js";
 
 let leaked: Table<unknown> | undefined;
@@ -47,7 +47,9 @@ const store = defineStore({
 
 describe("bad input", () => {
   it("fails with a typed error, changes nothing, and spares the rest of the batch", async () => {
-    const { run, leader, follower } = await startCluster(store, () => ({ maxEntryBytes: 65_536 }));
+    const { run, leader, follower } = await startCluster(store, {
+      options: { maxEntryBytes: 65_536 },
+    });
     const { commands, queries } = leader();
     const names = Object.keys(faults) as (keyof typeof faults)[];
     expectTypeOf(commands.put).parameter(0).toEqualTypeOf<string>();

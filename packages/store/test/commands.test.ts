@@ -1,7 +1,7 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { defineModule, defineStore, isStoreRejection, table } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
 
 const audit = defineModule({
   tables: { elections: table<number>() },

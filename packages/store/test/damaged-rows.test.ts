@@ -1,10 +1,10 @@
 import { Writable } from "node:stream";
 import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { encodeKey } from "../src/data/encoding/keys.js";
 import { encodeValue, readValue } from "../src/data/encoding/values.js";
 import { CheckedRows } from "../src/data/machine/checked-rows.js";
 import { defineStore, type Engine, memoryEngine, table } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
 
 const store = defineStore({
   name: "rows",
@@ -73,10 +73,9 @@ async function start(rewrite = (_id: number, command: Uint8Array) => command) {
   const warn = (_fields: object, message: string) => void warnings.push(message);
   const logger = { trace: ignore, debug: ignore, info: ignore, warn, error: ignore };
   const find = (id: number) => engines[id - 1] as ReturnType<typeof createEngine>;
-  const cluster = await startCluster(
-    store,
-    (id) => ({ engine: find(id).engine }),
-    (id) => ({
+  const cluster = await startCluster(store, {
+    options: (id) => ({ engine: find(id).engine }),
+    dependencies: (id) => ({
       logger,
       onEvent(event) {
         if (event.type === "alarm" && event.alarm.type === "stateDamaged")
@@ -88,7 +87,7 @@ async function start(rewrite = (_id: number, command: Uint8Array) => command) {
         return machine;
       },
     }),
-  );
+  });
   const { run, nodes, leader } = cluster;
   await run(leader().commands.put(["a", 1]));
   const readAll = (key: string) => run(Promise.all(nodes.map((node) => node.queries.get(key))));
@@ -149,9 +148,11 @@ describe("a row that the engine cannot read", () => {
       persist: () => commit(),
       close: async () => undefined,
     };
-    const { run, world, leader, follower } = await startCluster(store, (id) => ({
-      engine: { ...(engines[id - 1]?.engine as Engine), persistence },
-    }));
+    const { run, world, leader, follower } = await startCluster(store, {
+      options: (id) => ({
+        engine: { ...(engines[id - 1]?.engine as Engine), persistence },
+      }),
+    });
     const node = follower();
     const { scheduler } = world.process(`n${node.cluster.id}`);
     commit = () => new Promise((resolve) => scheduler.setTimer(50, resolve));

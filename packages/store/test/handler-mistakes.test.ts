@@ -2,12 +2,12 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { noopLogger } from "@octopii/common";
 import { createRandom } from "@octopii/testing";
 import { expect, it, vi } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { Overlay } from "../src/execution/executor/overlay.js";
 import { OverlayTransaction } from "../src/execution/executor/transaction.js";
 import { defineStore, type StoreError, table } from "../src/index.js";
 import { createHandlers } from "../src/node/create-handlers.js";
 import { ReleaseGate } from "../src/schema/release-gate.js";
-import { startCluster } from "./support/cluster.js";
 import { createManualLog } from "./support/manual-log.js";
 
 it("rolls back a command that calls reject() without returning it", async () => {
@@ -66,7 +66,7 @@ it("gives a handler's stack to the local caller, and logs it once", async () => 
   });
   const warn = vi.fn();
   const logger = { ...noopLogger, warn };
-  const { run, leader } = await startCluster(store, undefined, () => ({ logger }));
+  const { run, leader } = await startCluster(store, { dependencies: { logger } });
   for (const call of [leader().commands.bug, leader().queries.bug]) {
     for (let i = 0; i < 3; i++) {
       const { cause } = await run(call().catch((error: StoreError) => error));

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { connectAdmin, defineStore } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
 
 const anything = {
   "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) },
@@ -32,7 +32,7 @@ it("counts the calls, failures and durations of each handler on every member", a
   let spentMs = 0;
   let getTime = () => 0;
   const clock = { now: () => getTime() + spentMs, wallTime: () => 1e12 + getTime() };
-  const cluster = await startCluster(store, undefined, () => ({ clock }));
+  const cluster = await startCluster(store, { dependencies: { clock } });
   const { world, run, nodes } = cluster;
   const identity = { name: "ada", cluster: "test", nodeId: null, role: "read-only" } as const;
   const { clock: own, scheduler, random, transport } = world.process("ada", { identity });

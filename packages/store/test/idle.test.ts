@@ -1,11 +1,7 @@
-import { createSimulation, type TraceRecord } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, expect, it } from "vitest";
-import { createStoreNode } from "../src/index.js";
-import { asNode, defineCounter, getSystem } from "./remote/support.js";
-import { members } from "./support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import type { TraceRecord } from "@octopii/testing";
+import { expect, it } from "vitest";
+import { defaultTiming, startCluster } from "../../../tools/suite/simulated-cluster.js";
+import { defineCounter } from "./remote/support.js";
 
 /**
  * Events per second. Each wakes the process, which is most of an idle node's CPU time. The leader
@@ -20,15 +16,10 @@ const budgets = {
 
 it("keeps the timers, file operations and messages of an idle cluster within budget", async () => {
   let records: TraceRecord[] = [];
-  const world = createSimulation({ seed: 1, traceSink: (record) => void records.push(record) });
-  const nodes = members.map(({ id }) => {
-    const process = world.process(`n${id}`, { identity: asNode(id) });
-    const dependencies = { ...getSystem(process), fileSystem: process.fileSystem };
-    const options = { id, cluster: "test", directory: "/data", members };
-    return createStoreNode(defineCounter(), options, dependencies);
+  const { world, nodes } = await startCluster(defineCounter(), {
+    options: defaultTiming,
+    simulation: { transport: {}, traceSink: (record) => void records.push(record) },
   });
-  await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
-  await world.runUntil(() => nodes.some((node) => node.isExecuting));
   await world.runFor(15_000);
   records = [];
   await world.runFor(60_000);

@@ -1,8 +1,8 @@
 import type { Logger } from "@octopii/interfaces";
 import { pino } from "pino";
 import { afterEach, expect, it, vi } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { defineStore } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -20,6 +20,9 @@ const store = defineStore({
   },
 });
 
+/** Dependencies that replace the test cluster's recording logger with a node's default one. */
+const defaultLogger: object = { logger: undefined };
+
 function captureStderr(): string[] {
   const lines: string[] = [];
   vi.spyOn(process.stderr, "write").mockImplementation((line) => lines.push(String(line)) > 0);
@@ -28,10 +31,10 @@ function captureStderr(): string[] {
 
 /** Causes one error in the store and one in core. */
 async function causeErrors(logger?: Logger): Promise<number> {
-  const getOptions = () => ({ worker: false as const });
-  const { run, world, leader } = await startCluster(store, getOptions, () =>
-    logger ? { logger } : {},
-  );
+  const { run, world, leader } = await startCluster(store, {
+    options: { worker: false },
+    dependencies: logger ? { logger } : defaultLogger,
+  });
   const { cluster, commands, jobs } = leader();
   jobs.startWorker(store);
   await run(commands.send());
@@ -71,7 +74,9 @@ it("gives pino errors that it can serialize, and leaves stderr alone", async () 
 
 it("writes nothing during a start, a rolling restart and a close", async () => {
   const lines = captureStderr();
-  const { run, world, nodes, elect, restart } = await startCluster(store);
+  const { run, world, nodes, elect, restart } = await startCluster(store, {
+    dependencies: defaultLogger,
+  });
   for (const id of [1, 2, 3]) {
     await run(nodes[id - 1]?.close() as Promise<void>);
     await world.runFor(1_000);
@@ -85,7 +90,7 @@ it("writes nothing during a start, a rolling restart and a close", async () => {
 
 it("writes one warning per survivor about a crashed leader", async () => {
   const lines = captureStderr();
-  const { world, leader } = await startCluster(store);
+  const { world, leader } = await startCluster(store, { dependencies: defaultLogger });
   world.process(`n${leader().cluster.id}`).crash();
   await world.runFor(30_000);
   expect(lines).toEqual(Array(2).fill(expect.stringContaining("Peer is unreachable")));

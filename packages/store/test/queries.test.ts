@@ -1,8 +1,8 @@
 import { createNetworkFaults } from "@octopii/core";
 import { describe, expect, expectTypeOf, it, vi } from "vitest";
 import { z } from "zod";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { defineModule, defineStore, type Store, table } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
 
 const base = defineModule({
   tables: { values: table<number, [string, number]>() },
@@ -21,9 +21,11 @@ const register = defineStore({
 describe("queries", () => {
   it("on a partitioned leader are stale only on request, and never see its overlay", async () => {
     const faults = [1, 2, 3].map(() => createNetworkFaults());
-    const { run, world, leader, nodes } = await startCluster(register, undefined, (id) => ({
-      faults: faults[id - 1] as (typeof faults)[number],
-    }));
+    const { run, world, leader, nodes } = await startCluster(register, {
+      dependencies: (id) => ({
+        faults: faults[id - 1] as (typeof faults)[number],
+      }),
+    });
     const old = leader();
     await run(old.commands.write(1));
     faults[old.cluster.id - 1]?.partition();

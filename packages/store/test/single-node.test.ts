@@ -1,8 +1,9 @@
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, expect, it } from "vitest";
+import { asNode, getSystem } from "../../../tools/suite/simulated-cluster.js";
 import { startNode } from "../src/index.js";
-import { asNode, defineCounter, getSystem } from "./remote/support.js";
+import { defineCounter } from "./remote/support.js";
 
 beforeAll(() => prepareWalrus());
 

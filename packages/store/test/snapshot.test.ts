@@ -1,9 +1,9 @@
 import { systemScheduler } from "@octopii/system";
 import { describe, expect, it, vi } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { encodeKey } from "../src/data/encoding/keys.js";
 import { StoreMachine } from "../src/data/machine/store-machine.js";
 import { defineStore, type EngineReader, memoryEngine, table } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
 import { createManualLog } from "./support/manual-log.js";
 
 const dump = (engine: EngineReader) =>

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
+import { members, startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { defineStore, memoryEngine, table } from "../src/index.js";
-import { members, startCluster } from "./support/cluster.js";
 
 const text = "x".repeat(1_000);
 const step = "x".repeat(15);
@@ -37,7 +37,7 @@ function createStore(onJob: () => void = () => undefined) {
 }
 
 it("stops concurrent commands at the quota, and accepts those that do not grow the data", async () => {
-  const cluster = await startCluster(createStore(), () => ({ maxDataBytes: 10_000 }));
+  const cluster = await startCluster(createStore(), { options: { maxDataBytes: 10_000 } });
   const { run, world, nodes } = cluster;
   const { commands, queries } = cluster.follower();
   await run(commands.count(1));
@@ -60,7 +60,7 @@ it("stops concurrent commands at the quota, and accepts those that do not grow t
 });
 
 it("limits the total of small steps beyond the quota", async () => {
-  const cluster = await startCluster(createStore(), () => ({ maxDataBytes: 1_000 }));
+  const cluster = await startCluster(createStore(), { options: { maxDataBytes: 1_000 } });
   const { commands } = cluster.leader();
   await cluster.run(commands.createLogs());
   const accepted: number[] = [];
@@ -79,7 +79,7 @@ it("limits the total of small steps beyond the quota", async () => {
 });
 
 it("counts idempotency keys, and still replays results and deletes at the quota", async () => {
-  const cluster = await startCluster(createStore(), () => ({ maxDataBytes: 5_000 }));
+  const cluster = await startCluster(createStore(), { options: { maxDataBytes: 5_000 } });
   const { commands } = cluster.leader();
   const echo = (key: number) => cluster.run(commands.echo(undefined, { idempotencyKey: `${key}` }));
   await cluster.run(commands.append("log0").then(() => commands.append("log1")));
@@ -92,10 +92,12 @@ it("counts idempotency keys, and still replays results and deletes at the quota"
 it("deletes expired keys and records on an idle store at the quota, and then rests", async () => {
   const engine = memoryEngine();
   const limits = { maxDataBytes: 1_500_000, maxEntryBytes: 65_536 };
-  const cluster = await startCluster(createStore(), (id) => ({
-    ...limits,
-    ...(id === 1 && { engine }),
-  }));
+  const cluster = await startCluster(createStore(), {
+    options: (id) => ({
+      ...limits,
+      ...(id === 1 && { engine }),
+    }),
+  });
   const { run, world, nodes } = cluster;
   const { commands } = cluster.leader();
   const keys = Array.from({ length: 1_500 }, (_, i) => `${i}`.padEnd(256, "k"));
@@ -118,7 +120,7 @@ it("deletes expired keys and records on an idle store at the quota, and then res
 });
 
 it("keeps the size of the data across a snapshot and a restart", async () => {
-  const cluster = await startCluster(createStore(), () => ({ maxDataBytes: 1_000 }));
+  const cluster = await startCluster(createStore(), { options: { maxDataBytes: 1_000 } });
   await cluster.run(cluster.leader().commands.put("k0"));
   await cluster.run(cluster.leader().cluster.snapshot());
   const node = await cluster.restart(cluster.leader().cluster.id);
@@ -134,7 +136,9 @@ it("postpones a growing timer while a follower is low, and runs other timers and
   const store = createStore(() => {
     if (++attempts === 1) throw new Error("Not yet");
   });
-  const cluster = await startCluster(store, () => ({ minFreeBytes: 2 ** 30, timers: retries }));
+  const cluster = await startCluster(store, {
+    options: { minFreeBytes: 2 ** 30, timers: retries },
+  });
   const { run, world } = cluster;
   const { commands, queries } = cluster.leader();
   const { disk } = world.process(`n${cluster.follower().cluster.id}`);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { defineStore, type TimerOptions, table } from "../src/index.js";
-import { startCluster } from "./support/cluster.js";
 
 const dayMs = 86_400_000;
 const ids = [1, 2, 3];
@@ -99,7 +99,7 @@ describe("a clock that ran fast while its node was cut off", () => {
 });
 
 it("waits for slow reports of the clocks before it runs a command after a pause", async () => {
-  const { world, run, leader } = await startCluster(definition, () => ({ tickMs: 200 }));
+  const { world, run, leader } = await startCluster(definition, { options: { tickMs: 200 } });
   const { commands } = leader();
   await world.runFor(1_500);
   for (const id of ids) world.process(`n${id}`).suspend();

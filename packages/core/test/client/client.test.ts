@@ -1,9 +1,15 @@
 import type { Connection, ConnectOptions, IdentityRejection, Transport } from "@octopii/interfaces";
 import type { World } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import { type Client, type ClientOptions, createClient, keyValueClient } from "../../src/index.js";
-import { bytes, members, startCluster, text } from "../support/cluster.js";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import {
+  type Client,
+  type ClientOptions,
+  createClient,
+  keyValueClient,
+  keyValueStore,
+} from "../../src/index.js";
+import { bytes, text } from "../support/nodes.js";
 
 const addresses = members.map(({ address }) => address);
 const identityRejectedCode = "OCTOPII_IDENTITY_REJECTED";
@@ -56,7 +62,7 @@ interface Harness {
 
 /** Starts a cluster and a client that tries the first address first. */
 async function createHarness(seed: number, options: Partial<ClientOptions> = {}): Promise<Harness> {
-  const { world } = await startCluster(seed);
+  const { world } = await startCluster(keyValueStore, { seed });
   const { transport, clock, scheduler } = world.process("client");
   const faultyTransport = new FaultyTransport(transport);
   const random = { uint32: () => 0, bytes: (n: number) => new Uint8Array(n), fork: () => random };
@@ -77,8 +83,6 @@ async function createHarness(seed: number, options: Partial<ClientOptions> = {})
   const crash = (address: string): void => world.process(address.slice(0, 2)).crash();
   return { world, faultyTransport, client, crash, outcome };
 }
-
-beforeAll(() => prepareWalrus());
 
 describe("a client whose identity is rejected", () => {
   it("fails immediately with a remedy if every member rejects it", async () => {

@@ -1,14 +1,12 @@
 import type { Random } from "@octopii/interfaces";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import { createClient, keyValueClient, type Node } from "../../src/index.js";
-import { adminIdentity, bytes, members, startCluster, text } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import { adminIdentity, bytes, text } from "../support/nodes.js";
 
 describe("a client connected to a member without a leader", () => {
   it("reads from another member if the first one was just partitioned", async () => {
-    const { world, nodes, leader } = await startCluster(121);
+    const { world, nodes, leader } = await startCluster(keyValueStore, { seed: 121 });
     await world.runUntilSettled(keyValueClient(leader()).put("k", bytes("v")));
     const lost = nodes.find((node) => node !== leader()) as Node;
     const { transport, clock, scheduler } = world.process("client");
@@ -30,7 +28,7 @@ describe("a client connected to a member without a leader", () => {
   it.each(["partitioned", "removed"])(
     "fails over well before the deadline if the member was %s",
     async (how) => {
-      const { world, nodes, leader } = await startCluster(120);
+      const { world, nodes, leader } = await startCluster(keyValueStore, { seed: 120 });
       await world.runFor(1_000);
       const lost = nodes.find((node) => node !== leader()) as Node;
       const others = members.filter(({ id }) => id !== lost.id);

@@ -1,10 +1,8 @@
 import type { Transport } from "@octopii/interfaces";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, type Node, Rejection, type StateMachine } from "../../src/index.js";
-import { bytes, startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { bytes } from "../support/nodes.js";
 
 /** Creates a state machine that responds to queries with `id` and rejects all commands. */
 const createIdReporter = (id: number): StateMachine => ({
@@ -17,7 +15,7 @@ const createIdReporter = (id: number): StateMachine => ({
 /** Starts a cluster and a client that connects to a follower first. */
 async function createHarness({ listsLeader = true } = {}) {
   let made = 0;
-  const cluster = await startCluster(130, () => createIdReporter(++made));
+  const cluster = await startCluster(() => createIdReporter(++made), { seed: 130 });
   const { world, nodes } = cluster;
   const leader = cluster.leader();
   const followers = nodes.filter((node) => node !== leader) as [Node, Node];

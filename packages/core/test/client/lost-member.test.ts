@@ -1,27 +1,25 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import { describe, expect, it } from "vitest";
 import {
-  adminIdentity,
-  bytes,
-  createJoiningNode,
-  createTestNode,
   members,
   startCluster,
   type TestCluster,
-} from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+} from "../../../../tools/suite/simulated-cluster.js";
+import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import { adminIdentity, bytes, createJoiningNode, createTestNode } from "../support/nodes.js";
 
 /** Starts a cluster, and a client that is on the leader and never detects a dead connection. */
 async function setUp(seed: number) {
   let polls = 0;
-  const cluster = await startCluster(seed, keyValueStore, { tickMs: 40 }, () => ({
-    authorize: (peer, operation) => {
-      if (peer.nodeId === null && operation === "status") polls++;
-      return true;
-    },
-  }));
+  const cluster = await startCluster(keyValueStore, {
+    seed,
+    options: { tickMs: 40 },
+    dependencies: () => ({
+      authorize: (peer, operation) => {
+        if (peer.nodeId === null && operation === "status") polls++;
+        return true;
+      },
+    }),
+  });
   const { world, nodes } = cluster;
   const host = world.process("client");
   const { clock, scheduler, random } = host;
@@ -148,7 +146,7 @@ describe("a client whose first node is not the leader", () => {
   }
 
   async function setUpJoining(seed: number) {
-    const cluster = await startCluster(seed, keyValueStore, { tickMs: 100 });
+    const cluster = await startCluster(keyValueStore, { seed, options: { tickMs: 100 } });
     const { node } = createJoiningNode(cluster, 4, { tickMs: 100 });
     await cluster.world.runUntilSettled(node.start());
     return { ...cluster, client: connectTo(cluster, "n4:7000") };
@@ -168,7 +166,7 @@ describe("a client whose first node is not the leader", () => {
   });
 
   it("completes a plain command if the node has restarted and missed an election", async () => {
-    const cluster = await startCluster(9, keyValueStore, { tickMs: 100 });
+    const cluster = await startCluster(keyValueStore, { seed: 9, options: { tickMs: 100 } });
     const { world, nodes } = cluster;
     const old = cluster.leader();
     const name = `n${old.id}`;
@@ -188,7 +186,7 @@ describe("a client whose first node is not the leader", () => {
   });
 
   it("waits for a membership change while the follower that forwarded it is paused", async () => {
-    const cluster = await startCluster(10, keyValueStore, { tickMs: 100 });
+    const cluster = await startCluster(keyValueStore, { seed: 10, options: { tickMs: 100 } });
     const { world } = cluster;
     const name = `n${cluster.follower().id}`;
     const client = connectTo(cluster, `${name}:7000`);

@@ -1,10 +1,8 @@
 import type { Transport } from "@octopii/interfaces";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import { createClient, keyValueClient } from "../../src/index.js";
-import { bytes, members, startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
+import { bytes } from "../support/nodes.js";
 
 const all = members.map(({ address }) => address);
 /** The membership does not list records, so they differ from the members' addresses. */
@@ -12,7 +10,7 @@ const toRecord = (address: string): string => `ip-${address}`;
 
 /** Starts a cluster and a client of one name. Dials of the name always reach node `first`. */
 async function setUp(role: "leader" | "follower", getRecords: (first: string) => string[]) {
-  const cluster = await startCluster(1);
+  const cluster = await startCluster(keyValueStore);
   const { world } = cluster;
   const { id } = cluster[role]();
   const first = `n${id}:7000`;

@@ -10,12 +10,9 @@ import {
   textCodec,
   unary,
 } from "@octopii/rpc";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueStore } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
 
 const codecs = { request: textCodec, response: textCodec };
 const whoami = defineMethod("app.whoami", codecs);
@@ -27,23 +24,26 @@ const typed = defineService("typed", {
 
 /** Starts a cluster with application methods, and a client that tries a follower first. */
 async function createHarness() {
-  const { world, nodes, leader, follower } = await startCluster(140, keyValueStore, {}, (id) => {
-    const services = createRouter();
-    services.handle(whoami, (request) => {
-      if (request === "missing") throw new RpcError("NOT_FOUND", "No.", { outcome: "failed" });
-      return `n${id}`;
-    });
-    services.handleStream(feed, async function* (_, { signal }) {
-      yield `n${id}`;
-      await new Promise((resolve) => signal.addEventListener("abort", resolve));
-    });
-    registerService(services, typed, {
-      double: (value) => value * 2,
-      async *repeat(text) {
-        for (;;) yield text;
-      },
-    });
-    return { services };
+  const { world, nodes, leader, follower } = await startCluster(keyValueStore, {
+    seed: 140,
+    dependencies: (id) => {
+      const services = createRouter();
+      services.handle(whoami, (request) => {
+        if (request === "missing") throw new RpcError("NOT_FOUND", "No.", { outcome: "failed" });
+        return `n${id}`;
+      });
+      services.handleStream(feed, async function* (_, { signal }) {
+        yield `n${id}`;
+        await new Promise((resolve) => signal.addEventListener("abort", resolve));
+      });
+      registerService(services, typed, {
+        double: (value) => value * 2,
+        async *repeat(text) {
+          for (;;) yield text;
+        },
+      });
+      return { services };
+    },
   });
   const first = follower();
   const addresses = [first, ...nodes.filter((node) => node !== first)].map(

@@ -1,9 +1,7 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, expect, it } from "vitest";
+import { expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { bytes, createRecordingLogger, createTestNode, startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { bytes, createRecordingLogger, createTestNode } from "../support/nodes.js";
 
 it.each([
   ["are new", (address: string) => address],
@@ -14,7 +12,7 @@ it.each([
     (address: string) => address.replace(/^n(\d):7000$/, (_, id) => `n${(id % 3) + 1}:8000`),
   ],
 ])("recovers from the configuration when all addresses %s", async (_change, route) => {
-  const { world, nodes, leader } = await startCluster(1);
+  const { world, nodes, leader } = await startCluster(keyValueStore);
   // Records each address, as joining does.
   for (const { id } of nodes)
     for (const port of [7001, 7000])

@@ -2,7 +2,7 @@ import type { Connection, ConnectionClose, Transport } from "@octopii/interfaces
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { DualDialer } from "../../src/network/transport/dual-dialer.js";
-import { createRecordingLogger } from "../support/cluster.js";
+import { createRecordingLogger } from "../support/nodes.js";
 
 /** After how long a dial settles, and its error code if it fails. */
 type Behavior = readonly [delayMs: number, code?: string];

@@ -6,8 +6,8 @@ import { createQuicTransport, quicTransportDefaults } from "@octopii/transport-q
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createTransport } from "../../src/index.js";
-import { createRecordingLogger } from "../support/cluster.js";
 import { createDual, issue, loadMissingEngine, occupyUdpPort } from "../support/dual.js";
+import { createRecordingLogger } from "../support/nodes.js";
 
 const [first, second, client] = await Promise.all([issue(1), issue(2), issue("ada")]);
 const identify = identifyForCluster({ cluster: "reef" });

@@ -1,6 +1,6 @@
 import { createSimulation } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { createCluster, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type Node, type NodeEvent } from "../../src/index.js";
 import {
   bytes,
@@ -8,17 +8,13 @@ import {
   createJoiningNode,
   createRecordingLogger,
   createTestNode,
-  members,
-  startCluster,
   text,
-} from "../support/cluster.js";
-import { RestartableCluster } from "../support/restartable-cluster.js";
-
-beforeAll(() => prepareWalrus());
+} from "../support/nodes.js";
+import { withWrites } from "../support/writes.js";
 
 describe("a voter that restarts without its data directory", () => {
   it("rejoins under its old ID after it was removed", async () => {
-    const cluster = await startCluster(302);
+    const cluster = await startCluster(keyValueStore, { seed: 302 });
     const { world, leader, follower } = cluster;
     const { id } = follower();
     const process = world.process(`n${id}`);
@@ -39,7 +35,7 @@ describe("a voter that restarts without its data directory", () => {
 
 describe("a removed member that rejoined under its old ID with a new disk", () => {
   it("is accepted as a voter by a member that was down the whole time", async () => {
-    const cluster = await startCluster(305);
+    const cluster = await startCluster(keyValueStore, { seed: 305 });
     const { world, leader, nodes } = cluster;
     const [away, rejoined] = nodes.filter((node) => node !== leader()).map(({ id }) => id) as [
       number,
@@ -68,7 +64,7 @@ describe("a removed member that rejoined under its old ID with a new disk", () =
 });
 
 it("rejects an old directory after the cluster was bootstrapped again", async () => {
-  const cluster = new RestartableCluster(306);
+  const cluster = withWrites(createCluster(keyValueStore, { seed: 306 }));
   await cluster.start(1, 2, 3);
   await cluster.write(1);
   const old = cluster.image(3);
@@ -86,7 +82,10 @@ it("rejects an old directory after the cluster was bootstrapped again", async ()
 describe("a node that was bootstrapped as a separate cluster", () => {
   it("cannot be added to another cluster of the same name, and the mismatch is logged", async () => {
     const observed = createRecordingLogger();
-    const cluster = await startCluster(303, keyValueStore, {}, () => ({ logger: observed.logger }));
+    const cluster = await startCluster(keyValueStore, {
+      seed: 303,
+      dependencies: { logger: observed.logger },
+    });
     const { world, leader } = cluster;
     const own = { id: 4, address: "n4:7000" };
     const { node, store } = createJoiningNode(cluster, 4, { join: false });
@@ -112,7 +111,7 @@ describe("a node that was bootstrapped as a separate cluster", () => {
 });
 
 it("repairs a learner that restarts without its data directory", async () => {
-  const cluster = await startCluster(307);
+  const cluster = await startCluster(keyValueStore, { seed: 307 });
   const { world, leader } = cluster;
   await world.runUntilSettled(createJoiningNode(cluster, 4).node.start());
   await world.runUntilSettled(leader().addLearner(4, "n4:7000"));
@@ -153,7 +152,7 @@ it("accepts an initial member that first started with the wrong members option",
 });
 
 it("identifies initial members by their IDs, regardless of their order", async () => {
-  const cluster = await startCluster(304);
+  const cluster = await startCluster(keyValueStore, { seed: 304 });
   const { world, follower } = cluster;
   const { id } = follower();
   await world.runUntilSettled(follower().close());

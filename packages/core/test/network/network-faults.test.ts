@@ -1,5 +1,5 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createNetworkFaults,
   keyValueClient,
@@ -7,19 +7,20 @@ import {
   type NetworkFaults,
   type Node,
 } from "../../src/index.js";
-import { bytes, members, startCluster, text } from "../support/cluster.js";
+import { bytes, text } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
-
-beforeAll(() => prepareWalrus());
 
 /** Starts three nodes, each with its own {@link NetworkFaults}. */
 async function startWithFaults(seed: number) {
   const faults = new Map<number, NetworkFaults>(
     members.map(({ id }) => [id, createNetworkFaults()]),
   );
-  const cluster = await startCluster(seed, keyValueStore, {}, (id) => ({
-    faults: faults.get(id) as NetworkFaults,
-  }));
+  const cluster = await startCluster(keyValueStore, {
+    seed,
+    dependencies: (id) => ({
+      faults: faults.get(id) as NetworkFaults,
+    }),
+  });
   return { ...cluster, getFaults: (node: Node) => faults.get(node.id) as NetworkFaults };
 }
 

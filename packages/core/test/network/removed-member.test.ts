@@ -1,14 +1,13 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, expect, it, vi } from "vitest";
-import { RestartableCluster } from "../support/restartable-cluster.js";
-
-beforeAll(prepareWalrus);
+import { expect, it, vi } from "vitest";
+import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { keyValueStore } from "../../src/index.js";
+import { withWrites } from "../support/writes.js";
 
 async function start() {
-  const cluster = new RestartableCluster(1);
+  const cluster = withWrites(createCluster(keyValueStore));
   await cluster.start(1, 2, 3);
   await cluster.write(1);
-  const leader = await cluster.leader();
+  const leader = await cluster.elect();
   const [removed = 0, follower = 0] = [1, 2, 3].filter((id) => id !== leader.id);
   return { cluster, world: cluster.world, leader, removed, follower };
 }

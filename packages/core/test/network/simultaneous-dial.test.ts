@@ -1,6 +1,6 @@
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { createIdentity } from "../support/cluster.js";
+import { createIdentity } from "../support/nodes.js";
 import { findConnectionProblems, TestPeer } from "../support/test-peer.js";
 
 const ids = [1, 2, 3];

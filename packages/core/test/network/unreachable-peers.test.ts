@@ -3,15 +3,10 @@ import type { Logger, Transport } from "@octopii/interfaces";
 import { createManualTime, createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
+import { members } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { Reachability } from "../../src/network/peers/reachability.js";
-import {
-  adminIdentity,
-  bytes,
-  createIdentity,
-  createTestNode,
-  members,
-} from "../support/cluster.js";
+import { adminIdentity, bytes, createIdentity, createTestNode } from "../support/nodes.js";
 
 beforeAll(() => prepareWalrus());
 

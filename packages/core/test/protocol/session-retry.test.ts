@@ -1,15 +1,13 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { CoreError, createClient, Rejection } from "../../src/index.js";
 import { decodeEnvelope } from "../../src/protocol/envelope.js";
 import { RetryTimers } from "../../src/protocol/retry-timers.js";
 import { openSession } from "../../src/protocol/session.js";
 import { unwrapResult } from "../../src/replication/apply-result.js";
 import { maxResults, SessionTable } from "../../src/replication/session-table.js";
-import { bytes, members, startCluster } from "../support/cluster.js";
 import { counter, counterClient } from "../support/counter.js";
-
-beforeAll(() => prepareWalrus());
+import { bytes } from "../support/nodes.js";
 
 const expectError = (promise: Promise<unknown>): Promise<unknown> =>
   promise.then(
@@ -22,7 +20,7 @@ describe("a command with an unknown outcome that is retried with `again`", () =>
     ["was applied", true],
     ["was not applied", false],
   ])("takes effect once if the first attempt %s", async (_what, isDelivered) => {
-    const cluster = await startCluster(80, counter);
+    const cluster = await startCluster(counter, { seed: 80 });
     const { world, leader } = cluster;
     const { transport, clock, scheduler, random } = world.process("client");
     const client = createClient(

@@ -1,6 +1,10 @@
 import { createRpc } from "@octopii/rpc";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import {
+  members,
+  startCluster,
+  type TestCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import {
   createClient,
   type Node,
@@ -10,16 +14,7 @@ import {
 } from "../../src/index.js";
 import { encodeOpen, encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
-import {
-  bytes,
-  createTestNode,
-  members,
-  startCluster,
-  type TestCluster,
-  text,
-} from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { bytes, createTestNode, text } from "../support/nodes.js";
 
 /** Creates a state machine that appends every command, so that duplicates are visible. */
 function journal(): StateMachine & { readonly lines: string[] } {
@@ -65,7 +60,7 @@ async function restart({ world }: TestCluster, id: number): Promise<Node> {
 
 describe("a session", () => {
   it("returns the first result to a retry after a leader change, snapshot and restart", async () => {
-    const cluster = await startCluster(70, journal, overrides);
+    const cluster = await startCluster(journal, { seed: 70, options: overrides });
     const { world, leader, follower } = cluster;
     const client = createTestClient(cluster);
     const session = await world.runUntilSettled(client.openSession());
@@ -102,7 +97,7 @@ describe("a session", () => {
   it.each([71, 72, 73, 74])(
     "applies each command once despite leader crashes and partitions (seed %i)",
     async (seed) => {
-      const cluster = await startCluster(seed, journal, overrides);
+      const cluster = await startCluster(journal, { seed, options: overrides });
       const { world } = cluster;
       const nodes = [...cluster.nodes];
       const client = createTestClient(cluster);
@@ -131,7 +126,7 @@ describe("a session", () => {
   );
 
   it("fails with SESSION_EXPIRED if it is closed or unknown", async () => {
-    const cluster = await startCluster(75, journal, overrides);
+    const cluster = await startCluster(journal, { seed: 75, options: overrides });
     const { world, leader } = cluster;
     const session = await world.runUntilSettled(leader().openSession());
     await world.runUntilSettled(session.propose(bytes("before")));
@@ -155,7 +150,7 @@ describe("a session", () => {
   });
 
   it("supports concurrent commands and abort signals", async () => {
-    const cluster = await startCluster(76, journal, overrides);
+    const cluster = await startCluster(journal, { seed: 76, options: overrides });
     const { world, leader } = cluster;
     const session: Session = await world.runUntilSettled(leader().openSession());
     const results = await world.runUntilSettled(
@@ -173,7 +168,7 @@ describe("a session", () => {
   });
 
   it("passes application commands that look like an envelope through unchanged", async () => {
-    const cluster = await startCluster(77, journal, overrides);
+    const cluster = await startCluster(journal, { seed: 77, options: overrides });
     const { world, leader } = cluster;
     for (const target of [leader(), createTestClient(cluster)])
       await world.runUntilSettled(target.propose(encodeOpen()));

@@ -1,17 +1,15 @@
 import { writeU32 } from "@octopii/common";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import { createClient, keyValueClient, type Node, type StateMachine } from "../../src/index.js";
-import { raftProtocol } from "../../src/network/raft/transport-peer-network.js";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
-  createIdentity,
-  createJoiningNode,
-  createRecordingLogger,
-  members,
-  startCluster,
-} from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+  createClient,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  type StateMachine,
+} from "../../src/index.js";
+import { raftProtocol } from "../../src/network/raft/transport-peer-network.js";
+import { createIdentity, createJoiningNode, createRecordingLogger } from "../support/nodes.js";
 
 const maxEntryBytes = 100_000;
 /** A command that starts with the envelope's magic bytes, so it has to be escaped. */
@@ -26,9 +24,9 @@ const verbose = (): StateMachine => ({
 
 async function open(seed: number) {
   // Use the smallest allowed queue. One command must fit even with the envelope overhead.
-  const cluster = await startCluster(seed, verbose, {
-    maxEntryBytes,
-    tuning: { maxUncommittedBytes: maxEntryBytes },
+  const cluster = await startCluster(verbose, {
+    seed,
+    options: { maxEntryBytes, tuning: { maxUncommittedBytes: maxEntryBytes } },
   });
   const { transport, clock, scheduler, random } = cluster.world.process("client");
   const client = createClient(
@@ -92,7 +90,7 @@ describe("a member with smaller limits than the leader's", () => {
     ["many small entries", 100, 2_000],
     ["an entry above its maxEntryBytes", 1, 200_000],
   ])("catches up on %s", async (_, count, valueBytes) => {
-    const cluster = await startCluster(92);
+    const cluster = await startCluster(keyValueStore, { seed: 92 });
     const { world, leader } = cluster;
     const { put } = keyValueClient(leader());
     const value = new Uint8Array(valueBytes);
@@ -112,7 +110,7 @@ describe("a member with smaller limits than the leader's", () => {
     const errors: unknown[] = [];
     const error = (fields: unknown): void => void errors.push(fields);
     const logger = { ...createRecordingLogger().logger, error };
-    const { world, nodes } = await startCluster(93, verbose, {}, () => ({ logger }));
+    const { world, nodes } = await startCluster(verbose, { seed: 93, dependencies: { logger } });
     const { transport } = world.process("peer", createIdentity(2));
     const connection = await world.runUntilSettled(transport.connect("n1:7000"));
     const prefix = new Uint8Array(4);

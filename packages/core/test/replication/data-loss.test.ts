@@ -1,33 +1,26 @@
-import { createSimulation } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type NodeEvent } from "../../src/index.js";
-import { bytes, createIdentity, createTestNode, text } from "../support/cluster.js";
-
-beforeAll(prepareWalrus);
+import { bytes, text } from "../support/nodes.js";
 
 /**
  * Starts three nodes. The leader and `damaged` commit `count` keys while `lagging` is down. Then
  * the disk of `damaged` reverts to before those writes, and the node restarts.
  */
 async function loseCommittedWrites(seed: number, count: number) {
-  const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
-  const members = [1, 2, 3].map((id) => {
-    const events: NodeEvent[] = [];
-    const options = { snapshotThreshold: 20, trailingEntries: 2 };
-    const process = world.process(`n${id}`, createIdentity(id));
-    return {
-      events,
-      process,
-      node: createTestNode(process, id, keyValueStore(), events, options),
-      async restart(): Promise<void> {
-        this.process = this.process.restart();
-        this.node = createTestNode(this.process, id, keyValueStore(), events, options);
-        await world.runUntilSettled(this.node.start());
-      },
-    };
-  });
-  await world.runUntilSettled(Promise.all(members.map(({ node }) => node.start())));
+  const options = { snapshotThreshold: 20, trailingEntries: 2 };
+  const cluster = await startCluster(keyValueStore, { seed, options });
+  const { world } = cluster;
+  const members = cluster.nodes.map(({ id }) => ({
+    events: cluster.events[id - 1] as NodeEvent[],
+    get process() {
+      return cluster.getProcess(id);
+    },
+    get node() {
+      return cluster.node(id);
+    },
+    restart: () => cluster.start(id),
+  }));
   await world.runUntil(() => members.every(({ node }) => node.status().appliedIndex > 0));
   const leader = members.find(({ node }) => node.isLeader) ?? expect.fail("no leader");
   const [damaged, lagging] = members.filter((member) => member !== leader);

@@ -1,5 +1,9 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import {
+  members,
+  startCluster,
+  type TestCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import {
   type Alarm,
   type Node,
@@ -9,19 +13,9 @@ import {
   recoverCluster,
   type StateMachine,
 } from "../../src/index.js";
-import {
-  bytes,
-  createIdentity,
-  createTestNode,
-  members,
-  startCluster,
-  type TestCluster,
-  text,
-} from "../support/cluster.js";
 import { counter } from "../support/counter.js";
+import { bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
-
-beforeAll(() => prepareWalrus());
 
 const detectionMs = 3_000;
 const compacting = { trailingEntries: 0 };
@@ -50,7 +44,7 @@ function start(
   options: Partial<NodeOptions> = {},
 ): Promise<TestCluster> {
   let id = 0;
-  return startCluster(5, () => create(++id), options);
+  return startCluster(() => create(++id), { seed: 5, options });
 }
 
 /** @returns The index of the last command. */
@@ -60,17 +54,8 @@ async function write({ world, leader }: TestCluster, ...commands: string[]): Pro
   return leader().status().lastIndex;
 }
 
-async function restart(
-  { world, nodes, events }: TestCluster,
-  id: number,
-  machine: StateMachine,
-): Promise<void> {
-  world.process(`n${id}`).crash();
-  const process = world.process(`n${id}`).restart();
-  const node = createTestNode(process, id, machine, events[id - 1], compacting);
-  nodes[id - 1] = node;
-  await world.runUntilSettled(node.start());
-}
+const restart = ({ startNode }: TestCluster, id: number, machine: StateMachine): Promise<Node> =>
+  startNode(id, { application: () => machine, options: compacting });
 
 async function join(cluster: TestCluster, seed: Node, machine: StateMachine): Promise<Node> {
   const { world, events } = cluster;
@@ -144,8 +129,7 @@ describe("replicas that diverge", () => {
     const alarm = { fromIndex: index, toIndex: index, minorityNodes: [2] };
     await world.runFor(detectionMs);
     expect(await waitForAlarms(cluster)).toMatchObject([alarm, alarm, alarm]);
-    world.process("n2").crash();
-    nodes.splice(1, 1);
+    cluster.crash(2);
     expect(await waitForAlarms(cluster)).toHaveLength(2);
     expect(listAlarmEvents(cluster)).not.toContain(false);
     await world.runUntilSettled(cluster.leader().remove(2));

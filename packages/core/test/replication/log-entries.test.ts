@@ -1,9 +1,7 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createNetworkFaults, type LogEntry, type NetworkFaults } from "../../src/index.js";
-import { bytes, members, startCluster, text } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { bytes, text } from "../support/nodes.js";
 
 const getCommands = (entries: readonly LogEntry[]) =>
   entries.filter(({ kind }) => kind === "command").map(({ command }) => text(command));
@@ -25,7 +23,7 @@ const sink = () => ({
 
 describe("logEntries()", () => {
   it("returns commands and internal entries in order on every member", async () => {
-    const { world, nodes, leader } = await startCluster(91, sink);
+    const { world, nodes, leader } = await startCluster(sink, { seed: 91 });
     for (const command of ["a", "b", "c"])
       await world.runUntilSettled(leader().propose(bytes(command)));
     const session = await world.runUntilSettled(leader().openSession());
@@ -46,12 +44,10 @@ describe("logEntries()", () => {
   it("identifies retried session commands and skipped entries", async () => {
     const links = new Map(members.map(({ id }) => [id, createNetworkFaults()]));
     const getDependencies = (id: number) => ({ faults: links.get(id) as NetworkFaults });
-    const { world, leader } = await startCluster(
-      96,
-      () => ({ ...sink(), apply: throwOnPoison }),
-      {},
-      getDependencies,
-    );
+    const { world, leader } = await startCluster(() => ({ ...sink(), apply: throwOnPoison }), {
+      seed: 96,
+      dependencies: getDependencies,
+    });
     const session = await world.runUntilSettled(leader().openSession());
     // Delay messages beyond the timeout of the proposal.
     for (const link of links.values()) link.delay(15);
@@ -84,7 +80,7 @@ describe("logEntries()", () => {
   });
 
   it("respects to and maxBytes, and returns only committed entries", async () => {
-    const { world, leader } = await startCluster(92, sink);
+    const { world, leader } = await startCluster(sink, { seed: 92 });
     for (let count = 0; count < 20; count++)
       await world.runUntilSettled(leader().propose(new Uint8Array(1_000)));
     const { commitIndex } = leader().status();
@@ -99,7 +95,10 @@ describe("logEntries()", () => {
   });
 
   it("starts after the snapshot if the log was compacted", async () => {
-    const { world, leader } = await startCluster(93, sink, { trailingEntries: 0 });
+    const { world, leader } = await startCluster(sink, {
+      seed: 93,
+      options: { trailingEntries: 0 },
+    });
     for (const command of ["a", "b"]) await world.runUntilSettled(leader().propose(bytes(command)));
     const index = await world.runUntilSettled(leader().snapshot());
     await world.runUntil(() => leader().status().compactedIndex === index);

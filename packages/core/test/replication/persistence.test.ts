@@ -1,11 +1,15 @@
 import { createRpc } from "@octopii/rpc";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, expect, it } from "vitest";
-import { type NodeOptions, recoverCluster, type StateMachine } from "../../src/index.js";
+import { expect, it } from "vitest";
+import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
+import {
+  keyValueStore,
+  type NodeOptions,
+  recoverCluster,
+  type StateMachine,
+} from "../../src/index.js";
 import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
-import { bytes, members, text } from "../support/cluster.js";
-import { RestartableCluster } from "../support/restartable-cluster.js";
+import { bytes, text } from "../support/nodes.js";
 
 /** A list of commands on a disk that survives crashes, with counters for the current run. */
 class Disk {
@@ -58,24 +62,22 @@ class Disk {
   }
 }
 
-beforeAll(() => prepareWalrus());
-
 const never = (): Promise<void> => new Promise(() => undefined);
 
 const frequentSnapshots = { snapshotThreshold: 10, trailingEntries: 2 };
 
 async function setUp(seed = 1, options: Partial<NodeOptions> = frequentSnapshots) {
-  const cluster = new RestartableCluster(seed, options);
-  const { world } = cluster;
   const disks = [0, 1, 2, 3, 4].map(() => new Disk());
   const disk = (id: number): Disk => disks[id] as Disk;
-  cluster.createMachine = (id) => disk(id).createMachine();
+  const dependencies = (id: number) => ({ stateMachine: disk(id).createMachine() });
+  const cluster = createCluster(keyValueStore, { seed, options, dependencies });
+  const { world } = cluster;
   await cluster.start(1, 2, 3);
   const written: string[] = [];
   const write = async (count: number): Promise<void> => {
     for (let i = 0; i < count; i++) {
       const row = `row ${written.length}`;
-      await world.runUntilSettled((await cluster.leader()).propose(bytes(row)));
+      await world.runUntilSettled((await cluster.elect()).propose(bytes(row)));
       written.push(row);
     }
   };
@@ -83,7 +85,7 @@ async function setUp(seed = 1, options: Partial<NodeOptions> = frequentSnapshots
     expect(text(await world.runUntilSettled(cluster.node(id).query(bytes(""))))).toBe(
       written.join(),
     );
-  const leader = await cluster.leader();
+  const leader = await cluster.elect();
   const follower = (leader.status().id % 3) + 1;
   /** Restarts nodes from a checkpoint of everything applied so far. */
   const resume = async (...ids: number[]): Promise<void> => {
@@ -175,7 +177,7 @@ it("deduplicates a session's retry after resuming", async () => {
   const command = bytes("once");
   expect(text(await world.runUntilSettled(session.propose(command)))).toBe("1");
   await resume(1, 2, 3);
-  const { id } = await cluster.leader();
+  const { id } = await cluster.elect();
   // The same envelope, as a client would resend it after a lost response.
   const retry = { session: session.id, sequence: 1, lowestPendingSequence: 1, command };
   const { transport, clock, scheduler } = world.process("client");
@@ -191,7 +193,7 @@ it("omits an entry skipped before a restart when it rolls back for another", asy
   const { cluster, world, write, expectRows, resume } = await setUp(1, {});
   for (let round = 0; round < 2; round++) {
     await write(2);
-    const leader = await cluster.leader();
+    const leader = await cluster.elect();
     await expect(world.runUntilSettled(leader.propose(bytes("poison")))).rejects.toThrow("poison");
     await world.runUntilSettled(leader.skipEntry(leader.status().halted?.index ?? 0));
     await resume(1, 2, 3);

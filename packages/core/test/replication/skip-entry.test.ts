@@ -1,20 +1,14 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import { createClient, type Node, type StateMachine } from "../../src/index.js";
-import { encodeSkip } from "../../src/protocol/envelope.js";
-import { proposeMethod, statusMethod } from "../../src/protocol/methods.js";
+import { describe, expect, it } from "vitest";
 import {
-  bytes,
-  createIdentity,
-  createTestNode,
   members,
   startCluster,
   type TestCluster,
-  text,
-} from "../support/cluster.js";
+} from "../../../../tools/suite/simulated-cluster.js";
+import { createClient, type Node, type StateMachine } from "../../src/index.js";
+import { encodeSkip } from "../../src/protocol/envelope.js";
+import { proposeMethod, statusMethod } from "../../src/protocol/methods.js";
+import { bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
-
-beforeAll(() => prepareWalrus());
 
 const decode = (value: Uint8Array): string => text(value) ?? "";
 
@@ -64,27 +58,20 @@ async function haltCluster(cluster: TestCluster): Promise<number> {
   return leader().status().halted?.index ?? 0;
 }
 
-async function restart(
-  { world, nodes }: TestCluster,
-  id: number,
-  machine: StateMachine = createJournal(),
-): Promise<Node> {
-  const process = world.process(`n${id}`);
-  process.crash();
-  const node = createTestNode(process.restart(), id, machine);
-  nodes[id - 1] = node;
-  await world.runUntilSettled(node.start());
-  return node;
-}
+const restart = ({ startNode }: TestCluster, id: number, machine: StateMachine = createJournal()) =>
+  startNode(id, { application: () => machine });
 
 describe("a command that makes apply() throw an unexpected error", () => {
   it("reports a reason that the status RPC can encode, even for a malformed message", async () => {
-    const { world, leader } = await startCluster(79, () => ({
-      ...createJournal(),
-      apply: () => {
-        throw new Error("\ufeffbad \ud83d");
-      },
-    }));
+    const { world, leader } = await startCluster(
+      () => ({
+        ...createJournal(),
+        apply: () => {
+          throw new Error("\ufeffbad \ud83d");
+        },
+      }),
+      { seed: 79 },
+    );
     await world.runUntilSettled(getOutcome(leader().propose(bytes("a"))));
     const { response } = statusMethod;
     expect(response.decode(response.encode(leader().status())).halted?.reason).toMatch(
@@ -93,7 +80,7 @@ describe("a command that makes apply() throw an unexpected error", () => {
   });
 
   it("halts every replica at that entry, while elections and replication continue", async () => {
-    const cluster = await startCluster(80, createJournal);
+    const cluster = await startCluster(createJournal, { seed: 80 });
     const { world, nodes, leader } = cluster;
     const observed: unknown[] = [];
     for (const node of nodes)
@@ -127,7 +114,7 @@ describe("a command that makes apply() throw an unexpected error", () => {
   });
 
   it("is skipped on every replica by skipEntry(), which rolls back partial changes", async () => {
-    const cluster = await startCluster(81, createJournal);
+    const cluster = await startCluster(createJournal, { seed: 81 });
     const { world, nodes, follower } = cluster;
     const index = await haltCluster(cluster);
     const resumed = nodes.map(
@@ -143,7 +130,7 @@ describe("a command that makes apply() throw an unexpected error", () => {
   });
 
   it("stays skipped after a restart, join or snapshot, even with a fixed apply()", async () => {
-    const cluster = await startCluster(82, createJournal);
+    const cluster = await startCluster(createJournal, { seed: 82 });
     const { world, leader } = cluster;
     const index = await haltCluster(cluster);
     await world.runUntilSettled(leader().skipEntry(index));
@@ -176,7 +163,7 @@ describe("a command that makes apply() throw an unexpected error", () => {
   });
 
   it("can be skipped after all nodes restarted from a snapshot", async () => {
-    const cluster = await startCluster(83, createJournal);
+    const cluster = await startCluster(createJournal, { seed: 83 });
     const { world, nodes, leader } = cluster;
     await write(cluster, "1", "2", "3");
     for (const node of nodes) await world.runUntilSettled(node.snapshot());
@@ -193,7 +180,7 @@ describe("a command that makes apply() throw an unexpected error", () => {
   });
 
   it("is not skipped if the index is wrong or any member has applied it", async () => {
-    const cluster = await startCluster(84, createJournal);
+    const cluster = await startCluster(createJournal, { seed: 84 });
     const { world, nodes, leader } = cluster;
     const index = await haltCluster(cluster);
     expect(await world.runUntilSettled(getOutcome(leader().skipEntry(index - 1)))).toMatchObject({
@@ -214,7 +201,7 @@ describe("a command that makes apply() throw an unexpected error", () => {
   });
 
   it("is skipped after a restart if the state machine cannot roll back", async () => {
-    const cluster = await startCluster(85, createPlainJournal);
+    const cluster = await startCluster(createPlainJournal, { seed: 85 });
     const { world, nodes, leader } = cluster;
     const index = await haltCluster(cluster);
     await world.runUntilSettled(leader().skipEntry(index));
@@ -230,7 +217,7 @@ describe("a command that makes apply() throw an unexpected error", () => {
 });
 
 it("rejects a skip entry that a client proposes directly", async () => {
-  const { world } = await startCluster(86, createJournal);
+  const { world } = await startCluster(createJournal, { seed: 86 });
   const { transport, clock, scheduler, random } = world.process("client");
   const client = createClient(
     { addresses: members.map(({ address }) => address) },

@@ -9,7 +9,7 @@ import {
   type NodeDependencies,
 } from "../../src/index.js";
 import { createRuntime, type Runtime, type RuntimeEvent } from "../../src/runtime/index.js";
-import { bytes, createIdentity, text } from "../support/cluster.js";
+import { bytes, createIdentity, text } from "../support/nodes.js";
 
 beforeAll(() => prepareWalrus());
 

@@ -1,19 +1,12 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { type AdminRequest, findAdminRequestError } from "../../src/protocol/admin-request.js";
+import { describe, expect, it } from "vitest";
 import {
-  adminIdentity,
-  bytes,
-  createJoiningNode,
-  createTestNode,
   members,
   startCluster,
   type TestCluster,
-  text,
-} from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+} from "../../../../tools/suite/simulated-cluster.js";
+import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
+import { type AdminRequest, findAdminRequestError } from "../../src/protocol/admin-request.js";
+import { adminIdentity, bytes, createJoiningNode, createTestNode, text } from "../support/nodes.js";
 
 const addresses = members.map(({ address }) => address);
 const listRoles = (node: Node): string[] =>
@@ -26,7 +19,7 @@ function createTestClient({ world }: TestCluster) {
 
 describe("admin operations", () => {
   it("forwards requests from a follower to the leader", async () => {
-    const cluster = await startCluster(60);
+    const cluster = await startCluster(keyValueStore, { seed: 60 });
     const { world, follower, leader } = cluster;
     const { node: joiningNode } = createJoiningNode(cluster, 4);
     await world.runUntilSettled(joiningNode.start());
@@ -46,7 +39,7 @@ describe("admin operations", () => {
   it.each(["leader", "follower", "client"] as const)(
     "explains a timeout when called on a %s",
     async (target) => {
-      const cluster = await startCluster(5);
+      const cluster = await startCluster(keyValueStore, { seed: 5 });
       await cluster.world.runUntilSettled(cluster.leader().addLearner(4, "n4:7000"));
       const promoted = (
         target === "client" ? createTestClient(cluster) : cluster[target]()
@@ -62,7 +55,7 @@ describe("admin operations", () => {
   );
 
   it("succeeds in transferring leadership to the current leader, so retries are safe", async () => {
-    const { world, leader, follower } = await startCluster(6);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 6 });
     const { id } = leader();
     await world.runUntilSettled(follower().transferLeadership(id));
     expect(leader().id).toBe(id);
@@ -71,7 +64,7 @@ describe("admin operations", () => {
   it.each(["transferLeadership", "promote"] as const)(
     "fails %s on a stale leader even if it appears to be a no-op",
     async (what) => {
-      const { world, leader, nodes } = await startCluster(6);
+      const { world, leader, nodes } = await startCluster(keyValueStore, { seed: 6 });
       const old = leader();
       const process = world.process(`n${old.id}`);
       process.pause();
@@ -85,7 +78,7 @@ describe("admin operations", () => {
   );
 
   it("accepts requests from a client", async () => {
-    const cluster = await startCluster(61);
+    const cluster = await startCluster(keyValueStore, { seed: 61 });
     const { world, leader, nodes } = cluster;
     const client = createTestClient(cluster);
     const { node: joiningNode } = createJoiningNode(cluster, 4);
@@ -104,7 +97,7 @@ describe("admin operations", () => {
   });
 
   it("accepts a timeout of several hours from a member or a client", async () => {
-    const cluster = await startCluster(64);
+    const cluster = await startCluster(keyValueStore, { seed: 64 });
     const { world, follower, leader } = cluster;
     const hours = { timeoutMs: 5 * 3_600_000 };
     const client = createTestClient(cluster);
@@ -125,7 +118,7 @@ describe("admin operations", () => {
   });
 
   it("waits for a leader to be elected", async () => {
-    const { world, leader, follower, nodes } = await startCluster(62);
+    const { world, leader, follower, nodes } = await startCluster(keyValueStore, { seed: 62 });
     const dead = leader().id;
     const caller = follower();
     world.process(`n${dead}`).crash();
@@ -150,7 +143,7 @@ describe("admin operations", () => {
       (node) => node.replaceMember(2, 4, "n1:7000"),
     ],
   ])("rejects a request to %s on the leader and a follower", async (_what, operation) => {
-    const { world, leader, follower } = await startCluster(63);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 63 });
     for (const node of [leader(), follower()]) {
       const before = node.status().lastIndex;
       const error = await world.runUntilSettled(operation(node).catch((reason: unknown) => reason));
@@ -160,7 +153,7 @@ describe("admin operations", () => {
   });
 
   it("lets a replacement reuse the address of the member that it replaces", async () => {
-    const { world, leader, follower } = await startCluster(68);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 68 });
     const { id } = follower();
     const address = `n${id}:7000`;
     // Node 4 is never started, so it stays a learner.
@@ -177,7 +170,7 @@ describe("admin operations", () => {
   it.each(["a joining node", "a learner"])(
     "keeps an address update made while %s is catching up",
     async (kind) => {
-      const cluster = await startCluster(69);
+      const cluster = await startCluster(keyValueStore, { seed: 69 });
       const { world, leader } = cluster;
       if (kind === "a learner") await world.runUntilSettled(leader().addLearner(4, "n4:7999"));
       const added = leader().addVoter(4, "n4:7999", { timeoutMs: 30_000 });
@@ -194,7 +187,7 @@ describe("admin operations", () => {
   );
 
   it("rejects an addVoter() or replaceMember() that would change a learner's address", async () => {
-    const { world, leader } = await startCluster(70);
+    const { world, leader } = await startCluster(keyValueStore, { seed: 70 });
     await world.runUntilSettled(leader().addLearner(4, "n4:7000"));
     for (const call of [
       () => leader().addVoter(4, "n4:7999"),
@@ -210,13 +203,13 @@ describe("admin operations", () => {
   });
 
   it("treats promoting a voter as a no-op", async () => {
-    const { world, leader, follower } = await startCluster(64);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 64 });
     await world.runUntilSettled(leader().promote(follower().id));
     expect(listRoles(leader())).toEqual(["1 voter", "2 voter", "3 voter"]);
   });
 
   it("keeps a voter's vote on addLearner(), and updates its address", async () => {
-    const { world, leader, follower } = await startCluster(71);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 71 });
     const { id } = follower();
     const voter = (address: string) =>
       expect.objectContaining({ id, membership: "voter", address });
@@ -227,7 +220,7 @@ describe("admin operations", () => {
   });
 
   it("demotes a voter idempotently and keeps its address", async () => {
-    const { world, leader, follower } = await startCluster(72);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 72 });
     const { id } = follower();
     // Wait until all members are in contact, or too few voters would count as active.
     await world.runFor(1_000);
@@ -239,7 +232,7 @@ describe("admin operations", () => {
   });
 
   it("does not promote a learner that cannot catch up", async () => {
-    const cluster = await startCluster(65);
+    const cluster = await startCluster(keyValueStore, { seed: 65 });
     const { world, leader } = cluster;
     // Node 4 is added but never started.
     await world.runUntilSettled(leader().addLearner(4, "n4:7000"));
@@ -253,9 +246,9 @@ describe("admin operations", () => {
   });
 
   it("propagates an address update to every member, including a restarted one", async () => {
-    const cluster = await startCluster(66, keyValueStore, {
-      snapshotThreshold: 5,
-      trailingEntries: 2,
+    const cluster = await startCluster(keyValueStore, {
+      seed: 66,
+      options: { snapshotThreshold: 5, trailingEntries: 2 },
     });
     const { world, leader, nodes } = cluster;
     const moved = nodes.find(({ isLeader }) => !isLeader) as Node;
@@ -287,7 +280,7 @@ describe("admin operations", () => {
   });
 
   it("updates an address even if that closes the forwarding connection", async () => {
-    const { world, leader, follower } = await startCluster(66);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 66 });
     const caller = follower();
     // The side that dialed closes the connection, so try both addresses.
     for (const { id } of [caller, leader()]) {
@@ -318,7 +311,7 @@ describe("admin operations", () => {
 
 describe("node status", () => {
   it("reports the leader, and the progress of each peer on the leader", async () => {
-    const { world, leader, follower } = await startCluster(67);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 67 });
     expect(leader().isLeader).toBe(true);
     expect(follower().isLeader).toBe(false);
     expect(follower().leader).toBe(leader().id);

@@ -1,17 +1,15 @@
 import { concatBytes } from "@octopii/common";
 import { emptyConfiguration } from "@octopii/raft";
 import { createSimulation } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
 import { expect, it } from "vitest";
+import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueStore, restoreBackup } from "../../src/index.js";
 import { encodeBackup } from "../../src/server/backup/backup-format.js";
-import { adminIdentity, createTestNode, members } from "../support/cluster.js";
-import { RestartableCluster } from "../support/restartable-cluster.js";
+import { adminIdentity, createTestNode } from "../support/nodes.js";
+import { withWrites } from "../support/writes.js";
 
-async function start(cluster = new RestartableCluster(1)) {
-  await prepareWalrus();
-  const { world } = cluster;
-  const run = <T>(promise: Promise<T>): Promise<T> => world.runUntilSettled(promise);
+async function start(cluster = withWrites(createCluster(keyValueStore))) {
+  const { world, run } = cluster;
   await cluster.start(1, 2, 3);
   await cluster.write(1);
   return { cluster, world, run };
@@ -28,10 +26,7 @@ it.each([
   await run(restoreBackup("/a.backup", restoreOptions, world.process("n1")));
   const startNode = async (changes: object) => {
     cluster.crash(1, 2, 3);
-    const all = { ...restoreOptions, ...changes };
-    const node = createTestNode(world.process("n1").restart(), 1, keyValueStore(), [], all);
-    cluster.nodes.set(1, node);
-    await run(node.start());
+    await cluster.startNode(1, { options: { ...restoreOptions, ...changes } });
   };
   await expect(startNode(options)).rejects.toMatchObject({
     code: "OCTOPII_CORE_CONFIGURATION_INVALID",
@@ -42,8 +37,14 @@ it.each([
 });
 
 it("takes no backup from a replica that differs from the majority", async () => {
-  const diverging = new RestartableCluster(1, { requestTimeoutMs: 1_000 });
-  diverging.createMachine = (id) => ({ ...keyValueStore(), digest: () => String(id === 1) });
+  const diverging = withWrites(
+    createCluster(keyValueStore, {
+      options: { requestTimeoutMs: 1_000 },
+      dependencies: (id) => ({
+        stateMachine: { ...keyValueStore(), digest: () => String(id === 1) },
+      }),
+    }),
+  );
   const { cluster, world, run } = await start(diverging);
   await world.runFor(3_000);
   await expect(run(cluster.node(1).backup("/a.backup"))).rejects.toThrow("Back up another node");
@@ -59,12 +60,13 @@ it.each([
   ["before its alarm", (id: number) => String(id === 1), "Back up another node"],
   ["without a majority", String, "no majority of the voters confirmed its state"],
 ])("takes no backup from a diverged replica %s", async (_name, getDigest, message) => {
-  const diverging = new RestartableCluster(1, { tickMs: 50 });
   let hasDiverged = false;
-  diverging.createMachine = (id) => ({
-    ...keyValueStore(),
-    digest: () => (hasDiverged ? getDigest(id) : ""),
+  const dependencies = (id: number) => ({
+    stateMachine: { ...keyValueStore(), digest: () => (hasDiverged ? getDigest(id) : "") },
   });
+  const diverging = withWrites(
+    createCluster(keyValueStore, { options: { tickMs: 50 }, dependencies }),
+  );
   const { cluster, world, run } = await start(diverging);
   await world.runFor(2_000);
   hasDiverged = true;
@@ -125,9 +127,7 @@ it("does not restore into a directory that was filled while it read the backup",
   await expect(run(restoreBackup("/old.backup", restoreOptions, host))).rejects.toThrow(
     "it is not empty",
   );
-  const node = createTestNode(host, 1, keyValueStore(), [], restoreOptions);
-  cluster.nodes.set(1, node);
-  await run(node.start());
+  await cluster.startNode(1, { options: restoreOptions });
   await cluster.expectAllWrites(1);
 });
 

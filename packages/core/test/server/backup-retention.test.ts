@@ -1,23 +1,27 @@
-import { prepareWalrus } from "@octopii/walrus";
 import { describe, expect, it } from "vitest";
+import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore } from "../../src/index.js";
-import { RestartableCluster } from "../support/restartable-cluster.js";
+import { withWrites } from "../support/writes.js";
 
 const directory = "/backups";
 const intervalMs = 4_500;
 
 /** Starts three nodes, and waits for the first scheduled backup of node 1. */
 async function start(keep: number) {
-  await prepareWalrus();
-  const cluster = new RestartableCluster(1, { tickMs: 50 });
-  const { world } = cluster;
-  const run = <T>(promise: Promise<T>): Promise<T> => world.runUntilSettled(promise);
   const digests = new Map<number, string>();
-  cluster.createMachine = (id) => ({ ...keyValueStore(), digest: () => digests.get(id) ?? "" });
-  const node = cluster.create(1, { backup: { directory, intervalMs, keep }, minFreeBytes: 0 });
+  const dependencies = (id: number) => ({
+    stateMachine: { ...keyValueStore(), digest: () => digests.get(id) ?? "" },
+  });
+  const cluster = withWrites(
+    createCluster(keyValueStore, { options: { tickMs: 50 }, dependencies }),
+  );
+  const { world, run } = cluster;
+  const node = cluster.create(1, {
+    options: { backup: { directory, intervalMs, keep }, minFreeBytes: 0 },
+  });
   await run(node.start());
   await cluster.start(2, 3);
-  await run(keyValueClient(await cluster.leader()).put("large", new Uint8Array(100_000)));
+  await run(keyValueClient(await cluster.elect()).put("large", new Uint8Array(100_000)));
   const getHost = () => world.process("n1");
   const list = () => run(getHost().fileSystem.readDirectory(directory));
   const awaitBackup = async (): Promise<void> => {

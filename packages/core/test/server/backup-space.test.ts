@@ -1,7 +1,7 @@
-import { prepareWalrus } from "@octopii/walrus";
 import { describe, expect, it } from "vitest";
-import { keyValueClient, type NodeOptions, verifyBackup } from "../../src/index.js";
-import { RestartableCluster } from "../support/restartable-cluster.js";
+import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { keyValueClient, keyValueStore, type NodeOptions, verifyBackup } from "../../src/index.js";
+import { withWrites } from "../support/writes.js";
 
 const dataBytes = 400_000;
 const minFreeBytes = 2_000_000;
@@ -9,13 +9,13 @@ const backup = { directory: "/backups", intervalMs: 2_000, keep: 10 };
 const failure = "1 error Scheduled backup failed";
 
 async function start(options: Partial<NodeOptions> = {}) {
-  await prepareWalrus();
   const members = [{ id: 1, address: "n1:7000" }];
-  const cluster = new RestartableCluster(1, { members, minFreeBytes, ...options });
-  const { world } = cluster;
-  const run = <T>(promise: Promise<T>): Promise<T> => world.runUntilSettled(promise);
+  const cluster = withWrites(
+    createCluster(keyValueStore, { options: { members, minFreeBytes, ...options } }),
+  );
+  const { world, run } = cluster;
   await cluster.start(1);
-  await run(keyValueClient(await cluster.leader()).put("large", new Uint8Array(dataBytes)));
+  await run(keyValueClient(await cluster.elect()).put("large", new Uint8Array(dataBytes)));
   const getHost = () => world.process("n1");
   const leaveFree = async (bytes: number): Promise<void> => {
     const { fileSystem, disk } = getHost();

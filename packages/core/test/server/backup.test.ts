@@ -1,6 +1,6 @@
 import { concatBytes } from "@octopii/common";
-import { prepareWalrus } from "@octopii/walrus";
 import { describe, expect, it } from "vitest";
+import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type BackupProgress,
   createClient,
@@ -13,21 +13,19 @@ import {
 } from "../../src/index.js";
 import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
-import { adminIdentity, bytes, createIdentity, createTestNode, text } from "../support/cluster.js";
-import { RestartableCluster } from "../support/restartable-cluster.js";
+import { adminIdentity, bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
+import { withWrites } from "../support/writes.js";
 
 const invalid = { code: "OCTOPII_CORE_BACKUP_INVALID" };
 const getMembers = (ids: number[], prefix: string) =>
   ids.map((id) => ({ id, address: `${prefix}${id}:7000` }));
 
 async function start(options: Partial<NodeOptions> = {}) {
-  await prepareWalrus();
-  const cluster = new RestartableCluster(1, options);
-  const { world } = cluster;
-  const run = <T>(promise: Promise<T>): Promise<T> => world.runUntilSettled(promise);
+  const cluster = withWrites(createCluster(keyValueStore, { options }));
+  const { world, run } = cluster;
   await cluster.start(1, 2, 3);
   await cluster.write(3);
-  const leader = await cluster.leader();
+  const leader = await cluster.elect();
   const take = async (node: Pick<Node, "backup"> = leader): Promise<Uint8Array> => {
     const chunks: Uint8Array[] = [];
     await run(node.backup(new WritableStream({ write: (chunk) => void chunks.push(chunk) })));
@@ -145,7 +143,7 @@ describe("a backup", () => {
     const info = await run(client.backup("/a.backup"));
     expect(await run(verifyBackup("/a.backup", host))).toEqual(info);
     cluster.crash(follower.id);
-    for (const source of [client, ...cluster.nodes.values()])
+    for (const source of [client, ...cluster.nodes])
       await expect(run(source.backup("/b.backup"))).rejects.toMatchObject({
         code: expect.stringMatching(/UNAVAILABLE|TIMEOUT/),
       });
@@ -377,7 +375,8 @@ describe("scheduled backups", () => {
   it.each([null, {}, { directory: "/b", keep: 0 }, { directory: "/b", every: 1 }])(
     "reject the option %j",
     (value) => {
-      const create = () => new RestartableCluster(1).create(1, { backup: value as never });
+      const create = () =>
+        withWrites(createCluster(keyValueStore)).create(1, { options: { backup: value as never } });
       expect(create).toThrow(
         expect.objectContaining({ code: "OCTOPII_CORE_CONFIGURATION_INVALID" }),
       );

@@ -1,15 +1,13 @@
 import type { Transport } from "@octopii/interfaces";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore } from "../../src/index.js";
-import { bytes, createIdentity, createTestNode, members } from "../support/cluster.js";
-import { RestartableCluster } from "../support/restartable-cluster.js";
-
-beforeAll(prepareWalrus);
+import { bytes, createIdentity, createTestNode } from "../support/nodes.js";
+import { withWrites } from "../support/writes.js";
 
 describe("bootstrap", () => {
   it.each([1, 2, 3])("waits for initial member %i and names it", async (late) => {
-    const cluster = new RestartableCluster(late);
+    const cluster = withWrites(createCluster(keyValueStore, { seed: late }));
     const early = [1, 2, 3].filter((id) => id !== late);
     await cluster.start(...early);
     await cluster.expectNoLeader(6_000);
@@ -28,7 +26,7 @@ describe("bootstrap", () => {
   });
 
   it("completes although a waiting member has lost its empty log", async () => {
-    const cluster = new RestartableCluster(6);
+    const cluster = withWrites(createCluster(keyValueStore, { seed: 6 }));
     await cluster.start(1, 2);
     cluster.crash(2);
     cluster.tamper(2, (image) => {
@@ -41,7 +39,7 @@ describe("bootstrap", () => {
 
   it("completes after all members crash at any time during the first start", async () => {
     for (let crashAtMs = 0; crashAtMs < 90; crashAtMs += 3) {
-      const cluster = new RestartableCluster(crashAtMs);
+      const cluster = withWrites(createCluster(keyValueStore, { seed: crashAtMs }));
       for (const id of [1, 2, 3]) void cluster.create(id).start().catch(String);
       await cluster.world.runFor(crashAtMs);
       cluster.crash(1, 2, 3);
@@ -53,7 +51,7 @@ describe("bootstrap", () => {
 
   it.each([0, 1, 2, 3])("completes after disk write %i of a single node fails", async (skip) => {
     for (let seed = 0; seed < 8; seed++) {
-      const cluster = new RestartableCluster(seed, { members: members.slice(0, 1) });
+      const cluster = withWrites(createCluster(keyValueStore, { seed, size: 1 }));
       await cluster.start(1);
       cluster.world.process("n1").disk.failNext("write", { code: "EIO", skip });
       await cluster.world.runFor(2_000);
@@ -68,7 +66,7 @@ describe("bootstrap", () => {
     [1, 3, 2],
     [2, 3, 1],
   ])("does not happen again when nodes %i and %i are wiped", async (a, b, survivor) => {
-    const cluster = new RestartableCluster(survivor);
+    const cluster = withWrites(createCluster(keyValueStore, { seed: survivor }));
     await cluster.start(1, 2, 3);
     await cluster.write(3);
     cluster.wipe(a, b);
@@ -85,7 +83,7 @@ describe("bootstrap", () => {
   });
 
   it("does not happen again when every member has lost its log", async () => {
-    const cluster = new RestartableCluster(4);
+    const cluster = withWrites(createCluster(keyValueStore, { seed: 4 }));
     await cluster.start(1, 2, 3);
     await cluster.write(1);
     cluster.wipe(1);
@@ -97,7 +95,7 @@ describe("bootstrap", () => {
   });
 
   it("does not happen again when the last member to report has lost its cluster ID", async () => {
-    const cluster = new RestartableCluster(7, { members: members.slice(0, 2) });
+    const cluster = withWrites(createCluster(keyValueStore, { seed: 7, size: 2 }));
     await cluster.start(1, 2);
     await cluster.write(1);
     cluster.wipe(1);
@@ -109,7 +107,9 @@ describe("bootstrap", () => {
   });
 
   it("does not happen again when the only initial member of a grown cluster is wiped", async () => {
-    const cluster = new RestartableCluster(5, { members: members.slice(0, 1), tickMs: 100 });
+    const cluster = withWrites(
+      createCluster(keyValueStore, { seed: 5, size: 1, options: { tickMs: 100 } }),
+    );
     await cluster.start(1);
     await cluster.write(3);
     await cluster.join(2);
@@ -130,7 +130,7 @@ describe("the wiped first member of a cluster that has grown on one machine", ()
     cluster = "development",
   ) {
     const identify = (id: number) => ({ identity: { ...createIdentity(id).identity, cluster } });
-    const { world } = new RestartableCluster(seed);
+    const { world } = withWrites(createCluster(keyValueStore, { seed }));
     let process = world.process("n1", identify(1));
     const options = {
       cluster,

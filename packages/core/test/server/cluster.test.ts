@@ -1,6 +1,6 @@
 import { createSimulation } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createClient,
   keyValueClient,
@@ -9,20 +9,11 @@ import {
   Rejection,
   type StateMachine,
 } from "../../src/index.js";
-import {
-  bytes,
-  createIdentity,
-  createTestNode,
-  members,
-  startCluster,
-  text,
-} from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
 
 describe("a cluster of three nodes", () => {
   it("accepts writes and serves linearizable reads on every node", async () => {
-    const { world, nodes, leader, follower } = await startCluster(1);
+    const { world, nodes, leader, follower } = await startCluster(keyValueStore);
     expect(await world.runUntilSettled(keyValueClient(leader()).put("a", bytes("1")))).toBe(false);
     expect(await world.runUntilSettled(keyValueClient(follower()).put("a", bytes("2")))).toBe(true);
     for (const node of nodes)
@@ -37,7 +28,7 @@ describe("a cluster of three nodes", () => {
   });
 
   it("survives a leader crash, and the old leader catches up after a restart", async () => {
-    const { world, nodes, leader } = await startCluster(2);
+    const { world, nodes, leader } = await startCluster(keyValueStore, { seed: 2 });
     await world.runUntilSettled(keyValueClient(leader()).put("before", bytes("1")));
     const dead = leader();
     const process = world.process(`n${dead.id}`);
@@ -55,7 +46,7 @@ describe("a cluster of three nodes", () => {
 
   it("settles every call in time when the leader shuts down cleanly", async () => {
     for (let seed = 20; seed < 26; seed++) {
-      const { world, nodes, leader } = await startCluster(seed);
+      const { world, nodes, leader } = await startCluster(keyValueStore, { seed });
       const leaving = leader();
       const calls: Promise<unknown>[] = [];
       let settled = 0;
@@ -75,7 +66,7 @@ describe("a cluster of three nodes", () => {
   });
 
   it("retries a client's query when its member crashes", async () => {
-    const { world } = await startCluster(32);
+    const { world } = await startCluster(keyValueStore, { seed: 32 });
     const { transport, clock, scheduler, random } = world.process("client");
     const client = createClient(
       { addresses: members.map(({ address }) => address), connectTimeoutMs: 300 },
@@ -89,7 +80,7 @@ describe("a cluster of three nodes", () => {
   });
 
   it("rejects an oversized command on every node", async () => {
-    const { world, nodes } = await startCluster(30);
+    const { world, nodes } = await startCluster(keyValueStore, { seed: 30 });
     for (const node of nodes) {
       const rejected = node
         .propose(new Uint8Array(17 * 1024 * 1024))
@@ -102,7 +93,7 @@ describe("a cluster of three nodes", () => {
   });
 
   it("closes all files after a disk failure", async () => {
-    const { world, follower, leader } = await startCluster(31);
+    const { world, follower, leader } = await startCluster(keyValueStore, { seed: 31 });
     const node = follower();
     const { disk } = world.process(`n${node.id}`);
     disk.failNext("write", { code: "EIO", times: Number.POSITIVE_INFINITY });
@@ -114,7 +105,7 @@ describe("a cluster of three nodes", () => {
   });
 
   it("serves a client through any available member", async () => {
-    const { world, nodes, leader } = await startCluster(3);
+    const { world, nodes, leader } = await startCluster(keyValueStore, { seed: 3 });
     const process = world.process("client");
     const { transport, clock, scheduler, random } = process;
     const client = createClient(
@@ -140,7 +131,7 @@ describe("a cluster of three nodes", () => {
 
   it("forwards a burst of proposals that exceeds the maximum frame size", async () => {
     const overrides = { maxEntryBytes: 64 * 1024, tuning: { maxAppendBytes: 64 * 1024 } };
-    const { world, follower } = await startCluster(7, keyValueStore, overrides);
+    const { world, follower } = await startCluster(keyValueStore, { seed: 7, options: overrides });
     const store = keyValueClient(follower());
     const calls = Array.from({ length: 300 }, (_, i) => store.put(`k${i}`, new Uint8Array(1024)));
     expect(await world.runUntilSettled(Promise.all(calls))).toHaveLength(300);
@@ -156,7 +147,7 @@ describe("a cluster of three nodes", () => {
       },
       query: (request) => request,
     });
-    const { world, leader, follower } = await startCluster(4, createStrictMachine);
+    const { world, leader, follower } = await startCluster(createStrictMachine, { seed: 4 });
     for (const node of [leader(), follower()]) {
       const rejected = node.propose(new Uint8Array()).catch((error: unknown) => error);
       expect(await world.runUntilSettled(rejected)).toMatchObject({
@@ -168,7 +159,7 @@ describe("a cluster of three nodes", () => {
   });
 
   it("reports an unknown outcome on losing the quorum, then a failed one", async () => {
-    const { world, leader } = await startCluster(6);
+    const { world, leader } = await startCluster(keyValueStore, { seed: 6 });
     const node = leader();
     for (const { id } of members) if (id !== node.id) world.process(`n${id}`).crash();
     const timedOut = node.propose(bytes("x"), { timeoutMs: 300 }).catch((error: unknown) => error);
@@ -187,7 +178,7 @@ describe("a cluster of three nodes", () => {
 
 describe("node startup", () => {
   it("rejects the directory of another node or cluster without modifying it", async () => {
-    const { world, nodes } = await startCluster(7);
+    const { world, nodes } = await startCluster(keyValueStore, { seed: 7 });
     await world.runUntilSettled(Promise.all(nodes.map((node) => node.close())));
     const first = world.process("n1");
     const before = first.disk.durableImage();
@@ -244,7 +235,7 @@ describe("node startup", () => {
   });
 
   it("quarantines a corrupt log without modifying it", async () => {
-    const { world, nodes, leader } = await startCluster(9);
+    const { world, nodes, leader } = await startCluster(keyValueStore, { seed: 9 });
     for (let i = 0; i < 5; i++)
       await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes("value")));
     await world.runUntilSettled(Promise.all(nodes.map((node) => node.close())));

@@ -8,8 +8,8 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import type { ClientRole, Connection, PeerIdentity, Transport } from "@octopii/interfaces";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createClient,
   createNode,
@@ -19,9 +19,7 @@ import {
   type TransportName,
 } from "../../src/index.js";
 import { ConnectionLimit } from "../../src/network/transport/connection-limit.js";
-import { bytes, createRecordingLogger, members, startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { bytes, createRecordingLogger } from "../support/nodes.js";
 
 const cluster = "test";
 const refused = { code: "OCTOPII_TOO_MANY_CLIENTS", outcome: "failed" };
@@ -89,7 +87,7 @@ describe("maxClients", () => {
   );
 
   it("sends a refused client to another member, and fails once all are full", async () => {
-    const { world } = await startCluster(410, keyValueStore, { maxClients: 1 });
+    const { world } = await startCluster(keyValueStore, { seed: 410, options: { maxClients: 1 } });
     const write = (name: string, count: number): Promise<unknown> => {
       const { transport, clock, scheduler, random } = world.process(name);
       const addresses = members.slice(0, count).map(({ address }) => address);

@@ -1,12 +1,10 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import { startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { keyValueStore } from "../../src/index.js";
 
 describe("a node with elections disabled", () => {
   it("does not campaign, but votes and accepts a leadership transfer", async () => {
-    const { world, nodes, leader, follower } = await startCluster(94);
+    const { world, nodes, leader, follower } = await startCluster(keyValueStore, { seed: 94 });
     const first = leader();
     const nonCandidate = follower();
     nonCandidate.setElectionEnabled(false);
@@ -20,7 +18,7 @@ describe("a node with elections disabled", () => {
   });
 
   it("leaves the cluster without a leader until elections are enabled again", async () => {
-    const { world, leader, nodes } = await startCluster(95);
+    const { world, leader, nodes } = await startCluster(keyValueStore, { seed: 95 });
     const first = leader();
     const others = nodes.filter((node) => node !== first);
     for (const node of others) node.setElectionEnabled(false);

@@ -1,14 +1,12 @@
 import { on, once } from "node:events";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { bytes, createJoiningNode, createTestNode, startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { bytes, createJoiningNode, createTestNode } from "../support/nodes.js";
 
 describe("node events", () => {
   it("reports leader, role and membership changes", async () => {
-    const cluster = await startCluster(100);
+    const cluster = await startCluster(keyValueStore, { seed: 100 });
     const { world, leader, follower } = cluster;
     const [old, next] = [leader(), follower()];
     const observed: unknown[] = [];
@@ -26,9 +24,9 @@ describe("node events", () => {
   });
 
   it("reports taken and restored snapshots, also through events.on()", async () => {
-    const { world, leader, nodes } = await startCluster(101, keyValueStore, {
-      snapshotThreshold: 10,
-      trailingEntries: 2,
+    const { world, leader, nodes } = await startCluster(keyValueStore, {
+      seed: 101,
+      options: { snapshotThreshold: 10, trailingEntries: 2 },
     });
     const away = nodes.find((node) => !node.isLeader) as Node;
     const process = world.process(`n${away.id}`);
@@ -58,13 +56,16 @@ describe("node events", () => {
       throw fault;
     };
     const restore = (): Promise<void> => Promise.resolve();
-    const { world, leader } = await startCluster(103, () => ({
-      apply: () => bytes(""),
-      query: () => bytes(""),
-      snapshot,
-      restore,
-      reset: () => undefined,
-    }));
+    const { world, leader } = await startCluster(
+      () => ({
+        apply: () => bytes(""),
+        query: () => bytes(""),
+        snapshot,
+        restore,
+        reset: () => undefined,
+      }),
+      { seed: 103 },
+    );
     await world.runUntilSettled(leader().propose(bytes("a")));
     const failed = once(leader().events, "snapshot:failed");
     leader()
@@ -79,7 +80,7 @@ describe("node events", () => {
   ] as const)(
     "reports %s in the message and cause of a failed snapshot",
     async (code, operation) => {
-      const { world, leader } = await startCluster(104);
+      const { world, leader } = await startCluster(keyValueStore, { seed: 104 });
       const node = leader();
       await world.runUntilSettled(keyValueClient(node).put("k", bytes("v")));
       await world.runFor(1_000);
@@ -93,7 +94,7 @@ describe("node events", () => {
   );
 
   it("lets a listener call the node, and survives a listener that throws", async () => {
-    const { world, leader } = await startCluster(102);
+    const { world, leader } = await startCluster(keyValueStore, { seed: 102 });
     const node = leader();
     const written = new Promise((resolve) => {
       node.events.on("snapshot:taken", () => resolve(keyValueClient(node).put("k", bytes("v"))));
@@ -110,7 +111,7 @@ describe("node events", () => {
   });
 
   it("reports the error that stopped the node", async () => {
-    const { world, leader, follower } = await startCluster(103);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 103 });
     const node = follower();
     const stopped = once(node.events, "node:stopped");
     world

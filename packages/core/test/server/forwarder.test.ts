@@ -1,19 +1,17 @@
 import { cborCodec, createRouter, defineMethod, type RpcContext, textCodec } from "@octopii/rpc";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { startCluster, type TestCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { toRpcError } from "../../src/client/index.js";
 import type { EmbeddedNode } from "../../src/embedding/index.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
-import { bytes, startCluster, text } from "../support/cluster.js";
 import { counter, counterClient } from "../support/counter.js";
+import { bytes, text } from "../support/nodes.js";
 import { captureError } from "../support/promises.js";
-
-beforeAll(() => prepareWalrus());
 
 describe("a follower's proposal", () => {
   it("is visible to a stale query on that follower", async () => {
-    const { world, follower } = await startCluster(1);
+    const { world, follower } = await startCluster(keyValueStore);
     const kv = keyValueClient(follower());
     for (const value of ["a", "b", "c"]) {
       const read = kv.put("k", bytes(value)).then(() => kv.get("k", { consistency: "stale" }));
@@ -22,7 +20,7 @@ describe("a follower's proposal", () => {
   });
 
   it("has an unknown outcome if the follower cannot apply it in time", async () => {
-    const { world, leader, follower } = await startCluster(6);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 6 });
     const { id } = follower();
     const { lastIndex } = leader().status();
     world.process(`n${id}`).disk.stall(60_000);
@@ -32,7 +30,7 @@ describe("a follower's proposal", () => {
   });
 
   it("waits its turn in a burst, and leaves room for admin and status calls", async () => {
-    const { world, leader, follower } = await startCluster(7, counter);
+    const { world, leader, follower } = await startCluster(counter, { seed: 7 });
     const adds = Array.from({ length: 5_000 }, () => counterClient(follower()).add(1));
     const others = [follower().promote(leader().id), follower().memberStatus(leader().id)];
     const [sums] = await world.runUntilSettled(Promise.all([Promise.all(adds), ...others]));
@@ -40,9 +38,9 @@ describe("a follower's proposal", () => {
   });
 
   it("fails while it waits for its turn: at the queue's limit, its deadline or close()", async () => {
-    const { world, leader, follower } = await startCluster(8, counter, {
-      closeTimeoutMs: 100,
-      tuning: { maxQueuedProposals: 2 },
+    const { world, leader, follower } = await startCluster(counter, {
+      seed: 8,
+      options: { closeTimeoutMs: 100, tuning: { maxQueuedProposals: 2 } },
     });
     const node = follower();
     const add = (timeoutMs: number) => captureError(counterClient(node).add(1, { timeoutMs }));
@@ -57,8 +55,9 @@ describe("a follower's proposal", () => {
   });
 
   it("does not wait for its turn if it is reserved", async () => {
-    const { world, leader, follower } = await startCluster(8, counter, {
-      tuning: { maxQueuedProposals: 2 },
+    const { world, leader, follower } = await startCluster(counter, {
+      seed: 8,
+      options: { tuning: { maxQueuedProposals: 2 } },
     });
     const node = follower();
     world.process(`n${leader().id}`).pause();
@@ -76,16 +75,17 @@ describe("a follower's proposal", () => {
   });
 
   it("is accepted if clients may not propose", async () => {
-    const { world, follower } = await startCluster(2, keyValueStore, {}, () => ({
-      remoteProposals: false,
-    }));
+    const { world, follower } = await startCluster(keyValueStore, {
+      seed: 2,
+      dependencies: { remoteProposals: false },
+    });
     expect(await world.runUntilSettled(keyValueClient(follower()).put("k", bytes("v")))).toBe(
       false,
     );
   });
 
   it("has an unknown outcome soon after a frozen leader is replaced", async () => {
-    const { world, leader, follower } = await startCluster(3);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 3 });
     const kv = keyValueClient(follower());
     world.process(`n${leader().id}`).pause();
     const startedAt = world.now();
@@ -95,7 +95,7 @@ describe("a follower's proposal", () => {
   });
 
   it("fails with proposeAsLeader, which forwards nothing", async () => {
-    const { world, leader, follower } = await startCluster(4);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 4 });
     const { lastIndex } = leader().status();
     const error = await world.runUntilSettled(
       captureError((follower() as EmbeddedNode).proposeAsLeader(bytes("x"))),
@@ -112,21 +112,24 @@ describe("runOnLeader", () => {
     const checks: string[] = [];
     const run = (node: Node, context?: RpcContext) =>
       (node as EmbeddedNode).runOnLeader(method, "", async () => `node ${node.id}`, { context });
-    const cluster = await startCluster(5, keyValueStore, {}, (id) => {
-      const services = createRouter();
-      services.handle(method, (_, context) =>
-        run(cluster.nodes[id - 1] as Node, context).catch((error: unknown) =>
-          Promise.reject(toRpcError(error)),
-        ),
-      );
-      return {
-        services,
-        serviceOperations: new Map([[method.name, "propose"]]),
-        authorize(peer, operation) {
-          if (operation === "propose") checks.push(`${peer.name} on ${id}`);
-          return id !== deniedOn(cluster.leader().id);
-        },
-      };
+    const cluster: TestCluster = await startCluster(keyValueStore, {
+      seed: 5,
+      dependencies: (id) => {
+        const services = createRouter();
+        services.handle(method, (_, context) =>
+          run(cluster.nodes[id - 1] as Node, context).catch((error: unknown) =>
+            Promise.reject(toRpcError(error)),
+          ),
+        );
+        return {
+          services,
+          serviceOperations: new Map([[method.name, "propose"]]),
+          authorize(peer, operation) {
+            if (operation === "propose") checks.push(`${peer.name} on ${id}`);
+            return id !== deniedOn(cluster.leader().id);
+          },
+        };
+      },
     });
     const identity = { name: "ada", cluster: "test", nodeId: null };
     const { transport, clock, scheduler, random } = cluster.world.process("ada", { identity });

@@ -1,17 +1,8 @@
-import { createSimulation, type SimulatedProcess } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { defaultTiming, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import type { EmbeddedNodeDependencies } from "../../src/embedding/index.js";
 import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
-import {
-  adminIdentity,
-  bytes,
-  createIdentity,
-  createTestNode,
-  members,
-} from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { adminIdentity, bytes } from "../support/nodes.js";
 
 /** A tenth of the default election timeout. */
 const goalMs = 100;
@@ -19,14 +10,12 @@ const seeds = [1, 2, 3, 4];
 
 /** Starts three nodes with the default timing. */
 async function start(seed: number, dependencies: Partial<EmbeddedNodeDependencies> = {}) {
-  const world = createSimulation({ seed });
-  const processes = members.map(({ id }) => world.process(`n${id}`, createIdentity(id)));
-  const getProcess = (id: number) => processes[id - 1] as SimulatedProcess;
-  const create = (id: number) =>
-    createTestNode(getProcess(id), id, keyValueStore(), [], { tickMs: 100 }, dependencies);
-  const nodes = members.map(({ id }) => create(id));
-  const run = <T>(work: Promise<T>) => world.runUntilSettled(work);
-  await run(Promise.all(nodes.map((node) => node.start())));
+  const { world, nodes, run, getProcess, startNode } = await startCluster(keyValueStore, {
+    seed,
+    options: defaultTiming,
+    dependencies,
+    simulation: { transport: {} },
+  });
   await run(Promise.all(nodes.map((node) => keyValueClient(node).put("k", bytes("v")))));
   const host = world.process("client", adminIdentity);
   const { clock, scheduler, random, transport } = host;
@@ -71,11 +60,7 @@ async function start(seed: number, dependencies: Partial<EmbeddedNodeDependencie
     },
     async restart(id: number) {
       getProcess(id).kill();
-      processes[id - 1] = getProcess(id).restart();
-      const node = create(id);
-      nodes[id - 1] = node;
-      await run(node.start());
-      await run(keyValueClient(node).get("k"));
+      await run(keyValueClient(await startNode(id)).get("k"));
     },
   };
 }

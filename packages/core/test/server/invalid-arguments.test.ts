@@ -3,13 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { createMemoryNetwork, createMemoryTransport } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createNode, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { bytes, createIdentity, members, startCluster } from "../support/cluster.js";
+import { bytes, createIdentity } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
-
-beforeAll(() => prepareWalrus());
 
 /** Bypasses the type checker, as a JavaScript caller would. */
 const untyped = (value: unknown): Uint8Array => value as Uint8Array;
@@ -19,7 +17,7 @@ const getOutcomes = (...calls: Promise<unknown>[]): Promise<unknown[]> =>
 
 describe("arguments and results of the wrong type", () => {
   it("rejects commands, queries, keys and values that are not bytes, storing nothing", async () => {
-    const { world, leader } = await startCluster(1);
+    const { world, leader } = await startCluster(keyValueStore);
     const node = leader();
     const before = node.status().lastIndex;
     for (const value of [
@@ -51,10 +49,13 @@ describe("arguments and results of the wrong type", () => {
     ["a promise", async () => bytes("later")],
     ["text", () => "text"],
   ])("halts with an explanation if apply() returns %s", async (_what, apply) => {
-    const { world, leader } = await startCluster(3, () => ({
-      apply: () => untyped(apply()),
-      query: () => bytes(""),
-    }));
+    const { world, leader } = await startCluster(
+      () => ({
+        apply: () => untyped(apply()),
+        query: () => bytes(""),
+      }),
+      { seed: 3 },
+    );
     expect(await world.runUntilSettled(getOutcome(leader().propose(bytes("x"))))).toMatchObject({
       code: "OCTOPII_HALTED",
     });
@@ -64,7 +65,7 @@ describe("arguments and results of the wrong type", () => {
   });
 
   it("rejects an invalid timeoutMs in every method", async () => {
-    const { world, leader } = await startCluster(2);
+    const { world, leader } = await startCluster(keyValueStore, { seed: 2 });
     const node: Node = leader();
     for (const timeoutMs of [
       Number.NaN,

@@ -1,5 +1,5 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createNetworkFaults,
   keyValueClient,
@@ -13,18 +13,14 @@ import {
   createJoiningNode,
   createRecordingLogger,
   createTestNode,
-  members,
-  startCluster,
   text,
-} from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+} from "../support/nodes.js";
 
 const address = (id: number): string => `n${id}:7000`;
 
 describe("a joining node with a seed address", () => {
   it("joins as a learner through a follower and learns the member addresses", async () => {
-    const cluster = await startCluster(95);
+    const cluster = await startCluster(keyValueStore, { seed: 95 });
     const { world, leader, follower } = cluster;
     await world.runUntilSettled(keyValueClient(leader()).put("k", bytes("v")));
     const { node } = createJoiningNode(cluster, 4, { join: address(follower().id) });
@@ -46,7 +42,7 @@ describe("a joining node with a seed address", () => {
   });
 
   it("stays a voter after a restart with the same options", async () => {
-    const cluster = await startCluster(96);
+    const cluster = await startCluster(keyValueStore, { seed: 96 });
     const { world, leader } = cluster;
     const options = { join: address(1) };
     const { node } = createJoiningNode(cluster, 4, options);
@@ -71,7 +67,7 @@ describe("a joining node with a seed address", () => {
   it.each([120, 160])(
     "stays a voter if promoted %i ms into a join through a slow seed",
     async (ms) => {
-      const cluster = await startCluster(99, undefined, { tickMs: 100 });
+      const cluster = await startCluster(keyValueStore, { seed: 99, options: { tickMs: 100 } });
       const { world, leader, follower } = cluster;
       const seedNode = `n${follower().id}`;
       for (const host of ["n1", "n2", "n3", "n4"].filter((name) => name !== seedNode)) {
@@ -91,7 +87,7 @@ describe("a joining node with a seed address", () => {
   );
 
   it("stays removed after a restart, warns once, and can be added again", async () => {
-    const cluster = await startCluster(100);
+    const cluster = await startCluster(keyValueStore, { seed: 100 });
     const { world, leader } = cluster;
     const options = { join: address(1), members: [{ id: 4, address: address(4) }] };
     const { node } = createJoiningNode(cluster, 4, options);
@@ -116,7 +112,7 @@ describe("a joining node with a seed address", () => {
   });
 
   it("is not reported as removed by a seed that missed its addition", async () => {
-    const cluster = await startCluster(101);
+    const cluster = await startCluster(keyValueStore, { seed: 101 });
     const { world, leader, follower } = cluster;
     const seedNode = follower().id;
     const others = members.filter(({ id }) => id !== seedNode).map(({ id }) => `n${id}`);
@@ -142,7 +138,7 @@ describe("a joining node with a seed address", () => {
   });
 
   it("joins after a crash between its first start and being added", async () => {
-    const cluster = await startCluster(102);
+    const cluster = await startCluster(keyValueStore, { seed: 102 });
     const { world, leader } = cluster;
     const options = { join: address(1), members: [{ id: 4, address: address(4) }] };
     const host = world.process("n1");
@@ -159,7 +155,7 @@ describe("a joining node with a seed address", () => {
   });
 
   it("retries until the seed responds", async () => {
-    const cluster = await startCluster(97);
+    const cluster = await startCluster(keyValueStore, { seed: 97 });
     const { world, leader } = cluster;
     const seedNode = cluster.nodes.find((node) => !node.isLeader)?.id ?? 0;
     const process = world.process(`n${seedNode}`);
@@ -178,7 +174,7 @@ describe("a joining node with a seed address", () => {
   it.each(["log", "snapshot"])(
     "does not pin the addresses of the initial members in the %s",
     async (source) => {
-      const { world, leader, nodes } = await startCluster(98);
+      const { world, leader, nodes } = await startCluster(keyValueStore, { seed: 98 });
       await world.runUntilSettled(leader().addLearner(4, address(4)));
       await world.runUntilSettled(leader().remove(4));
       await world.runUntilSettled(keyValueClient(leader()).put("k", bytes("v")));
@@ -203,9 +199,12 @@ describe("a joining node with a seed address", () => {
 
 it("keeps polling and warns while a partitioned seed still lists the joining node", async () => {
   const faults = new Map(members.map(({ id }) => [id, createNetworkFaults()]));
-  const cluster = await startCluster(97, keyValueStore, {}, (id) => ({
-    faults: faults.get(id) as NetworkFaults,
-  }));
+  const cluster = await startCluster(keyValueStore, {
+    seed: 97,
+    dependencies: (id) => ({
+      faults: faults.get(id) as NetworkFaults,
+    }),
+  });
   const { world, leader } = cluster;
   for (const id of [4, 5]) {
     await world.runUntilSettled(createJoiningNode(cluster, id).node.start());
@@ -237,7 +236,7 @@ it("keeps polling and warns while a partitioned seed still lists the joining nod
 });
 
 it("warns if the joining node is unreachable, and joins once its address is fixed", async () => {
-  const cluster = await startCluster(98);
+  const cluster = await startCluster(keyValueStore, { seed: 98 });
   const { world, leader } = cluster;
   const { warnings, logger } = createRecordingLogger();
   const options = {
@@ -268,7 +267,9 @@ it("warns once if the seed has halted, and still joins", async () => {
   const apply = (): never => {
     throw new Error("a bug");
   };
-  const { world, nodes, leader } = await startCluster(103, () => ({ ...keyValueStore(), apply }));
+  const { world, nodes, leader } = await startCluster(() => ({ ...keyValueStore(), apply }), {
+    seed: 103,
+  });
   await expect(world.runUntilSettled(leader().propose(bytes("poison")))).rejects.toMatchObject({
     code: "OCTOPII_HALTED",
   });
@@ -292,7 +293,10 @@ it("warns once if the seed has halted, and still joins", async () => {
 });
 
 it("does not warn while the joining node receives a slow snapshot", async () => {
-  const { world, leader } = await startCluster(104, keyValueStore, { trailingEntries: 0 });
+  const { world, leader } = await startCluster(keyValueStore, {
+    seed: 104,
+    options: { trailingEntries: 0 },
+  });
   await world.runUntilSettled(keyValueClient(leader()).put("k", new Uint8Array(300_000)));
   await world.runUntilSettled(leader().snapshot());
   world.process(`n${leader().id}`).disk.configure({ readLatency: { minMs: 2_000, meanMs: 2_000 } });

@@ -1,17 +1,16 @@
 import { createRpc } from "@octopii/rpc";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueStore } from "../../src/index.js";
 import { leaderMethod, maxLeaderPollMs } from "../../src/protocol/methods.js";
-import { startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
 
 /** Connects to a follower, and polls it for a term that never comes. */
 async function setUp(isAuthorized = true) {
-  const cluster = await startCluster(1, keyValueStore, {}, () => ({
-    authorize: (peer) => peer.nodeId !== null || isAuthorized,
-  }));
+  const cluster = await startCluster(keyValueStore, {
+    dependencies: () => ({
+      authorize: (peer) => peer.nodeId !== null || isAuthorized,
+    }),
+  });
   const { world } = cluster;
   const node = cluster.follower();
   const { transport, clock, scheduler } = world.process("client");

@@ -1,24 +1,22 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import {
+  createCluster,
+  members,
+  startCluster,
+  type TestCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import {
   bytes,
   createIdentity,
   createJoiningNode,
   createTestNode,
-  members,
-  startCluster,
   text,
-} from "../support/cluster.js";
-import { RestartableCluster } from "../support/restartable-cluster.js";
-
-beforeAll(() => prepareWalrus());
-
-type Cluster = Awaited<ReturnType<typeof startCluster>>;
+} from "../support/nodes.js";
 
 const snapshots = { snapshotThreshold: 5, trailingEntries: 2 };
 
-async function fill({ world, leader }: Cluster, from: number, to: number): Promise<void> {
+async function fill({ world, leader }: TestCluster, from: number, to: number): Promise<void> {
   for (let i = from; i < to; i++)
     await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes(`v${i}`)));
 }
@@ -28,7 +26,7 @@ const listRoles = (node: Node): string[] =>
 
 describe("membership", () => {
   it("adds a voter from a snapshot, makes it leader and removes an initial member", async () => {
-    const cluster = await startCluster(40, keyValueStore, snapshots);
+    const cluster = await startCluster(keyValueStore, { seed: 40, options: snapshots });
     const { world, nodes, leader } = cluster;
     await fill(cluster, 0, 20);
     expect(leader().status()).toMatchObject({ compactedIndex: expect.any(Number) });
@@ -50,7 +48,7 @@ describe("membership", () => {
   });
 
   it("replaces a dead member in one call", async () => {
-    const cluster = await startCluster(41, keyValueStore, snapshots);
+    const cluster = await startCluster(keyValueStore, { seed: 41, options: snapshots });
     const { world, leader } = cluster;
     await fill(cluster, 0, 8);
     const dead = members.find(({ id }) => id !== leader().id)?.id ?? 0;
@@ -67,7 +65,7 @@ describe("membership", () => {
   });
 
   it("fails proposals on a removed member with NOT_MEMBER", async () => {
-    const cluster = await startCluster(43, keyValueStore, snapshots);
+    const cluster = await startCluster(keyValueStore, { seed: 43, options: snapshots });
     const { world, nodes, leader } = cluster;
     const removed = nodes.find((node) => node !== leader()) as Node;
     // Wait until all members are in contact, or the removal could be rejected as unsafe.
@@ -86,7 +84,7 @@ describe("membership", () => {
   });
 
   it("rejects a change that would leave no quorum", async () => {
-    const { world, leader } = await startCluster(42, keyValueStore, snapshots);
+    const { world, leader } = await startCluster(keyValueStore, { seed: 42, options: snapshots });
     const gone = members.find(({ id }) => id !== leader().id)?.id ?? 0;
     const stays = members.find(({ id }) => id !== leader().id && id !== gone)?.id ?? 0;
     world.process(`n${gone}`).crash();
@@ -102,7 +100,7 @@ describe("membership", () => {
 
 describe("a change just after a crash", () => {
   it.each(["remove", "demote"] as const)("is rejected and writes continue: %s", async (method) => {
-    const { world, leader } = await startCluster(45, keyValueStore, snapshots);
+    const { world, leader } = await startCluster(keyValueStore, { seed: 45, options: snapshots });
     const [dead = 0, healthy = 0] = [1, 2, 3].filter((id) => id !== leader().id);
     await world.runFor(500);
     const roles = listRoles(leader());
@@ -118,11 +116,11 @@ describe("a change just after a crash", () => {
 
 describe("a wiped node", () => {
   it("does not blame a leader that joined after the bootstrap", async () => {
-    const cluster = new RestartableCluster(1);
+    const cluster = createCluster(keyValueStore);
     const { world } = cluster;
     await cluster.start(1, 2, 3);
     await cluster.join(4);
-    await world.runUntilSettled((await cluster.leader()).transferLeadership(4));
+    await world.runUntilSettled((await cluster.elect()).transferLeadership(4));
     cluster.wipe(3);
     await cluster.start(3);
     const peer = createIdentity(4).identity;
@@ -136,7 +134,7 @@ describe("a wiped node", () => {
 
 describe("snapshots", () => {
   it("restores a member that missed compacted entries, and again after a restart", async () => {
-    const cluster = await startCluster(43, keyValueStore, snapshots);
+    const cluster = await startCluster(keyValueStore, { seed: 43, options: snapshots });
     const { world, leader, nodes } = cluster;
     const away = nodes.find(({ id }) => id !== leader().id) as Node;
     const process = world.process(`n${away.id}`);
@@ -165,10 +163,9 @@ describe("snapshots", () => {
   });
 
   it("takes a snapshot on demand", async () => {
-    const cluster = await startCluster(44, keyValueStore, {
-      snapshotThreshold: 0,
-      snapshotBytes: 0,
-      trailingEntries: 0,
+    const cluster = await startCluster(keyValueStore, {
+      seed: 44,
+      options: { snapshotThreshold: 0, snapshotBytes: 0, trailingEntries: 0 },
     });
     const { world, leader } = cluster;
     await fill(cluster, 0, 10);

@@ -9,7 +9,7 @@ import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { createNode, keyValueStore, type NodeOptions } from "../../src/index.js";
-import { createIdentity, createRecordingLogger, createTestNode } from "../support/cluster.js";
+import { createIdentity, createRecordingLogger, createTestNode } from "../support/nodes.js";
 
 beforeAll(() => prepareWalrus());
 const authority = await createAuthority({ cluster: "reef" });

@@ -1,7 +1,7 @@
 import { createShippingLane, type OfferHandler, type OnProgress } from "@octopii/shipping-lane";
-import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { createSimulation, type SimulatedProcess } from "@octopii/testing";
+import { describe, expect, it } from "vitest";
+import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createNode,
   keyValueClient,
@@ -9,20 +9,10 @@ import {
   type Node,
   type NodeDependencies,
 } from "../../src/index.js";
-import { bytes, createIdentity, members, text } from "../support/cluster.js";
+import { bytes, createIdentity, text } from "../support/nodes.js";
 import { captureError } from "../support/promises.js";
 
-beforeAll(() => prepareWalrus());
-
 const MiB = 1024 * 1024;
-
-interface Cluster {
-  readonly world: World;
-  readonly processes: readonly SimulatedProcess[];
-  readonly nodes: readonly Node[];
-  node(id: number): Node;
-  wait<Value>(work: Promise<Value>): Promise<Value>;
-}
 
 const saveToInbox: OfferHandler = async (offer) => {
   await offer.saveTo(`/inbox/${offer.name}`);
@@ -31,28 +21,19 @@ const saveToInbox: OfferHandler = async (offer) => {
 async function start(
   seed: number,
   dependencies: Partial<NodeDependencies> = { onOffer: saveToInbox },
-): Promise<Cluster> {
-  const world = createSimulation({ seed });
-  const processes = members.map(({ id }) => world.process(`n${id}`, createIdentity(id)));
-  const nodes = processes.map(({ clock, scheduler, random, fileSystem, transport }, i) =>
-    createNode(
-      { id: i + 1, cluster: "test", directory: "/data", members, tickMs: 20 },
-      {
-        stateMachine: keyValueStore(),
-        clock,
-        scheduler,
-        random,
-        fileSystem,
-        transport,
-        ...dependencies,
-      },
-    ),
+) {
+  const cluster = createCluster(keyValueStore, {
+    seed,
+    dependencies,
+    simulation: { transport: {} },
+  });
+  const processes = members.map(({ id }) => cluster.getProcess(id));
+  await cluster.run(
+    Promise.all(processes.map(({ fileSystem }) => fileSystem.makeDirectory("/inbox"))),
   );
-  const wait = <Value>(work: Promise<Value>): Promise<Value> => world.runUntilSettled(work);
-  await wait(Promise.all(processes.map(({ fileSystem }) => fileSystem.makeDirectory("/inbox"))));
-  await wait(Promise.all(nodes.map((node) => node.start())));
-  await world.runUntil(() => nodes.every((node) => node.status().leaderId !== 0));
-  return { world, processes, nodes, node: (id) => nodes[id - 1] as Node, wait };
+  await cluster.start();
+  await cluster.agreeOnLeader();
+  return { ...cluster, processes };
 }
 
 const pattern = (length: number): Uint8Array =>
@@ -60,13 +41,13 @@ const pattern = (length: number): Uint8Array =>
 
 describe("a node's shipping lane", () => {
   it("sends files between any two members over the Raft connections", async () => {
-    const { world, processes, node, nodes, wait } = await start(1);
+    const { world, processes, node, nodes, run } = await start(1);
     const content = pattern(300_000);
     const [first] = processes as [SimulatedProcess];
-    const file = await wait(first.fileSystem.open("/report", { mode: "create" }));
-    await wait(file.write([content], 0));
+    const file = await run(first.fileSystem.open("/report", { mode: "create" }));
+    await run(file.write([content], 0));
     const kv = keyValueClient(node(2));
-    const [result] = await wait(
+    const [result] = await run(
       Promise.all([node(1).shippingLane.sendFile(3, "/report"), kv.put("a", bytes("b"))]),
     );
     expect(result).toMatchObject({
@@ -82,19 +63,19 @@ describe("a node's shipping lane", () => {
       [3, 1],
       [1, 2],
     ] as const) {
-      const sent = await wait(
+      const sent = await run(
         node(from).shippingLane.sendBytes(to, content, { name: `${from}-${to}` }),
       );
       expect(sent.peer.nodeId).toBe(to);
     }
-    expect(text(await wait(kv.get("a")))).toBe("b");
+    expect(text(await run(kv.get("a")))).toBe("b");
     expect(nodes.map((one) => one.shippingLane.stats().sent)).toEqual([2, 2, 2]);
-    await wait(Promise.all(nodes.map((one) => one.close())));
+    await run(Promise.all(nodes.map((one) => one.close())));
     expect(world.now()).toBeLessThan(60_000);
   });
 
   it("does not block writes or cause an election during a large transfer", async () => {
-    const { nodes, node, wait } = await start(2);
+    const { nodes, node, run } = await start(2);
     const leader = nodes.find((one) => one.status().role === "leader") as Node;
     const { term } = leader.status();
     const other = leader.id === 1 ? 2 : 1;
@@ -111,7 +92,7 @@ describe("a node's shipping lane", () => {
         writes += 1;
       }
     };
-    await wait(Promise.all([over, write()]));
+    await run(Promise.all([over, write()]));
     expect(writes).toBeGreaterThan(10);
     expect(leader.status()).toMatchObject({ role: "leader", term });
   });
@@ -121,7 +102,7 @@ describe("a node's shipping lane", () => {
     { bytesPerSecond: 1_000_000, minDelayMs: 1, transfers: 16 },
     { bytesPerSecond: 300_000, minDelayMs: 10, transfers: 1 },
   ])("lets Raft traffic go first on a slow link: %o", async ({ transfers, ...link }) => {
-    const { world, nodes, wait } = await start(3);
+    const { world, nodes, run } = await start(3);
     world.network.configure(link);
     const leader = nodes.find((one) => one.status().role === "leader") as Node;
     const { term } = leader.status();
@@ -144,7 +125,7 @@ describe("a node's shipping lane", () => {
         slowestWriteMs = Math.max(slowestWriteMs, world.now() - before);
       }
     };
-    await wait(Promise.all([write(), ...sending]));
+    await run(Promise.all([write(), ...sending]));
     expect(nodes.map((one) => one.status().term)).toEqual([term, term, term]);
     // The election timeout is 200 ms.
     expect(slowestWriteMs).toBeLessThan(150);
@@ -152,17 +133,17 @@ describe("a node's shipping lane", () => {
   });
 
   it("sends a stream to another member", async () => {
-    const { processes, node, wait } = await start(9);
+    const { processes, node, run } = await start(9);
     async function* backup(): AsyncGenerator<Uint8Array> {
       yield bytes("first ");
       yield bytes("second");
     }
-    await wait(node(1).shippingLane.sendStream(2, backup(), { name: "backup" }));
+    await run(node(1).shippingLane.sendStream(2, backup(), { name: "backup" }));
     expect(text(processes[1]?.disk.readDurable("/inbox/backup") ?? null)).toBe("first second");
   });
 
   it("resumes a transfer interrupted by a partition", async () => {
-    const { world, processes, node, wait } = await start(7);
+    const { world, processes, node, run } = await start(7);
     const content = pattern(3 * MiB);
     let taken = 0;
     const onProgress: OnProgress = ({ transferredBytes }) => {
@@ -177,10 +158,10 @@ describe("a node's shipping lane", () => {
     );
     await world.runUntil(() => taken > 0);
     const cut = world.network.partition(["n1"], ["n3"]);
-    expect(await wait(sending)).toMatchObject({ name: "LaneError" });
+    expect(await run(sending)).toMatchObject({ name: "LaneError" });
     cut.heal();
     await world.runFor(2_000);
-    const { resumedBytes } = await wait(node(1).shippingLane.sendBytes(3, content, { name: "x" }));
+    const { resumedBytes } = await run(node(1).shippingLane.sendBytes(3, content, { name: "x" }));
     expect(resumedBytes).toBeGreaterThanOrEqual(taken);
     expect(
       Buffer.compare(processes[2]?.disk.readDurable("/inbox/x") ?? new Uint8Array(0), content),
@@ -194,24 +175,24 @@ describe("a node's shipping lane", () => {
       if (offer.peer.nodeId === null) offer.reject("members only.");
       else await offer.toMemory();
     };
-    const { world, wait, node } = await start(3, { onOffer });
+    const { world, run, node } = await start(3, { onOffer });
     const { transport, clock, scheduler, random, fileSystem } = world.process("visitor", {
       identity: { name: "visitor", cluster: "test", nodeId: null },
     });
     const lane = createShippingLane({ clock, scheduler, random, fileSystem });
-    const connection = await wait(transport.connect("n1:7000"));
+    const connection = await run(transport.connect("n1:7000"));
     expect(
-      await wait(captureError(lane.sendBytes(connection, pattern(9), { name: "x" }))),
+      await run(captureError(lane.sendBytes(connection, pattern(9), { name: "x" }))),
     ).toMatchObject({
       code: "OCTOPII_LANE_REJECTED",
       message: "n1 rejected the transfer: members only.",
     });
-    await wait(node(2).shippingLane.sendBytes(1, pattern(9), { name: "y" }));
+    await run(node(2).shippingLane.sendBytes(1, pattern(9), { name: "y" }));
     expect(offers).toEqual(["x from visitor (null)", "y from n2 (2)"]);
 
     const withoutHandler = await start(4, {});
     expect(
-      await withoutHandler.wait(
+      await withoutHandler.run(
         captureError(withoutHandler.node(1).shippingLane.sendBytes(2, pattern(9), { name: "z" })),
       ),
     ).toMatchObject({
@@ -220,11 +201,11 @@ describe("a node's shipping lane", () => {
   });
 
   it("waits for a connection until it is established, times out or is aborted", async () => {
-    const { wait, node, processes, world } = await start(5);
+    const { run, node, processes, world } = await start(5);
     const unknownMember = captureError(
       node(1).shippingLane.sendBytes(9, pattern(9), { name: "x", connectTimeoutMs: 300 }),
     );
-    expect(await wait(unknownMember)).toMatchObject({
+    expect(await run(unknownMember)).toMatchObject({
       code: "OCTOPII_UNAVAILABLE",
       outcome: "failed",
     });
@@ -249,32 +230,32 @@ describe("a node's shipping lane", () => {
         onOffer: saveToInbox,
       },
     );
-    await wait(again.start());
-    expect(await wait(sending)).toMatchObject({ bytes: 9 });
+    await run(again.start());
+    expect(await run(sending)).toMatchObject({ bytes: 9 });
     const controller = new AbortController();
     const cancelled = captureError(
       node(1).shippingLane.sendBytes(9, pattern(9), { name: "x", signal: controller.signal }),
     );
     controller.abort("never mind");
-    expect(await wait(cancelled)).toBe("never mind");
+    expect(await run(cancelled)).toBe("never mind");
   });
 
   it("aborts transfers on both sides when the node closes, and keeps the partial file", async () => {
-    const { wait, node, processes, world } = await start(6);
+    const { run, node, processes, world } = await start(6);
     const sending = captureError(
       node(1).shippingLane.sendBytes(2, pattern(10 * MiB), { name: "x" }),
     );
     await world.runFor(20);
     expect(node(2).shippingLane.stats().receiving).toBe(1);
-    await wait(node(2).close());
-    expect(await wait(sending)).toMatchObject({
+    await run(node(2).close());
+    expect(await run(sending)).toMatchObject({
       code: expect.stringMatching(/OCTOPII_LANE_(CLOSED|INTERRUPTED)/),
     });
     expect(
-      await wait(processes[1]?.fileSystem.readDirectory("/inbox") ?? Promise.resolve(null)),
+      await run(processes[1]?.fileSystem.readDirectory("/inbox") ?? Promise.resolve(null)),
     ).toEqual([expect.stringMatching(/^\.octopii-lane-/)]);
     expect(
-      await wait(captureError(node(2).shippingLane.sendBytes(1, pattern(1), { name: "x" }))),
+      await run(captureError(node(2).shippingLane.sendBytes(1, pattern(1), { name: "x" }))),
     ).toMatchObject({
       code: "OCTOPII_CLOSED",
     });
@@ -290,11 +271,11 @@ describe("a node's shipping lane", () => {
       transport: world.process("n4").transport,
     });
     expect(
-      await wait(captureError(idle.shippingLane.sendBytes(2, pattern(1), { name: "x" }))),
+      await run(captureError(idle.shippingLane.sendBytes(2, pattern(1), { name: "x" }))),
     ).toMatchObject({
       code: "OCTOPII_CLOSED",
     });
-    await wait(idle.close());
+    await run(idle.close());
   });
 
   it("validates its limits with the node options", () => {

@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@octopii/interfaces";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createClient,
   createNetworkFaults,
@@ -11,10 +11,8 @@ import {
   type NodeDependencies,
   type StateMachine,
 } from "../../src/index.js";
-import { bytes, members, startCluster, text } from "../support/cluster.js";
+import { bytes, text } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
-
-beforeAll(() => prepareWalrus());
 
 describe("query()", () => {
   it("serves a lease read without a round trip only if leaseReads is enabled", async () => {
@@ -24,12 +22,11 @@ describe("query()", () => {
     ] as const) {
       const faults = members.map(() => createNetworkFaults());
       const getDependencies = (id: number) => ({ faults: faults[id - 1] as (typeof faults)[0] });
-      const { world, leader } = await startCluster(
+      const { world, leader } = await startCluster(keyValueStore, {
         seed,
-        keyValueStore,
-        { leaseReads },
-        getDependencies,
-      );
+        options: { leaseReads },
+        dependencies: getDependencies,
+      });
       const node = leader();
       await world.runUntilSettled(keyValueClient(node).put("k", bytes("v")));
       await world.runFor(500);
@@ -43,9 +40,12 @@ describe("query()", () => {
 
   it("serves a stale read on a partitioned node, but not a linearizable one", async () => {
     const faults = members.map(() => createNetworkFaults());
-    const { world, follower } = await startCluster(112, keyValueStore, {}, (id) => ({
-      faults: faults[id - 1] as (typeof faults)[0],
-    }));
+    const { world, follower } = await startCluster(keyValueStore, {
+      seed: 112,
+      dependencies: (id) => ({
+        faults: faults[id - 1] as (typeof faults)[0],
+      }),
+    });
     const node = follower();
     await world.runUntilSettled(keyValueClient(node).put("k", bytes("v")));
     faults[node.id - 1]?.partition();
@@ -61,8 +61,9 @@ describe("query()", () => {
 });
 
 it("makes a follower the leader on campaign(), and ignores campaign() on the leader", async () => {
-  const { world, leader, follower } = await startCluster(113, keyValueStore, {
-    tuning: { checkQuorum: false, preVote: false },
+  const { world, leader, follower } = await startCluster(keyValueStore, {
+    seed: 113,
+    options: { tuning: { checkQuorum: false, preVote: false } },
   });
   const [old, next] = [leader(), follower()];
   old.campaign();
@@ -73,7 +74,7 @@ it("makes a follower the leader on campaign(), and ignores campaign() on the lea
 });
 
 it("reports an unknown outcome to a client on losing the quorum, then a failed one", async () => {
-  const { world, leader, nodes } = await startCluster(114);
+  const { world, leader, nodes } = await startCluster(keyValueStore, { seed: 114 });
   const node = leader();
   const { transport, clock, scheduler, random } = world.process("client");
   const client = createClient(
@@ -96,7 +97,7 @@ it("reports an unknown outcome to a client on losing the quorum, then a failed o
 
 describe("close()", () => {
   it("rejects all calls that are waiting to retry, on a node and on a client", async () => {
-    const { world, leader, nodes } = await startCluster(115);
+    const { world, leader, nodes } = await startCluster(keyValueStore, { seed: 115 });
     const node = leader();
     const { transport, clock, scheduler, random } = world.process("client");
     const client = createClient(
@@ -149,7 +150,7 @@ it("rejects invalid dependencies, and a transfer from a node to itself, immediat
   expect(() => createNode(options, { stateMachine: keyValueStore(), services })).toThrow(
     /services must be a router created by createRouter/,
   );
-  const { world, leader } = await startCluster(117);
+  const { world, leader } = await startCluster(keyValueStore, { seed: 117 });
   const began = world.now();
   const call = leader().shippingLane.sendBytes(leader().id, bytes("x"), { name: "x" });
   expect(await world.runUntilSettled(getOutcome(call))).toMatchObject({
@@ -159,7 +160,7 @@ it("rejects invalid dependencies, and a transfer from a node to itself, immediat
 });
 
 it("rejects the second of two concurrent additions with the same address", async () => {
-  const { world, leader } = await startCluster(118);
+  const { world, leader } = await startCluster(keyValueStore, { seed: 118 });
   const calls = [7, 8].map((id) => getOutcome(leader().addLearner(id, "n7:7000")));
   const ends = await world.runUntilSettled(Promise.all(calls));
   expect(ends).toEqual([
@@ -179,7 +180,7 @@ describe("a client", () => {
       },
     });
     const authorize = (peer: PeerIdentity): boolean => peer.name !== "outsider";
-    const { world } = await startCluster(116, faulty, {}, () => ({ authorize }));
+    const { world } = await startCluster(faulty, { seed: 116, dependencies: { authorize } });
     for (const [name, code] of [
       ["client", "OCTOPII_INTERNAL"],
       ["outsider", "OCTOPII_PERMISSION_DENIED"],

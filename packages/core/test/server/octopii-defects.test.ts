@@ -1,6 +1,10 @@
 import { createSimulation } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import {
+  members,
+  startCluster,
+  type TestCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import {
   createNode,
   type KeyValueStore,
@@ -10,22 +14,13 @@ import {
   Rejection,
   type StateMachine,
 } from "../../src/index.js";
-import {
-  bytes,
-  createIdentity,
-  createTestNode,
-  members,
-  startCluster,
-  text,
-} from "../support/cluster.js";
+import { bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
 
 /**
  * Regression tests for the cases in which Octopii in Rust loses data, stops or returns wrong
  * results.
  */
-
-beforeAll(() => prepareWalrus());
 
 /** Creates a custom state machine that appends lines and rejects those starting with "#". */
 function ledger(): StateMachine & { readonly lines: string[] } {
@@ -58,7 +53,7 @@ describe("a custom state machine", () => {
       made.push(one);
       return one;
     };
-    const { world, nodes } = await startCluster(101, make);
+    const { world, nodes } = await startCluster(make, { seed: 101 });
     for (let i = 0; i < 30; i++)
       await world.runUntilSettled((nodes[i % 3] as Node).propose(bytes(`line ${i}`)));
     const expected = Array.from({ length: 30 }, (_, i) => `line ${i}`);
@@ -70,16 +65,19 @@ describe("a custom state machine", () => {
   });
 
   it("receives a plain Uint8Array on every replica even if a Buffer was passed", async () => {
-    const { world, nodes, leader } = await startCluster(101, () => {
-      let last = "";
-      return {
-        apply: (command) => {
-          last = command.toString();
-          return bytes("");
-        },
-        query: (request) => bytes(`${last} ${request.toString()}`),
-      };
-    });
+    const { world, nodes, leader } = await startCluster(
+      () => {
+        let last = "";
+        return {
+          apply: (command) => {
+            last = command.toString();
+            return bytes("");
+          },
+          query: (request) => bytes(`${last} ${request.toString()}`),
+        };
+      },
+      { seed: 101 },
+    );
     await world.runUntilSettled(leader().propose(Buffer.from("-ab-").subarray(1, 3)));
     const responses = await world.runUntilSettled(
       Promise.all(nodes.map((node) => node.query(Buffer.from("c")))),
@@ -88,7 +86,7 @@ describe("a custom state machine", () => {
   });
 
   it("replays a rejected command after a restart without halting", async () => {
-    const { world, nodes, leader } = await startCluster(102, ledger);
+    const { world, nodes, leader } = await startCluster(ledger, { seed: 102 });
     await world.runUntilSettled(leader().propose(bytes("before")));
     expect(
       await world.runUntilSettled(getOutcome(leader().propose(bytes("# poison")))),
@@ -112,11 +110,14 @@ describe("a custom state machine", () => {
 
 it("rejects a command sent as a query, without changing state", async () => {
   const stores: KeyValueStore[] = [];
-  const { world, nodes, leader } = await startCluster(103, () => {
-    const store = keyValueStore();
-    stores.push(store);
-    return store;
-  });
+  const { world, nodes, leader } = await startCluster(
+    () => {
+      const store = keyValueStore();
+      stores.push(store);
+      return store;
+    },
+    { seed: 103 },
+  );
   let command: Uint8Array | null = null;
   const recorder = {
     propose: (bytes: Uint8Array) => {
@@ -150,11 +151,7 @@ describe("a snapshot", () => {
     tuning: { logSegmentBytes: 16 * 1024 },
   };
   const value = (i: number): string => `value ${i} ${"x".repeat(200)}`;
-  const write = async (
-    cluster: Awaited<ReturnType<typeof startCluster>>,
-    from: number,
-    to: number,
-  ): Promise<void> => {
+  const write = async (cluster: TestCluster, from: number, to: number): Promise<void> => {
     const kv = keyValueClient(cluster.leader());
     for (let i = from; i < to; i++)
       await cluster.world.runUntilSettled(kv.put(`key ${i % 150}`, bytes(value(i))));
@@ -166,7 +163,7 @@ describe("a snapshot", () => {
   );
 
   it("restores every value on a replacement node and on a restarted node", async () => {
-    const cluster = await startCluster(104, keyValueStore, overrides);
+    const cluster = await startCluster(keyValueStore, { seed: 104, options: overrides });
     const { world, nodes, leader } = cluster;
     await write(cluster, 0, 150);
     const wiped = nodes.find((node) => node !== leader()) as Node;
@@ -201,7 +198,7 @@ describe("a snapshot", () => {
   });
 
   it("keeps the number of WAL segments bounded", async () => {
-    const cluster = await startCluster(105, keyValueStore, overrides);
+    const cluster = await startCluster(keyValueStore, { seed: 105, options: overrides });
     const { world, leader } = cluster;
     const segments = (): number =>
       [...world.process(`n${leader().id}`).disk.durableImage().keys()].filter((path) =>
@@ -262,7 +259,7 @@ it("supports arbitrary node IDs on one port, and learns new addresses from the l
 });
 
 it("does not slow down writes while one member is unreachable", async () => {
-  const { world, nodes, leader } = await startCluster(107);
+  const { world, nodes, leader } = await startCluster(keyValueStore, { seed: 107 });
   const dead = nodes.find((node) => node !== leader()) as Node;
   const timed = async (count: number): Promise<number> => {
     const startedAt = world.now();

@@ -1,9 +1,6 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { type ClientOptions, createClient, type NodeOptions } from "../../src/index.js";
-import { members, startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
 
 const everyAddress = members.map(({ address }) => address);
 const request = new Uint8Array(1);
@@ -26,7 +23,7 @@ async function open(responseBytes: number, options: Partial<NodeOptions> = {}) {
       },
     };
   };
-  const cluster = await startCluster(400, createMachine, options);
+  const cluster = await startCluster(createMachine, { seed: 400, options });
   const { world } = cluster;
   let clients = 0;
   const connect = (settings: Partial<ClientOptions> = {}) => {

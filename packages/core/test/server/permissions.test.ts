@@ -5,8 +5,8 @@ import { emptyConfiguration, encodeMessages } from "@octopii/raft";
 import { createRouter, createRpc, defineMethod, textCodec } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import type { World } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type Authorize,
   type Client,
@@ -31,12 +31,8 @@ import {
   createJoiningNode,
   createRecordingLogger,
   createTestNode,
-  members,
-  startCluster,
-} from "../support/cluster.js";
+} from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
-
-beforeAll(() => prepareWalrus());
 
 const address = (id: number): string => `n${id}:7000`;
 const asNode = (id: number): PeerIdentity => createIdentity(id).identity;
@@ -74,10 +70,13 @@ async function dial(world: World, identity: PeerIdentity, id: number) {
 async function start(dependencies: Partial<NodeDependencies> = {}) {
   const faults = members.map(() => createNetworkFaults());
   const getFaults = (id: number) => faults[id - 1] as NetworkFaults;
-  const cluster = await startCluster(1, keyValueStore, { trailingEntries: 0 }, (id) => ({
-    ...dependencies,
-    faults: getFaults(id),
-  }));
+  const cluster = await startCluster(keyValueStore, {
+    options: { trailingEntries: 0 },
+    dependencies: (id) => ({
+      ...dependencies,
+      faults: getFaults(id),
+    }),
+  });
   const { world, leader, nodes } = cluster;
   const run = (call: Promise<unknown>) => world.runUntilSettled(getOutcome(call));
   for (const id of [4, 5]) await world.runUntilSettled(leader().addLearner(id, address(id)));

@@ -1,7 +1,11 @@
 import type { SimulatedProcess } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
 import { repairWalrus } from "@octopii/walrus/tools";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import {
+  members,
+  startCluster,
+  type TestCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import {
   inspectNode,
   keyValueClient,
@@ -15,12 +19,8 @@ import {
   createJoiningNode,
   createRecordingLogger,
   createTestNode,
-  members,
-  startCluster,
   text,
-} from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+} from "../support/nodes.js";
 
 const getOptions = (id: number): NodeOptions => ({
   id,
@@ -33,8 +33,8 @@ const getOptions = (id: number): NodeOptions => ({
 /** Crashes all nodes of a cluster, and restarts the process of one follower as the survivor. */
 async function loseMajority(
   seed: number,
-): Promise<Awaited<ReturnType<typeof startCluster>> & { id: number; process: SimulatedProcess }> {
-  const cluster = await startCluster(seed);
+): Promise<TestCluster & { id: number; process: SimulatedProcess }> {
+  const cluster = await startCluster(keyValueStore, { seed });
   const { world, nodes } = cluster;
   const kv = keyValueClient(cluster.leader());
   for (let i = 0; i < 20; i++) await world.runUntilSettled(kv.put(`k${i}`, bytes(`${i}`)));
@@ -93,7 +93,7 @@ describe("recovery after a permanent loss of quorum", () => {
   });
 
   it("recovers a single node from the entries left after a WAL repair", async () => {
-    const { world } = await startCluster(404);
+    const { world } = await startCluster(keyValueStore, { seed: 404 });
     let process = world.process("n9");
     const restart = (): void => {
       process.kill();
@@ -123,7 +123,7 @@ describe("recovery after a permanent loss of quorum", () => {
   });
 
   it("fails with a remedy if the directory has no log", async () => {
-    const { world } = await startCluster(405);
+    const { world } = await startCluster(keyValueStore, { seed: 405 });
     const rejected = world.runUntilSettled(recoverCluster(getOptions(1), world.process("n9")));
     await expect(rejected).rejects.toThrow(
       "/data contains no log to recover from. Use another surviving node",

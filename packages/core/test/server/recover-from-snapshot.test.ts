@@ -15,7 +15,7 @@ import {
   type RecoveryInfo,
   recoverCluster,
 } from "../../src/index.js";
-import { bytes, createTestNode } from "../support/cluster.js";
+import { bytes, createTestNode } from "../support/nodes.js";
 
 beforeAll(() => prepareWalrus());
 

@@ -1,21 +1,13 @@
+import { noopLogger } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
-import { createSimulation } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import {
-  createClient,
-  keyValueClient,
-  keyValueStore,
-  type Node,
-  type NodeOptions,
-} from "../../src/index.js";
+import { describe, expect, it } from "vitest";
+import { asNode, createCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { createClient, keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { encodeRevoke } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
 import { encodeForwarded } from "../../src/server/rpc/forwarder.js";
-import { bytes, createRecordingLogger, createTestNode } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { bytes } from "../support/nodes.js";
 
 const address = (id: number): string => `n${id}:7000`;
 const asClient = (name: string, role: string, serialNumber: string) =>
@@ -30,28 +22,18 @@ const changeRejected = (text: string) => ({
 
 /** Node N has the serial number `0N`. */
 async function start({ idleTimeoutMs = 1_000 } = {}) {
-  const world = createSimulation({ seed: 1, transport: { idleTimeoutMs } });
-  const nodes = new Map<number, Node>();
   const logs: Record<string, unknown>[] = [];
-  const run = <T>(promise: Promise<T>): Promise<T> => world.runUntilSettled(promise);
-  const boot = (id: number, options: Partial<NodeOptions> = {}): Promise<void> => {
-    const identity = { name: `n${id}`, cluster: "test", nodeId: id, serialNumber: `0${id}` };
-    const process = nodes.has(id)
-      ? world.process(`n${id}`).restart()
-      : world.process(`n${id}`, { identity });
-    const log = (fields: object, message: string) => logs.push({ node: id, message, ...fields });
-    const logger = { ...createRecordingLogger().logger, warn: log, error: log };
-    const node = createTestNode(
-      process,
-      id,
-      keyValueStore(),
-      [],
-      { trailingEntries: 0, ...options },
-      { logger },
-    );
-    nodes.set(id, node);
-    return node.start();
-  };
+  const { world, run, node, create, agreeOnLeader } = createCluster(keyValueStore, {
+    options: { trailingEntries: 0 },
+    dependencies(id) {
+      const log = (fields: object, message: string) => logs.push({ node: id, message, ...fields });
+      return { logger: { ...noopLogger, warn: log, error: log } };
+    },
+    simulation: { transport: { idleTimeoutMs } },
+  });
+  for (const id of [1, 2, 3, 4])
+    world.process(`n${id}`, { identity: { ...asNode(id), serialNumber: `0${id}` } });
+  const boot = (id: number, options?: Partial<NodeOptions>) => create(id, { options }).start();
   let hosts = 0;
   const createHost = (identity: PeerIdentity) => world.process(`host${++hosts}`, { identity });
   const connect = (identity: PeerIdentity, ids = [1, 2, 3]) => {
@@ -59,9 +41,7 @@ async function start({ idleTimeoutMs = 1_000 } = {}) {
     return createClient({ addresses: ids.map(address) }, { transport, clock, scheduler, random });
   };
   await run(Promise.all([1, 2, 3].map((id) => boot(id))));
-  await world.runUntil(() => [...nodes.values()].every((node) => node.leader !== null));
-  const node = (id: number): Node => nodes.get(id) as Node;
-  const leader = node(1).leader as number;
+  const leader = (await agreeOnLeader()).id;
   const [follower = 0, other = 0] = [1, 2, 3].filter((id) => id !== leader);
   const expectRejectedBy = (id: number) =>
     expect(run(connect(ada, [id]).status(address(id)))).rejects.toMatchObject(rejected);

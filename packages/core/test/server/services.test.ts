@@ -1,4 +1,4 @@
-import type { Connection, PeerIdentity } from "@octopii/interfaces";
+import type { PeerIdentity } from "@octopii/interfaces";
 import {
   createRouter,
   createRpc,
@@ -9,46 +9,22 @@ import {
   RpcError,
   textCodec,
 } from "@octopii/rpc";
-import { createSimulation, type World } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import { createNode, keyValueStore, type Node, type NodeDependencies } from "../../src/index.js";
+import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { keyValueStore, type Node, type NodeDependencies } from "../../src/index.js";
 import { bytesMethod } from "../support/bytes-method.js";
-import { bytes, createIdentity, members } from "../support/cluster.js";
+import { bytes, createRecordingLogger } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
-
-beforeAll(() => prepareWalrus());
 
 const greet = defineMethod("app.greet", { request: textCodec, response: textCodec });
 const feed = defineStream("app.feed", { request: textCodec, response: textCodec });
 const shout = defineOneWay("app.shout", textCodec);
 
-interface Cluster {
-  readonly world: World;
-  readonly nodes: readonly Node[];
-  readonly observed: string[];
-  readonly warnings: string[];
-  /** Connects an RPC client with the given identity to node 1. */
-  client(
-    name: string,
-    identity: Omit<PeerIdentity, "name">,
-  ): Promise<{ client: RpcClient; connection: Connection }>;
-}
-
 /** Starts three nodes that serve application methods. */
-async function start(seed: number, dependencies: Partial<NodeDependencies> = {}): Promise<Cluster> {
-  const world = createSimulation({ seed });
+async function start(seed: number, dependencies: Partial<NodeDependencies> = {}) {
   const observed: string[] = [];
-  const warnings: string[] = [];
-  const noop = (): void => undefined;
-  const logger = {
-    trace: noop,
-    debug: noop,
-    info: noop,
-    error: noop,
-    warn: (_: unknown, text: string) => warnings.push(text),
-  };
-  const nodes = members.map(({ id }) => {
+  const { warnings, logger } = createRecordingLogger();
+  const createServices = (id: number) => {
     const services = createRouter();
     services.handle(greet, (name, { peer }) => {
       if (peer.cluster !== "test")
@@ -65,28 +41,15 @@ async function start(seed: number, dependencies: Partial<NodeDependencies> = {})
     services.handle(bytesMethod("octopii.propose"), () => bytes("taken over"));
     services.handleStream({ ...feed, name: "octopii.feed" }, (requests) => requests);
     services.handle(bytesMethod("octopii.made-up"), () => bytes("taken over"));
-    const { clock, scheduler, random, fileSystem, transport } = world.process(
-      `n${id}`,
-      createIdentity(id),
-    );
-    return createNode(
-      { id, cluster: "test", directory: "/data", members, tickMs: 20 },
-      {
-        stateMachine: keyValueStore(),
-        clock,
-        scheduler,
-        random,
-        fileSystem,
-        transport,
-        services,
-        logger,
-        ...dependencies,
-      },
-    );
+    return services;
+  };
+  const { world, nodes } = await startCluster(keyValueStore, {
+    seed,
+    dependencies: (id) => ({ services: createServices(id), logger, ...dependencies }),
+    simulation: { transport: {} },
   });
-  await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
-  await world.runUntil(() => nodes.every((node) => node.status().leaderId !== 0));
-  const client: Cluster["client"] = async (name, identity) => {
+  /** Connects an RPC client with the given identity to node 1. */
+  const client = async (name: string, identity: Omit<PeerIdentity, "name">) => {
     const { transport, clock, scheduler } = world.process(name, {
       identity: { name, ...identity },
     });

@@ -1,10 +1,7 @@
 import { createRouter, defineMethod, textCodec } from "@octopii/rpc";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, expect, it } from "vitest";
+import { expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createNetworkFaults, keyValueClient, keyValueStore } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
 
 const echo = defineMethod("echo", { request: textCodec, response: textCodec });
 
@@ -16,13 +13,16 @@ it("keeps heartbeats and calls flowing to a member that receives a large snapsho
   let now = (): number => 0;
   // A quarter of this budget is less than a snapshot's window, which must not count against it.
   const options = { trailingEntries: 0, maxRpcMemoryBytes: 1024 * 1024 };
-  const cluster = await startCluster(1, keyValueStore, options, (id) => ({
-    services,
-    faults: faults[id - 1] ?? createNetworkFaults(),
-    onMessage: (direction, { to, type }) => {
-      if (direction === "received") received.push({ to, type, at: now() });
-    },
-  }));
+  const cluster = await startCluster(keyValueStore, {
+    options,
+    dependencies: (id) => ({
+      services,
+      faults: faults[id - 1] ?? createNetworkFaults(),
+      onMessage: (direction, { to, type }) => {
+        if (direction === "received") received.push({ to, type, at: now() });
+      },
+    }),
+  });
   const { world } = cluster;
   now = () => world.now();
   const [leader, follower] = [cluster.leader(), cluster.follower()];

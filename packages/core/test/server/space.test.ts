@@ -1,10 +1,8 @@
 import type { World } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { adminIdentity, createJoiningNode, members, startCluster } from "../support/cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { adminIdentity, createJoiningNode } from "../support/nodes.js";
 
 const mib = 1024 * 1024;
 const value = new Uint8Array(100_000);
@@ -25,7 +23,7 @@ async function leaveFree(world: World, node: Node, freeBytes: number): Promise<v
 }
 
 it("reports the disk use in the status", async () => {
-  const { world, leader } = await startCluster(1, keyValueStore, { maxDataBytes: mib });
+  const { world, leader } = await startCluster(keyValueStore, { options: { maxDataBytes: mib } });
   await fill(world, leader(), 3);
   await world.runFor(2_000);
   const { disk } = leader().status();
@@ -36,7 +34,10 @@ it("reports the disk use in the status", async () => {
 
 describe("maxDataBytes", () => {
   it("rejects only growing commands, without retries, until data is deleted", async () => {
-    const cluster = await startCluster(2, keyValueStore, { maxDataBytes: 250_000 });
+    const cluster = await startCluster(keyValueStore, {
+      seed: 2,
+      options: { maxDataBytes: 250_000 },
+    });
     const { world, nodes, leader, follower } = cluster;
     const run = <T>(promise: Promise<T>): Promise<T> => world.runUntilSettled(promise);
     await fill(world, leader(), 3);
@@ -67,14 +68,17 @@ describe("maxDataBytes", () => {
 
   it("requires a state machine that reports its size", async () => {
     const create = () => ({ apply: () => value, query: () => value });
-    await expect(startCluster(3, create, { maxDataBytes: 1 })).rejects.toThrow("getDataBytes()");
+    await expect(startCluster(create, { seed: 3, options: { maxDataBytes: 1 } })).rejects.toThrow(
+      "getDataBytes()",
+    );
   });
 });
 
 describe("minFreeBytes", () => {
   it("rejects growth on every node while one follower is low, until it has space or stops", async () => {
-    const { world, leader, follower } = await startCluster(4, keyValueStore, {
-      minFreeBytes: 50 * mib,
+    const { world, leader, follower } = await startCluster(keyValueStore, {
+      seed: 4,
+      options: { minFreeBytes: 50 * mib },
     });
     const low = follower();
     const put = () => world.runUntilSettled(keyValueClient(leader()).put(`${world.now()}`, value));
@@ -96,7 +100,7 @@ describe("minFreeBytes", () => {
   });
 
   it("treats a lack of inodes like a lack of bytes", async () => {
-    const { world, leader, follower } = await startCluster(8);
+    const { world, leader, follower } = await startCluster(keyValueStore, { seed: 8 });
     const low = follower();
     const kv = keyValueClient(leader());
     const setInodes = async (totalInodes: number, freeInodes: number): Promise<string[]> => {
@@ -121,7 +125,7 @@ describe("minFreeBytes", () => {
   });
 
   it("does not let a learner block writes", async () => {
-    const cluster = await startCluster(5);
+    const cluster = await startCluster(keyValueStore, { seed: 5 });
     const { world, leader } = cluster;
     const { node } = createJoiningNode(cluster, 4, { minFreeBytes: 2 ** 41 });
     await world.runUntilSettled(node.start());
@@ -132,8 +136,9 @@ describe("minFreeBytes", () => {
   });
 
   it("frees the log and the snapshot after deletions, which clears the alarm", async () => {
-    const { world, nodes, leader } = await startCluster(6, keyValueStore, {
-      minFreeBytes: 6 * mib,
+    const { world, nodes, leader } = await startCluster(keyValueStore, {
+      seed: 6,
+      options: { minFreeBytes: 6 * mib },
     });
     await fill(world, leader(), 50);
     // Too little space for a snapshot of all the data.
@@ -149,7 +154,10 @@ describe("minFreeBytes", () => {
   });
 
   it("compacts the entries that an earlier snapshot kept, and then rests", async () => {
-    const { world, leader } = await startCluster(7, keyValueStore, { minFreeBytes: 50 * mib });
+    const { world, leader } = await startCluster(keyValueStore, {
+      seed: 7,
+      options: { minFreeBytes: 50 * mib },
+    });
     for (let i = 0; i < 40; i++) await fill(world, leader(), 1);
     const index = await world.runUntilSettled(leader().snapshot());
     await leaveFree(world, leader(), 10 * mib);
@@ -168,9 +176,12 @@ describe("memoryLow", () => {
     async (kind) => {
       const idle = { usedBytes: 0, limitBytes: 10 * mib };
       const usage = { heap: { ...idle }, resident: { ...idle } };
-      const { world, leader } = await startCluster(9, keyValueStore, {}, () => ({
-        measureMemory: () => usage,
-      }));
+      const { world, leader } = await startCluster(keyValueStore, {
+        seed: 9,
+        dependencies: () => ({
+          measureMemory: () => usage,
+        }),
+      });
       const use = async (usedBytes: number, ms: number): Promise<string[]> => {
         usage[kind].usedBytes = usedBytes;
         await world.runFor(ms);

@@ -1,24 +1,18 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import {
+  members,
+  startCluster,
+  type TestCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import {
   createClient,
   keyValueClient,
   type Replicated,
   type StateMachine,
 } from "../../src/index.js";
-import {
-  bytes,
-  createIdentity,
-  createRecordingLogger,
-  createTestNode,
-  members,
-  startCluster,
-  type TestCluster,
-} from "../support/cluster.js";
 import { counter, counterClient } from "../support/counter.js";
+import { bytes, createIdentity, createRecordingLogger, createTestNode } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
-
-beforeAll(() => prepareWalrus());
 
 const mismatch = { code: "OCTOPII_STATE_MACHINE_MISMATCH", outcome: "failed" };
 
@@ -41,7 +35,7 @@ describe("a call that names a state machine", () => {
     ["bank", 'runs the state machine "bank"'],
     [undefined, "runs a state machine without a name"],
   ])("is rejected before the log by a state machine named %s", async (name, cause) => {
-    const cluster = await startCluster(1, () => createMachine(name));
+    const cluster = await startCluster(() => createMachine(name));
     const targets = await listTargets(cluster);
     const { lastIndex } = cluster.leader().status();
     for (const target of targets) {
@@ -59,7 +53,7 @@ describe("a call that names a state machine", () => {
   });
 
   it("is accepted by that state machine, as is a call without a name", async () => {
-    const cluster = await startCluster(1, () => createMachine("bank"));
+    const cluster = await startCluster(() => createMachine("bank"));
     for (const target of await listTargets(cluster)) {
       for (const options of [{ stateMachine: "bank" }, {}]) {
         const calls = [target.propose(bytes("a"), options), target.query(bytes("b"), options)];
@@ -78,7 +72,7 @@ it.each<[object, string]>([
   [{ digest: "abc" }, "stateMachine.digest must be a function, got string"],
   [{ restore: undefined }, "both snapshot() and restore()"],
 ])("rejects a state machine with %o", async (fields, message) => {
-  await expect(startCluster(1, () => ({ ...counter(), ...fields }))).rejects.toThrow(message);
+  await expect(startCluster(() => ({ ...counter(), ...fields }))).rejects.toThrow(message);
 });
 
 describe("a node with another state machine", () => {
@@ -91,7 +85,7 @@ describe("a node with another state machine", () => {
     ["bank", undefined, "but this node runs a state machine without a name"],
     [undefined, "octopii.kv", "holds the data of a state machine without a name"],
   ])("does not open a directory of %s as %s", async (before, after, message) => {
-    const { world } = await startCluster(1, () => createMachine(before));
+    const { world } = await startCluster(() => createMachine(before));
     const start = (name: string | undefined): Promise<void> => {
       world.process("n1").crash();
       const node = createTestNode(world.process("n1").restart(), 1, createMachine(name));
@@ -105,7 +99,7 @@ describe("a node with another state machine", () => {
   });
 
   it("may add a name, which the directory then requires", async () => {
-    const { world } = await startCluster(1, () => createMachine());
+    const { world } = await startCluster(() => createMachine());
     const start = async (id: number, name?: string) => {
       world.process(`n${id}`).crash();
       const node = createTestNode(world.process(`n${id}`).restart(), id, createMachine(name));
@@ -119,7 +113,7 @@ describe("a node with another state machine", () => {
   });
 
   it("stops instead of joining, and can join after a correction", async () => {
-    const { world, leader } = await startCluster(1, () => createMachine("bank"));
+    const { world, leader } = await startCluster(() => createMachine("bank"));
     const options = { members: [{ id: 4, address: "n4:7000" }], join: "n1:7000" };
     const process = world.process("n4", createIdentity(4));
     const node = createTestNode(process, 4, counter(), [], options);
@@ -136,7 +130,7 @@ describe("a node with another state machine", () => {
   });
 
   it("is refused by the members, and receives no entry", async () => {
-    const { world, leader } = await startCluster(1, () => createMachine("bank"));
+    const { world, leader } = await startCluster(() => createMachine("bank"));
     const { warnings, logger } = createRecordingLogger();
     const options = { members: [{ id: 4, address: "n4:7000" }], join: true };
     const process = world.process("n4", createIdentity(4));

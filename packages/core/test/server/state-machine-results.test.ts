@@ -1,11 +1,9 @@
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import type { Node, StateMachine } from "../../src/index.js";
 import { restoreMachine } from "../../src/replication/machine-snapshots.js";
-import { bytes, createTestNode, startCluster } from "../support/cluster.js";
+import { bytes, createTestNode } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
-
-beforeAll(() => prepareWalrus());
 
 /** Returns a valid snapshot until it has applied `validCommands` commands. */
 function createMachine(snapshot: () => unknown, validCommands: number): StateMachine {
@@ -37,12 +35,12 @@ describe.each<[string, () => unknown, RegExp]>([
   ],
 ])("a snapshot() that returns %s", (_what, snapshot, message) => {
   it("fails the start", async () => {
-    await expect(startCluster(1, () => createMachine(snapshot, 0))).rejects.toThrow(message);
+    await expect(startCluster(() => createMachine(snapshot, 0))).rejects.toThrow(message);
   });
 
   it("fails a later snapshot and keeps the log", async () => {
-    const { world, leader } = await startCluster(1, () => createMachine(snapshot, 1), {
-      trailingEntries: 0,
+    const { world, leader } = await startCluster(() => createMachine(snapshot, 1), {
+      options: { trailingEntries: 0 },
     });
     const node = leader();
     await world.runUntilSettled(node.propose(bytes("x")));
@@ -60,7 +58,7 @@ it.each<[string, unknown]>([
   ["string", "text"],
   ["a Promise", Promise.resolve(bytes("later"))],
 ])("rejects a query if query() returns %s", async (type, result) => {
-  const { world, leader } = await startCluster(1, () => ({
+  const { world, leader } = await startCluster(() => ({
     apply: (command) => command,
     query: () => result as Uint8Array,
   }));
@@ -80,7 +78,7 @@ it.each<[string, () => unknown, string]>([
     "unknown error",
   ],
 ])("halts and takes no snapshot if apply() %s", async (_what, apply, reason) => {
-  const { world, leader } = await startCluster(1, () => ({
+  const { world, leader } = await startCluster(() => ({
     ...createMachine(() => [], 0),
     apply: apply as StateMachine["apply"],
   }));
@@ -112,7 +110,7 @@ describe("restore()", () => {
     ],
   ])("fails the start if it %s", async (_what, restore) => {
     const machine = createMachine(() => [bytes("state")], 0);
-    const { world, nodes } = await startCluster(1, () => machine);
+    const { world, nodes } = await startCluster(() => machine);
     await world.runFor(100);
     await world.runUntilSettled((nodes[0] as Node).snapshot());
     world.process("n1").crash();

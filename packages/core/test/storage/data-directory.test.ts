@@ -16,7 +16,7 @@ import {
   type NodeEvent,
 } from "../../src/index.js";
 import { hashFnv1a } from "../../src/storage/directory/identity-file.js";
-import { createIdentity, createTestNode } from "../support/cluster.js";
+import { createIdentity, createTestNode } from "../support/nodes.js";
 
 const address = "n1:7000";
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -1,12 +1,11 @@
-/**
- * Ports of Octopii's I/O error sweeps: 5 to 30% of all disk operations fail, in clusters of 3, 5
- * and 7 nodes.
- */
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
-import { FaultyCluster, type NetworkSettings } from "../support/faulty-cluster.js";
-
-beforeAll(() => prepareWalrus());
+import { describe, expect, it } from "vitest";
+import {
+  type ClusterSettings,
+  startCluster,
+  type TestCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
+import { keyValueStore } from "../../src/index.js";
+import { withWrites } from "../support/writes.js";
 
 /**
  * By default a sweep has one seed with `shortWrites` writes; `pnpm test:long` runs them all.
@@ -28,8 +27,11 @@ const networks = {
   lossy: { network: { lossPerMillion: 50_000, duplicatePerMillion: 50_000, meanDelayMs: 5 } },
   // Packets are reordered by 50 to 250 ms, and a 2 KiB window per round trip limits throughput to
   // about 10 bytes per millisecond.
-  narrow: { network: { minDelayMs: 50, meanDelayMs: 50 }, transport: { streamWindowBytes: 2_048 } },
-} satisfies Record<string, NetworkSettings>;
+  narrow: {
+    network: { minDelayMs: 50, meanDelayMs: 50 },
+    transport: { idleTimeoutMs: 1_000, streamWindowBytes: 2_048 },
+  },
+} satisfies Record<string, ClusterSettings["simulation"]>;
 
 const sweeps: readonly Sweep[] = [
   ...[5, 10, 15, 20, 25].map((percent) => ({
@@ -58,6 +60,34 @@ const sweeps: readonly Sweep[] = [
   { percent: 15, size: 3, seeds: 5, writes: 2_500, network: "lossy" },
 ];
 
+/**
+ * Makes `percent` of the disk operations of every node fail, until the test sets the returned
+ * `percent` to 0. A node that stops as a result is alternately crashed or killed, then restarted.
+ */
+function failDisks({ world, nodes, getProcess, create }: TestCluster, percent: number) {
+  const faults = { percent, stops: 0 };
+  const failDisk = (id: number): void => {
+    const process = getProcess(id);
+    const random = process.random.fork("disk errors");
+    process.disk.faults.hook = () => (random.chance(faults.percent * 10, 1_000) ? "EIO" : null);
+  };
+  const restartStopped = (): void => {
+    for (const { id } of nodes.filter((node) => node.status().role === "stopped")) {
+      const process = getProcess(id);
+      if (++faults.stops % 2 === 0) process.kill();
+      else process.crash();
+      process.disk.faults.hook = null;
+      void create(id)
+        .start()
+        .then(() => failDisk(id));
+    }
+    world.scheduler().setTimer(20, restartStopped);
+  };
+  for (const { id } of nodes) failDisk(id);
+  restartStopped();
+  return faults;
+}
+
 describe.each(sweeps)(
   "$size nodes on a $network network with $percent % of disk operations failing",
   (sweep) => {
@@ -71,17 +101,21 @@ describe.each(sweeps)(
         trailingEntries: 10,
         tuning: { logSegmentBytes: 16_384 },
       };
-      const cluster = await FaultyCluster.open(
-        1_000 * sweep.percent + seed,
-        sweep.size,
-        overrides,
-        networks[sweep.network],
+      const cluster = withWrites(
+        await startCluster(keyValueStore, {
+          seed: 1_000 * sweep.percent + seed,
+          size: sweep.size,
+          options: overrides,
+          simulation: networks[sweep.network],
+        }),
       );
-      cluster.failDisks((sweep.percent + (seed % 6)) / 100);
-      await cluster.write(writes);
-      cluster.failDisks(0);
+      const faults = failDisks(cluster, sweep.percent + (seed % 6));
+      await cluster.writeWithRetries(writes);
+      faults.percent = 0;
       // Check that disk errors did stop nodes, each of which was then restarted.
-      expect(cluster.diskFailureStops).toBeGreaterThan(writes / 20);
+      expect(faults.stops).toBeGreaterThan(writes / 20);
+      // A disk operation that began before the faults ended can still stop its node.
+      await cluster.world.runFor(1_000);
       await cluster.waitForApplied();
       for (const { id } of cluster.nodes)
         expect(cluster.contents(id)).toEqual(cluster.acknowledged);

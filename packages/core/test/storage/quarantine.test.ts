@@ -1,11 +1,9 @@
-import { prepareWalrus } from "@octopii/walrus";
 import { repairWalrus } from "@octopii/walrus/tools";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, recoverCluster } from "../../src/index.js";
-import { bytes, createIdentity, createTestNode, members } from "../support/cluster.js";
-import { RestartableCluster } from "../support/restartable-cluster.js";
-
-beforeAll(prepareWalrus);
+import { bytes, createIdentity, createTestNode } from "../support/nodes.js";
+import { withWrites } from "../support/writes.js";
 
 type Image = Map<string, Uint8Array>;
 const options = { snapshotThreshold: 10, trailingEntries: 2, tuning: { logSegmentBytes: 16_384 } };
@@ -38,10 +36,10 @@ function restoreQuarantinedLog(image: Image): void {
 
 /** Commits writes that only the leader and `damaged` have, then crashes every node. */
 async function crashAfterWrites(seed: number) {
-  const cluster = new RestartableCluster(seed, options);
+  const cluster = withWrites(createCluster(keyValueStore, { seed, options }));
   await cluster.start(1, 2, 3);
   await cluster.write(1);
-  const leader = (await cluster.leader()).id;
+  const leader = (await cluster.elect()).id;
   const [damaged, lagging] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
   cluster.crash(lagging);
   await cluster.write(14);
@@ -127,7 +125,7 @@ describe("a member with damaged files", () => {
     await cluster.start(leader, damaged);
     await cluster.write(1);
     await cluster.world.runFor(200);
-    const { id } = await cluster.leader();
+    const { id } = await cluster.elect();
     for (const path of find(cluster.image(id), snapshots)) {
       const size = cluster.image(id).get(path)?.length ?? 0;
       cluster.world.process(`n${id}`).disk.flipByte(path, size - 80, 2);
@@ -179,7 +177,7 @@ describe("a member with damaged files", () => {
 
   it("waits if it is the only voter, and can be recovered from the quarantine", async () => {
     const own = { members: members.slice(0, 1) };
-    const cluster = new RestartableCluster(5, own);
+    const cluster = withWrites(createCluster(keyValueStore, { seed: 5, options: own }));
     const { world } = cluster;
     await cluster.start(1);
     await cluster.write(3);
@@ -215,10 +213,10 @@ describe("a member with a flipped bit in its last record", () => {
   };
 
   it("does not elect a leader that lacks the acknowledged write", async () => {
-    const cluster = new RestartableCluster(12);
+    const cluster = withWrites(createCluster(keyValueStore, { seed: 12 }));
     await cluster.start(1, 2, 3);
     await cluster.write(1);
-    const leader = (await cluster.leader()).id;
+    const leader = (await cluster.elect()).id;
     const [damaged, lagging] = [1, 2, 3].filter((id) => id !== leader) as [number, number];
     await cluster.world.runFor(200);
     cluster.crash(lagging);
@@ -233,7 +231,7 @@ describe("a member with a flipped bit in its last record", () => {
 
   it("waits if it is the only voter, and keeps the earlier writes after a repair", async () => {
     const own = { members: members.slice(0, 1) };
-    const cluster = new RestartableCluster(13, own);
+    const cluster = withWrites(createCluster(keyValueStore, { seed: 13, options: own }));
     const { world } = cluster;
     await cluster.start(1);
     await cluster.write(3);
@@ -257,11 +255,11 @@ describe("a member with a flipped bit in its last record", () => {
 describe("a member whose log lost its tail while no leader was running", () => {
   /** Commits writes without `lagging`, kills every node, and truncates the log of one. */
   async function loseTail(role: "leader" | "follower", size = 3) {
-    const cluster = new RestartableCluster(11, { members: members.slice(0, size) });
+    const cluster = withWrites(createCluster(keyValueStore, { seed: 11, size }));
     const ids = [1, 2, 3].slice(0, size);
     await cluster.start(...ids);
     await cluster.write(1);
-    const leader = (await cluster.leader()).id;
+    const leader = (await cluster.elect()).id;
     const [follower = 0, lagging = 0] = ids.filter((id) => id !== leader);
     const [damaged, intact] = role === "leader" ? [leader, follower] : [follower, leader];
     const path = find(cluster.image(damaged), segments).at(-1) as string;
@@ -269,8 +267,7 @@ describe("a member whose log lost its tail while no leader was running", () => {
     if (size > 1) cluster.crash(lagging);
     await cluster.write(14);
     await cluster.world.runFor(1_100);
-    for (const id of cluster.nodes.keys()) cluster.world.process(`n${id}`).kill();
-    cluster.nodes.clear();
+    for (const { id } of cluster.nodes.splice(0)) cluster.getProcess(id).kill();
     const process = cluster.world.process(`n${damaged}`).restart();
     const opened = process.fileSystem.open(path, { mode: "readWrite" });
     await cluster.world.runUntilSettled(opened.then((file) => file.truncate(length)));
@@ -306,7 +303,7 @@ describe("a member with a replaced directory", () => {
     ["an initial member", 1, undefined],
     ["an initial member with updated members", 1, [1, 4, 5]],
   ])("is repaired after the membership has changed: %s", async (_, id, listed) => {
-    const cluster = new RestartableCluster(6, options);
+    const cluster = withWrites(createCluster(keyValueStore, { seed: 6, options }));
     const { world } = cluster;
     await cluster.start(1, 2, 3);
     await cluster.write(12);
@@ -319,7 +316,9 @@ describe("a member with a replaced directory", () => {
     cluster.wipe(id);
     cluster.crash(5);
     const updated = listed?.map((one) => ({ id: one, address: `n${one}:7000` }));
-    await world.runUntilSettled(cluster.create(id, updated && { members: updated }).start());
+    await world.runUntilSettled(
+      cluster.create(id, { options: updated && { members: updated } }).start(),
+    );
     await cluster.start(lagging);
     await cluster.expectNoLeader();
     await cluster.start(5);
@@ -350,7 +349,9 @@ describe("a member with a replaced directory", () => {
   });
 
   it("does not displace a running process with the same ID", async () => {
-    const cluster = new RestartableCluster(8, { tuning: { reconnectMaxMs: 200 } });
+    const cluster = withWrites(
+      createCluster(keyValueStore, { seed: 8, options: { tuning: { reconnectMaxMs: 200 } } }),
+    );
     await cluster.start(1, 2, 3);
     await cluster.write(1);
     const process = cluster.world.process("twin", createIdentity(3));

@@ -1,5 +1,5 @@
 import { type CallOptions, Rejection, type Replicated, type Restorable } from "../../src/index.js";
-import { bytes, text } from "./cluster.js";
+import { bytes, text } from "./nodes.js";
 
 /** A replicated integer. */
 export interface Counter extends Restorable {

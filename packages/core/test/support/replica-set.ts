@@ -10,7 +10,7 @@ import {
   recoverCluster,
   restoreBackup,
 } from "../../src/index.js";
-import { bytes, createIdentity, text } from "./cluster.js";
+import { bytes, createIdentity, text } from "./nodes.js";
 
 const service = "octopii.ns.svc";
 const getIp = (id: number): string => `10.0.0.${id}`;

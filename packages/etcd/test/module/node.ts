@@ -1,13 +1,5 @@
-import { noopLogger } from "@octopii/common";
-import {
-  createStoreNode,
-  defineStore,
-  restoreNode,
-  type StoreNodeOptions,
-  table,
-} from "@octopii/store";
-import { createSimulation } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
+import { defineStore, type StoreNodeOptions, table } from "@octopii/store";
+import { defaultTiming, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type Bytes,
   type EtcdOptions,
@@ -57,25 +49,13 @@ export async function startNode(
   options: EtcdOptions = {},
   nodeOptions: Partial<StoreNodeOptions> = {},
 ) {
-  await prepareWalrus();
-  const world = createSimulation({ seed: 1 });
-  const run = <T>(promise: Promise<T>): Promise<T> => world.runUntilSettled(promise);
-  const definition = define(options);
-  let host = world.process("n1", { identity: { name: "n1", cluster: "test", nodeId: 1 } });
-  const members = [{ id: 1, address: "n1:7000" }];
-  const getOptions = (directory: string) => ({
-    id: 1,
-    cluster: "test",
-    directory,
-    members,
-    ...nodeOptions,
+  const cluster = await startCluster(define(options), {
+    size: 1,
+    options: { ...defaultTiming, ...nodeOptions },
   });
-  async function start(directory: string) {
-    const { clock, scheduler, random, fileSystem, transport } = host;
-    const dependencies = { clock, scheduler, random, fileSystem, transport, logger: noopLogger };
-    const node = createStoreNode(definition, getOptions(directory), dependencies);
-    await run(node.start());
-    await world.runUntil(() => node.isExecuting);
+  const { world, run } = cluster;
+  function openBackend() {
+    const node = cluster.node(1);
     const backend = new Backend(node);
     async function read(request: RangeRequest) {
       let kvs: KeyValue[] = [];
@@ -89,11 +69,11 @@ export async function startNode(
     return { node, backend, write, range: (request: RangeRequest) => run(read(request)) };
   }
   async function restart(downMs: number, restoreInto?: string) {
-    host.crash();
+    cluster.crash(1);
     await world.runFor(downMs);
-    host = host.restart();
-    if (restoreInto) await run(restoreNode(definition, "/a.backup", getOptions(restoreInto), host));
-    return start(restoreInto ?? "/data");
+    await (restoreInto ? cluster.restore("/a.backup", restoreInto) : cluster.start());
+    await cluster.elect();
+    return openBackend();
   }
-  return { world, run, restart, ...(await start("/data")) };
+  return { world, run, restart, ...openBackend() };
 }

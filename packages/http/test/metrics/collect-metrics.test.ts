@@ -1,11 +1,35 @@
+import { defineStore, type StoreNodeOptions, table } from "@octopii/store";
 import { Counter, Registry, register } from "prom-client";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
 import { collectMetrics } from "../../src/index.js";
 import { descriptions } from "../../src/metrics/descriptions.js";
-import { collect, read, startCluster } from "./support.js";
+import { collect, read } from "./support.js";
+
+const definition = defineStore({
+  name: "test",
+  tables: { rows: table<number>() },
+  commands: {
+    put: ({ db }, key: string) => void db.rows.set(key, 1),
+    doom: ({ schedule }) => void schedule({ key: "k", afterMs: 1 }, "refuse", undefined),
+    refuse: ({ reject }) => {
+      throw reject("NO");
+    },
+  },
+  queries: { get: ({ db }, key: string) => db.rows.get(key) },
+});
+
+/** Starts a cluster. A `registry` collects its metrics from before the start of the nodes. */
+async function start(options: Partial<StoreNodeOptions> = {}, registry?: Registry) {
+  const cluster = createCluster(definition, { options });
+  const nodes = members.map(({ id }) => cluster.create(id));
+  if (registry) for (const node of nodes) collect(node, registry);
+  await cluster.run(Promise.all(nodes.map((node) => node.start())));
+  return { ...cluster, leader: await cluster.elect(), follower: cluster.follower() };
+}
 
 test("counts the commands, entries and fsyncs after it is attached to a running node", async () => {
-  const { leader, follower, run } = await startCluster();
+  const { leader, follower, run } = await start();
   await run(leader.commands.put("before"));
   const registry = new Registry();
   collect(leader, registry);
@@ -40,7 +64,7 @@ test("counts the commands, entries and fsyncs after it is attached to a running 
 });
 
 test("measures snapshots", async () => {
-  const { leader, run, world } = await startCluster();
+  const { leader, run, world } = await start();
   const registry = new Registry();
   collect(leader.cluster, registry);
   await run(leader.cluster.snapshot());
@@ -53,7 +77,7 @@ test("measures snapshots", async () => {
 
 test("reports disk use, and the last backup only if backups are scheduled", async () => {
   const backup = { directory: "/backups", intervalMs: 60_000 };
-  const { leader, world } = await startCluster(undefined, { backup });
+  const { leader, world } = await start({ backup });
   const registry = new Registry();
   collect(leader, registry);
   await world.runUntil(() => leader.cluster.status().lastBackupAt !== null);
@@ -65,12 +89,12 @@ test("reports disk use, and the last backup only if backups are scheduled", asyn
   expect(await read(registry, "disk_used_bytes")).toEqual([disk?.directoryBytes]);
 
   const unscheduled = new Registry();
-  collect((await startCluster()).leader, unscheduled);
+  collect((await start()).leader, unscheduled);
   expect(await read(unscheduled, name)).toEqual([]);
 });
 
 test("reports an alarm and the quota", async () => {
-  const { leader, run, world } = await startCluster(undefined, { maxDataBytes: 2 ** 20 });
+  const { leader, run, world } = await start({ maxDataBytes: 2 ** 20 });
   const registry = new Registry();
   collect(leader, registry);
   expect(await read(registry, "alarm_active", { type: "quotaExceeded" })).toEqual([0]);
@@ -83,7 +107,7 @@ test("reports an alarm and the quota", async () => {
 });
 
 test("counts dead letters", async () => {
-  const { leader, run, world } = await startCluster(undefined, { timers: { maxAttempts: 1 } });
+  const { leader, run, world } = await start({ timers: { maxAttempts: 1 } });
   const registry = new Registry();
   collect(leader, registry);
   expect(await read(registry, "store_dead_letters")).toEqual([0]);
@@ -95,7 +119,7 @@ test("counts dead letters", async () => {
 test("shares the application's registry among nodes that have not started yet", async () => {
   const registry = new Registry();
   new Counter({ name: "orders_total", help: "Orders.", registers: [registry] }).inc();
-  const { leader, run } = await startCluster((node) => collect(node, registry));
+  const { leader, run } = await start({}, registry);
   await run(leader.commands.put("a"));
   const node = leader.cluster.id;
   expect(await read(registry, "node_has_leader", { cluster: "test" })).toEqual([1, 1, 1]);
@@ -107,7 +131,7 @@ test("shares the application's registry among nodes that have not started yet", 
 });
 
 test("reports a lost peer, and drops its series when it is removed", async () => {
-  const { leader, follower, run, world } = await startCluster();
+  const { leader, follower, run, world } = await start();
   const registry = new Registry();
   collect(leader, registry);
   collect(follower, registry);
@@ -125,7 +149,7 @@ test("reports a lost peer, and drops its series when it is removed", async () =>
 });
 
 test("does not report a closed node as the leader", async () => {
-  const { leader, nodes, run } = await startCluster();
+  const { leader, nodes, run } = await start();
   const registry = new Registry();
   collect(leader, registry);
   await run(Promise.all(nodes.map((node) => node.close())));
@@ -134,7 +158,7 @@ test("does not report a closed node as the leader", async () => {
 });
 
 test("keeps a node's series until its last collector is closed", async () => {
-  const { leader, follower } = await startCluster();
+  const { leader, follower } = await start();
   const registry = new Registry();
   const [first, second, other] = [leader, leader, follower].map((node) => collect(node, registry));
   first?.close();
@@ -147,7 +171,7 @@ test("keeps a node's series until its last collector is closed", async () => {
 });
 
 test("registers each counter once in an OpenMetrics registry that was scraped", async () => {
-  const { leader, follower } = await startCluster();
+  const { leader, follower } = await start();
   const registry = new Registry();
   registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE as never);
   const first = collect(leader, registry);
@@ -160,17 +184,17 @@ test("registers each counter once in an OpenMetrics registry that was scraped", 
 
 test("replaces an earlier node with the same ID", async () => {
   const registry = new Registry();
-  const old = await startCluster();
+  const old = await start();
   const collectors = old.nodes.map((node) => collect(node, registry));
   await old.run(Promise.all(old.nodes.map((node) => node.close())));
-  await startCluster((node) => collect(node, registry));
+  await start({}, registry);
   for (const collector of collectors) collector.close();
   expect(await read(registry, "node_running")).toEqual([1, 1, 1]);
   expect(await read(registry, "wal_fsync_duration_seconds_count")).toHaveLength(3);
 });
 
 test("describes every metric of a node, and records per batch", async () => {
-  const { leader, run } = await startCluster();
+  const { leader, run } = await start();
   const names: string[] = [];
   const update = vi.fn();
   const create = (name: string) => {
@@ -192,7 +216,7 @@ test("describes every metric of a node, and records per batch", async () => {
 });
 
 test("records a blocked event loop, in the global registry by default", async () => {
-  const { leader } = await startCluster();
+  const { leader } = await start();
   const collector = collectMetrics(leader);
   onTestFinished(() => collector.close());
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
@@ -201,7 +225,7 @@ test("records a blocked event loop, in the global registry by default", async ()
 });
 
 test("rejects invalid arguments", async () => {
-  const { leader } = await startCluster();
+  const { leader } = await start();
   expect(() => collectMetrics({} as never)).toThrow(/node must be a node of @octopii/);
   expect(() => collectMetrics(leader, { registry: {} as never })).toThrow(/prom-client registry/);
   expect(() => collectMetrics(leader, { register } as never)).toThrow(/register/);

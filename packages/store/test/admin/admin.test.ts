@@ -2,6 +2,12 @@ import { noopLogger } from "@octopii/common";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import {
+  asClient,
+  getSystem,
+  members,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
+import {
   connectAdmin,
   type DataReader,
   defineStore,
@@ -9,8 +15,6 @@ import {
   type RowSelection,
   table,
 } from "../../src/index.js";
-import { asClient, getSystem } from "../remote/support.js";
-import { members, startCluster } from "../support/cluster.js";
 
 const user = z.object({ email: z.string(), age: z.number(), note: z.string().optional() });
 const people = defineStore({
@@ -38,7 +42,7 @@ async function start() {
     ...noopLogger,
     warn: (fields: object) => void ("audit" in fields && audits.push(fields)),
   };
-  const { world, run, nodes, follower } = await startCluster(people, undefined, () => ({ logger }));
+  const { world, run, nodes, follower } = await startCluster(people, { dependencies: { logger } });
   await run(follower().commands.logIn(undefined, { idempotencyKey: "k" }));
   const leader = nodes.findIndex(({ isExecuting }) => isExecuting);
   const connectAs = (role: string, index = (leader + 1) % 3) => {

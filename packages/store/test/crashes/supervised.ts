@@ -1,15 +1,16 @@
-import { noopLogger } from "@octopii/common";
-import { createSimulation, type SimulatedProcess } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
+import type { SimulatedProcess } from "@octopii/testing";
+import {
+  asClient,
+  createCluster,
+  getSystem,
+  members,
+} from "../../../../tools/suite/simulated-cluster.js";
 import {
   connect,
-  createStoreNode,
+  defineStore,
   type StoreDefinition,
-  type StoreNode,
   type TimerRetryOptions,
 } from "../../src/index.js";
-import { asClient, asNode, getSystem } from "../remote/support.js";
-import { members } from "../support/cluster.js";
 
 /** The ways in which application code can harm the process that it runs in. */
 export interface Host {
@@ -28,9 +29,9 @@ export async function startSupervised<D extends StoreDefinition>(
   define: (host: Host) => D,
   timers: TimerRetryOptions = {},
 ) {
-  await prepareWalrus();
-  const world = createSimulation({ seed: 1, transport: { idleTimeoutMs: 1_000 } });
-  const nodes: StoreNode<D>[] = [];
+  // Each start replaces this empty store with one that is bound to the node's process.
+  const cluster = createCluster(defineStore({ name: "empty" }), { options: { timers } });
+  const { world, run, getProcess } = cluster;
   const state = { define: define as (host: Host) => StoreDefinition, deaths: 0, spentMs: 0 };
   const start = (id: number, process: SimulatedProcess): Promise<void> => {
     let isContained = false;
@@ -65,19 +66,11 @@ export async function startSupervised<D extends StoreDefinition>(
       now: () => process.clock.now() + spentMs,
       wallTime: () => process.clock.wallTime(),
     };
-    const { fileSystem } = process;
-    const node = createStoreNode(
-      state.define(host) as D,
-      { id, cluster: "test", directory: "/data", members, tickMs: 20, timers },
-      { ...getSystem(process), clock, fileSystem, runContained, logger: noopLogger },
-    );
-    nodes[id - 1] = node;
-    return node.start();
+    const dependencies = { clock, runContained };
+    return cluster.create(id, { application: state.define(host), dependencies }).start();
   };
-  const run = <T>(promise: Promise<T>): Promise<T> => world.runUntilSettled(promise);
-  const spawn = (id: number) => start(id, world.process(`n${id}`, { identity: asNode(id) }));
-  await run(Promise.all(members.map(({ id }) => spawn(id))));
-  await world.runUntil(() => nodes.some((node) => node.isExecuting));
+  await run(Promise.all(members.map(({ id }) => start(id, getProcess(id)))));
+  await cluster.elect();
   const client = connect<D>(
     {
       addresses: members.map(({ address }) => address),
@@ -87,8 +80,8 @@ export async function startSupervised<D extends StoreDefinition>(
     getSystem(world.process("client", { identity: asClient() })),
   );
   const restart = async (id: number): Promise<void> => {
-    await run((nodes[id - 1] as StoreNode<D>).close());
-    await run(start(id, world.process(`n${id}`).restart()));
+    await run(cluster.node(id).close());
+    await run(start(id, getProcess(id).restart()));
   };
   return {
     world,
@@ -97,7 +90,7 @@ export async function startSupervised<D extends StoreDefinition>(
     run,
     /** Closes the leader, starts it again, and waits for the next one. */
     async restartLeader(): Promise<void> {
-      await restart(nodes.findIndex((node) => node.isExecuting) + 1);
+      await restart(cluster.leader().cluster.id);
       await world.runFor(1_000);
     },
     async deploy(next: (host: Host) => StoreDefinition): Promise<void> {

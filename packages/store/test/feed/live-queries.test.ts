@@ -1,7 +1,7 @@
 import { RangeIndex } from "@octopii/common";
 import { systemRandom } from "@octopii/system";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { asClient, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { encodeKey } from "../../src/data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../src/data/encoding/values.js";
 import { encodeEntry } from "../../src/data/machine/entry.js";
@@ -9,8 +9,7 @@ import { LiveQueryRunner, type LiveSubscription } from "../../src/features/feed/
 import { defineStore, table } from "../../src/index.js";
 import { createHandlers } from "../../src/node/create-handlers.js";
 import { ReleaseGate } from "../../src/schema/release-gate.js";
-import { asClient, startCounter } from "../remote/support.js";
-import { startCluster } from "../support/cluster.js";
+import { startCounter } from "../remote/support.js";
 import { createManualLog } from "../support/manual-log.js";
 import {
   byCity,
@@ -19,8 +18,6 @@ import {
   plain,
   startDirectory,
 } from "../tables/directory.js";
-
-beforeAll(() => prepareWalrus());
 
 /** Consumes an iterable in the background. */
 function collect<Item>(items: AsyncIterable<Item>) {
@@ -283,7 +280,7 @@ describe("a live query", () => {
 
 describe("a client's live query", () => {
   it("continues on another node without going back or repeating a result", async () => {
-    const { world, run, connect, processes, restart } = await startCounter(1);
+    const { world, run, connect, processes, startNode } = await startCounter();
     const [reader, writer] = [connect([1, 2, 3], asClient("read-only")), connect()];
     const counts = collect(reader.live.count());
     for (const [index, process] of processes.entries()) {
@@ -291,7 +288,7 @@ describe("a client's live query", () => {
       process.kill();
       await run(writer.commands.add({ by: 1 }));
       await world.runUntil(() => counts.items.length === index + 2);
-      await restart(index + 1);
+      await world.runUntilSettled((await startNode(index + 1)).queries.count());
     }
     await world.runFor(10_000);
     expect([getResults(counts), counts.error]).toEqual([[0, 1, 2, 3], undefined]);
@@ -300,7 +297,7 @@ describe("a client's live query", () => {
   });
 
   it("fails for an unknown name, without a quorum, and when the client closes", async () => {
-    const { world, run, connect, processes } = await startCounter(1);
+    const { world, run, connect, processes } = await startCounter();
     const [client, closing] = [connect(), connect()];
     const unknown = collect((client.live as never as { other: typeof client.live.count }).other());
     const [cutOff, closed] = [collect(client.live.count()), collect(closing.live.count())];

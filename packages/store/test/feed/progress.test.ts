@@ -1,8 +1,12 @@
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
+import {
+  asClient,
+  getSystem,
+  members,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { Feed } from "../../src/features/feed/feed.js";
 import { connect, type Store } from "../../src/index.js";
-import { asClient, getSystem } from "../remote/support.js";
-import { members, startCluster } from "../support/cluster.js";
 import { board, take } from "./board.js";
 
 describe.each(["node", "client"])("watches on a %s", (kind) => {

@@ -1,8 +1,12 @@
 import { recoverCluster } from "@octopii/core";
 import type { SimulatedProcess } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
+import {
+  members,
+  startCluster,
+  type TestCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { createStoreNode, defineStore, type StoreNodeOptions, table } from "../../src/index.js";
-import { members, startCluster, type TestCluster } from "../support/cluster.js";
 import { take } from "./board.js";
 
 const tables = { tokens: table<number>() };

@@ -1,12 +1,13 @@
 import { describe, expect, it } from "vitest";
-import { asClient, startCounter } from "../remote/support.js";
+import { asClient } from "../../../../tools/suite/simulated-cluster.js";
+import { startCounter } from "../remote/support.js";
 import { take } from "./board.js";
 
 describe("a remote watch", () => {
   it.each(["crash", "isolate", "cut from its peers"])(
     "has no gap or duplicate when its node fails: %s",
     async (fault) => {
-      const { world, connect, leader, follower } = await startCounter(3);
+      const { world, connect, leader, follower } = await startCounter({ seed: 3 });
       // Each client picks a random node, so some of them use the one that fails.
       const clients = [1, 2, 3, 4, 5, 6].map(() =>
         take(connect().watch("counts", { afterRevision: 3 }), 20),
@@ -30,7 +31,7 @@ describe("a remote watch", () => {
   );
 
   it("serves a slow consumer from the history", async () => {
-    const { world, connect, leader } = await startCounter(4);
+    const { world, connect, leader } = await startCounter({ seed: 4 });
     const slow = connect().watch("blobs", { afterRevision: 0 });
     const fill = (key: number) =>
       world.runUntilSettled(leader.node.commands.fill({ key, bytes: 50_000, resultBytes: 0 }));
@@ -43,9 +44,12 @@ describe("a remote watch", () => {
   });
 
   it("fails with typed errors", async () => {
-    const { world, connect, run, processes } = await startCounter(5, () => ({
-      authorize: (peer) => peer.name !== "eve",
-    }));
+    const { world, connect, run, processes } = await startCounter({
+      seed: 5,
+      dependencies: () => ({
+        authorize: (peer) => peer.name !== "eve",
+      }),
+    });
     const client = connect();
     expect(await run(client.watch("counts", { afterRevision: 99 }).next())).toMatchObject({
       code: "OCTOPII_STORE_REVISION_UNAVAILABLE",

@@ -1,33 +1,14 @@
-import { createSimulation } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
 import { expect, it } from "vitest";
-import { createStoreNode, defineStore, restoreNode } from "../../src/index.js";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { defineStore } from "../../src/index.js";
 import { board, take } from "./board.js";
 
 /** Runs single-node clusters one after another, on one machine. */
 async function createMachine() {
-  await prepareWalrus();
-  const world = createSimulation({ seed: 1 });
-  const run = <T>(promise: Promise<T>): Promise<T> => world.runUntilSettled(promise);
-  let host = world.process("n1", { identity: { name: "n1", cluster: "test", nodeId: 1 } });
-  const members = [{ id: 1, address: "n1:7000" }];
-  const getOptions = (directory: string) => ({
-    id: 1,
-    cluster: "test",
-    directory,
-    members,
-    tickMs: 20,
-  });
-  const start = async (directory: string) => {
-    const { clock, scheduler, random, fileSystem, transport } = host;
-    const node = createStoreNode(board, getOptions(directory), {
-      clock,
-      scheduler,
-      random,
-      fileSystem,
-      transport,
-    });
-    await run(node.start());
+  const cluster = await startCluster(board, { size: 1, options: { directory: "/old" } });
+  const { world, run } = cluster;
+  const open = (directory: string) => {
+    const node = cluster.node(1);
     const write = async (): Promise<number> => {
       await run(node.commands.write([["key", directory]]));
       return run(node.queries.revision());
@@ -35,12 +16,10 @@ async function createMachine() {
     return { node, write };
   };
   const restore = async (directory: string, definition = board) => {
-    host.crash();
-    host = host.restart();
-    await run(restoreNode(definition, "/a.backup", getOptions(directory), host));
-    return start(directory);
+    await cluster.restore("/a.backup", directory, definition);
+    return open(directory);
   };
-  return { world, run, restore, ...(await start("/old")) };
+  return { world, run, restore, ...open("/old") };
 }
 
 it.each([0, 2])(

@@ -1,7 +1,7 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, expectTypeOf, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStore, table } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
 import { board, take } from "./board.js";
 
 const unavailable = { code: "OCTOPII_STORE_REVISION_UNAVAILABLE" };
@@ -70,9 +70,9 @@ describe("watch", () => {
   });
 
   it("waits on a lagging replica, and continues across a snapshot install", async () => {
-    const { world, run, leader, follower } = await startCluster(board, () => ({
-      trailingEntries: 0,
-    }));
+    const { world, run, leader, follower } = await startCluster(board, {
+      options: { trailingEntries: 0 },
+    });
     const lagging = follower();
     let restores = 0;
     lagging.cluster.events.on("snapshot:restored", () => restores++);

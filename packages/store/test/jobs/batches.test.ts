@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { type CommandContext, defineStore, type JobState } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
 
 async function start(options: { maxEntryBytes?: number } = {}) {
   const started: number[] = [];
@@ -30,7 +30,7 @@ async function start(options: { maxEntryBytes?: number } = {}) {
     },
     jobs: { work: { concurrency: 7, run: (index: number) => void started.push(index) } },
   });
-  const cluster = await startCluster(definition, () => options);
+  const cluster = await startCluster(definition, { options });
   const node = cluster.leader();
   await cluster.run(node.jobs.pause("work"));
   const list = (state: JobState, limit: number, cursor?: string) =>

@@ -1,8 +1,12 @@
 import { noopLogger } from "@octopii/common";
 import { expect, test, vi } from "vitest";
+import {
+  asClient,
+  getSystem,
+  members,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { connect, defineStore, type StoreNodeDependencies } from "../../src/index.js";
-import { asClient, getSystem } from "../remote/support.js";
-import { members, startCluster } from "../support/cluster.js";
 
 /** The input of `work` is its duration in milliseconds. The nodes have no workers. */
 async function start(dependencies: StoreNodeDependencies = {}, leaseMs = 5_000) {
@@ -20,11 +24,10 @@ async function start(dependencies: StoreNodeDependencies = {}, leaseMs = 5_000) 
       },
     },
   });
-  const cluster = await startCluster(
-    definition,
-    () => ({ worker: false }),
-    () => dependencies,
-  );
+  const cluster = await startCluster(definition, {
+    options: { worker: false },
+    dependencies: () => dependencies,
+  });
   const { scheduler } = cluster.world.process("handlers");
   const createClient = (host: string, logger = noopLogger) =>
     connect<typeof definition>(

@@ -1,17 +1,22 @@
 import { noopLogger } from "@octopii/common";
 import { z } from "zod";
 import {
+  asClient,
+  getSystem,
+  members,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
+import {
   connect,
   defineStore,
   type EnqueueOptions,
   type JobContext,
   type JobSettings,
+  type StoreDefinition,
   type StoreNodeOptions,
   table,
   type WorkerOptions,
 } from "../../src/index.js";
-import { asClient, getSystem } from "../remote/support.js";
-import { members, startCluster } from "../support/cluster.js";
 
 type Context = JobContext<{ pay: (context: never, order: string) => number }>;
 type Run = (input: string, context: Context) => unknown;
@@ -58,11 +63,10 @@ export async function startShop(
   });
   const log = (_: object, message: string) => void logs.push(message);
   const logger = { ...noopLogger, warn: log, error: log };
-  const cluster = await startCluster(
-    definition as never,
-    () => options,
-    () => ({ logger }),
-  );
+  const cluster = await startCluster<StoreDefinition>(definition as never, {
+    options,
+    dependencies: { logger },
+  });
   const { world } = cluster;
   const connectAs = (name: string) => {
     const process = world.process(name, { identity: asClient() });
@@ -82,7 +86,6 @@ export async function startShop(
     add: (input: string, jobOptions?: EnqueueOptions) =>
       cluster.run(client.jobs.enqueue("work", input, jobOptions)),
     get: (id: string) => cluster.run(client.jobs.get(id)),
-    sleep: (ms: number) => new Promise<void>((done) => world.scheduler().setTimer(ms, done)),
     /** Starts a worker in a process that has only a client. */
     startWorker(name: string, workerOptions?: WorkerOptions) {
       const own = connectAs(name);

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { describeStack } from "../../src/features/jobs/tasks.js";
 import { defineStore, type StoreNodeOptions } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
 
 function explode(): never {
   throw new Error("Exploded\n    at quoted (other.js:1:1)");
@@ -28,7 +28,7 @@ const store = defineStore({
 
 async function readErrors(options: Partial<StoreNodeOptions> = {}) {
   const getOptions = () => ({ timers: { maxAttempts: 1 }, ...options });
-  const { run, world, nodes } = await startCluster(store, getOptions);
+  const { run, world, nodes } = await startCluster(store, { options: getOptions });
   const { commands, jobs } = nodes[0] as (typeof nodes)[number];
   await run(commands.start());
   await world.runFor(3_000);

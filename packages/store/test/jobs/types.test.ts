@@ -1,5 +1,6 @@
 import { expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type CommandContext,
   defineModule,
@@ -7,7 +8,6 @@ import {
   type EnqueueOptions,
   type TimerOptions,
 } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
 
 const aLength = z.string().transform((text) => text.length);
 

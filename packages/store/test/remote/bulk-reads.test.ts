@@ -1,11 +1,8 @@
 import type { Connection, Transport } from "@octopii/interfaces";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { asClient, getSystem, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { connect, defineStore } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
-import { asClient, type Counter, getSystem, startCounter } from "./support.js";
-
-beforeAll(() => prepareWalrus());
+import { type Counter, startCounter } from "./support.js";
 
 const mebibyte = 1024 * 1024;
 
@@ -73,7 +70,7 @@ describe("large reads", () => {
 
 describe("a client with both transports", () => {
   async function start(seed = 1, knowsAll = false) {
-    const cluster = await startCounter(seed);
+    const cluster = await startCounter({ seed });
     const host = cluster.createHost(asClient());
     const second = host.createTransport({});
     const tcp = { dials: 0, isBlocked: false, open: new Set<Connection>() };

@@ -2,10 +2,11 @@ import { createClient } from "@octopii/core";
 import { createRouter, defineMethod, textCodec } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
+import { asClient, asNode, getSystem } from "../../../../tools/suite/simulated-cluster.js";
 import { connect, StoreError, StoreRejection } from "../../src/index.js";
 import { commandMethod, queryMethod } from "../../src/remote/rpc/protocol.js";
 import { toErrorCode } from "../support/error-code.js";
-import { asClient, asNode, getSystem, startCounter } from "./support.js";
+import { startCounter } from "./support.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -17,7 +18,7 @@ const range = (length: number) => Array.from({ length }, (_, index) => index + 1
 
 describe("calls", () => {
   it("runs commands and queries from every node, and from a client of any node", async () => {
-    const { nodes, connect, run } = await startCounter(1);
+    const { nodes, connect, run } = await startCounter();
     const stores = [...nodes, connect([1]), connect([2]), connect([3])];
     for (const [index, store] of stores.entries()) {
       expect(await run(store.queries.count())).toBe(index);
@@ -26,7 +27,7 @@ describe("calls", () => {
   });
 
   it("serves a client's stale query on a node that has no leader", async () => {
-    const { world, follower, leader, connect, run, processes } = await startCounter(2);
+    const { world, follower, leader, connect, run, processes } = await startCounter({ seed: 2 });
     await run(leader.node.commands.add({ by: 3 }));
     await run(follower.node.queries.count());
     for (const process of processes) if (process !== follower.process) process.kill();
@@ -48,7 +49,7 @@ describe("calls", () => {
   it("sends the calls of one turn in bounded batches, each command with its own revision", async () => {
     let requests = 0;
     const authorize = () => ++requests > 0;
-    const { leader, connect, run } = await startCounter(3, () => ({ authorize }));
+    const { leader, connect, run } = await startCounter({ seed: 3, dependencies: { authorize } });
     const { commands } = connect([leader.id]);
     const first = (await run(commands.mark())) as number;
     requests = 0;
@@ -58,9 +59,10 @@ describe("calls", () => {
   });
 
   it("fails only the bad commands of a batch, with their errors intact", async () => {
-    const { follower, connect, run } = await startCounter(4, undefined, () => ({
-      maxEntryBytes: 65_536,
-    }));
+    const { follower, connect, run } = await startCounter({
+      seed: 4,
+      options: { maxEntryBytes: 65_536 },
+    });
     const { commands, queries } = connect([follower.id]);
     const calls = [
       commands.add({ by: 1 }),
@@ -97,7 +99,7 @@ describe("calls", () => {
   });
 
   it("spares the other commands of a turn if one cannot be sent", async () => {
-    const { connect, run } = await startCounter(1, undefined, () => ({ maxEntryBytes: 65_536 }));
+    const { connect, run } = await startCounter({ options: { maxEntryBytes: 65_536 } });
     const { commands } = connect([1, 2, 3], asClient(), { maxEntryBytes: 65_536 });
     const byName = commands as unknown as Record<string, () => Promise<unknown>>;
     for (const name of ["\ud800", "x".repeat(200_000), "constructor"]) {
@@ -109,7 +111,7 @@ describe("calls", () => {
   });
 
   it("fails only the oversized calls if the client's limit exceeds the nodes'", async () => {
-    const { connect, run } = await startCounter(1, undefined, () => ({ maxEntryBytes: 65_536 }));
+    const { connect, run } = await startCounter({ options: { maxEntryBytes: 65_536 } });
     const { commands, queries } = connect();
     const sizes = [0, 200_000, 60_000, 200_000, 0];
     const calls = sizes.map((size) => commands.add({ by: 1, note: "x".repeat(size) }));
@@ -123,7 +125,7 @@ describe("calls", () => {
   });
 
   it("splits a batch whose writes or results do not fit together", async () => {
-    const { connect, run } = await startCounter(5, undefined, () => ({ maxEntryBytes: 65_536 }));
+    const { connect, run } = await startCounter({ seed: 5, options: { maxEntryBytes: 65_536 } });
     const { commands, queries } = connect(undefined, undefined, { maxEntryBytes: 65_536 });
     const calls = range(8).flatMap((key) => [
       commands.fill({ key, bytes: 25_000, resultBytes: 20_000 }),
@@ -134,7 +136,7 @@ describe("calls", () => {
   });
 
   it("drops an aborted call before it is sent, and rejects pending calls on close", async () => {
-    const { connect, run } = await startCounter(6);
+    const { connect, run } = await startCounter({ seed: 6 });
     const { commands, close } = connect();
     const controller = new AbortController();
     const calls = settle([
@@ -151,7 +153,7 @@ describe("calls", () => {
   });
 
   it("refuses a client that names another store", async () => {
-    const { connect, run } = await startCounter(7);
+    const { connect, run } = await startCounter({ seed: 7 });
     const { commands, queries } = connect(undefined, undefined, { name: "shop" });
     expect(await run(commands.add({ by: 1 }))).toMatchObject(failure("STATE_MACHINE_MISMATCH"));
     expect(await run(queries.count())).toMatchObject(failure("STATE_MACHINE_MISMATCH"));
@@ -161,7 +163,7 @@ describe("calls", () => {
   it("keeps serving the application's own methods", async () => {
     const echo = defineMethod("echo", { request: textCodec, response: textCodec });
     const services = createRouter();
-    const { nodes, run } = await startCounter(8, () => ({ services }));
+    const { nodes, run } = await startCounter({ seed: 8, dependencies: { services } });
     services.handle(echo, (text) => text);
     expect(await run(nodes[0]?.cluster.call(2, echo, "hi") as Promise<string>)).toBe("hi");
   });
@@ -184,7 +186,7 @@ describe("calls", () => {
 
 describe("permissions", () => {
   it("lets a read-only client query but not run commands, on every node", async () => {
-    const { connect, run } = await startCounter(9);
+    const { connect, run } = await startCounter({ seed: 9 });
     for (const id of [1, 2, 3]) {
       const { commands, queries } = connect([id], asClient("read-only"));
       expect(await run(commands.add({ by: 1 }))).toMatchObject(denied);
@@ -193,7 +195,7 @@ describe("permissions", () => {
   });
 
   it("gives removed nodes and non-members no rights", async () => {
-    const { leader, connect, run } = await startCounter(10);
+    const { leader, connect, run } = await startCounter({ seed: 10 });
     await run(leader.node.cluster.addLearner(4, "n4:7000"));
     await run(leader.node.cluster.remove(4));
     for (const id of [4, 5]) {
@@ -207,10 +209,13 @@ describe("permissions", () => {
 
   it("calls the leader's authorize with the client that a follower forwards for", async () => {
     let strictId = 0;
-    const { leader, follower, connect, run } = await startCounter(11, (id) => ({
-      authorize: ({ name }, operation) =>
-        id !== strictId || name === "ada" || operation === "query",
-    }));
+    const { leader, follower, connect, run } = await startCounter({
+      seed: 11,
+      dependencies: (id) => ({
+        authorize: ({ name }, operation) =>
+          id !== strictId || name === "ada" || operation === "query",
+      }),
+    });
     strictId = leader.id;
     expect(
       await run(connect([follower.id], asClient("admin", "eve")).commands.add({ by: 1 })),
@@ -220,7 +225,7 @@ describe("permissions", () => {
   });
 
   it("lets a removed node run no commands of its own or of its clients", async () => {
-    const { leader, follower, connect, run } = await startCounter(15);
+    const { leader, follower, connect, run } = await startCounter({ seed: 15 });
     await run(leader.node.cluster.remove(follower.id));
     for (const { commands } of [follower.node, connect([follower.id])])
       expect(await run(commands.add({ by: 1 }, { timeoutMs: 500 }))).toBeInstanceOf(Error);
@@ -228,7 +233,7 @@ describe("permissions", () => {
   });
 
   it("lets no client propose an entry, forward a batch or name another caller", async () => {
-    const { leader, createHost, run } = await startCounter(12);
+    const { leader, createHost, run } = await startCounter({ seed: 12 });
     const dial = (role: string) =>
       createClient({ addresses: [`n${leader.id}:7000`] }, getSystem(createHost(asClient(role))));
     const { lastIndex } = leader.node.cluster.status();

@@ -8,7 +8,7 @@ beforeAll(() => prepareWalrus());
 /** A tenth of the default election timeout. */
 const goalMs = 100;
 
-const start = (seed: number) => startCounter(seed, undefined, () => ({ tickMs: 100 }));
+const start = (seed: number) => startCounter({ seed, options: { tickMs: 100 } });
 
 describe("close()", () => {
   const cases = [1, 2, 3].flatMap((seed) => [
@@ -94,9 +94,11 @@ describe("close()", () => {
   });
 
   it("rejects with TIMEOUT if the engine does not close", async () => {
-    const { leader, run } = await startCounter(1, undefined, () => ({
-      engine: Object.assign(memoryEngine(), { close: () => new Promise<void>(() => undefined) }),
-    }));
+    const { leader, run } = await startCounter({
+      options: () => ({
+        engine: Object.assign(memoryEngine(), { close: () => new Promise<void>(() => undefined) }),
+      }),
+    });
     expect(await run(leader.node.close())).toMatchObject({
       code: "OCTOPII_TIMEOUT",
       message: expect.stringContaining("engine"),

@@ -1,7 +1,8 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
+import { asClient, getSystem } from "../../../../tools/suite/simulated-cluster.js";
 import { connect } from "../../src/index.js";
-import { asClient, type Counter, getSystem, startCounter } from "./support.js";
+import { type Counter, startCounter } from "./support.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -21,7 +22,7 @@ function connectTo({ createHost }: Awaited<ReturnType<typeof startCounter>>, fir
 
 describe.each(["kill", "pause"] as const)("after %s() of a member", (fault) => {
   it("applies a pending command once, right after the election", async () => {
-    const cluster = await startCounter(1, undefined, () => ({ tickMs: 40 }));
+    const cluster = await startCounter({ options: { tickMs: 40 } });
     const { world, nodes, leader, run } = cluster;
     const client = connectTo(cluster, leader.id);
     await run(client.commands.add({ by: 1 }));
@@ -36,7 +37,7 @@ describe.each(["kill", "pause"] as const)("after %s() of a member", (fault) => {
   });
 
   it("leaves a follower without an election", async () => {
-    const cluster = await startCounter(2);
+    const cluster = await startCounter({ seed: 2 });
     const { world, follower, run } = cluster;
     const client = connectTo(cluster, follower.id);
     cluster.hooks.onAdd = () => {
@@ -49,7 +50,7 @@ describe.each(["kill", "pause"] as const)("after %s() of a member", (fault) => {
   });
 
   it("moves an idle watch soon after the election", async () => {
-    const cluster = await startCounter(3, undefined, () => ({ tickMs: 40 }));
+    const cluster = await startCounter({ seed: 3, options: { tickMs: 40 } });
     const { world, nodes, leader, follower, run } = cluster;
     const change = connectTo(cluster, leader.id).watch("counts").next();
     await world.runFor(1_500);

@@ -1,13 +1,14 @@
 import type { Stream } from "@octopii/interfaces";
 import { prepareWalrus } from "@octopii/walrus";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { asClient, startCounter } from "./support.js";
+import { asClient } from "../../../../tools/suite/simulated-cluster.js";
+import { startCounter } from "./support.js";
 
 it("sends fewer than 7 messages for each of a client's consecutive commands", async () => {
   await prepareWalrus();
-  const { connect, createHost, leader, run, world } = await startCounter(1, undefined, () => ({
-    tickMs: 100,
-  }));
+  const { connect, createHost, leader, run, world } = await startCounter({
+    options: { tickMs: 100 },
+  });
   const { commands } = connect([leader.id]);
   const addInSequence = async (count: number): Promise<void> => {
     for (let i = 0; i < count; i++) await commands.add({ by: 1 });

@@ -1,7 +1,11 @@
 import { expect, it } from "vitest";
+import {
+  asClient,
+  getSystem,
+  members,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { connect, defineStore, table } from "../../src/index.js";
-import { members, startCluster } from "../support/cluster.js";
-import { asClient, getSystem } from "./support.js";
 
 const store = defineStore({
   name: "data",

@@ -1,5 +1,6 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
+import { asClient } from "../../../../tools/suite/simulated-cluster.js";
 import { getPrefixRange } from "../../src/data/encoding/keys.js";
 import type { RequestSummary } from "../../src/data/machine/entry.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";
@@ -7,7 +8,7 @@ import { OverlayTransaction } from "../../src/execution/executor/transaction.js"
 import { runBatch } from "../../src/execution/requests/run-batch.js";
 import { memoryEngine } from "../../src/index.js";
 import { createManualLog } from "../support/manual-log.js";
-import { asClient, startCounter } from "./support.js";
+import { startCounter } from "./support.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -27,7 +28,7 @@ function advanceTime({ processes }: Cluster, ms: number): void {
 
 describe("errors", () => {
   it("fails every kind of call with a StoreError while there is no quorum", async () => {
-    const { connect, run, nodes, follower } = await startCounter(7);
+    const { connect, run, nodes, follower } = await startCounter({ seed: 7 });
     for (const node of nodes) if (node !== follower.node) await run(node.close());
     const options = { timeoutMs: 3_000 };
     for (const store of [follower.node, connect()]) {
@@ -41,7 +42,7 @@ describe("errors", () => {
   });
 
   it("fails with a StoreError if the caller lacks the permission", async () => {
-    const { connect, run } = await startCounter(8);
+    const { connect, run } = await startCounter({ seed: 8 });
     const { commands } = connect(undefined, asClient("read-only"));
     expect(await run(commands.add({ by: 1 }))).toMatchObject({
       name: "StoreError",
@@ -53,7 +54,7 @@ describe("errors", () => {
 
 describe("retries", () => {
   it("returns the first result if the response is lost", async () => {
-    const cluster = await startCounter(1);
+    const cluster = await startCounter();
     const { world, connect, run, leader } = cluster;
     const { commands, host } = connect();
     onNextAdd(cluster, () => world.network.isolate(host));
@@ -68,7 +69,7 @@ describe("retries", () => {
   it.each([0, 1, 2, 3, 5, 8])(
     "applies each command once if the leader dies %i ms after running one",
     async (delayMs) => {
-      const cluster = await startCounter(20 + delayMs);
+      const cluster = await startCounter({ seed: 20 + delayMs });
       const { world, connect, run, leader, follower } = cluster;
       const stores = [follower.node, connect([follower.id]), connect()];
       const results: number[] = [];
@@ -88,7 +89,7 @@ describe("retries", () => {
 
   it("reports unknown for a retry whose record has expired, and deletes expired records", async () => {
     const engine = memoryEngine();
-    const cluster = await startCounter(2, undefined, (id) => (id === 1 ? { engine } : {}));
+    const cluster = await startCounter({ seed: 2, options: (id) => (id === 1 ? { engine } : {}) });
     const { world, connect, run, nodes, leader } = cluster;
     const { commands, host } = connect();
     onNextAdd(cluster, () => world.network.isolate(host));
@@ -133,12 +134,12 @@ describe("retries", () => {
   });
 
   it.each([-dayMs, dayMs])("serves a client whose clock is off by %i ms", async (skewMs) => {
-    const { connect, run } = await startCounter(3);
+    const { connect, run } = await startCounter({ seed: 3 });
     expect(await run(connect(undefined, undefined, {}, skewMs).commands.add({ by: 1 }))).toBe(1);
   });
 
   it("reports unknown if the deadline passes after a command was sent", async () => {
-    const cluster = await startCounter(4);
+    const cluster = await startCounter({ seed: 4 });
     const { commands, host } = cluster.connect();
     onNextAdd(cluster, () => cluster.world.network.isolate(host));
     expect(await cluster.run(commands.add({ by: 1 }))).toMatchObject({
@@ -152,7 +153,7 @@ describe("idempotencyKey", () => {
   const key = { idempotencyKey: "order-1" };
 
   it("returns the first result to another client, after a failover, for 24 hours", async () => {
-    const cluster = await startCounter(5);
+    const cluster = await startCounter({ seed: 5 });
     const { connect, run, leader } = cluster;
     const { commands } = connect();
     const twice = [
@@ -170,7 +171,7 @@ describe("idempotencyKey", () => {
   });
 
   it("refuses a key with another command or input", async () => {
-    const { follower, run } = await startCounter(6);
+    const { follower, run } = await startCounter({ seed: 6 });
     const { commands, queries } = follower.node;
     await run(commands.add({ by: 1 }, key));
     const reused = { code: "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED", outcome: "failed" };
@@ -180,7 +181,7 @@ describe("idempotencyKey", () => {
   });
 
   it("stores a rejection, but not an error", async () => {
-    const { leader, run } = await startCounter(7);
+    const { leader, run } = await startCounter({ seed: 7 });
     const { commands } = leader.node;
     await run(commands.crash(undefined, key));
     await run(commands.take(1, key));
@@ -193,7 +194,7 @@ describe("idempotencyKey", () => {
 
   it("deletes expired keys", async () => {
     const engine = memoryEngine();
-    const cluster = await startCounter(8, undefined, (id) => (id === 1 ? { engine } : {}));
+    const cluster = await startCounter({ seed: 8, options: (id) => (id === 1 ? { engine } : {}) });
     const { commands, queries } = cluster.nodes[0] as Cluster["leader"]["node"];
     const countRows = () => [...engine.range("$idempotency", "$idempotencz", false)].length;
     await cluster.run(commands.mark(undefined, key).then(() => queries.count()));

@@ -1,31 +1,12 @@
 import type { PeerIdentity } from "@octopii/interfaces";
-import { createSimulation, type SimulatedProcess } from "@octopii/testing";
 import {
-  connect,
-  createStoreNode,
-  defineStore,
-  type StoreNodeDependencies,
-  type StoreNodeOptions,
-  table,
-} from "../../src/index.js";
-
-const address = (id: number): string => `n${id}:7000`;
-const members = [1, 2, 3].map((id) => ({ id, address: address(id) }));
-
-export const asNode = (id: number): PeerIdentity => ({
-  name: `n${id}`,
-  cluster: "test",
-  nodeId: id,
-});
-export const asClient = (role = "read-write", name = "ada"): PeerIdentity =>
-  ({ name, cluster: "test", nodeId: null, role }) as PeerIdentity;
-
-export const getSystem = ({ clock, scheduler, random, transport }: SimulatedProcess) => ({
-  clock,
-  scheduler,
-  random,
-  transport,
-});
+  asClient,
+  type ClusterSettings,
+  getAddress,
+  getSystem,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
+import { connect, defineStore, type StoreNode, table } from "../../src/index.js";
 
 /** `hooks.onAdd` lets a test inject a fault after a command has run and before it commits. */
 export function defineCounter(hooks: { onAdd?: () => void } = {}) {
@@ -72,64 +53,33 @@ export function defineCounter(hooks: { onAdd?: () => void } = {}) {
 export type Counter = ReturnType<typeof defineCounter>;
 
 /** Starts three nodes of the counter, and waits until they execute commands. */
-export async function startCounter(
-  seed: number,
-  getDependencies: (id: number) => StoreNodeDependencies = () => ({}),
-  getOptions: (id: number) => Partial<StoreNodeOptions> = () => ({}),
-) {
-  const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
+export async function startCounter(settings?: ClusterSettings<Counter>) {
   const hooks: { onAdd?: () => void } = {};
-  const processes = members.map(({ id }) => world.process(`n${id}`, { identity: asNode(id) }));
-  const createNode = (process: SimulatedProcess, index: number) =>
-    createStoreNode(
-      defineCounter(hooks),
-      {
-        id: index + 1,
-        cluster: "test",
-        directory: "/data",
-        members,
-        tickMs: 20,
-        ...getOptions(index + 1),
-      },
-      { ...getSystem(process), fileSystem: process.fileSystem, ...getDependencies(index + 1) },
-    );
-  const nodes = processes.map(createNode);
-  await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
-  await world.runUntilSettled(Promise.all(nodes.map((node) => node.commands.add({ by: 0 }))));
-  const find = (isLeader: boolean) => {
-    const index = nodes.findIndex((node) => node.cluster.isLeader === isLeader);
-    return {
-      id: index + 1,
-      node: nodes[index] as (typeof nodes)[number],
-      process: processes[index] as SimulatedProcess,
-    };
-  };
+  const cluster = await startCluster(defineCounter(hooks), settings);
+  const { world, nodes, getProcess } = cluster;
+  await cluster.run(Promise.all(nodes.map((node) => node.commands.add({ by: 0 }))));
+  const describe = (node: StoreNode<Counter>) => ({
+    id: node.cluster.id,
+    node,
+    process: getProcess(node.cluster.id),
+  });
   let hosts = 0;
   const createHost = (identity: PeerIdentity) => world.process(`host${++hosts}`, { identity });
   return {
-    world,
-    nodes,
-    processes,
+    ...cluster,
+    /** The processes in which the nodes first started. */
+    processes: world.processes(),
     hooks,
     createHost,
-    /** Starts node `id` again in a new process, and waits until it has caught up. */
-    async restart(id: number) {
-      world.process(`n${id}`).kill();
-      const process = world.process(`n${id}`).restart();
-      const node = createNode(process, id - 1);
-      processes[id - 1] = process;
-      nodes[id - 1] = node;
-      await world.runUntilSettled(node.start().then(() => node.queries.count()));
-    },
-    leader: find(true),
-    follower: find(false),
+    leader: describe(cluster.leader()),
+    follower: describe(cluster.follower()),
     /** Resolves with the call's value or its error. */
     run: (call: Promise<unknown>) => world.runUntilSettled(call.catch((error: unknown) => error)),
     connect(ids = [1, 2, 3], identity = asClient(), extra: object = {}, skewMs = 0) {
       const process = createHost(identity);
       if (skewMs !== 0) process.stepWallClock(skewMs);
       const client = connect<Counter>(
-        { addresses: ids.map(address), ...extra },
+        { addresses: ids.map(getAddress), ...extra },
         getSystem(process),
       );
       return { ...client, process, host: `host${hosts}` };

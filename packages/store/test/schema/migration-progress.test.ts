@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStore, type Engine, memoryEngine, readTables, table } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
 
 /** Version 2 converts a price to cents in a step that ends with `getCursor`. */
 const definePrices = (getCursor?: (cursor: never) => unknown) =>
@@ -73,9 +73,11 @@ describe("a migration step", () => {
               },
       });
     const engines: Engine[] = [];
-    const { run, leader, restart, nodes } = await startCluster(define(1), (id) => {
-      engines[id] = memoryEngine();
-      return { engine: engines[id] };
+    const { run, leader, restart, nodes } = await startCluster(define(1), {
+      options: (id) => {
+        engines[id] = memoryEngine();
+        return { engine: engines[id] };
+      },
     });
     await run(Promise.all([0, 1, 2].map((key) => leader().commands.set(key))));
     for (const id of [1, 2, 3]) await restart(id, define(2));

@@ -1,5 +1,11 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
+import {
+  asClient,
+  getSystem,
+  members,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { validate } from "../../src/definition/validate.js";
 import {
   type ConnectOptions,
@@ -10,8 +16,6 @@ import {
   type StoreNode,
 } from "../../src/index.js";
 import { getRelease } from "../../src/schema/release.js";
-import { asClient, getSystem } from "../remote/support.js";
-import { members, startCluster } from "../support/cluster.js";
 import { shops } from "./shop.js";
 
 type Shop = typeof shops.notes;
@@ -230,7 +234,7 @@ describe("a rollback", () => {
     const send = () => (isUp ? done.push("sent") : new Promise(() => undefined));
     const old = define(z.object({}), {});
     const next = define(z.object({ currency: z.string() }), { send: { ...timers, run: send } });
-    const { world, run, restart, leader } = await startCluster(old, () => ({ timers }));
+    const { world, run, restart, leader } = await startCluster(old, { options: { timers } });
     const { commands } = await restart(1, next);
     await run(commands.start());
     await restart(1, old);

@@ -1,3 +1,4 @@
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type Database,
   defineStore,
@@ -7,7 +8,6 @@ import {
   type TableDefinition,
   table,
 } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
 
 export type Person = { email?: string; city?: string };
 
@@ -52,13 +52,12 @@ export async function startDirectory(
   const engines = new Map<number, Engine>();
   const logs: Record<string, unknown>[] = [];
   const log = (fields: object, message: string) => void logs.push({ ...fields, message });
-  const cluster = await startCluster(
-    defineDirectory(people),
-    (id) => ({ ...options, engine: engines.set(id, memoryEngine()).get(id) as Engine }),
-    () => ({
+  const cluster = await startCluster(defineDirectory(people), {
+    options: (id) => ({ ...options, engine: engines.set(id, memoryEngine()).get(id) as Engine }),
+    dependencies: () => ({
       logger: { trace: () => undefined, debug: () => undefined, info: log, warn: log, error: log },
     }),
-  );
+  });
   return {
     ...cluster,
     logs,

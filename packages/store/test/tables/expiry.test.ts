@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStore, table } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
 import { byBoth, createPeople, type Person, plain, startDirectory } from "./directory.js";
 
 describe("a row with a TTL", () => {

@@ -1,5 +1,6 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type CommandContext,
   type Database,
@@ -11,7 +12,6 @@ import {
   type ReadonlyDatabase,
   table,
 } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
 
 describe("the reads of a handler", () => {
   const store = defineStore({

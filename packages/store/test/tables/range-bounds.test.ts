@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStore, type RangeOptions, table } from "../../src/index.js";
-import { startCluster } from "../support/cluster.js";
 
 type DayKey = [tenant: string, day: number, order: string];
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   connectAdmin,
   defineStore,
@@ -6,7 +7,6 @@ import {
   type TimerSelection,
   table,
 } from "../../src/index.js";
-import { startCluster } from "./cluster.js";
 
 const anything = {
   "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) },
@@ -29,8 +29,11 @@ async function start() {
     },
     queries: { fired: ({ db }) => db.fired.range().map(({ value }) => value) },
   });
-  const cluster = await startCluster(store);
+  const cluster = await startCluster(store, {
+    options: { tickMs: 50, snapshotThreshold: 20, trailingEntries: 2 },
+  });
   const { world, run, leader } = cluster;
+  await world.runFor(100);
   const identity = { name: "ada", cluster: "test", nodeId: null, role: "admin" } as const;
   const { clock, scheduler, random, transport } = world.process("ada", { identity });
   const addresses = ["n1:7000", "n2:7000", "n3:7000"];
@@ -82,7 +85,7 @@ describe("an operator", () => {
   });
 
   it("pauses one command across a failover, and resumes it in order", async () => {
-    const { run, set, timers, world, fired, restart, leader } = await start();
+    const { run, set, timers, world, fired, powerCycle, leader } = await start();
     await run(timers.pause("note"));
     expect(await run(timers.status())).toMatchObject([{ isPaused: true, pending: 0 }]);
     await set(
@@ -90,7 +93,8 @@ describe("an operator", () => {
       [{ key: "a", afterMs: 10 }, "note"],
       [{ key: "c", afterMs: 30 }, "other"],
     );
-    await restart();
+    await powerCycle([leader().cluster.id]);
+    await world.runFor(100);
     const { lastIndex } = leader().cluster.status();
     await world.runFor(1_000);
     expect([await fired(), leader().cluster.status().lastIndex]).toEqual([["c"], lastIndex]);

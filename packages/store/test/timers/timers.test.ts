@@ -1,7 +1,8 @@
+import { noopLogger } from "@octopii/common";
 import { describe, expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStore, type TimerOptions, type TimerRetryOptions, table } from "../../src/index.js";
 import { toErrorCode } from "../support/error-code.js";
-import { startCluster } from "./cluster.js";
 
 const aName = {
   "~standard": {
@@ -59,11 +60,19 @@ async function start(options: TimerRetryOptions = {}, seed = 1) {
         jobs.status().flatMap(({ name }) => jobs.list({ name, state: "failed" }).jobs),
     },
   });
-  const cluster = await startCluster(store, options, seed);
+  const errors: Record<string, unknown>[] = [];
+  const error = (fields: object, message: string) => void errors.push({ ...fields, message });
+  const cluster = await startCluster(store, {
+    seed,
+    options: { tickMs: 50, snapshotThreshold: 20, trailingEntries: 2, timers: options },
+    dependencies: { logger: { ...noopLogger, error } },
+  });
+  await cluster.world.runFor(100);
   const { run, leader } = cluster;
   const fired = () => run(leader().queries.fired());
   return {
     ...cluster,
+    errors,
     state,
     fired,
     set: (...timers: [TimerOptions, string, unknown?][]) => run(leader().commands.set(timers)),
@@ -114,7 +123,7 @@ describe("timers", () => {
   });
 
   it.each([1, 2])("commits once across crashes and snapshots (seed %i)", async (seed) => {
-    const { set, world, restart, names, leader } = await start({}, seed);
+    const { set, world, powerCycle, names, leader } = await start({}, seed);
     await set(
       [{ key: "repeat", afterMs: 0 }, "repeat", 0],
       ...range(200).map((i): [TimerOptions, string, string] => [
@@ -124,8 +133,8 @@ describe("timers", () => {
       ]),
     );
     for (const ids of [undefined, undefined, [1, 2, 3], undefined]) {
-      await world.runFor(world.random.below(200));
-      await restart(ids, world.random.below(1_500));
+      await world.runFor(100 + world.random.below(200));
+      await powerCycle(ids ?? [leader().cluster.id], world.random.below(1_500));
     }
     await world.runFor(6_000);
     expect(leader().cluster.status().snapshotIndex).toBeGreaterThan(0);
@@ -135,10 +144,10 @@ describe("timers", () => {
   });
 
   it("fires an overdue backlog in bounded batches after onElected", async () => {
-    const { set, world, run, leader, restart, fired } = await start();
+    const { set, world, run, leader, powerCycle, fired } = await start();
     await run(leader().commands.noteElections());
     await set(...range(600).map((i) => [{ key: `${i}`, afterMs: 500 + i }, "note", i] as never));
-    await restart([1, 2, 3], 2_000);
+    await powerCycle([1, 2, 3], 2_000);
     await world.runFor(500);
     const rows = await fired();
     expect(rows.map(({ name }) => name)).toEqual(["elected", ...range(600)]);
