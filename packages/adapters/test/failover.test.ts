@@ -1,26 +1,17 @@
-import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
-import {
-  createAuthority,
-  issueClientCertificate,
-  issueNodeCertificate,
-} from "@octopii/certificates";
-import { expect, it, onTestFinished } from "vitest";
-import { reservePort } from "../../../tools/suite/reserve-ports.js";
+import type { Readable } from "node:stream";
+import { fileURLToPath } from "node:url";
+import { expect, it } from "vitest";
+import { createRealCluster, kill } from "../../../tools/suite/real-cluster.js";
 
-const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;
 const resolve = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const limit = 40;
 
 /** Starts three servers from the sources. Two use a client, so one of those outlives the leader. */
 async function startServers() {
-  const root = mkdtempSync(join(tmpdir(), "octopii-adapters-"));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const { root, addresses, fork, issueClient } = await createRealCluster();
   const tsconfig = join(root, "tsconfig.json");
   const paths = {
     "@octopii/core/*": [resolve("../../core/src/*/index.ts")],
@@ -29,45 +20,26 @@ async function startServers() {
   const include = [`${resolve("../..")}/**/*.ts`];
   const compilerOptions = { paths, target: "ES2022" };
   writeFileSync(tsconfig, JSON.stringify({ compilerOptions, include }));
-  const ports = [await reservePort(), await reservePort(), await reservePort()];
-  const addresses = ports.map((port) => `127.0.0.1:${port}`);
-  const cluster = "test";
-  const authority = await createAuthority({ cluster });
-  const authorities = authority.certificate;
-  const client = await issueClientCertificate(authority, { cluster, name: "web", role: "admin" });
+  const client = await issueClient({ role: "admin" });
   const start = async (id: number) => {
-    const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name: `n${id}` });
-    const options = {
-      id,
-      directory: join(root, `n${id}`),
-      addresses,
-      limit,
-      credentials: { ...issued, authorities },
-      clientCredentials: id > 1 && { ...client, authorities },
-    };
-    const args = ["--import", tsx, resolve("web-server.ts"), JSON.stringify(options)];
-    const child = spawn(process.execPath, args, {
+    const options = { addresses, limit, clientCredentials: id > 1 && client };
+    const child = await fork(new URL("web-server.ts", import.meta.url), id, options, {
       env: { ...process.env, TSX_TSCONFIG_PATH: tsconfig },
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: "pipe",
     });
     let log = "";
-    child.stderr.on("data", (text) => {
+    child.stderr?.on("data", (text) => {
       log += text;
     });
     const closed = once(child, "close");
-    const kill = async () => {
-      child.kill("SIGKILL");
-      await closed;
-    };
-    onTestFinished(kill);
-    const [port] = await Promise.race([once(child.stdout, "data"), closed]);
+    const [port] = await Promise.race([once(child.stdout as Readable, "data"), closed]);
     if (!Buffer.isBuffer(port)) throw new Error(`Server ${id} exited:\n${log}`);
     const get = async (path: string, cookie = "") => {
       const url = `http://127.0.0.1:${Number(String(port))}${path}`;
       const response = await fetch(url, { headers: { cookie } });
       return { status: response.status, headers: response.headers, body: await response.text() };
     };
-    return { get, kill };
+    return { get, kill: () => kill(child) };
   };
   return Promise.all([start(1), start(2), start(3)]);
 }

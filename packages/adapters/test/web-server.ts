@@ -10,17 +10,8 @@ import { SessionStore } from "../src/express-session/index.js";
 import { adaptersStore } from "../src/index.js";
 import { KeyvStore } from "../src/keyv/index.js";
 
-const { id, directory, addresses, limit, credentials, clientCredentials } = JSON.parse(
-  process.argv[2] as string,
-);
-const node = await startNode(adaptersStore, {
-  id,
-  cluster: "test",
-  directory,
-  members: addresses.map((address: string, index: number) => ({ id: index + 1, address })),
-  transport: "tcp",
-  credentials,
-});
+const { addresses, limit, clientCredentials, ...options } = JSON.parse(process.argv[2] as string);
+const node = await startNode(adaptersStore, options);
 const backend = clientCredentials
   ? connect<typeof adaptersStore>({ addresses, transport: "tcp", credentials: clientCredentials })
   : node;

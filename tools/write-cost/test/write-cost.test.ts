@@ -1,17 +1,9 @@
-import { type ChildProcess, fork } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import {
-  createAuthority,
-  issueClientCertificate,
-  issueNodeCertificate,
-} from "../../../packages/certificates/src/index.js";
 import { connect } from "../../../packages/store/src/index.js";
-import { reservePorts } from "../../suite/reserve-ports.js";
+import { createRealCluster } from "../../suite/real-cluster.js";
 import type { CountedStore, Report } from "../counted-node.js";
 import { type Counts, payloadBytes } from "../counters.js";
 
@@ -27,36 +19,16 @@ const limits: Record<"leader" | "follower", Counts> = {
 const cluster = "counted";
 const commands = 21;
 
-async function startCluster() {
-  const directory = mkdtempSync(join(tmpdir(), "octopii-write-cost-"));
-  const authority = await createAuthority({ cluster });
-  const authorities = authority.certificate;
-  const ports = await reservePorts(3);
-  const members = ports.map((port, i) => ({ id: i + 1, address: `127.0.0.1:${port}` }));
-  const nodes: ChildProcess[] = [];
-  onTestFinished(async () => {
-    const killed = nodes.filter((node) => node.kill("SIGKILL"));
-    await Promise.all(killed.map((node) => once(node, "exit")));
-    rmSync(directory, { recursive: true, force: true });
-  });
-  await Promise.all(
-    members.map(async ({ id }) => {
-      const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name: `n${id}` });
-      // With slow ticks, a busy machine causes no election before time stops.
-      const options = { id, cluster, members, transport: "tcp", tickMs: 500 };
-      const files = {
-        directory: join(directory, `${id}`),
-        credentials: { ...issued, authorities },
-      };
-      const script = join(import.meta.dirname, "../counted-node.ts");
-      const argument = JSON.stringify({ ...options, ...files });
-      const node = fork(script, [argument], { execArgv: ["--import", "tsx"], stdio: "ignore" });
-      nodes[id - 1] = node;
-      await once(node, "message");
-    }),
-  );
-  const issued = await issueClientCertificate(authority, { cluster, name: "client" });
-  return { nodes, members, credentials: { ...issued, authorities } };
+async function startNodes() {
+  const { members, fork, issueClient } = await createRealCluster({ cluster });
+  const start = async (id: number) => {
+    // With slow ticks, a busy machine causes no election before time stops.
+    const node = await fork(new URL("../counted-node.ts", import.meta.url), id, { tickMs: 500 });
+    await once(node, "message");
+    return node;
+  };
+  const nodes = await Promise.all(members.map(({ id }) => start(id)));
+  return { nodes, members, credentials: await issueClient() };
 }
 
 function readReport(node: ChildProcess, message = "report"): Promise<Report> {
@@ -65,7 +37,7 @@ function readReport(node: ChildProcess, message = "report"): Promise<Report> {
 }
 
 it("does no more work for one remote command than its budget allows", async () => {
-  const { nodes, members, credentials } = await startCluster();
+  const { nodes, members, credentials } = await startNodes();
   const readReports = () => Promise.all(nodes.map((node) => readReport(node)));
   let leader = -1;
   for (; leader < 0; await sleep(200))

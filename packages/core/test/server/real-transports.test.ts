@@ -1,6 +1,3 @@
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import {
   createAuthority,
   type IssuedCertificate,
@@ -12,19 +9,17 @@ import type { Connection, Identify, TlsCredentials, Transport } from "@octopii/i
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
+import { createRealCluster } from "../../../../tools/suite/real-cluster.js";
 import {
   createClient,
   createNode,
   createTransport,
   keyValueClient,
   keyValueStore,
-  type Node,
   type TransportName,
 } from "../../src/index.js";
 
 const cluster = "reef";
-const ids = [1, 2, 3];
 const cleanups: (() => Promise<unknown>)[] = [];
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
@@ -40,36 +35,15 @@ const toCredentials = (own: IssuedCertificate, authority: IssuedCertificate): Tl
 const nodeCertificate = (authority: IssuedCertificate, nodeId: number) =>
   issueNodeCertificate(authority, { cluster, nodeId, name: `node-${nodeId}` });
 
-async function startCluster(
-  transports: readonly TransportName[],
-): Promise<{ nodes: Node[]; authority: IssuedCertificate; addresses: string[] }> {
-  const authority = await createAuthority({ cluster });
-  const root = await mkdtemp(join(tmpdir(), "octopii-transports-"));
-  cleanups.push(() => rm(root, { recursive: true }));
-  const members = await Promise.all(
-    ids.map(async (id) => ({ id, address: `127.0.0.1:${await reservePort()}` })),
+async function startOn(transports: readonly TransportName[]) {
+  const real = await createRealCluster({ cluster });
+  const nodes = await real.start((options) =>
+    createNode(
+      { ...options, transport: transports[options.id - 1] ?? "auto", tickMs: 20 },
+      { stateMachine: keyValueStore() },
+    ),
   );
-  const nodes = await Promise.all(
-    ids.map(async (id) => {
-      const credentials = toCredentials(await nodeCertificate(authority, id), authority);
-      const directory = join(root, `node-${id}`);
-      return createNode(
-        {
-          id,
-          cluster,
-          directory,
-          members,
-          credentials,
-          transport: transports[id - 1] ?? "auto",
-          tickMs: 20,
-        },
-        { stateMachine: keyValueStore() },
-      );
-    }),
-  );
-  cleanups.push(() => Promise.all(nodes.map((node) => node.close())));
-  await Promise.all(nodes.map((node) => node.start()));
-  return { nodes, authority, addresses: members.map(({ address }) => address) };
+  return { ...real, nodes };
 }
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -87,7 +61,7 @@ describe.each<[TransportName, TransportName, TransportName]>([
   ["quic", "auto", "auto"],
 ])("a cluster of three nodes on %s, %s and %s", (...transports) => {
   it("replicates, serves a client, rotates certificates and survives a leader loss", async () => {
-    const { nodes, authority, addresses } = await startCluster(transports);
+    const { nodes, authority, addresses } = await startOn(transports);
     await keyValueClient(last(nodes)).put("colour", bytes("green"), { timeoutMs: 10_000 });
     const own = await issueClientCertificate(authority, { cluster, name: "laptop" });
     const clientTransport = createTransport({
@@ -116,7 +90,7 @@ describe.each<[TransportName, TransportName, TransportName]>([
   });
 
   it("rejects a certificate issued to another node", async () => {
-    const { nodes, authority } = await startCluster(transports);
+    const { nodes, authority } = await startOn(transports);
     const others = toCredentials(await nodeCertificate(authority, 9), authority);
     await expect(last(nodes).replaceCredentials(others)).rejects.toMatchObject({
       code: "OCTOPII_CORE_CONFIGURATION_INVALID",

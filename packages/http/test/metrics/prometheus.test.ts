@@ -2,10 +2,11 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createAuthority, issueNodeCertificate, readCertificate } from "@octopii/certificates";
+import { createAuthority, readCertificate } from "@octopii/certificates";
 import { createStoreNode, defineStore } from "@octopii/store";
 import { Registry } from "prom-client";
 import { expect, onTestFinished, test } from "vitest";
+import { createRealCluster } from "../../../../tools/suite/real-cluster.js";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { createHttpHandler, serveHttp } from "../../src/index.js";
 import { createDirectory, requireProgram, rulesFile } from "./programs.js";
@@ -13,34 +14,17 @@ import { collect, read } from "./support.js";
 
 const cluster = "test";
 const definition = defineStore({ name: "test", commands: { ping: () => 1 } });
-const authority = await createAuthority({ cluster });
 const slowly = { timeout: 90_000, interval: 100 };
 const limits = { timeout: 180_000 };
-
-async function issue(nodeId: number, validityDays: number) {
-  const options = { cluster, nodeId, name: `n${nodeId}`, validityDays };
-  const { certificate, privateKey } = await issueNodeCertificate(authority, options);
-  return { certificate, privateKey, authorities: authority.certificate };
-}
 
 const reserveAddress = async (): Promise<string> => `127.0.0.1:${await reservePort()}`;
 
 /** Starts real nodes on loopback, and commits one command. */
 async function startNodes(size: number) {
-  const directory = createDirectory();
-  const members = [];
-  for (let id = 1; id <= size; id++) members.push({ id, address: await reserveAddress() });
-  const nodes = [];
-  for (const { id } of members) {
-    const credentials = await issue(id, 90);
-    const options = { id, cluster, members, credentials, directory: join(directory, String(id)) };
-    const node = createStoreNode(definition, { ...options, transport: "tcp" });
-    onTestFinished(() => node.close());
-    nodes.push(node);
-  }
-  await Promise.all(nodes.map((node) => node.start()));
+  const real = await createRealCluster({ size, cluster });
+  const nodes = await real.start((options) => createStoreNode(definition, options));
   await nodes[0]?.commands.ping(undefined, { timeoutMs: 60_000 });
-  return nodes;
+  return { ...real, nodes };
 }
 
 /** Returns a function that runs a query and returns the labels of the results. */
@@ -75,7 +59,7 @@ async function startPrometheus(program: string, targets: readonly string[]) {
 test("exports metrics that pass promtool's lint", limits, async (context) => {
   const promtool = requireProgram("promtool", context);
   const registry = new Registry();
-  for (const node of await startNodes(2)) collect(node, registry);
+  for (const node of (await startNodes(2)).nodes) collect(node, registry);
   await expect.poll(() => read(registry, "disk_free_bytes"), slowly).toHaveLength(2);
   const options = { input: await registry.metrics(), encoding: "utf8" } as const;
   const { status, stdout, stderr } = spawnSync(promtool, ["check", "metrics"], options);
@@ -84,9 +68,10 @@ test("exports metrics that pass promtool's lint", limits, async (context) => {
 
 test("reports the expiry of the certificate in use and of its issuer", limits, async () => {
   const registry = new Registry();
-  for (const node of await startNodes(1)) {
+  const { nodes, authority, issueNode } = await startNodes(1);
+  for (const node of nodes) {
     collect(node, registry);
-    const renewed = await issue(1, 200);
+    const renewed = await issueNode(1, 200);
     const other = await createAuthority({ cluster, validityDays: 20_000 });
     const authorities = other.certificate + authority.certificate;
     await node.cluster.replaceCredentials({ ...renewed, authorities });
@@ -99,7 +84,7 @@ test("reports the expiry of the certificate in use and of its issuer", limits, a
 
 test("fires the no-leader alert in Prometheus when the quorum is lost", limits, async (context) => {
   const program = requireProgram("prometheus", context);
-  const nodes = await startNodes(3);
+  const { nodes } = await startNodes(3);
   const targets = [];
   for (const node of nodes) {
     const server = await serveHttp(createHttpHandler(node), 0);

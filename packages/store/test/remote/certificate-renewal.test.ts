@@ -1,5 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   createAuthority,
@@ -9,8 +8,8 @@ import {
 } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { reservePort } from "../../../../tools/suite/reserve-ports.js";
-import { connect, defineStore, startNode, table } from "../../src/index.js";
+import { createRealCluster } from "../../../../tools/suite/real-cluster.js";
+import { connect, createStoreNode, defineStore, table } from "../../src/index.js";
 
 const cluster = "counter";
 const counter = defineStore({
@@ -29,10 +28,8 @@ const waitFor = (check: () => unknown) => vi.waitFor(check, { timeout: 30_000 })
 it("moves nodes and a client to a new authority without a failed call or an election", {
   timeout: 120_000,
 }, async () => {
-  const root = mkdtempSync(join(tmpdir(), "octopii-renewal-"));
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  const ids = [1, 2, 3];
-  const names = [...ids.map((id) => `node-${id}`), "client"];
+  const { root, members, addresses, start } = await createRealCluster({ cluster });
+  const names = [...members.map(({ id }) => `node-${id}`), "client"];
   const issue = async (authority: IssuedCertificate, trusted: IssuedCertificate[]) => {
     for (const [i, name] of names.entries()) {
       const own = await (name === "client"
@@ -58,24 +55,15 @@ it("moves nodes and a client to a new authority without a failed call or an elec
   };
   const listLoggers = (text: string) =>
     new Set(logs.filter((one) => one.text === text).map(({ name }) => name));
-  const members = await Promise.all(
-    ids.map(async (id) => ({ id, address: `127.0.0.1:${await reservePort()}` })),
-  );
-  const nodes = await Promise.all(
-    ids.map(async (id) => {
-      const name = `node-${id}`;
-      const paths = { directory: join(root, `data-${id}`), certificates: join(root, name) };
-      // A busy machine must not cause an election.
-      const timing = { tickMs: 300 };
-      const options = { cluster, id, members, transport: "tcp", ...timing, ...paths } as const;
-      const node = await startNode(counter, options, { logger: createLogger(name) });
-      onTestFinished(() => node.close());
-      return node;
-    }),
-  );
+  const nodes = await start(({ credentials: _, ...options }) => {
+    const name = `node-${options.id}`;
+    // With slow ticks, a busy machine causes no election.
+    const own = { certificates: join(root, name), tickMs: 300 };
+    return createStoreNode(counter, { ...options, ...own }, { logger: createLogger(name) });
+  });
   const client = connect<typeof counter>(
     {
-      addresses: members.map(({ address }) => address),
+      addresses,
       certificates: join(root, "client"),
       requestTimeoutMs: 60_000,
     },
