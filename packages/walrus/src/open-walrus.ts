@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { aFunction, checkDependencies, toHex } from "@octopii/common";
-import type { FileLock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
+import type { FileLock, Logger, Random, Scheduler } from "@octopii/interfaces";
 import {
   blockingFileSystem,
   nodeFileSystem,
@@ -10,11 +10,11 @@ import {
 } from "@octopii/system";
 import { asWalrusError, wrongLogError } from "./errors.js";
 import { logIdBytes, shutdownMarkerName } from "./format/format.js";
-import { type Hasher, openHasher } from "./format/hasher.js";
+import { openHasher } from "./format/hasher.js";
 import { resolveWalrusOptions, type WalrusConfig, type WalrusOptions } from "./options.js";
-import type { LogDirectory } from "./recovery/directory.js";
 import {
   hasLogFiles,
+  type LogDirectory,
   lockLog,
   prepareDirectory,
   readLogDirectory,
@@ -28,7 +28,11 @@ import { Replayer } from "./tools/replay.js";
 import type { Corruption, Walrus, WalrusDependencies, WalrusStatus } from "./types.js";
 import { WalrusLog } from "./walrus-log.js";
 import type { ActiveSegment } from "./write/active-segment.js";
-import { DirectorySyncer, writeCleanShutdownMarker } from "./write/atomic-file.js";
+import {
+  type DirectoryDependencies,
+  DirectorySyncer,
+  writeCleanShutdownMarker,
+} from "./write/atomic-file.js";
 import { SegmentWriter } from "./write/segment-writer.js";
 
 const deadCorruptionWarning =
@@ -89,13 +93,9 @@ export async function openWalrus(
   }
 }
 
-interface OpenDependencies {
+interface OpenDependencies extends DirectoryDependencies {
   readonly config: WalrusConfig;
-  readonly fileSystem: FileSystem;
-  readonly directory: string;
-  readonly directorySyncer: DirectorySyncer;
   readonly expectedLogId: string | null;
-  readonly hasher: Hasher;
   readonly random: Random;
   readonly logger: Logger | null;
 }

@@ -1,10 +1,8 @@
 import { anArray, aString, checkArgument, checkOptions, describeCause } from "@octopii/common";
-import type { Clock, FileLock, FileSystem, Logger, Scheduler } from "@octopii/interfaces";
+import type { Clock, FileLock, Logger, Scheduler } from "@octopii/interfaces";
 import { CursorRegistry } from "./cursors/cursor-registry.js";
 import { ioError, WalrusError } from "./errors.js";
-import type { Hasher } from "./format/hasher.js";
-import type { WalrusConfig } from "./options.js";
-import { appendRules, cursorRules, readRules, tailRules } from "./options.js";
+import { appendRules, cursorRules, readRules, tailRules, type WalrusConfig } from "./options.js";
 import { IndexCache } from "./read/index-cache.js";
 import { LogReader } from "./read/log-reader.js";
 import { SegmentFiles } from "./read/segment-files.js";
@@ -27,8 +25,7 @@ import type {
 } from "./types.js";
 import type { ActiveSegment } from "./write/active-segment.js";
 import { AppendAdmission } from "./write/append-admission.js";
-import type { DirectorySyncer } from "./write/atomic-file.js";
-import { writeCleanShutdownMarker } from "./write/atomic-file.js";
+import { type DirectoryDependencies, writeCleanShutdownMarker } from "./write/atomic-file.js";
 import { checkIndex } from "./write/batch-plan.js";
 import { CommitQueue } from "./write/commit-queue.js";
 import { DiskBudget } from "./write/disk-budget.js";
@@ -39,16 +36,12 @@ import type { SegmentWriter } from "./write/segment-writer.js";
 const indexCacheBytes = 64 * 1024 * 1024;
 
 /** The dependencies and recovered state that `openWalrus()` passes to the log. */
-export interface WalrusLogDependencies {
+export interface WalrusLogDependencies extends DirectoryDependencies {
   readonly config: WalrusConfig;
-  readonly fileSystem: FileSystem;
-  readonly directory: string;
-  readonly directorySyncer: DirectorySyncer;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger | null;
   readonly onSync: ((durationMs: number) => void) | null;
-  readonly hasher: Hasher;
   readonly lock: FileLock;
   readonly state: LogState;
   /** The ID in the segment headers. */

@@ -1,5 +1,5 @@
 import type { PendingWork } from "@octopii/common";
-import type { Clock, Logger, Random, Scheduler } from "@octopii/interfaces";
+import type { Logger, Random } from "@octopii/interfaces";
 import {
   type GroupId,
   type LogStorage,
@@ -11,6 +11,7 @@ import {
 import type { Walrus } from "@octopii/walrus";
 import { toCallerError } from "../protocol/error-mapping.js";
 import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
+import type { BaseDependencies } from "../types/base-dependencies.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
@@ -38,14 +39,11 @@ export type RaftGroupConfig = Pick<
  * The resources that belong to the node and could be shared by several groups. The group does not
  * close them.
  */
-export interface RaftGroupDependencies {
+export interface RaftGroupDependencies extends BaseDependencies {
   readonly wal: Walrus;
   readonly snapshots: SnapshotStorage;
   readonly network: PeerNetwork;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
   readonly random: Random;
-  readonly logger: Logger;
   readonly onTick?: () => void;
   /**
    * Checks that the log has not shrunk, and durably records the WAL's ID in the data directory.

@@ -10,7 +10,8 @@ import {
   type Rules,
   rule,
 } from "@octopii/common";
-import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
+import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import type { BaseDependencies } from "../types/base-dependencies.js";
 import { RuntimeError } from "./errors.js";
 import { closeDeadlineMs, errorPolicies, type RuntimeConfig } from "./options.js";
 import {
@@ -44,11 +45,8 @@ const aWorkerTask = rule(
 );
 
 /** The dependencies that a runtime gives its groups. */
-export interface TaskGroupDependencies {
+export interface TaskGroupDependencies extends BaseDependencies {
   readonly config: RuntimeConfig;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
   readonly runs: WorkerRuns;
   /** The number of running tasks in all groups. */
   taskCount(): number;

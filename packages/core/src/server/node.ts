@@ -181,7 +181,7 @@ export interface LeaderCallOptions extends Pick<CallOptions, "timeoutMs" | "sign
   readonly reserved?: boolean;
 }
 
-/** A node with the members that a layer on top of it needs. Create one with `createEmbeddedNode`. */
+/** A node with the members that a layer on top of it needs. See `createEmbeddedNode`. */
 export interface EmbeddedNode extends Node {
   /** Whether `restoreBackup` created the data directory of this running node. */
   readonly isRestored: boolean;

@@ -42,7 +42,14 @@ const overRatio = 1 / 16;
 /** Fewer dead bytes are not worth a new segment. */
 const minForcedBytes = 64 * 1024;
 
-export interface ReclaimerDependencies extends SegmentRemoverDependencies {
+export interface ReclaimerDependencies {
+  readonly config: WalrusConfig;
+  readonly fileSystem: FileSystem;
+  readonly directorySyncer: DirectorySyncer;
+  readonly state: LogState;
+  readonly files: SegmentFiles;
+  readonly findOwnershipError: () => WalrusError | null;
+  readonly poison: (error: WalrusError) => void;
   readonly logger: Logger | null;
   readonly index: IndexCache;
   readonly admission: AppendAdmission;
@@ -345,23 +352,13 @@ function movedBytes({ liveBytes }: Segment): number {
   return liveBytes + (1 + Math.ceil(liveBytes / stepBytes)) * frameHeaderBytes;
 }
 
-interface SegmentRemoverDependencies {
-  readonly config: WalrusConfig;
-  readonly fileSystem: FileSystem;
-  readonly directorySyncer: DirectorySyncer;
-  readonly state: LogState;
-  readonly files: SegmentFiles;
-  readonly findOwnershipError: () => WalrusError | null;
-  readonly poison: (error: WalrusError) => void;
-}
-
 /** Removes the files of dead segments. */
 class SegmentRemover {
-  readonly #context: SegmentRemoverDependencies;
+  readonly #context: ReclaimerDependencies;
   /** The temporary file of a removed segment, if it could not be deleted yet. */
   #leftOver: string | null = null;
 
-  constructor(context: SegmentRemoverDependencies) {
+  constructor(context: ReclaimerDependencies) {
     this.#context = context;
   }
 

@@ -30,7 +30,8 @@ export async function writeFileAtomically(
   await directorySyncer.sync();
 }
 
-export interface MarkerDependencies {
+/** The dependencies of every part that writes files into the log's directory. */
+export interface DirectoryDependencies {
   readonly fileSystem: FileSystem;
   readonly directory: string;
   readonly directorySyncer: DirectorySyncer;
@@ -39,7 +40,7 @@ export interface MarkerDependencies {
 
 /** Writes the clean shutdown marker. The log must already be durable up to the end it records. */
 export function writeCleanShutdownMarker(
-  { fileSystem, directory, directorySyncer, hasher }: MarkerDependencies,
+  { fileSystem, directory, directorySyncer, hasher }: DirectoryDependencies,
   marker: CleanShutdownMarker,
 ): Promise<void> {
   return writeFileAtomically(fileSystem, directorySyncer, `${directory}/${shutdownMarkerName}`, [

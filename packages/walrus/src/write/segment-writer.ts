@@ -1,21 +1,14 @@
-import type { FileSystem } from "@octopii/interfaces";
 import { FrameKind, segmentHeaderBytes, segmentPath } from "../format/format.js";
-import type { Hasher } from "../format/hasher.js";
 import { encodeSegmentHeader, segmentSeed } from "../format/segment-header.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import { ActiveSegment } from "./active-segment.js";
-import type { DirectorySyncer } from "./atomic-file.js";
-import { writeFileAtomically } from "./atomic-file.js";
+import { type DirectoryDependencies, writeFileAtomically } from "./atomic-file.js";
 import { FrameBuilder } from "./frame-builder.js";
 import { buildSeal } from "./seal.js";
 
-export interface SegmentWriterDependencies {
-  readonly fileSystem: FileSystem;
-  readonly directory: string;
-  readonly directorySyncer: DirectorySyncer;
+export interface SegmentWriterDependencies extends DirectoryDependencies {
   readonly logId: Uint8Array;
-  readonly hasher: Hasher;
   readonly segmentBytes: number;
   readonly preallocateBytes: number;
 }

@@ -5,7 +5,8 @@ import {
   readCertificateFiles,
 } from "@octopii/certificates";
 import { getErrorMessage } from "@octopii/common";
-import type { Clock, FileSystem, Logger, Scheduler, Timer } from "@octopii/interfaces";
+import type { FileSystem, Timer } from "@octopii/interfaces";
+import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
 
@@ -13,14 +14,6 @@ import type { NodeConfig } from "../../types/node-options.js";
 const maxExpiryIntervalMs = 12 * 60 * 60 * 1000;
 const minExpiryIntervalMs = 10_000;
 const checksPerLifetime = 16;
-
-/** The dependencies of the functions that watch a node's certificate. */
-export interface WatchDependencies {
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly fileSystem: FileSystem;
-  readonly logger: Logger;
-}
 
 /**
  * Returns `config` with the credentials that its `certificates` option names, if it has one.
@@ -44,7 +37,7 @@ export async function loadCertificates(
 /** Checks a certificate now and then periodically, and warns before and after it expires. */
 export function watchExpiry(
   certificate: string,
-  { clock, scheduler, logger }: Omit<WatchDependencies, "fileSystem">,
+  { clock, scheduler, logger }: BaseDependencies,
 ): Timer {
   const info = readCertificate(certificate);
   const shareMs = (info.notAfterMs - info.notBeforeMs) / checksPerLifetime;

@@ -1,25 +1,15 @@
-import type {
-  Clock,
-  Connection,
-  Logger,
-  NodeId,
-  Random,
-  Scheduler,
-  Transport,
-} from "@octopii/interfaces";
+import type { Connection, NodeId, Random, Scheduler, Transport } from "@octopii/interfaces";
+import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { closeCodes } from "../transport/close-codes.js";
 import { type HandshakeError, handshakeErrors, type KnownPeers } from "./known-peers.js";
 
 /** The dependencies of `PeerLink`. */
-export interface LinkDependencies {
+export interface LinkDependencies extends BaseDependencies {
   /** If it has `tcp`, each member is watched through an idle TCP connection. */
   readonly transport: Transport;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
   /** Runs the periodic checks of connections. Default: `scheduler`. */
   readonly polls?: Scheduler;
   readonly random: Random;
-  readonly logger: Logger;
   /** How long dials to a peer must have failed before a warning is logged. Default: 0. */
   readonly warnAfterMs?: number;
 }

@@ -1,6 +1,6 @@
 import { createHash, type Hash } from "node:crypto";
 import { getErrorMessage, sanitizeText } from "@octopii/common";
-import type { Clock, Connection, Logger, NodeId, Scheduler, Stream } from "@octopii/interfaces";
+import type { Connection, Logger, NodeId, Stream } from "@octopii/interfaces";
 import {
   decodeMessages,
   encodeMessages,
@@ -19,6 +19,7 @@ import {
   type StreamMethod,
   voidCodec,
 } from "@octopii/rpc";
+import type { BaseDependencies } from "../../types/base-dependencies.js";
 
 /** The protocol name and version of the RPC streams that carry snapshots. */
 export const snapshotProtocol = "octopii/raft-snapshot/1";
@@ -40,13 +41,6 @@ const maxFrameBytes = 128 * 1024;
 const maxInboundCalls = 2;
 const maxReasonChars = 512;
 
-/** The dependencies of {@link SnapshotTransfers}. */
-export interface SnapshotTransferDependencies {
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-}
-
 /**
  * Sends and receives snapshots as streaming RPC calls, at the receiver's pace.
  *
@@ -65,7 +59,7 @@ export class SnapshotTransfers {
    *   early, the remaining data is not sent.
    */
   constructor(
-    { clock, scheduler, logger }: SnapshotTransferDependencies,
+    { clock, scheduler, logger }: BaseDependencies,
     receive: PeerReceiver["receiveSnapshot"],
   ) {
     this.#logger = logger;

@@ -9,7 +9,8 @@ import {
   type PeerNetwork,
   type PeerReceiver,
 } from "@octopii/raft";
-import { type SnapshotTransferDependencies, SnapshotTransfers } from "./snapshot-transfers.js";
+import type { BaseDependencies } from "../../types/base-dependencies.js";
+import { SnapshotTransfers } from "./snapshot-transfers.js";
 
 /** The protocol name and version of streams that carry Raft messages. */
 export const raftProtocol = "octopii/raft/1";
@@ -77,7 +78,7 @@ export class TransportPeerNetwork implements PeerNetwork {
   constructor(
     connectionTo: (peer: NodeId) => Connection | null,
     limits: PeerNetworkLimits,
-    dependencies: SnapshotTransferDependencies,
+    dependencies: BaseDependencies,
   ) {
     this.#connectionTo = connectionTo;
     this.#limits = limits;

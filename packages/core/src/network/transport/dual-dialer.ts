@@ -1,15 +1,13 @@
 import { describeCause, getErrorCode } from "@octopii/common";
 import type {
-  Clock,
   Connection,
   ConnectOptions,
-  Logger,
-  Scheduler,
   Stream,
   Timer,
   Transport,
   TransportErrorCode,
 } from "@octopii/interfaces";
+import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { deliverStream } from "./idle-connections.js";
 
 /**
@@ -30,12 +28,9 @@ const memoryMs = 60_000;
 const shutdownMs = 2_000;
 const maxRoutes = 1_024;
 
-interface Dependencies {
+interface Dependencies extends BaseDependencies {
   readonly quic: Transport;
   readonly tcp: Transport;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
 }
 
 /** The results of earlier dials of an address. */

@@ -1,20 +1,24 @@
 import { identifyForCluster, readCertificate, watchCertificates } from "@octopii/certificates";
 import type {
+  FileSystem,
   Random,
   ResolveHost,
   RotatingTransport,
+  Scheduler,
   Timer,
   TlsCredentials,
 } from "@octopii/interfaces";
+import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
-import { type WatchDependencies, watchExpiry } from "../certificates/certificate-files.js";
+import { watchExpiry } from "../certificates/certificate-files.js";
 import { findCredentialProblems, getAuthorityFingerprints } from "../certificates/credentials.js";
 import { reservedConnections } from "./connection-limit.js";
 import { createTransport } from "./create-transport.js";
 
-type Dependencies = WatchDependencies & {
-  readonly polls: WatchDependencies["scheduler"];
+type Dependencies = BaseDependencies & {
+  readonly fileSystem: FileSystem;
+  readonly polls: Scheduler;
   readonly random: Random;
   readonly resolveHost: ResolveHost;
 };

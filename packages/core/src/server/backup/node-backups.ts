@@ -32,6 +32,8 @@ interface NodeBackupsDependencies {
 /** What requested a backup. */
 type Origin = "local" | "remote" | "schedule";
 
+/** A snapshot is missing if a newer one replaced it before it was opened, which is rare. */
+const maxAttempts = 3;
 const maxRetryDelayMs = 60_000;
 /** Members exchange hashes once a second. */
 const confirmationTimeoutMs = 5_000;
@@ -100,28 +102,77 @@ export class NodeBackups {
     }
   }
 
-  #take(signal: AbortSignal | undefined, origin: Origin): BackupMessages {
+  /**
+   * Takes a snapshot and streams its file. A slow consumer therefore holds one file open, but no
+   * transaction or memory of the state machine.
+   */
+  async *#take(signal: AbortSignal | undefined, origin: Origin): BackupMessages {
+    const { config, dependencies } = this.#context;
+    const manifest = {
+      cluster: config.cluster,
+      stateMachine: dependencies.stateMachine.name ?? null,
+      createdAt: Math.floor(dependencies.clock.wallTime()),
+    };
+    await this.#catchUp(signal, origin === "remote");
+    const {
+      group: { raft },
+      snapshots,
+    } = this.#deps.expectReady();
+    const { appliedIndex } = raft.status();
+    // `snapshotStallMs` limits a snapshot that makes no progress.
+    const limits = { timeoutMs: maxCallTimeoutMs, ...(signal && { signal }) };
+    let hasStarted = false;
+    for (let attempt = 1; !hasStarted; attempt++) {
+      try {
+        await expectSpaceForSnapshot(this.#context, this.#deps.expectReady());
+        let metadata = await raft.snapshot(limits);
+        // The call may have joined a snapshot that began before the last write.
+        while (metadata.index < appliedIndex) metadata = await raft.snapshot(limits);
+        const { info, chunks } = encodeBackup(manifest, metadata, {
+          fileBytes: await snapshots.getFileBytes(0, metadata.index),
+          chunks: snapshots.read(0, metadata.index),
+        });
+        for await (const chunk of chunks) {
+          // The file is open now, so a newer snapshot cannot remove it during the wait.
+          // The schedule confirms the state afterwards, and keeps the older files if that fails.
+          if (!hasStarted && origin !== "schedule")
+            await this.#expectConfirmed(metadata.index, signal);
+          this.#deps.expectReady();
+          if (!hasStarted) yield info;
+          hasStarted = true;
+          yield chunk;
+        }
+      } catch (error) {
+        signal?.throwIfAborted();
+        const isReplaced = getErrorCode(error) === "OCTOPII_CORE_SNAPSHOT_MISSING";
+        if (isReplaced && !hasStarted && attempt < maxAttempts) continue;
+        const cause = toCallerError(error);
+        if (isCoreError(cause)) throw cause;
+        const message = `Node ${config.id} could not read its snapshot for the backup: ${getErrorMessage(cause)}`;
+        throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
+      }
+    }
+  }
+
+  /** Resolves when the node has applied every write that was acknowledged before the call. */
+  #catchUp(signal: AbortSignal | undefined, isRemote: boolean): Promise<void> {
     // Fail quickly without a leader, so that the client tries another member.
-    const isRemote = origin === "remote";
-    const expectRunning = (): RunningNode => this.#deps.expectReady();
     const limits = isRemote
       ? { timeoutMs: 2 * this.#context.config.electionTimeoutMs, retry: false }
       : {};
-    const catchUp = (): Promise<void> =>
-      this.#deps.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
-        const { group } = expectRunning();
-        group.expectConsistentLog();
-        group.expectMajorityState();
-        await (isRemote ? readIndexForClient(group.raft, attempt) : group.raft.readIndex(attempt));
-        group.stateMachine.expectWorking();
-      }, new RetryState(true));
-    const checkState = async (index: number): Promise<void> => {
-      // The schedule confirms the state afterwards, and keeps the older files if that fails.
-      if (origin === "schedule" || (await this.#waitForConfirmation(index, signal))) return;
-      const message = `Node ${this.#context.config.id} takes no backup, because no majority of the voters confirmed its state within ${confirmationTimeoutMs} ms. Check "octopii status" for diverged or halted nodes, then retry. To save this state anyway, use the backup option, or stop the node and copy its data directory.`;
-      throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message);
-    };
-    return takeBackup({ context: this.#context, catchUp, checkState, expectRunning }, signal);
+    return this.#deps.attempts({ ...limits, ...(signal && { signal }) }).run(async (attempt) => {
+      const { group } = this.#deps.expectReady();
+      group.expectConsistentLog();
+      group.expectMajorityState();
+      await (isRemote ? readIndexForClient(group.raft, attempt) : group.raft.readIndex(attempt));
+      group.stateMachine.expectWorking();
+    }, new RetryState(true));
+  }
+
+  async #expectConfirmed(index: number, signal: AbortSignal | undefined): Promise<void> {
+    if (await this.#waitForConfirmation(index, signal)) return;
+    const message = `Node ${this.#context.config.id} takes no backup, because no majority of the voters confirmed its state within ${confirmationTimeoutMs} ms. Check "octopii status" for diverged or halted nodes, then retry. To save this state anyway, use the backup option, or stop the node and copy its data directory.`;
+    throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message);
   }
 
   async #runSchedule(schedule: Required<BackupSchedule>, task: TaskContext): Promise<void> {
@@ -270,69 +321,5 @@ export class NodeBackups {
       else files.push({ path, time: Number(match[1]) });
     }
     return files.sort((a, b) => a.time - b.time);
-  }
-}
-
-/** The dependencies of {@link takeBackup}. */
-interface BackupDependencies {
-  readonly context: NodeContext;
-  /** Resolves when the node has applied every write that was acknowledged before the call. */
-  catchUp(): Promise<unknown>;
-  /** Rejects if the state at `index` must not be backed up. */
-  checkState(index: number): Promise<void>;
-  /** @throws {CoreError} `CLOSED`. */
-  expectRunning(): RunningNode;
-}
-
-/** A snapshot is missing if a newer one replaced it before it was opened, which is rare. */
-const maxAttempts = 3;
-
-/**
- * Takes a snapshot and streams its file. A slow consumer therefore holds one file open, but no
- * transaction or memory of the state machine.
- */
-async function* takeBackup(deps: BackupDependencies, signal?: AbortSignal): BackupMessages {
-  const { config, dependencies } = deps.context;
-  const manifest = {
-    cluster: config.cluster,
-    stateMachine: dependencies.stateMachine.name ?? null,
-    createdAt: Math.floor(dependencies.clock.wallTime()),
-  };
-  await deps.catchUp();
-  const {
-    group: { raft },
-    snapshots,
-  } = deps.expectRunning();
-  const { appliedIndex } = raft.status();
-  // `snapshotStallMs` limits a snapshot that makes no progress.
-  const limits = { timeoutMs: maxCallTimeoutMs, ...(signal && { signal }) };
-  let hasStarted = false;
-  for (let attempt = 1; !hasStarted; attempt++) {
-    try {
-      await expectSpaceForSnapshot(deps.context, deps.expectRunning());
-      let metadata = await raft.snapshot(limits);
-      // The call may have joined a snapshot that began before the last write.
-      while (metadata.index < appliedIndex) metadata = await raft.snapshot(limits);
-      const { info, chunks } = encodeBackup(manifest, metadata, {
-        fileBytes: await snapshots.getFileBytes(0, metadata.index),
-        chunks: snapshots.read(0, metadata.index),
-      });
-      for await (const chunk of chunks) {
-        // The file is open now, so a newer snapshot cannot remove it during the wait.
-        if (!hasStarted) await deps.checkState(metadata.index);
-        deps.expectRunning();
-        if (!hasStarted) yield info;
-        hasStarted = true;
-        yield chunk;
-      }
-    } catch (error) {
-      signal?.throwIfAborted();
-      const isReplaced = getErrorCode(error) === "OCTOPII_CORE_SNAPSHOT_MISSING";
-      if (isReplaced && !hasStarted && attempt < maxAttempts) continue;
-      const cause = toCallerError(error);
-      if (isCoreError(cause)) throw cause;
-      const message = `Node ${config.id} could not read its snapshot for the backup: ${getErrorMessage(cause)}`;
-      throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
-    }
   }
 }

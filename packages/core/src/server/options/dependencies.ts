@@ -34,6 +34,7 @@ import type { MessageTap, NetworkFaults } from "../../network/raft/network-fault
 import { PollScheduler } from "../../runtime/poll-scheduler.js";
 import { createRuntime, type Runtime } from "../../runtime/runtime.js";
 import type { TaskGroup } from "../../runtime/task-group.js";
+import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeEvent } from "../../types/events.js";
 import type { Authorize } from "../../types/operation.js";
@@ -128,7 +129,7 @@ export interface NodeDependencies {
   readonly ownsRuntime?: boolean;
 }
 
-/** The dependencies of `createEmbeddedNode`: those of any node, and the hooks of the layer above. */
+/** The dependencies of `createEmbeddedNode`: those of any node, and the hooks of a layer. */
 export interface EmbeddedNodeDependencies extends NodeDependencies {
   readonly stateMachine: EmbeddedStateMachine;
   /**
@@ -146,17 +147,14 @@ export interface EmbeddedNodeDependencies extends NodeDependencies {
 }
 
 /** {@link EmbeddedNodeDependencies} with defaults filled in. */
-export interface ResolvedDependencies {
+export interface ResolvedDependencies extends BaseDependencies {
   readonly stateMachine: EmbeddedStateMachine;
   readonly transport: Transport | null;
   readonly fileSystem: FileSystem;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
   readonly polls: PollScheduler;
   readonly random: Random;
   readonly resolveHost: ResolveHost;
   readonly measureMemory: () => MemoryUsage;
-  readonly logger: Logger;
   readonly onEvent: ((event: NodeEvent) => void) | null;
   readonly onMessage: MessageTap | null;
   readonly services: RpcRouter | null;
