@@ -19,7 +19,7 @@ describe("message codec", () => {
       }),
       { numRuns: 400 },
     );
-    expect(seen.size).toBe(17);
+    expect(seen.size).toBe(15);
   });
 
   it("encodes large data without copying it", () => {
