@@ -65,7 +65,7 @@ export interface ClusterAdmin {
    * the log, so it also holds for nodes that restart, join or restore a snapshot. Resolves when the
    * leader is applying entries again. Rejected if any reachable member has applied the entry. Does
    * nothing if it is already skipped.
-   * @param index - The index in {@link NodeStatus.halted}.
+   * @param index - The index in `NodeStatus.halted`.
    */
   skipEntry(index: number, options?: CallOptions): Promise<void>;
   /**

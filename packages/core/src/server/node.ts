@@ -132,7 +132,7 @@ export interface Node extends ClusterAdmin {
    *   transport was passed in (rotate them on that transport instead).
    */
   replaceCredentials(credentials: TlsCredentials): Promise<void>;
-  /** Emits the events listed in {@link NodeEventMap}. */
+  /** Emits the events listed in `NodeEventMap`. */
   readonly events: NodeEvents;
   /**
    * Returns this node's view of itself and the cluster. Also works before `start()` and after
