@@ -14,7 +14,6 @@ import { OracleViolation, toViolation } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
 import type { SimulatedService } from "../service/service.js";
 import type { ServiceGuard } from "../service/service-guard.js";
-import { describeEvent } from "./describe-event.js";
 import type { Marks } from "./marks.js";
 
 /** The dependencies of {@link createMemberObserver}. */
@@ -162,5 +161,54 @@ function traceEvent({ world, onTrace }: ObserverDependencies, id: number, event:
   else if (onTrace !== null) {
     const detail = describeEvent(event);
     if (detail !== null) onTrace({ time: world.now(), node, kind: `node:${event.type}`, detail });
+  }
+}
+
+/**
+ * Summarises a node event for the trace, or returns null to omit it. Not part of the trace hash.
+ */
+function describeEvent(event: NodeEvent): string | null {
+  switch (event.type) {
+    case "restore":
+      return `term ${event.hardState.currentTerm}, vote ${event.hardState.votedFor}, log to ${event.lastIndex}`;
+    case "leader":
+      return event.leaderId === 0 ? "none" : `n${event.leaderId} in term ${event.term}`;
+    case "campaign":
+      return `${event.ballot} of term ${event.term} after a ${event.kind}`;
+    case "vote":
+      return `${event.granted ? "yes" : "no"} to n${event.candidate}, ${event.ballot} of term ${event.term}`;
+    case "voteCounted":
+      return `${event.granted ? "yes" : "no"} from n${event.voter}, ${event.ballot} of term ${event.term}`;
+    case "append": {
+      const first = event.entries[0];
+      const last = event.entries[event.entries.length - 1];
+      return first === undefined || last === undefined
+        ? null
+        : `${first.index} to ${last.index} of term ${last.term}`;
+    }
+    case "truncate":
+      return `from ${event.index}: term ${event.existingTerm} replaced by ${event.newTerm}`;
+    case "applied":
+      return event.entries.length === 0
+        ? null
+        : `to ${event.entries[event.entries.length - 1]?.index ?? 0}`;
+    case "restored":
+      return `state of ${event.snapshot.index}`;
+    case "appendRejected":
+      return `by n${event.peer} at ${event.index}`;
+    case "transfer":
+      return `${event.phase} to n${event.target}`;
+    case "changeProposed":
+      return `at ${event.index}`;
+    case "changeRejected":
+      return event.rejection;
+    case "stalled":
+      return event.part;
+    case "quorumLost":
+      return `in term ${event.term}`;
+    case "drop":
+      return `${event.message.type} from n${event.message.from}: ${event.reason}`;
+    default:
+      return null;
   }
 }

@@ -1,6 +1,4 @@
 import type { RunRecord } from "../run/tracer.js";
-import { type EventGroup, getEventGroup } from "./groups.js";
-import { findFaultPeriods, matchArrivals, type Period } from "./intervals.js";
 
 /** The data embedded in the page. Uses tuples to keep the page small. */
 export interface Lanes {
@@ -140,4 +138,110 @@ function buildSpans(
   }
   next(end, "", 0);
   return spans;
+}
+
+/** Maps record kinds to the groups that the viewer can toggle. The first match wins. */
+const groups: readonly (readonly [RegExp, EventGroup])[] = [
+  [/^violation$/, "violation"],
+  [
+    /^(fault|armed):|^net:(fault|heal)$|^recovery$|^disk:(failure|stall|flip|power|restore|rotOnRead|misdirect)$/,
+    "fault",
+  ],
+  [/^net:(lost|cut)$/, "loss"],
+  [/^sent:Heartbeat/, "heartbeat"],
+  [/^sent:AppendEntries/, "append"],
+  [/^sent:.*Snapshot|^raft:snapshot-|^node:restored$/, "snapshot"],
+  [
+    /^sent:.*(Vote|TimeoutNow)|^node:(vote|voteCounted|campaign|leader|quorumLost|stalled|transfer)$/,
+    "vote",
+  ],
+  [/^sent:/, "request"],
+  [/^raft:commit$|^node:applied$/, "commit"],
+  [/^raft:(configuration|compact)$|^node:(append|truncate|appendRejected|change.*)$/, "log"],
+  [/^raft:/, "role"],
+  [/^call:/, "client"],
+  [/^operator:/, "operator"],
+  [/^process:|^member:|^node:restore$/, "process"],
+];
+
+/** A filter category. `audit` is the simulator's own disk access after all nodes have closed. */
+type EventGroup =
+  | "violation"
+  | "fault"
+  | "loss"
+  | "heartbeat"
+  | "append"
+  | "snapshot"
+  | "vote"
+  | "request"
+  | "commit"
+  | "log"
+  | "role"
+  | "client"
+  | "operator"
+  | "process"
+  | "audit"
+  | "other";
+
+/** Kinds that are too frequent to list, or that are shown as part of another event. */
+const unlisted =
+  /^(net:(arrival|retransmit)|timer|turn|delivery|culprit|disk|(disk|client|received|inject):.*)$/;
+
+/** Returns the group of a record kind, or null if the page does not list it. */
+function getEventGroup(kind: string): EventGroup | null {
+  return (
+    groups.find(([pattern]) => pattern.test(kind))?.[1] ?? (unlisted.test(kind) ? null : "other")
+  );
+}
+
+/**
+ * Returns the arrival time of each sent message that was received. Messages have no IDs, so among
+ * identical messages the latest possible ones are assumed to have arrived, in order.
+ */
+function matchArrivals(records: readonly RunRecord[]): Map<RunRecord, number> {
+  const arrivals = new Map<RunRecord, number>();
+  const unmatched = new Map<string, number[]>();
+  for (const record of records.toReversed()) {
+    const { time, node, kind, detail, peer } = record;
+    if (kind.startsWith("received:")) {
+      const key = `${peer} ${node} ${detail}`;
+      unmatched.set(key, [...(unmatched.get(key) ?? []), time]);
+    } else if (kind.startsWith("sent:")) {
+      const arrival = unmatched.get(`${node} ${peer} ${detail}`)?.shift();
+      if (arrival !== undefined) arrivals.set(record, arrival);
+    }
+  }
+  return arrivals;
+}
+
+/** A fault with a duration: `[from, to, label]`. */
+type Period = [number, number, string];
+
+/** Faults that end after their duration. */
+const timed = /^inject:(latency|mtuBlackhole|diskFull|tooManyFiles)$/;
+/** Faults that last until the next one of the same kind. */
+const untilNext = /^inject:(loss|duplication)$/;
+
+/** Returns the periods of partitions, clogs, and link and disk faults. */
+function findFaultPeriods(records: readonly RunRecord[], end: number): Period[] {
+  const faultsEnd = records.find(({ kind }) => kind === "recovery")?.time ?? end;
+  const periods: Period[] = [];
+  const close = (what: string, time: number): void => {
+    const open = periods.find(([, to, name]) => name === what && to > time);
+    if (open !== undefined) open[1] = time;
+  };
+  for (const { time, node, kind, detail } of records) {
+    const name = kind.slice(kind.indexOf(":") + 1);
+    if (kind === "net:fault") periods.push([time, end, String(detail)]);
+    else if (kind === "net:heal") close(String(detail), time);
+    else if (kind === "disk:stall")
+      periods.push([time, Math.min(end, time + Number(detail)), `slowDisk ${node}`]);
+    else if (timed.test(kind) && detail !== 0)
+      periods.push([time, Math.min(faultsEnd, time + Number(detail)), `${name} ${node}`]);
+    else if (untilNext.test(kind)) {
+      close(name, time);
+      if (detail !== 0) periods.push([time, faultsEnd, name]);
+    }
+  }
+  return periods;
 }
