@@ -255,7 +255,8 @@ const storeProfiles = Object.values(profiles).filter(({ service }) => service !=
 
 /**
  * A mix runs a store on one seed in `period`, and its key-value profile on the others. Store seeds
- * are slower, and the periods are measured so that they take about half of the CPU time.
+ * take about four times as long as those of `swarm`, and three times as long as those of `nightly`,
+ * so these periods give the store half of the CPU time.
  */
 export const mixes: ReadonlyMap<string, { readonly keyValue: string; readonly period: number }> =
   new Map([

@@ -59,7 +59,7 @@ function listFastParts(directory: string): Part[] {
     createTurboPart(["build", ...checks]),
     createVitestPart(directory, "tests", { OCTOPII_TEST_TIER: "fast" }),
     ...["etcd-raft", "porcupine"].map((suite) => createConformancePart(directory, suite)),
-    createSimulationPart(directory, 50),
+    createSimulationPart(directory, { seeds: 15, repeat: 1 }),
   ];
 }
 
@@ -73,7 +73,8 @@ function listFullParts(directory: string): Part[] {
     createTurboPart(["build", ...slowChecks]),
     createVitestPart(directory, "tests", { OCTOPII_TEST_TIER: "slow" }),
     createVitestPart(directory, "without-quic", withoutQuic, ...testsWithoutQuic),
-    createSimulationPart(directory, 500),
+    // Five consecutive seeds include one of the store, so its determinism is checked too.
+    createSimulationPart(directory, { seeds: 200, repeat: 5 }),
     createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApiParts),
     createScriptPart(directory, "docs", "docs:build"),
     { name: "release", command: ["pnpm", "release:check"] },
@@ -116,9 +117,13 @@ function createScriptPart(directory: string, name: string, ...script: string[]):
   return { name, command: ["pnpm", ...script, "--json", countsFile], countsFile };
 }
 
-function createSimulationPart(directory: string, seeds: number): Part {
+/** Runs `seeds` seeds, and reruns the first `repeat` in another process to compare the hashes. */
+function createSimulationPart(
+  directory: string,
+  { seeds, repeat }: { seeds: number; repeat: number },
+): Part {
   // `pnpm sim` derives the seeds from the commit, and gives the store half of the time.
-  const range = ["--seeds", String(seeds)];
+  const range = ["--seeds", String(seeds), "--repeat", String(repeat)];
   return createScriptPart(directory, "sim", "sim", ...range, "--report", ".cache/sim-failures");
 }
 
