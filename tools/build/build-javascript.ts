@@ -10,7 +10,7 @@ import { createToolEnvironment } from "../shared/run.js";
  */
 export async function buildJavaScript(target?: string): Promise<void> {
   const filter = target === undefined ? [] : [`--filter=${target}...`];
-  const args = ["run", "build", "--concurrency=100%", "--log-order=stream", ...filter];
+  const args = ["run", "build", "--log-order=stream", ...filter];
   const turbo = spawn("turbo", args, {
     cwd: repositoryRoot,
     env: createToolEnvironment(),

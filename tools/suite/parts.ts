@@ -98,7 +98,7 @@ export function createVitestCommand(countsFile: string, ...args: string[]): stri
 }
 
 function createTurboPart(tasks: readonly string[]): Part {
-  const options = ["--concurrency=100%", "--continue", "--output-logs=new-only"];
+  const options = ["--continue", "--output-logs=new-only"];
   return { name: "check", command: ["turbo", "run", ...tasks, ...options] };
 }
 
