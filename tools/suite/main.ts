@@ -1,4 +1,4 @@
-/** `pnpm test`, `test:full`, `test:long` and `check`: run their parts in order and add up the counts. */
+/** `pnpm test` and the other tiers: runs the parts of one in order, and adds up their counts. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
