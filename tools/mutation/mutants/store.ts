@@ -29,10 +29,10 @@ export const storeMutants: readonly Mutant[] = [
     name: "fire a timer that is no longer queued",
     file: "packages/store/src/features/timers/timer-runner.ts",
     patches: [
-      { find: "(isQueued(tx, key) ? work(tx) : undefined)", replace: "work(tx)" },
+      { find: "(isQueued(tx, timer) ? work(tx) : undefined)", replace: "work(tx)" },
       {
-        find: "const input = readInput(tx, key[2]);",
-        replace: "const input = this.#dependencies.reads.read((view) => readInput(view, key[2]));",
+        find: "readInput(tx, id)",
+        replace: "this.#parts.reads.read((view) => readInput(view, id))",
       },
     ],
     profile: "store",
@@ -40,7 +40,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "forget the attempts of a timer that ended its process",
     file: "packages/store/src/features/timers/timer-runner.ts",
-    patches: [{ find: "isSuspect ? { ...task, isSuspect } : task", replace: "value" }],
+    patches: [{ find: "isSuspect ? { ...counted, isSuspect } : counted", replace: "timer.row" }],
     profile: "store-crashes",
   },
   {
@@ -69,7 +69,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "complete a job without its lease",
-    file: "packages/store/src/features/jobs/built-ins.ts",
+    file: "packages/store/src/features/jobs/job-feature.ts",
     patches: [
       {
         find: "if (job === undefined || job.isCancelled) throw",

@@ -1,14 +1,11 @@
 import type { Random } from "@octopii/interfaces";
 import type { StoreDefinition } from "../definition/definition.js";
 import { getPolicy } from "../definition/job-settings.js";
-import { type BuiltIns, type GuardDependencies, Handlers } from "../execution/executor/handlers.js";
-import { createJobBuiltIns } from "../features/jobs/built-ins.js";
-import type { ClaimHost } from "../features/jobs/claims.js";
-import { Enqueuer, JobCommands, JobQueries } from "../features/jobs/job-table.js";
-import { createTimerBuiltIns } from "../features/timers/built-ins.js";
-import { cancelTimer, retryTimer, scheduleTimer } from "../features/timers/schedule.js";
+import { type GuardDependencies, Handlers } from "../execution/executor/handlers.js";
+import { Enqueuer, JobCommands, type JobHost, JobQueries } from "../features/jobs/job-table.js";
+import { cancelTimer } from "../features/timers/queue.js";
+import { retryTimer, scheduleTimer } from "../features/timers/schedule.js";
 import type { ReleaseGate } from "../schema/release-gate.js";
-import { createDataBuiltIns } from "./admin/built-ins.js";
 
 /** Keeps the transactions of workers short. */
 const maxJobCallBytes = 128 * 1024;
@@ -23,16 +20,16 @@ export function createHandlers(
     recordStacks = false,
   }: { random: Random; releaseGate: ReleaseGate; maxEntryBytes: number; recordStacks?: boolean },
   guard: GuardDependencies,
-): { handlers: Handlers; jobHost: ClaimHost } {
+): { handlers: Handlers; jobHost: JobHost } {
   const { jobs } = definition;
-  const jobHost: ClaimHost = {
+  const jobHost: JobHost = {
     jobs,
     policies: new Map(Object.entries(jobs).map(([name, job]) => [name, getPolicy(job)])),
     random,
     retryTimer,
     recordStacks,
     maxCallBytes: Math.min(maxJobCallBytes, maxEntryBytes / 4),
-    isSuperseded: () => releaseGate.isSuperseded,
+    releaseGate,
   };
   const handlers: Handlers = new Handlers(
     definition,
@@ -54,22 +51,8 @@ export function createHandlers(
             jobs: new JobCommands(tx, jobHost, enqueuer),
           }),
         ),
-      builtIns: mergeBuiltIns(
-        createDataBuiltIns(definition, maxEntryBytes),
-        createJobBuiltIns({
-          ...jobHost,
-          isOutdated: (worker) => releaseGate.isOutdated(worker),
-          runCommand: (tx, name, input) => handlers.runOwnCommand(tx, name, input),
-        }),
-        createTimerBuiltIns(definition.commands),
-      ),
     },
     guard,
   );
   return { handlers, jobHost };
 }
-
-const mergeBuiltIns = (...parts: BuiltIns[]): BuiltIns => ({
-  commands: Object.assign({}, ...parts.map(({ commands }) => commands)),
-  queries: Object.assign({}, ...parts.map(({ queries }) => queries)),
-});

@@ -10,27 +10,27 @@ import {
   rule,
   withMethods,
 } from "@octopii/common";
-import type { NodeOptions } from "@octopii/core";
+import type { NodeEvent, NodeOptions } from "@octopii/core";
 import { createEmbeddedNode, type EmbeddedNode } from "@octopii/core/embedding";
-import { createRouter } from "@octopii/rpc";
+import type { Clock, Logger } from "@octopii/interfaces";
+import { createRouter, type RpcRouter } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { memoryEngine } from "../data/engine/memory-engine.js";
 import { StoreMachine } from "../data/machine/store-machine.js";
 import { bindAll } from "../definition/bind-all.js";
 import type { StoreDefinition } from "../definition/definition.js";
+import { isStoreError } from "../definition/errors.js";
 import { runContained as runInVm } from "../execution/executor/adapters/run-contained.js";
-import { beginAttempt } from "../execution/executor/attempts.js";
-import { createNotLeaderError, Executor } from "../execution/executor/executor.js";
+import { Executor } from "../execution/executor/executor.js";
 import { Reads } from "../execution/executor/reads.js";
 import { StoreClock } from "../execution/executor/store-clock.js";
-import { setHistoryLimit } from "../features/feed/history.js";
+import { createExpiryFeature } from "../features/expiry-feature.js";
+import { createFeedFeature } from "../features/feed/feed-feature.js";
 import { subscribe, watch } from "../features/feed/iterators.js";
-import { isOtherCluster, skipLostRevisions } from "../features/feed/recovery.js";
 import { JobService } from "../features/jobs/job-client.js";
-import { JobScheduler, type JobSchedulerDependencies } from "../features/jobs/job-scheduler.js";
-import { resolveTimerOptions } from "../features/timers/options.js";
-import { TimerRunner } from "../features/timers/timer-runner.js";
-import { addServices } from "../remote/rpc/add-services.js";
+import { createJobFeature } from "../features/jobs/job-feature.js";
+import { createTimerFeature, resolveTimerOptions } from "../features/timers/timer-feature.js";
+import { defaultRequestTimeoutMs } from "../remote/client/caller.js";
 import {
   commandMethod,
   handlerStatsMethod,
@@ -38,20 +38,18 @@ import {
   queryMethod,
 } from "../remote/rpc/protocol.js";
 import { watchMethod } from "../remote/rpc/serve-feed.js";
-import { IndexBuilder, type IndexBuilderDependencies } from "../schema/index-builder.js";
+import { IndexBuilder } from "../schema/index-builder.js";
 import { getRelease } from "../schema/release.js";
 import { ReleaseGate } from "../schema/release-gate.js";
 import { announceMethod, reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
+import type { Feature, StoreParts } from "../schema/store-parts.js";
+import { createAdminFeature } from "./admin/admin-feature.js";
 import { createHandlers } from "./create-handlers.js";
-import { createFailureLog } from "./failure-log.js";
 import { Leadership } from "./leadership.js";
-import { createLocalFeed } from "./local-feed.js";
-import { runOnElected } from "./run-on-elected.js";
 import { serveCalls } from "./serve-calls.js";
 import { defaultCloseTimeoutMs, Shutdown } from "./shutdown.js";
 import { StoreMetrics } from "./store-metrics.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
-import { sweepExpired } from "./sweep-expired.js";
 
 /** The permission that each of the store's RPC methods needs. */
 const serviceOperations = [
@@ -73,23 +71,45 @@ export function createStoreNode<D extends StoreDefinition>(
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies = {},
 ): StoreNode<D> {
-  const parts = createParts(definition, options, dependencies, {
-    drain: (signal) => shutdown.drain(signal),
-    onStopped: () => jobs.abandon(),
+  checkArguments(definition, options, dependencies);
+  const timerOptions = resolveTimerOptions(options.timers);
+  const { parts, engine, jobHost } = createParts(definition, options, dependencies, {
+    beforeClose: async (signal) =>
+      void (await Promise.all([schema.close(), shutdown.drain(signal)])),
+    resetTime: () => leadership.resetTime(),
+    onEvent(event) {
+      if (event.type === "stopped") jobs.abandon();
+      leadership.observe(event);
+      schema.observe(event);
+    },
   });
-  const { cluster, leadership } = parts;
-  const storeMetrics = new StoreMetrics(parts);
-  const caller = serveCalls(definition, options, { ...parts, metrics: storeMetrics });
+  const { cluster, handlers, clock, scheduler, logger, releaseGate } = parts;
+  const feed = createFeedFeature(parts, options.requestTimeoutMs ?? defaultRequestTimeoutMs);
+  const features: Feature[] = [
+    feed,
+    createTimerFeature(parts, jobHost, timerOptions),
+    createJobFeature(parts, jobHost),
+    createExpiryFeature(parts),
+    new IndexBuilder(parts),
+    createAdminFeature(parts),
+  ];
+  for (const feature of features) handlers.addBuiltIns(feature);
+  const schema: SchemaMigrator = new SchemaMigrator(parts);
+  const leadership: Leadership = new Leadership(parts, schema, features);
+  const storeMetrics = new StoreMetrics(parts, leadership);
+  const caller = serveCalls(parts, { leadership, schema, feed, metrics: storeMetrics }, options);
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
-  const live = subscribe.bind(null, parts.feed.live);
-  const { clock, scheduler, logger, releaseGate } = parts;
+  const live = subscribe.bind(null, feed.live);
   const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
   const jobs = new JobService(
-    { command, query, live, clock, scheduler, logger, recordStacks: parts.jobHost.recordStacks },
+    { command, query, live, clock, scheduler, logger, recordStacks: jobHost.recordStacks },
     { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 },
   );
   const worker = workerOptions && jobs.createWorker(definition, workerOptions);
-  const shutdown: Shutdown = new Shutdown({ ...parts, caller, jobs }, closeTimeoutMs);
+  const shutdown: Shutdown = new Shutdown(
+    { ...parts, caller, jobs, leadership, feed, engine },
+    closeTimeoutMs,
+  );
   const close = (): Promise<void> => shutdown.close();
   return {
     cluster,
@@ -99,7 +119,7 @@ export function createStoreNode<D extends StoreDefinition>(
     commands: bindAll(definition.commands, command),
     queries: bindAll(definition.queries, query),
     live: bindAll(definition.queries, live),
-    watch: watch.bind(null, parts.feed.watches) as StoreNode<D>["watch"],
+    watch: watch.bind(null, feed.watches) as StoreNode<D>["watch"],
     jobs: jobs.createClient<D>(),
     instrument: (metrics) => storeMetrics.instrument(metrics),
     async start() {
@@ -112,20 +132,25 @@ export function createStoreNode<D extends StoreDefinition>(
   };
 }
 
-/** Creates the components of a node and connects them. */
+/** The calls from core's node to the components that are created after it. */
+interface NodeCallbacks {
+  readonly beforeClose: (signal: AbortSignal) => Promise<void>;
+  readonly resetTime: () => Promise<void>;
+  readonly onEvent: (event: NodeEvent) => void;
+}
+
+/** Creates core's node, and the components that store rows and run transactions on it. */
 function createParts(
   definition: StoreDefinition,
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies,
-  { drain, onStopped }: { drain(signal: AbortSignal): Promise<void>; onStopped(): void },
+  callbacks: NodeCallbacks,
 ) {
-  checkArguments(definition, options, dependencies);
   const { engine = memoryEngine(), timers, worker, recordStacks = true, ...nodeOptions } = options;
   const { runtime, onEvent } = dependencies;
   const clock = runtime?.clock ?? dependencies.clock ?? systemClock;
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(options.id, printToStderr));
   const scheduler = runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler;
-  const timerOptions = resolveTimerOptions(timers);
   const machine = new StoreMachine(definition.name, engine, scheduler);
   const { wrapStateMachine, runContained = runInVm, ...coreDependencies } = dependencies;
   const router = createRouter();
@@ -137,19 +162,15 @@ function createParts(
     serviceOperations: new Map([...(dependencies.serviceOperations ?? []), ...serviceOperations]),
     // A raw entry would bypass the handlers.
     remoteProposals: false,
-    beforeClose: async (signal) => void (await Promise.all([schema.close(), drain(signal)])),
+    beforeClose: callbacks.beforeClose,
     replicatedTime: {
       measureLead: () => storeClock.measureLead(),
-      reset: () => resetTime(host, storeClock, leadership),
+      reset: callbacks.resetTime,
     },
     onEvent(event) {
-      if (event.type === "alarm" && event.alarm.type === "stateDamaged") {
+      if (event.type === "alarm" && event.alarm.type === "stateDamaged")
         machine.rows.isRepairing = event.isActive;
-        leadership.setSuspended(event.isActive);
-      }
-      if (event.type === "stopped") onStopped();
-      leadership.observe(event);
-      schema.observe(event);
+      callbacks.onEvent(event);
       onEvent?.(event);
     },
   });
@@ -166,20 +187,26 @@ function createParts(
     random,
   });
   const reads = new Reads(machine, cluster, storeClock);
-  const release = getRelease(definition);
-  const releaseGate = new ReleaseGate(release, machine.rows);
-  const limits = { maxEntryBytes: executor.maxEntryBytes, recordStacks };
-  const guard = { clock, runContained };
-  const bound = createHandlers(definition, { ...limits, random, releaseGate }, guard);
-  const system = { clock, scheduler, random, logger, logFailure: createFailureLog(clock, logger) };
-  const host = { ...system, definition, releaseGate, machine, executor, reads, ...bound };
-  const feed = createLocalFeed(definition, cluster, host, options);
-  const schema: SchemaMigrator = new SchemaMigrator(
-    { ...host, release, cluster, engine: machine.rows },
+  const releaseGate = new ReleaseGate(getRelease(definition), machine.rows);
+  const settings = { maxEntryBytes: executor.maxEntryBytes, recordStacks, random, releaseGate };
+  const { handlers, jobHost } = createHandlers(definition, settings, { clock, runContained });
+  const parts: StoreParts = {
+    definition,
+    cluster,
     router,
-  );
-  const leadership: Leadership = createLeadership(host, timerOptions, schema, cluster);
-  return { ...host, engine, feed, schema, cluster, leadership, router };
+    machine,
+    executor,
+    reads,
+    storeClock,
+    handlers,
+    releaseGate,
+    clock,
+    scheduler,
+    random,
+    logger,
+    logFailure: createFailureLog(clock, logger),
+  };
+  return { parts, engine, jobHost };
 }
 
 /** Raft's default of 4 MiB can hold 60,000 small rows, which would block a node for seconds. */
@@ -190,57 +217,38 @@ function withSmallApplyBatches(options: NodeOptions): NodeOptions {
   return { ...options, tuning: { maxApplyBytes: 128 * 1024, ...tuning } };
 }
 
-/** Defines what a new leader does before its first command, and in the background afterwards. */
-function createLeadership(
-  host: ConstructorParameters<typeof TimerRunner>[0] &
-    IndexBuilderDependencies &
-    JobSchedulerDependencies,
-  timerOptions: ReturnType<typeof resolveTimerOptions>,
-  schema: SchemaMigrator,
-  cluster: EmbeddedNode,
-): Leadership {
-  const { definition, executor, reads, scheduler, logger } = host;
-  const indexes = new IndexBuilder(host);
-  return new Leadership({
-    executor,
-    scheduler,
-    logger,
-    catchUp: () => reads.barrier(),
-    async prepare(signal) {
-      // Commands wait for each commit here, so an ordinary change of leader makes as few as it can.
-      if (reads.read((view) => isOtherCluster(view, cluster)))
-        await executor.submit((tx) => skipLostRevisions(tx, cluster));
-      const interruptions = await schema.prepare(signal, (tx) => {
-        setHistoryLimit(tx, definition.maxHistoryBytes);
-        indexes.prepare(tx);
-        return definition.onElected.length === 0 ? null : beginAttempt(tx, "onElected");
-      });
-      if (interruptions === null || signal.aborted) return;
-      await executor.submit((tx) => runOnElected(tx, host, interruptions));
-    },
-    lead(signal) {
-      const timers = new TimerRunner(host, timerOptions, signal);
-      timers.start();
-      new JobScheduler(host, signal).start();
-      sweepExpired(host, signal);
-      schema.lead(signal);
-      void indexes.lead(signal);
-      return () => timers.stop();
-    },
-  });
+/** Returns a router that serves the store's methods and the application's. It modifies neither. */
+function addServices(own: RpcRouter, application: RpcRouter | undefined): RpcRouter {
+  if (application === undefined) return own;
+  // Pass an invalid router on unchanged, so that core's validation of the options reports it.
+  if (typeof application?.find !== "function") return application;
+  return {
+    ...own,
+    find: (method) => own.find(method) ?? application.find(method),
+    findOneWay: (method) => application.findOneWay(method),
+    findStream: (method) => own.findStream(method) ?? application.findStream(method),
+  };
 }
 
-/** Also runs the `onElected` handlers, so that modules can adjust the times in their rows. */
-async function resetTime(
-  host: Parameters<typeof runOnElected>[1] & { executor: Executor },
-  storeClock: StoreClock,
-  leadership: Leadership,
-): Promise<void> {
-  if (!leadership.isExecuting) throw createNotLeaderError();
-  await host.executor.submit((tx) => {
-    storeClock.reset(tx);
-    runOnElected(tx, host, beginAttempt(tx, "onElected"));
-  });
+/** Any caller can make a handler fail, so each handler's failures are logged at most this often. */
+const failureLogIntervalMs = 10_000;
+
+/**
+ * Returns a function that logs a handler's exception with its stack, which a remote caller does not
+ * receive, and returns the error.
+ */
+function createFailureLog(
+  clock: Clock,
+  logger: Logger,
+): (error: unknown, handler: string) => unknown {
+  const loggedAt = new Map<string, number>();
+  return (error, handler) => {
+    if (!isStoreError(error, "OCTOPII_STORE_HANDLER_FAILED")) return error;
+    if (clock.now() - (loggedAt.get(handler) ?? -Infinity) < failureLogIntervalMs) return error;
+    loggedAt.set(handler, clock.now());
+    logger.warn({ handler, error, stack: Object(error.cause ?? error).stack }, "Handler failed");
+    return error;
+  };
 }
 
 const aDefinition = rule(

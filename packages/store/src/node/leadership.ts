@@ -1,43 +1,34 @@
 import { sleep } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
-import type { Logger, Scheduler } from "@octopii/interfaces";
-import type { Executor } from "../execution/executor/executor.js";
+import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.js";
+import { createNotLeaderError } from "../execution/executor/executor.js";
+import type { Transaction } from "../execution/executor/transaction.js";
+import type { SchemaMigrator } from "../schema/schema-migrator.js";
+import type { Feature, StoreParts } from "../schema/store-parts.js";
 
 const retryDelayMs = 100;
 /** How long a command waits for this new leader. A migration takes longer, so callers retry. */
 const maxHoldMs = 200;
 
-/** The dependencies of {@link Leadership}. */
-export interface LeadershipDependencies {
-  readonly executor: Executor;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-  /** Resolves when this node has applied the entries of earlier leaders. */
-  readonly catchUp: () => Promise<unknown>;
-  /** Commits what must precede every command of this leader. It is retried if it rejects. */
-  readonly prepare: (signal: AbortSignal) => Promise<void>;
-  /**
-   * Starts the leader's background work, which must end when `signal` aborts. Returns a function
-   * that ends it gracefully, while this node still leads.
-   */
-  readonly lead: (signal: AbortSignal) => () => Promise<void>;
-}
-
 /** Starts and stops the executor as this node gains and loses leadership. */
 export class Leadership {
-  readonly #dependencies: LeadershipDependencies;
+  readonly #parts: StoreParts;
+  readonly #schema: SchemaMigrator;
+  readonly #features: readonly Feature[];
   #controller: AbortController | null = null;
   /** Aborts when this leader has become ready for commands, or has resigned. */
   #takingOver: AbortController | null = null;
-  #endWork: (() => Promise<void>) | undefined;
   /** Null unless this node is Raft's leader. */
   #term: number | null = null;
   #isExecuting = false;
-  #isSuspended = false;
+  /** A leader with damaged rows runs nothing. After the repair, it takes over again. */
+  #isDamaged = false;
   #isClosed = false;
 
-  constructor(dependencies: LeadershipDependencies) {
-    this.#dependencies = dependencies;
+  constructor(parts: StoreParts, schema: SchemaMigrator, features: readonly Feature[]) {
+    this.#parts = parts;
+    this.#schema = schema;
+    this.#features = features;
   }
 
   /** Whether this node leads and is ready for commands. */
@@ -49,35 +40,44 @@ export class Leadership {
   async waitUntilExecuting(timeoutMs: number): Promise<void> {
     const { signal } = this.#takingOver ?? {};
     if (signal !== undefined)
-      await sleep(this.#dependencies.scheduler, Math.min(maxHoldMs, timeoutMs / 2), signal);
+      await sleep(this.#parts.scheduler, Math.min(maxHoldMs, timeoutMs / 2), signal);
   }
 
   observe(event: NodeEvent): void {
-    if (event.type !== "role" && event.type !== "stopped") return;
-    this.#term = event.type === "role" && event.role === "leader" ? event.term : null;
-    this.#restart();
-  }
-
-  /** A leader with damaged rows runs nothing. It takes over again if it still leads afterwards. */
-  setSuspended(isSuspended: boolean): void {
-    this.#isSuspended = isSuspended;
+    if (event.type === "role") this.#term = event.role === "leader" ? event.term : null;
+    else if (event.type === "stopped") this.#term = null;
+    else if (event.type === "alarm" && event.alarm.type === "stateDamaged")
+      this.#isDamaged = event.isActive;
+    else return;
     this.#restart();
   }
 
   #restart(): void {
     this.#resign();
     const term = this.#term;
-    if (term === null || this.#isSuspended || this.#isClosed) return;
+    if (term === null || this.#isDamaged || this.#isClosed) return;
     this.#controller = new AbortController();
     this.#takingOver = new AbortController();
     const { signal } = this.#controller;
     // Raft emits the event in the middle of a step, and must not be called from it.
-    this.#dependencies.scheduler.nextTurn(() => void this.#takeOver(term, signal));
+    this.#parts.scheduler.nextTurn(() => void this.#takeOver(term, signal));
   }
 
   /** Ends the background work before this node closes. */
   async drain(): Promise<void> {
-    await this.#endWork?.();
+    for (const feature of this.#features) await feature.drain?.();
+  }
+
+  /**
+   * Sets the store time back to the cluster time. Also runs the `onElected` handlers, so that
+   * modules can adjust the times in their rows.
+   */
+  async resetTime(): Promise<void> {
+    if (!this.#isExecuting) throw createNotLeaderError();
+    await this.#parts.executor.submit((tx) => {
+      this.#parts.storeClock.reset(tx);
+      runOnElected(tx, this.#parts, beginAttempt(tx, "onElected"));
+    });
   }
 
   /** Stops executing permanently. Entries in flight may still be applied. */
@@ -91,16 +91,17 @@ export class Leadership {
     this.#takingOver?.abort();
     this.#controller?.abort();
     this.#controller = null;
-    this.#dependencies.executor.stop();
+    this.#parts.executor.stop();
   }
 
   async #takeOver(term: number, signal: AbortSignal): Promise<void> {
-    const { executor, scheduler, logger, catchUp, prepare, lead } = this.#dependencies;
+    const { executor, scheduler, logger, reads } = this.#parts;
     try {
-      if (!signal.aborted) await catchUp();
+      // Apply the entries of earlier leaders first.
+      if (!signal.aborted) await reads.barrier();
       if (signal.aborted) return;
       executor.start(term);
-      await prepare(signal);
+      await this.#prepare(signal);
     } catch (error) {
       if (signal.aborted) return;
       logger.warn({ error, term }, "New leader is not ready for commands; retrying");
@@ -115,6 +116,42 @@ export class Leadership {
     if (signal.aborted) return;
     this.#isExecuting = true;
     this.#takingOver?.abort();
-    this.#endWork = lead(signal);
+    this.#schema.lead(signal);
+    for (const feature of this.#features) feature.lead?.(signal);
   }
+
+  /** Commits what must precede every command of this leader. It is retried if it rejects. */
+  async #prepare(signal: AbortSignal): Promise<void> {
+    const { definition, executor } = this.#parts;
+    for (const feature of this.#features) if (feature.recover) await feature.recover();
+    const interruptions = await this.#schema.prepare(signal, (tx) => {
+      for (const feature of this.#features) feature.prepare?.(tx);
+      return definition.onElected.length === 0 ? null : beginAttempt(tx, "onElected");
+    });
+    if (interruptions === null || signal.aborted) return;
+    await executor.submit((tx) => runOnElected(tx, this.#parts, interruptions));
+  }
+}
+
+/**
+ * A handler that throws is rolled back and logged. It must not keep the cluster from working.
+ * @param interruptions - The result of `beginAttempt`, which has been committed.
+ */
+function runOnElected(tx: Transaction, parts: StoreParts, interruptions: number): void {
+  const { definition, handlers, logger } = parts;
+  const isSkipped = interruptions >= maxInterruptions;
+  if (isSkipped)
+    logger.error({ interruptions }, "onElected skipped: earlier leaders stopped in it");
+  let hasFailed = isSkipped;
+  for (const handler of isSkipped ? [] : definition.onElected) {
+    const run = () => tx.attempt(() => handlers.run(tx, "onElected", handler));
+    try {
+      if (interruptions === 0) run();
+      else handlers.guard(run);
+    } catch (error) {
+      hasFailed = true;
+      logger.error({ error }, "onElected failed");
+    }
+  }
+  endAttempt(tx, "onElected", hasFailed && interruptions > 0);
 }

@@ -1,12 +1,6 @@
-import { defaultMaxEntryBytes } from "@octopii/common";
-import type { EmbeddedNode } from "@octopii/core/embedding";
-import type { RpcRouter } from "@octopii/rpc";
-import type { StoreMachine } from "../data/machine/store-machine.js";
-import type { StoreDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
-import { type Handlers, maxGuardedMs } from "../execution/executor/handlers.js";
-import type { Reads } from "../execution/executor/reads.js";
+import { maxGuardedMs } from "../execution/executor/handlers.js";
 import type { Submitter } from "../execution/executor/transaction.js";
 import { type Batch, type BatchResponse, getLane } from "../execution/requests/batch.js";
 import { claimBatch, refuseCommand } from "../execution/requests/claim-batch.js";
@@ -16,36 +10,28 @@ import {
   type RunCommand,
   runBatch,
 } from "../execution/requests/run-batch.js";
-import type { BatcherDependencies } from "../remote/client/batcher.js";
+import type { FeedFeature } from "../features/feed/feed-feature.js";
 import { Caller, type CallerOptions } from "../remote/client/caller.js";
 import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
 import type { BatchRequest } from "../remote/rpc/protocol.js";
 import { serveFeed } from "../remote/rpc/serve-feed.js";
 import { serveHandlerStats } from "../remote/rpc/serve-handler-stats.js";
 import { hasIndexes } from "../schema/declare-indexes.js";
-import type { ReleaseGate } from "../schema/release-gate.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
+import type { StoreParts } from "../schema/store-parts.js";
 import type { Leadership } from "./leadership.js";
-import type { LocalFeed } from "./local-feed.js";
 import type { StoreMetrics } from "./store-metrics.js";
 
-interface Parts extends BatcherDependencies {
-  readonly cluster: EmbeddedNode;
-  readonly logFailure: (error: unknown, handler: string) => unknown;
-  readonly router: RpcRouter;
-  readonly executor: Submitter;
-  readonly machine: StoreMachine;
-  readonly handlers: Handlers;
-  readonly reads: Reads;
+/** The components that a node builds on its {@link StoreParts}. */
+interface Services {
   readonly leadership: Leadership;
   readonly schema: SchemaMigrator;
-  readonly releaseGate: ReleaseGate;
-  readonly feed: LocalFeed;
+  readonly feed: FeedFeature;
   readonly metrics: StoreMetrics;
 }
 
 /** Returns the runner for one suspect batch, whose queries share the time limit. */
-function guardQueries(run: RunQuery, { handlers, clock }: Parts): RunQuery {
+function guardQueries(run: RunQuery, { handlers, clock }: StoreParts): RunQuery {
   const deadline = clock.now() + maxGuardedMs;
   return (query, input) => {
     if (clock.now() <= deadline) return handlers.guard(() => run(query, input));
@@ -55,8 +41,12 @@ function guardQueries(run: RunQuery, { handlers, clock }: Parts): RunQuery {
 }
 
 /** Responds to a batch of commands that this node's code must not run, or returns null. */
-function refuseBatch(parts: Parts, batch: BatchRequest): Promise<BatchResponse> | null {
-  const { executor, reads, leadership, releaseGate, clock } = parts;
+function refuseBatch(
+  parts: StoreParts,
+  leadership: Leadership,
+  batch: BatchRequest,
+): Promise<BatchResponse> | null {
+  const { executor, reads, releaseGate, clock } = parts;
   const { release = {} } = batch;
   const isCurrent = leadership.isExecuting && release.version === releaseGate.release.version;
   const obsolete = isCurrent ? null : releaseGate.findObsoleteError(release);
@@ -76,12 +66,12 @@ function refuseBatch(parts: Parts, batch: BatchRequest): Promise<BatchResponse> 
 
 /** Serves the calls of clients and other members, and returns the caller for this node's own. */
 export function serveCalls(
-  { name, tables }: StoreDefinition,
+  parts: StoreParts,
+  { leadership, schema, feed, metrics }: Services,
   options: CallerOptions,
-  parts: Parts,
 ): Caller {
-  const { cluster, executor, handlers, reads, leadership, schema, releaseGate, clock } = parts;
-  const { machine, logFailure } = parts;
+  const { cluster, executor, handlers, reads, releaseGate, clock, machine, logFailure } = parts;
+  const { name, tables } = parts.definition;
   const runCommand: RunCommand = (tx, command, input) => {
     try {
       return handlers.runCommand(tx, command, input);
@@ -103,22 +93,25 @@ export function serveCalls(
       ? executor.submit(work, lane)
       : Promise.reject(schema.explain() ?? createNotLeaderError());
   const execute = (batch: Batch, run: RunCommand, find?: FindRunAll) =>
-    parts.metrics.measure(submit((tx) => runBatch(tx, batch, run, clock, find), getLane(batch)));
+    metrics.measure(submit((tx) => runBatch(tx, batch, run, clock, find), getLane(batch)));
   const findRunAll: FindRunAll = (command) => handlers.findRunAll(command);
   const processId = parts.random.uint32();
   const runGuarded: RunCommand = (...call) => handlers.guard(() => runCommand(...call));
   const executeSuspect = async (batch: BatchRequest) => {
     const isClaimed = await submit((tx) => claimBatch(tx, batch, processId, clock), getLane(batch));
-    return refuseBatch(parts, batch) ?? execute(batch, isClaimed ? runGuarded : refuseCommand);
+    return (
+      refuseBatch(parts, leadership, batch) ??
+      execute(batch, isClaimed ? runGuarded : refuseCommand)
+    );
   };
   const local: LocalStore = {
     name,
     cluster,
-    maxEntryBytes: options.maxEntryBytes ?? defaultMaxEntryBytes,
+    maxEntryBytes: executor.maxEntryBytes,
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
     execute: (batch) =>
-      refuseBatch(parts, batch) ??
+      refuseBatch(parts, leadership, batch) ??
       (batch.isSuspect ? executeSuspect(batch) : execute(batch, runCommand, findRunAll)),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner(caller, isSuspect) {
@@ -131,7 +124,7 @@ export function serveCalls(
     },
   };
   const gateway = new Gateway(local, parts.router, parts);
-  serveFeed(parts.router, parts.feed.open, local);
+  serveFeed(parts.router, feed.open, local);
   serveHandlerStats(parts.router, cluster, handlers);
   const { release } = releaseGate;
   return new Caller(

@@ -1,25 +1,20 @@
 import { onAbort, settlesWithin } from "@octopii/common";
-import { CoreError, isCoreError, type Node } from "@octopii/core";
-import type { Clock, Scheduler } from "@octopii/interfaces";
+import { CoreError, isCoreError } from "@octopii/core";
 import type { Engine } from "../data/engine/engine.js";
-import type { Executor } from "../execution/executor/executor.js";
 import type { JobService } from "../features/jobs/job-client.js";
 import type { Caller } from "../remote/client/caller.js";
+import type { StoreParts } from "../schema/store-parts.js";
 import type { Leadership } from "./leadership.js";
 
 /** The default of core. */
 export const defaultCloseTimeoutMs = 8_000;
 
-interface Parts {
-  readonly cluster: Node;
+interface Parts extends StoreParts {
   readonly caller: Caller;
   readonly jobs: JobService;
-  readonly executor: Executor;
   readonly leadership: Leadership;
   readonly feed: { close(): void };
   readonly engine: Engine;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
 }
 
 /** Closes the components of a store node in an order that lets pending calls finish. */

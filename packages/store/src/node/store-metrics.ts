@@ -1,33 +1,23 @@
-import type { Instrumentation, MetricSample, Node } from "@octopii/core";
-import type { Clock, Histogram, Metrics } from "@octopii/interfaces";
+import type { Instrumentation, MetricSample } from "@octopii/core";
+import type { Histogram, Metrics } from "@octopii/interfaces";
 import type { JobTypeStatus } from "../definition/jobs.js";
 import type { HandlerTotals } from "../definition/operations.js";
 import { boundsMs } from "../execution/executor/call-counter.js";
-import type { Executor } from "../execution/executor/executor.js";
-import type { Handlers } from "../execution/executor/handlers.js";
-import type { Reads } from "../execution/executor/reads.js";
 import type { BatchResponse } from "../execution/requests/batch.js";
-import { type JobHost, readStatus } from "../features/jobs/job-table.js";
+import { readStatus } from "../features/jobs/job-table.js";
 import { listUnready } from "../schema/build-indexes.js";
+import type { StoreParts } from "../schema/store-parts.js";
 import type { Leadership } from "./leadership.js";
-
-interface Parts {
-  readonly cluster: Node;
-  readonly clock: Clock;
-  readonly executor: Executor;
-  readonly handlers: Handlers;
-  readonly jobHost: JobHost;
-  readonly reads: Reads;
-  readonly leadership: Leadership;
-}
 
 /** Adds the store's metrics to those of its `core` node. */
 export class StoreMetrics {
-  readonly #parts: Parts;
+  readonly #parts: StoreParts;
+  readonly #leadership: Leadership;
   readonly #recorders = new Set<{ readonly duration: Histogram }>();
 
-  constructor(parts: Parts) {
+  constructor(parts: StoreParts, leadership: Leadership) {
     this.#parts = parts;
+    this.#leadership = leadership;
   }
 
   /** Implements `StoreNode.instrument`. */
@@ -59,14 +49,14 @@ export class StoreMetrics {
   }
 
   *#sample(): Generator<MetricSample> {
-    const { cluster, executor, handlers, reads, leadership, jobHost } = this.#parts;
-    yield ["octopii_store_executing", Number(leadership.isExecuting)];
+    const { cluster, executor, handlers, reads, definition } = this.#parts;
+    yield ["octopii_store_executing", Number(this.#leadership.isExecuting)];
     yield ["octopii_store_queued_transactions", executor.queueLength];
     for (const totals of handlers.readTotals()) yield* sampleHandler(totals);
     // The engine is open only while the node runs.
     if (cluster.status().role === "stopped") return;
     const samples = reads.readIfIntact((tx): MetricSample[] => {
-      const types = readStatus(tx, jobHost.policies.keys());
+      const types = readStatus(tx, Object.keys(definition.jobs));
       const deadLetters = types.reduce((sum, { counts }) => sum + counts.failed, 0);
       const states = listUnready(tx.catalog).map(([, { state }]) => state);
       return [

@@ -1,26 +1,10 @@
 import { sleep } from "@octopii/common";
-import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
-import type { StoreMachine } from "../data/machine/store-machine.js";
 import { getIndexStatus } from "../data/tables/index-entries.js";
-import type { StoreDefinition } from "../definition/definition.js";
-import type { Reads } from "../execution/executor/reads.js";
-import type { Submitter, Transaction } from "../execution/executor/transaction.js";
+import type { Transaction } from "../execution/executor/transaction.js";
 import { buildIndexes, hasIndexWork, listUnready } from "./build-indexes.js";
 import { declareIndexes, isCatalogNewer } from "./declare-indexes.js";
-import type { Release } from "./release.js";
 import { stableLeaderMs } from "./release-history.js";
-
-/** The dependencies of an {@link IndexBuilder}. */
-export interface IndexBuilderDependencies {
-  readonly definition: StoreDefinition;
-  readonly releaseGate: { readonly release: Release };
-  readonly machine: StoreMachine;
-  readonly executor: Submitter;
-  readonly reads: Reads;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-}
+import type { Feature, StoreParts } from "./store-parts.js";
 
 /** How often a failed index, or a build that lacks space, is checked. */
 const retryMs = 1_000;
@@ -32,8 +16,8 @@ const progressLogMs = 10_000;
 const restToWorkRatio = 4;
 
 /** Runs on the leader. Builds the indexes that its definition declares, and deletes the others. */
-export class IndexBuilder {
-  readonly #dependencies: IndexBuilderDependencies;
+export class IndexBuilder implements Feature {
+  readonly #parts: StoreParts;
   /** What was last logged about each unfinished index, by its ID. */
   readonly #logged = new Map<
     number,
@@ -42,8 +26,8 @@ export class IndexBuilder {
   /** The signal of the running build loop, to avoid starting a second in the same leadership. */
   #running: AbortSignal | null = null;
 
-  constructor(dependencies: IndexBuilderDependencies) {
-    this.#dependencies = dependencies;
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
   }
 
   /**
@@ -51,7 +35,7 @@ export class IndexBuilder {
    * command, so the indexes of a small table are ready for that command.
    */
   prepare(tx: Transaction): void {
-    const { definition, releaseGate, machine } = this.#dependencies;
+    const { definition, releaseGate, machine } = this.#parts;
     const isOlder = isCatalogNewer(tx.catalog, releaseGate.release, machine.rows);
     declareIndexes(tx, definition.tables, isOlder ? null : releaseGate.release);
     // Register the indexes first, so that "Index is ready" is logged even if this step finishes
@@ -62,15 +46,20 @@ export class IndexBuilder {
       tx.attempt(() => buildIndexes(tx));
     } catch (error) {
       // Only log the error. Throwing would keep this leader, and each later one, from serving.
-      this.#dependencies.logger.warn({ error }, "Building an index failed; retrying");
+      this.#parts.logger.warn({ error }, "Building an index failed; retrying");
     }
   }
 
   /** Builds and deletes indexes in the background until `signal` aborts. */
-  async lead(signal: AbortSignal): Promise<void> {
-    const { definition, releaseGate, machine, executor, reads, scheduler } = this.#dependencies;
-    const { release } = releaseGate;
+  lead(signal: AbortSignal): void {
     void this.#run(signal);
+    void this.#dropRolledBack(signal);
+  }
+
+  /** Removes the indexes that only a newer release declared, if that release does not return. */
+  async #dropRolledBack(signal: AbortSignal): Promise<void> {
+    const { definition, releaseGate, machine, executor, reads, scheduler } = this.#parts;
+    const { release } = releaseGate;
     if (!reads.readIfIntact(({ catalog }) => isCatalogNewer(catalog, release, machine.rows)))
       return;
     // A newer release has declared its indexes. If this node still leads after `stableLeaderMs`,
@@ -81,13 +70,13 @@ export class IndexBuilder {
       await executor.submit((tx) => declareIndexes(tx, definition.tables, release));
     } catch (error) {
       const message = "Removing a rolled-back release's indexes failed; the next leader retries";
-      if (!signal.aborted) this.#dependencies.logger.warn({ error }, message);
+      if (!signal.aborted) this.#parts.logger.warn({ error }, message);
     }
     await this.#run(signal);
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { executor, reads, clock, scheduler, logger } = this.#dependencies;
+    const { executor, reads, clock, scheduler, logger } = this.#parts;
     if (this.#running === signal) return;
     this.#running = signal;
     let noSpaceReason: string | null = null;
@@ -112,7 +101,7 @@ export class IndexBuilder {
 
   /** Logs changes of state and the progress. Returns whether any index is unfinished. */
   #report(noSpaceReason: string | null): boolean {
-    const { reads, clock, logger } = this.#dependencies;
+    const { reads, clock, logger } = this.#parts;
     return reads.read((view) => {
       const unready = listUnready(view.catalog);
       for (const [id, { fields }] of this.#logged) {

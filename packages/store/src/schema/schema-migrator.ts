@@ -1,13 +1,9 @@
 import { getErrorMessage, sleep } from "@octopii/common";
-import type { Node, NodeEvent } from "@octopii/core";
-import type { Logger, Scheduler } from "@octopii/interfaces";
-import { cborCodec, defineMethod, type Method, type RpcRouter } from "@octopii/rpc";
+import type { NodeEvent } from "@octopii/core";
+import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
 import type { CheckedRows } from "../data/machine/checked-rows.js";
-import type { StoreDefinition } from "../definition/definition.js";
 import { StoreError } from "../definition/errors.js";
-import type { Handlers } from "../execution/executor/handlers.js";
-import type { Reads } from "../execution/executor/reads.js";
-import type { Submitter, Transaction } from "../execution/executor/transaction.js";
+import type { Transaction } from "../execution/executor/transaction.js";
 import { Announcer } from "./announcer.js";
 import { type CodeReport, chooseLeaders } from "./choose-leaders.js";
 import { MigrationRun } from "./migration-run.js";
@@ -20,6 +16,7 @@ import {
   setHandovers,
   stableLeaderMs,
 } from "./release-history.js";
+import type { StoreParts } from "./store-parts.js";
 import {
   getSchema,
   isMatching,
@@ -27,19 +24,6 @@ import {
   type StoredSchema,
   setSchema,
 } from "./stored-schema.js";
-
-/** The dependencies of a {@link SchemaMigrator}. */
-export interface SchemaDependencies {
-  readonly definition: StoreDefinition;
-  readonly release: Release;
-  readonly cluster: Node;
-  readonly reads: Reads;
-  readonly engine: CheckedRows;
-  readonly executor: Submitter;
-  readonly handlers: Handlers;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-}
 
 export const reportMethod: Method<null, CodeReport> = defineMethod("octopii-store.v1.schema", {
   request: cborCodec<null>(),
@@ -70,7 +54,7 @@ const maxHandovers = 5;
  * release. All nodes use the same replicated order of releases, so handovers cannot form a cycle.
  */
 export class SchemaMigrator {
-  readonly #dependencies: SchemaDependencies;
+  readonly #parts: StoreParts & { readonly release: Release; readonly engine: CheckedRows };
   readonly #version: number;
   #migratesFrom: number;
   /** The last error of a migration on this node. Cleared when the node serves as the leader. */
@@ -86,15 +70,15 @@ export class SchemaMigrator {
   #isClosing = false;
   #reportedRelease: string | null = null;
 
-  constructor(dependencies: SchemaDependencies, router: RpcRouter) {
-    this.#dependencies = dependencies;
-    const { definition } = dependencies;
+  constructor(parts: StoreParts) {
+    this.#parts = { ...parts, release: parts.releaseGate.release, engine: parts.machine.rows };
+    const { definition, router } = parts;
     this.#version = definition.version;
     this.#migratesFrom = definition.version;
     while (definition.migrations[this.#migratesFrom] !== undefined) this.#migratesFrom--;
     router.handle(reportMethod, () => this.#report());
     router.handle(announceMethod, (report) => this.#receive(report));
-    const { cluster, reads, scheduler } = dependencies;
+    const { cluster, reads, scheduler } = parts;
     this.#announcer = new Announcer(cluster.id, scheduler, async (leaderId, signal) => {
       // Catch up before announcing. If a lagging node became the leader, calls would wait for it.
       if (!this.#hasCaughtUp) await reads.barrier({ signal });
@@ -119,7 +103,7 @@ export class SchemaMigrator {
 
   /** Whether the stored schema version is that of this node's code, with no partial migration. */
   get isMatching(): boolean {
-    const stored = readSchema(this.#dependencies.engine);
+    const stored = readSchema(this.#parts.engine);
     return stored === undefined || isMatching(stored, this.#version);
   }
 
@@ -139,7 +123,7 @@ export class SchemaMigrator {
    * @returns The result of `onMatch`, or null if `signal` aborts first.
    */
   async prepare<T>(signal: AbortSignal, onMatch: (tx: Transaction) => T): Promise<T | null> {
-    const { engine, executor, release } = this.#dependencies;
+    const { engine, executor, release } = this.#parts;
     try {
       // The previous leader had newer code, which clients may already depend on. Before serving,
       // try to hand over to another voter that has it.
@@ -155,7 +139,7 @@ export class SchemaMigrator {
         if ("result" in stored) return stored.result;
         const reports = await this.#poll(signal);
         const leaders = this.#choose(stored, reports);
-        if (leaders.some(({ id }) => id === this.#dependencies.cluster.id)) {
+        if (leaders.some(({ id }) => id === this.#parts.cluster.id)) {
           if (await this.#migrate(signal)) continue;
           // Fail calls only if this node (`reports[0]`) had failed before and was chosen again.
           // After its first failure, the next poll may find another node that can serve.
@@ -172,7 +156,7 @@ export class SchemaMigrator {
 
   /** Accepts announcements until `signal` aborts. */
   lead(signal: AbortSignal): void {
-    const { engine, release, scheduler } = this.#dependencies;
+    const { engine, release, scheduler } = this.#parts;
     this.#migrationError = null;
     this.#hasCaughtUp = true;
     this.#leading = signal;
@@ -183,7 +167,7 @@ export class SchemaMigrator {
   }
 
   async #clearHandovers(): Promise<void> {
-    const { engine, executor, release } = this.#dependencies;
+    const { engine, executor, release } = this.#parts;
     if (this.#leading.aborted) return;
     if (!engine.readIfIntact(() => getHandovers(readReleases(engine), release))) return;
     // This fails if the leadership ends first. The count then keeps its value until the next reset.
@@ -191,7 +175,7 @@ export class SchemaMigrator {
   }
 
   async #receive(report: CodeReport): Promise<boolean> {
-    const { cluster, engine, executor, release, scheduler } = this.#dependencies;
+    const { cluster, engine, executor, release, scheduler } = this.#parts;
     const signal = this.#leading;
     if (report.fingerprint === release.fingerprint) return cluster.isLeader;
     if (signal.aborted) return false;
@@ -210,7 +194,7 @@ export class SchemaMigrator {
 
   /** Transfers leadership if a voter has newer code that can lead. Returns whether it tried. */
   async #handOver(signal: AbortSignal): Promise<boolean> {
-    const { engine, executor, release } = this.#dependencies;
+    const { engine, executor, release } = this.#parts;
     const newer = this.#choose({ version: this.#version }, await this.#poll(signal)).filter(
       (one) => one.isReady && isNewer(one, release, engine) && this.#hasHandoversLeft(one),
     );
@@ -231,7 +215,7 @@ export class SchemaMigrator {
    * because it has no agreed place in the order of releases until it is announced.
    */
   #hasHandoversLeft(report: CodeReport): boolean {
-    const { engine, logger } = this.#dependencies;
+    const { engine, logger } = this.#parts;
     const handovers = getHandovers(readReleases(engine), report);
     if (handovers === undefined) return false;
     if (handovers < maxHandovers) return true;
@@ -249,7 +233,7 @@ export class SchemaMigrator {
    * returns null. Otherwise returns the stored schema.
    */
   #recordLeaderIfMatching(tx: Transaction): StoredSchema | null {
-    const { release, definition } = this.#dependencies;
+    const { release, definition } = this.#parts;
     const stored = getSchema(tx);
     if (stored !== undefined && !isMatching(stored, this.#version)) return stored;
     const { version, minCallerVersion } = definition;
@@ -268,7 +252,7 @@ export class SchemaMigrator {
 
   /** Runs the remaining steps, and returns false if one throws. */
   async #migrate(signal: AbortSignal): Promise<boolean> {
-    const { executor, logger } = this.#dependencies;
+    const { executor, logger } = this.#parts;
     if (this.#migrationError === null) logger.info({ version: this.#version }, "Migration started");
     let run: MigrationRun | undefined;
     while (!signal.aborted) {
@@ -295,7 +279,7 @@ export class SchemaMigrator {
    * the next version instead, which the caller passes to the next call.
    */
   #step(tx: Transaction, run?: MigrationRun): "more" | "done" | MigrationRun | StoreError {
-    const { definition, handlers } = this.#dependencies;
+    const { definition, handlers } = this.#parts;
     const stored = getSchema(tx) as StoredSchema;
     const target = stored.version + 1;
     if (definition.migrations[target] === undefined) return "done";
@@ -319,7 +303,7 @@ export class SchemaMigrator {
   }
 
   #report(): CodeReport {
-    const { cluster, release } = this.#dependencies;
+    const { cluster, release } = this.#parts;
     const { isRecovering, halted } = cluster.status();
     return {
       ...release,
@@ -331,13 +315,13 @@ export class SchemaMigrator {
   }
 
   #getVoters(): number[] {
-    const members = this.#dependencies.cluster.status().members;
+    const members = this.#parts.cluster.status().members;
     return members.filter(({ membership }) => membership !== "learner").map(({ id }) => id);
   }
 
   /** Returns the reports of this node and of the other voters that respond, in that order. */
   async #poll(signal: AbortSignal): Promise<CodeReport[]> {
-    const { cluster } = this.#dependencies;
+    const { cluster } = this.#parts;
     const calls = this.#getVoters()
       .filter((id) => id !== cluster.id)
       .map(async (id) => cluster.call(id, reportMethod, null, { timeoutMs: pollMs, signal }));
@@ -353,7 +337,7 @@ export class SchemaMigrator {
   }
 
   async #transfer(leaders: CodeReport[], signal: AbortSignal): Promise<void> {
-    const { cluster, logger } = this.#dependencies;
+    const { cluster, logger } = this.#parts;
     if (signal.aborted) return;
     // Rotate through the candidates, because a transfer to one that lags far behind keeps failing.
     const { id, version, fingerprint } = leaders[this.#transfers++ % leaders.length] as CodeReport;
@@ -380,11 +364,11 @@ export class SchemaMigrator {
     if (message === this.#blockingError?.message) return;
     const details = { storedVersion: stored.version };
     this.#blockingError = new StoreError("OCTOPII_STORE_SCHEMA_MISMATCH", message, { details });
-    this.#dependencies.logger.error({ error: this.#blockingError }, "Schema version mismatch");
+    this.#parts.logger.error({ error: this.#blockingError }, "Schema version mismatch");
   }
 
   #sleep(signal: AbortSignal): Promise<void> {
-    return sleep(this.#dependencies.scheduler, pollMs, signal);
+    return sleep(this.#parts.scheduler, pollMs, signal);
   }
 }
 

@@ -22,7 +22,6 @@ export interface ContextFeatures {
   forQuery(tx: ReadTransaction): Omit<QueryContext, keyof BaseContext>;
   /** Calls `run` with the members of a command's context, then flushes their buffered writes. */
   withCommand<T>(tx: Transaction, run: (members: Omit<CommandContext, keyof BaseContext>) => T): T;
-  readonly builtIns: BuiltIns;
 }
 
 /** The store's own commands and queries. Their names start with `$`, unlike the application's. */
@@ -59,6 +58,7 @@ export class Handlers {
   readonly #commands: ReadonlyMap<string, CountedHandler<CommandContext>>;
   readonly #queries: ReadonlyMap<string, CountedHandler<QueryContext>>;
   readonly #features: ContextFeatures;
+  readonly #builtIns: BuiltIns = { commands: {}, queries: {} };
   readonly #dependencies: GuardDependencies;
   /**
    * Caches whether a handler may create promises, judging by its source text or an earlier call.
@@ -86,6 +86,11 @@ export class Handlers {
     this.#uncheckedDatabase = defineDatabase(
       tables.map(([name, table]) => [name, { ...table, schema: undefined }]),
     );
+  }
+
+  addBuiltIns({ commands, queries }: Partial<BuiltIns>): void {
+    Object.assign(this.#builtIns.commands, commands);
+    Object.assign(this.#builtIns.queries, queries);
   }
 
   /**
@@ -123,7 +128,7 @@ export class Handlers {
 
   /** Validates the input and runs a command. The caller rolls back if it throws. */
   runCommand(tx: Transaction, name: string, input: unknown): unknown {
-    const builtIn = name[0] === "$" ? this.#features.builtIns.commands[name] : undefined;
+    const builtIn = name[0] === "$" ? this.#builtIns.commands[name] : undefined;
     if (builtIn === undefined) return this.runOwnCommand(tx, name, input);
     return call(`Command ${name}`, () => builtIn(tx, input as never));
   }
@@ -202,7 +207,7 @@ export class Handlers {
    *   can then change even if none of the rows that it read do, which a live query must know.
    */
   runQuery(tx: ReadTransaction, name: string, input: unknown, onVolatile?: () => void): unknown {
-    const builtIn = name[0] === "$" ? this.#features.builtIns.queries[name] : undefined;
+    const builtIn = name[0] === "$" ? this.#builtIns.queries[name] : undefined;
     if (builtIn !== undefined) return call(`Query ${name}`, () => builtIn(tx, input as never));
     const query = this.#queries.get(name);
     if (query === undefined) throw createUnknownError("query", name);

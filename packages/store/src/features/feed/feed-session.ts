@@ -2,6 +2,7 @@ import { getErrorCode, onAbort } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
+import type { StoreParts } from "../../schema/store-parts.js";
 import type { Feed } from "./feed.js";
 import type { LiveQueryRunner } from "./live-queries.js";
 import {
@@ -50,11 +51,7 @@ export class FeedSession {
   #failure: { readonly error: unknown } | null = null;
   #wake: (() => void) | undefined;
 
-  constructor(
-    feed: Feed,
-    live: LiveQueryRunner,
-    { clock, scheduler }: { clock: Clock; scheduler: Scheduler },
-  ) {
+  constructor(feed: Feed, live: LiveQueryRunner, { clock, scheduler }: StoreParts) {
     this.#feed = feed;
     this.#live = live;
     this.#clock = clock;

@@ -1,9 +1,7 @@
 import { getErrorCode, getErrorMessage, RangeIndex } from "@octopii/common";
-import type { Clock, Scheduler } from "@octopii/interfaces";
-import type { EngineReader } from "../../data/engine/engine.js";
-import type { Head } from "../../data/machine/store-machine.js";
 import { StoreError } from "../../definition/errors.js";
 import type { ReleaseGate } from "../../schema/release-gate.js";
+import type { StoreParts } from "../../schema/store-parts.js";
 import {
   type ChangePage,
   type Commit,
@@ -16,18 +14,6 @@ import {
   readChanges,
 } from "./history.js";
 import { catchUpTimeoutMs, type FeedRequest, heartbeatMs } from "./messages.js";
-
-/** The dependencies of a {@link Feed}. */
-export interface FeedDependencies {
-  readonly engine: EngineReader;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly releaseGate: ReleaseGate;
-  hasTable(name: string): boolean;
-  getHead(): Head;
-  /** Resolves when this node has applied every entry that was committed before the call. */
-  catchUp(timeoutMs: number): Promise<unknown>;
-}
 
 /** A watch on the node that serves it. */
 export interface Subscription {
@@ -51,7 +37,7 @@ const maxSessionBytes = 16 * 1024 * 1024;
  * nor evict its position. It returns to the history if it buffers more than a page.
  */
 export class Feed {
-  readonly #dependencies: FeedDependencies;
+  readonly #parts: StoreParts;
   readonly #index = new RangeIndex<Subscription>();
   /** The synced watches, each with the function that removes it from the index. */
   readonly #synced = new Map<Subscription, () => void>();
@@ -63,8 +49,8 @@ export class Feed {
   #nextConfirmation: Promise<void> | null = null;
   #hasCaughtUp = false;
 
-  constructor(dependencies: FeedDependencies) {
-    this.#dependencies = dependencies;
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
   }
 
   /** The revision that the watches have reached unless they are {@link isBehind}. */
@@ -75,17 +61,17 @@ export class Feed {
   /** Passes the changes of an applied entry, by table, to the watches that they concern. */
   notify(tables: Iterable<readonly Commit[]>): void {
     if (!this.#index.isEmpty) {
-      this.#confirmedAt = this.#dependencies.clock.now();
+      this.#confirmedAt = this.#parts.clock.now();
       for (const commits of tables) for (const commit of commits) this.#dispatch(commit);
     }
-    this.#revision = this.#dependencies.getHead().revision;
+    this.#revision = this.#parts.machine.head.revision;
   }
 
   /** Returns every watch to the history, because the rows have changed without {@link notify}. */
   reset(): void {
     for (const subscription of this.#synced.keys())
       this.#unsync(subscription, this.#getPosition(subscription));
-    this.#revision = this.#dependencies.getHead().revision;
+    this.#revision = this.#parts.machine.head.revision;
     this.#hasCaughtUp = false;
   }
 
@@ -99,8 +85,8 @@ export class Feed {
    * @throws {StoreError} `REVISION_UNAVAILABLE`, or as {@link ReleaseGate.checkWatch}.
    */
   read(subscription: Subscription): ChangePage {
-    const { engine, releaseGate, getHead } = this.#dependencies;
-    const head = getHead();
+    const { machine, releaseGate } = this.#parts;
+    const { head, rows } = machine;
     const { revision } = head;
     // A restore replaces the rows some time before it ends.
     if (revision !== this.#revision) this.reset();
@@ -115,7 +101,7 @@ export class Feed {
     const page =
       revision < position.revision
         ? { ...position, changes: [] }
-        : readChanges(engine, request, position, head);
+        : readChanges(rows, request, position, head);
     subscription.position = { revision: page.revision, rowKey: page.rowKey };
     if (revision < page.revision || (revision === page.revision && page.rowKey === undefined)) {
       // The code units of a row key are below 0x100.
@@ -136,21 +122,21 @@ export class Feed {
    * @throws {StoreError} `UNKNOWN_NAME`, `REVISION_UNAVAILABLE`, or `UNAVAILABLE` without a quorum.
    */
   async findStart({ table, after, release = {} }: FeedRequest): Promise<Position> {
-    const { releaseGate, hasTable } = this.#dependencies;
+    const { releaseGate, definition } = this.#parts;
     // A watch runs no handler, so old code can serve a new table.
-    if (!hasTable(table) && !releaseGate.mayLackTables(release)) {
+    if (!(table in definition.tables) && !releaseGate.mayLackTables(release)) {
       const message = `This node has no table named "${table}". Check the name, or finish deploying the code that defines it.`;
       throw new StoreError("OCTOPII_STORE_UNKNOWN_NAME", message);
     }
     // A node that has just started, or is rebuilding its rows, may still be replaying its log.
     if (after === undefined && !this.#hasCaughtUp) await this.#confirm();
     if (after === undefined) {
-      const revision = this.#dependencies.getHead().revision;
+      const revision = this.#parts.machine.head.revision;
       releaseGate.checkWatch(release, table, revision);
       return { revision };
     }
-    if (after.revision > this.#dependencies.getHead().revision) await this.catchUp();
-    const currentRevision = this.#dependencies.getHead().revision;
+    if (after.revision > this.#parts.machine.head.revision) await this.catchUp();
+    const currentRevision = this.#parts.machine.head.revision;
     if (after.revision <= currentRevision) return after;
     const message = `Revision ${after.revision} does not exist: the store is at revision ${currentRevision}. Read the table again and watch from the revision of that read.`;
     const details = { table, currentRevision };
@@ -159,7 +145,7 @@ export class Feed {
 
   /** @throws {StoreError} `UNAVAILABLE` unless the node has had a quorum in the last second. */
   async checkQuorum(): Promise<void> {
-    if (this.#dependencies.clock.now() - this.#confirmedAt >= heartbeatMs) await this.#confirm();
+    if (this.#parts.clock.now() - this.#confirmedAt >= heartbeatMs) await this.#confirm();
   }
 
   /**
@@ -235,13 +221,13 @@ export class Feed {
 
   async #awaitBarrier(): Promise<void> {
     try {
-      await this.#dependencies.catchUp(catchUpTimeoutMs);
+      await this.#parts.reads.barrier({ timeoutMs: catchUpTimeoutMs });
     } catch (cause) {
       if (getErrorCode(cause) === "OCTOPII_CLOSED") throw cause;
       const message = `The node cannot confirm that its change feed is current: ${getErrorMessage(cause)}`;
       throw new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
     }
-    this.#confirmedAt = this.#dependencies.clock.now();
+    this.#confirmedAt = this.#parts.clock.now();
     this.#hasCaughtUp = true;
   }
 }

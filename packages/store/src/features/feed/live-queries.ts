@@ -1,32 +1,25 @@
 import { describeCause, RangeIndex } from "@octopii/common";
-import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import type { Timer } from "@octopii/interfaces";
 import { asBuffer } from "../../data/encoding/rows.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { catalogKey } from "../../data/machine/catalog.js";
 import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
-import type { StoreMachine } from "../../data/machine/store-machine.js";
 import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
-import type { Handlers } from "../../execution/executor/handlers.js";
-import type { Reads } from "../../execution/executor/reads.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
-import type { ReleaseGate } from "../../schema/release-gate.js";
+import type { StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
 import type { LiveRequest, RawResult } from "./messages.js";
 import { ReadSet } from "./read-set.js";
 
 /** The dependencies of {@link LiveQueryRunner}. */
-export interface LiveQueryDependencies {
-  readonly machine: StoreMachine;
-  readonly reads: Reads;
-  readonly handlers: Handlers;
-  readonly releaseGate: ReleaseGate;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
+interface LiveQueryDependencies
+  extends Pick<
+    StoreParts,
+    "machine" | "reads" | "handlers" | "releaseGate" | "clock" | "scheduler" | "logFailure"
+  > {
   readonly maxResultBytes: number;
   /** The limit of the memory that all subscriptions of the node hold. */
   readonly maxTotalBytes: number;
-  /** Logs a handler's exception, and returns the error. */
-  readonly logFailure: (error: unknown, handler: string) => unknown;
 }
 
 /** One caller's interest in a query. */

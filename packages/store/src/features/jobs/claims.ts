@@ -21,16 +21,6 @@ import {
 // The life of an attempt on the leader. A claim counts the attempt before it starts, so a job that
 // ends its process cannot repeat without bound.
 
-/** What the leader needs to end attempts. */
-export interface ClaimHost extends JobHost {
-  /** How much one call of a worker may write before it leaves the rest to the next. */
-  readonly maxCallBytes: number;
-  /** Whether the dead letters of timers get a stack. */
-  readonly recordStacks: boolean;
-  /** Whether the cluster has seen a release after the leader's. */
-  readonly isSuperseded: () => boolean;
-}
-
 /** Keeps a claim's response, which is recorded in the log, in proportion to its writes. */
 const maxInlineInputBytes = 512;
 /** A crash also interrupts the jobs beside its cause, so fewer in a row make no dead letter. */
@@ -44,6 +34,12 @@ const slicesPerPeriod = 16;
 /** A deploy may have removed the type of a job that is still active or retained. */
 export const findPolicy = ({ policies }: JobHost, name: string): JobPolicy =>
   policies.get(name) ?? defaultPolicy;
+
+/** Returns a function that tells whether the writes from now on have reached a call's limit. */
+export function createBudget(writer: JobWriter, { maxCallBytes }: JobHost): () => boolean {
+  const end = writer.bytes + maxCallBytes;
+  return () => writer.bytes >= end;
+}
 
 /** Claims up to `count` jobs, and stops once `isFull` returns true. */
 export function claimJobs(
@@ -118,7 +114,7 @@ export function renewLease(writer: JobWriter, host: JobHost, lease: Lease): Rene
 }
 
 /** Ends an attempt. Returns the job's new state, or null if the lease was lost. */
-export function endAttempt(writer: JobWriter, host: ClaimHost, report: Report): JobState | null {
+export function endAttempt(writer: JobWriter, host: JobHost, report: Report): JobState | null {
   const { id, token, outcome, progress } = report;
   const job = findLeased(writer, report);
   if (job === undefined) {
@@ -142,7 +138,7 @@ export function endAttempt(writer: JobWriter, host: ClaimHost, report: Report): 
   return job.state;
 }
 
-function complete(writer: JobWriter, host: ClaimHost, job: JobRow, report: Report): void {
+function complete(writer: JobWriter, host: JobHost, job: JobRow, report: Report): void {
   const { result } = report;
   const isKept = result !== undefined && result.length <= host.maxCallBytes;
   const error =
@@ -154,7 +150,7 @@ function complete(writer: JobWriter, host: ClaimHost, job: JobRow, report: Repor
   writer.finish(report.id, job, "completed");
 }
 
-function fail(writer: JobWriter, host: ClaimHost, job: JobRow, report: Report): void {
+function fail(writer: JobWriter, host: JobHost, job: JobRow, report: Report): void {
   const { maxAttempts, retryDelayMs } = findPolicy(host, job.name);
   const { error, stack, outcome } = report;
   const isFinal = outcome !== "failed" || job.attempts >= maxAttempts;
@@ -175,13 +171,13 @@ function postpone(writer: JobWriter, job: JobRow, { id, error }: Report): void {
 }
 
 /** Whether an input that a worker's schema rejected may be valid for another release. */
-function isOtherRelease(writer: JobWriter, host: ClaimHost, id: string): boolean {
+function isOtherRelease(writer: JobWriter, host: JobHost, id: string): boolean {
   try {
     const input = decodeValue(writer.getInput(id) as Uint8Array);
     validateJobInput(host.jobs, (writer.get(id) as JobRow).name, input);
     return true;
   } catch {
-    return host.isSuperseded();
+    return host.releaseGate.isSuperseded;
   }
 }
 

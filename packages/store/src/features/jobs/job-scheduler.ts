@@ -1,13 +1,8 @@
-import { onAbort } from "@octopii/common";
-import type { Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { decodeKey } from "../../data/encoding/keys.js";
-import type { StoreEntry } from "../../data/machine/entry.js";
-import type { StoreMachine } from "../../data/machine/store-machine.js";
-import type { Executor } from "../../execution/executor/executor.js";
-import type { Reads } from "../../execution/executor/reads.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
-import { createBudget } from "./built-ins.js";
-import { type ClaimHost, expireLease, findPolicy } from "./claims.js";
+import type { StoreParts } from "../../schema/store-parts.js";
+import { DueWorkLoop } from "../due-work-loop.js";
+import { createBudget, expireLease, findPolicy } from "./claims.js";
 import {
   countClaimable,
   getCount,
@@ -17,16 +12,7 @@ import {
   type TypeRow,
   typesTable,
 } from "./job-rows.js";
-
-/** The dependencies of a {@link JobScheduler}. */
-export interface JobSchedulerDependencies {
-  readonly jobHost: ClaimHost;
-  readonly machine: StoreMachine;
-  readonly executor: Executor;
-  readonly reads: Reads;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-}
+import type { JobHost } from "./job-table.js";
 
 const maxRetainedBytes = 64 * 1024 * 1024;
 /** Collects the deletions of many finished jobs in one entry. */
@@ -34,8 +20,6 @@ const retentionSlackMs = 1_000;
 const maxJobsPerStep = 256;
 /** The interval of the checks while a job is active. */
 const tickMs = 1_000;
-/** A scheduler's timer is monotonic, so it misses a forward step of the clocks. */
-const maxSleepMs = 10_000;
 const retryDelayMs = 250;
 const unclaimedWarningMs = 10_000;
 
@@ -44,8 +28,11 @@ const unclaimedWarningMs = 10_000;
  * writes only if something is due, and has no timer while nothing can be.
  */
 export class JobScheduler {
-  readonly #dependencies: JobSchedulerDependencies;
-  readonly #signal: AbortSignal;
+  readonly #parts: StoreParts;
+  readonly #host: JobHost;
+  readonly #loop: DueWorkLoop;
+  /** The row keys of the types that were written since the last run. */
+  readonly #changed = new Set<string>();
   /** For each type, the log time at which to look at it again. */
   readonly #checks = new Map<string, number>();
   /** For each type that waits for a worker, when to warn. Infinity after the warning. */
@@ -58,47 +45,35 @@ export class JobScheduler {
    */
   #steadySince = 0;
   #checkedAt = -Infinity;
-  #timer: Timer | undefined;
-  #runsAt = Infinity;
 
-  constructor(dependencies: JobSchedulerDependencies, signal: AbortSignal) {
-    this.#dependencies = dependencies;
-    this.#signal = signal;
+  constructor(parts: StoreParts, host: JobHost, signal: AbortSignal) {
+    this.#parts = parts;
+    this.#host = host;
+    this.#loop = new DueWorkLoop(parts, signal, {
+      keyPrefix: typesTable,
+      onWrite: ({ key }) => {
+        this.#changed.add(key);
+        this.#loop.runBy(0);
+      },
+      run: () => this.#run(),
+    });
   }
 
-  start(): void {
-    const { machine, reads, jobHost } = this.#dependencies;
-    const names = reads.readIfIntact((view) => new JobReader(view).listTypes()) ?? [];
-    if (names.length + jobHost.policies.size === 0) return;
+  /** @param names - The job types that already have rows. */
+  start(names: readonly string[]): void {
     for (const name of names) this.#checkAt(name, 0);
-    const onApplied = ({ transactions }: StoreEntry): void => {
-      const keys = new Set<string>();
-      for (const { writes } of transactions)
-        for (const { key } of writes) if (key.startsWith(typesTable)) keys.add(key);
-      for (const key of keys) this.#checkAt(decodeKey(key) as string, 0);
-    };
-    // A leader restores its rows only after it has resigned.
-    const unsubscribe = machine.subscribe({ onApplied, onRestored: () => undefined });
-    onAbort(this.#signal, () => {
-      unsubscribe();
-      this.#timer?.cancel();
-    });
   }
 
   #checkAt(name: string, at: number): void {
     this.#checks.set(name, at);
-    const { executor, scheduler } = this.#dependencies;
-    if (at >= this.#runsAt || this.#signal.aborted) return;
-    this.#timer?.cancel();
-    this.#runsAt = at;
-    const delayMs = Math.min(Math.max(at - executor.now(), 0), maxSleepMs);
-    this.#timer = scheduler.setTimer(delayMs, () => this.#run());
+    this.#loop.runBy(at);
   }
 
   #run(): void {
-    const { executor, reads } = this.#dependencies;
+    const { executor, reads } = this.#parts;
     const now = executor.now();
-    this.#runsAt = Infinity;
+    for (const key of this.#changed) this.#checks.set(decodeKey(key) as string, 0);
+    this.#changed.clear();
     this.#observe(now);
     for (const [name, at] of [...this.#checks]) {
       this.#checks.delete(name);
@@ -117,10 +92,9 @@ export class JobScheduler {
 
   /** Returns when the type needs attention. At `now` or earlier, it needs a transaction. */
   #check(reader: JobReader, name: string, now: number): number {
-    const { jobHost } = this.#dependencies;
-    const { leaseMs, retentionMs, rateLimit } = findPolicy(jobHost, name);
+    const { leaseMs, retentionMs, rateLimit } = findPolicy(this.#host, name);
     const type = reader.getType(name);
-    const isClaimable = countClaimable(type, jobHost.policies.get(name), now) > 0;
+    const isClaimable = countClaimable(type, this.#host.policies.get(name), now) > 0;
     if (isClaimable !== type.isClaimable || type.retainedBytes > maxRetainedBytes) return now;
     const findFirst = (state: JobRow["state"]): number =>
       getCount(type, state) === 0 ? Infinity : reader.findFirstTime(name, state);
@@ -138,9 +112,9 @@ export class JobScheduler {
 
   /** Returns when to call it again. */
   #warnIfUnclaimed(name: string, type: TypeRow, now: number): number {
-    const { jobHost, logger } = this.#dependencies;
+    const { logger } = this.#parts;
     const waiting = getCount(type, "waiting");
-    const isDefined = jobHost.policies.has(name);
+    const isDefined = this.#host.policies.has(name);
     if (getCount(type, "active") > 0 || !(type.isClaimable || (waiting > 0 && !isDefined))) {
       this.#warnings.delete(name);
       return Infinity;
@@ -155,7 +129,7 @@ export class JobScheduler {
   }
 
   async #advance(name: string): Promise<void> {
-    const { executor, logger } = this.#dependencies;
+    const { executor, logger } = this.#parts;
     let nextAt = 0;
     this.#busy.add(name);
     try {
@@ -175,12 +149,11 @@ export class JobScheduler {
 
   /** Does a bounded part of what is due. Returns the jobs whose leases it has ended. */
   #step(tx: Transaction, name: string): [id: string, job: JobRow][] {
-    const { jobHost } = this.#dependencies;
-    const { leaseMs, retentionMs } = findPolicy(jobHost, name);
+    const { leaseMs, retentionMs } = findPolicy(this.#host, name);
     const { now } = tx;
     this.#observe(now);
-    return JobWriter.run(tx, jobHost.policies, (writer) => {
-      const isFull = createBudget(writer, jobHost);
+    return JobWriter.run(tx, this.#host.policies, (writer) => {
+      const isFull = createBudget(writer, this.#host);
       const forEach = (state: JobRow["state"], until: number, work: (id: string) => void) => {
         for (const id of writer.listFirst(name, state, maxJobsPerStep, until))
           if (!isFull()) work(id);
@@ -189,7 +162,7 @@ export class JobScheduler {
       const expired: [string, JobRow][] = [];
       const type = writer.editType(name);
       if (this.#steadySince + leaseMs <= now)
-        forEach("active", now, (id) => expired.push([id, expireLease(writer, jobHost, id)]));
+        forEach("active", now, (id) => expired.push([id, expireLease(writer, this.#host, id)]));
       forEach("delayed", now, (id) => writer.update(id, read(id), { state: "waiting" }));
       const until = type.retainedBytes > maxRetainedBytes ? now : now - retentionMs;
       for (const state of ["cancelled", "completed"] as const)

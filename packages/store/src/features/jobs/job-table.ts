@@ -33,6 +33,7 @@ import {
   type ReadTransaction,
   type Transaction,
 } from "../../execution/executor/transaction.js";
+import type { ReleaseGate } from "../../schema/release-gate.js";
 import {
   getCount,
   isFinished,
@@ -54,6 +55,11 @@ export interface JobHost {
   readonly random: Random;
   /** Queues the dead letter of a timer as a timer again. Its input still exists. */
   readonly retryTimer: (tx: Transaction, id: string, command: string, key: string) => void;
+  /** How many bytes one call of a worker may write. The worker sends the rest in its next call. */
+  readonly maxCallBytes: number;
+  /** Whether the dead letters of timers get a stack. */
+  readonly recordStacks: boolean;
+  readonly releaseGate: ReleaseGate;
 }
 
 const defaultPageJobs = 100;

@@ -1,61 +1,134 @@
-import { decodeValue } from "../../data/encoding/values.js";
+import { aString, checkArgument } from "@octopii/common";
+import type { RangeOptions } from "../../definition/table.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
 import { inputsTable } from "../jobs/tasks.js";
 
-/** Every timer: {@link TaskKey} to {@link Task}. */
-export const tasksTable = "$tasks";
-/** A timer's key to its {@link TaskKey}. */
-export const timersTable = "$timers";
-/** Has the name of each paused command. It starts like {@link tasksTable}, to wake the runner. */
+/** Every timer: its {@link StoredPosition} to its {@link TimerRow}. */
+export const queuesTable = "$tasks";
+/** The key that the application gave a timer, to the timer's {@link StoredPosition}. */
+const keysTable = "$timers";
+/**
+ * Has a row for each paused command. The name starts with {@link queuesTable}, so the runner's key
+ * prefix covers both tables and resuming a command wakes the runner.
+ */
 export const pausedTable = "$tasksPaused";
 
-/** Orders each queue by due time, a whole number of milliseconds of log time. */
-export type TaskKey = readonly [queue: string, dueAt: number, id: string];
+/** Holds the timers whose attempt was recorded before it started, until that attempt ends. */
+export const startedQueue = "";
 
-/** A stored timer. */
-export interface Task {
+/** Where a timer is queued. Timers are ordered by these fields. */
+interface Position {
+  /** The command's name, or {@link startedQueue}. One command's backlog thus delays no other. */
+  readonly queue: string;
+  /** In whole milliseconds of log time. */
+  readonly dueAt: number;
+  readonly id: string;
+}
+
+type StoredPosition = readonly [queue: string, dueAt: number, id: string];
+/** A {@link StoredPosition}, or its first elements. */
+type Bound = readonly (string | number)[];
+
+/** A stored timer, without its input. */
+export interface TimerRow {
   /** The name of the command. */
   readonly name: string;
   readonly key: string;
-  /** The attempts that are recorded. */
+  /** The number of recorded attempts. */
   readonly attempts: number;
   /** Set from the attempt that follows an interruption, until an attempt ends normally. */
   readonly isSuspect?: true;
-  /** The store time of a timer that was set to a date. A reset of the time postpones it. */
+  /** The store time of a timer that was set to a date. Setting the time back postpones the timer. */
   readonly at?: number;
 }
 
-/** Holds the tasks whose attempt was recorded before it started, until that attempt ends. */
-export const startedQueue = "";
-
-/** Each command has its own queue, so that a backlog delays no other. */
-export const getQueue = (task: Task): string => task.name;
-
-/** Removes a task from its queue. Returns true if it held its key. */
-export function dequeue(tx: Transaction, taskKey: TaskKey, task: Task): boolean {
-  tx.table<Task, TaskKey>(tasksTable).delete(taskKey);
-  const timers = tx.table<TaskKey>(timersTable);
-  // A retried dead letter does not hold its key, which may belong to a newer timer by now.
-  return timers.get(task.key)?.[2] === taskKey[2] && timers.delete(task.key);
+export interface QueuedTimer extends Position {
+  readonly row: TimerRow;
 }
 
-/** Gives a queued task another position and state. It keeps its key. */
-export function moveTask(tx: Transaction, from: TaskKey, to: TaskKey, task: Task): void {
-  const heldKey = dequeue(tx, from, task);
-  tx.table<Task, TaskKey>(tasksTable).set(to, task);
-  if (heldKey) tx.table<TaskKey>(timersTable).set(task.key, to);
+export const encodePosition = ({ queue, dueAt, id }: Position): StoredPosition => [
+  queue,
+  dueAt,
+  id,
+];
+
+const decodePosition = ([queue, dueAt, id]: StoredPosition): Position => ({ queue, dueAt, id });
+
+const getQueues = (tx: Transaction) => tx.table<TimerRow, StoredPosition>(queuesTable);
+
+export const readTimers = (view: ReadTransaction, range: RangeOptions<Bound>): QueuedTimer[] =>
+  view
+    .table<TimerRow, Bound>(queuesTable)
+    .range(range)
+    .map(({ key, value: row }) => {
+      const [queue, dueAt, id] = key as StoredPosition;
+      return { queue, dueAt, id, row };
+    });
+
+/** Returns the first timer after all those whose position starts with `gt`, in any or one queue. */
+export const findNext = (
+  view: ReadTransaction,
+  gt: Bound,
+  queue?: string,
+): QueuedTimer | undefined =>
+  readTimers(view, { gt, limit: 1, ...(queue !== undefined && { prefix: [queue] }) })[0];
+
+export const countTimers = (view: ReadTransaction, queue: string, limit: number): number =>
+  view.table<TimerRow, Bound>(queuesTable).count({ prefix: [queue], limit });
+
+export const readRow = (view: ReadTransaction, position: Position): TimerRow | undefined =>
+  view.table<TimerRow, Bound>(queuesTable).get(encodePosition(position));
+
+export function findPosition(view: ReadTransaction, key: string): Position | undefined {
+  const stored = view.table<StoredPosition>(keysTable).get(key);
+  return stored && decodePosition(stored);
 }
 
-export const isQueued = (tx: Transaction, taskKey: TaskKey): boolean =>
-  tx.table<Task, TaskKey>(tasksTable).get(taskKey) !== undefined;
+/** False for a retried dead letter, whose key may belong to a newer timer by now. */
+export const holdsKey = (view: ReadTransaction, { id, row }: QueuedTimer): boolean =>
+  findPosition(view, row.key)?.id === id;
 
 export const isPaused = (view: ReadTransaction, command: string): boolean =>
   view.table(pausedTable).get(command) !== undefined;
 
-export const readInput = (view: ReadTransaction, id: string): unknown =>
-  decodeValue(view.table<Uint8Array>(inputsTable).get(id) as Uint8Array);
+export const readInput = (view: ReadTransaction, id: string): Uint8Array =>
+  view.table<Uint8Array>(inputsTable).get(id) as Uint8Array;
 
-export function completeTask(tx: Transaction, taskKey: TaskKey, task: Task): void {
-  dequeue(tx, taskKey, task);
-  tx.table(inputsTable).delete(taskKey[2]);
+export function enqueue(tx: Transaction, timer: QueuedTimer): void {
+  getQueues(tx).set(encodePosition(timer), timer.row);
+}
+
+/** Makes the timer the one that its key cancels or replaces. */
+export function assignKey(tx: Transaction, timer: QueuedTimer): void {
+  tx.table(keysTable).set(timer.row.key, encodePosition(timer));
+}
+
+/** Removes a timer from its queue, but keeps its input. Returns true if it held its key. */
+export function dequeue(tx: Transaction, timer: QueuedTimer): boolean {
+  getQueues(tx).delete(encodePosition(timer));
+  return holdsKey(tx, timer) && tx.table(keysTable).delete(timer.row.key);
+}
+
+/** Requeues a timer with `change` applied, by default in its command's queue. It keeps its key. */
+export function moveTimer(
+  tx: Transaction,
+  timer: QueuedTimer,
+  change?: Partial<QueuedTimer>,
+): void {
+  const heldKey = dequeue(tx, timer);
+  const moved = { ...timer, queue: timer.row.name, ...change };
+  enqueue(tx, moved);
+  if (heldKey) assignKey(tx, moved);
+}
+
+/** Deletes a timer, and returns whether it existed. */
+export function cancelTimer(tx: Transaction, key: string): boolean {
+  checkArgument("cancel()", "key", key, aString);
+  const position = findPosition(tx, key);
+  if (position === undefined) return false;
+  return tx.attempt(() => {
+    getQueues(tx).delete(encodePosition(position));
+    tx.table(inputsTable).delete(position.id);
+    return tx.table(keysTable).delete(key);
+  });
 }

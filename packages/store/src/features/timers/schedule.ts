@@ -6,7 +6,7 @@ import { maxReservedInputBytes, reservedIdSuffix } from "../../data/machine/data
 import type { TimerOptions } from "../../definition/timers.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { createId, inputsTable } from "../jobs/tasks.js";
-import { getQueue, type Task, type TaskKey, tasksTable, timersTable } from "./queue.js";
+import { assignKey, cancelTimer, countTimers, enqueue } from "./queue.js";
 
 const timerRules = {
   key: aString,
@@ -34,40 +34,24 @@ export function scheduleTimer(
   const { key } = timer;
   const date = timer.at === undefined ? {} : { at: Math.ceil(Number(timer.at)) };
   const dueAt = date.at === undefined ? tx.now + (timer.afterMs ?? 0) : date.at + tx.timeOffsetMs;
-  const task = { name: command, key, attempts: 0, ...date };
-  const queue = getQueue(task);
+  const row = { name: command, key, attempts: 0, ...date };
   const bytes = encodeValue(input, `The input of ${command}`);
   // A handler that catches an error from here must not commit half of a timer.
   tx.attempt(() => {
     cancelTimer(tx, key);
     const isReserved =
-      timer.reserved === true && bytes.length <= maxReservedInputBytes && isEmpty(tx, queue);
+      timer.reserved === true &&
+      bytes.length <= maxReservedInputBytes &&
+      countTimers(tx, command, 1) === 0;
     const id = createId(tx.now, random) + (isReserved ? reservedIdSuffix : "");
-    const taskKey: TaskKey = [queue, Math.ceil(dueAt), id];
-    tx.table<TaskKey>(timersTable).set(key, taskKey);
+    const queued = { queue: command, dueAt: Math.ceil(dueAt), id, row };
+    assignKey(tx, queued);
     tx.table<Uint8Array>(inputsTable).set(id, bytes);
-    tx.table<Task, TaskKey>(tasksTable).set(taskKey, task);
-  });
-}
-
-/** Deletes a timer, and returns whether it existed. */
-export function cancelTimer(tx: Transaction, key: string): boolean {
-  checkArgument("cancel()", "key", key, aString);
-  const timers = tx.table<TaskKey>(timersTable);
-  const taskKey = timers.get(key);
-  if (taskKey === undefined) return false;
-  return tx.attempt(() => {
-    tx.table<Task, TaskKey>(tasksTable).delete(taskKey);
-    tx.table(inputsTable).delete(taskKey[2]);
-    return timers.delete(key);
+    enqueue(tx, queued);
   });
 }
 
 /** Queues a dead letter again. It does not get its key back, which a newer timer may have. */
 export function retryTimer(tx: Transaction, id: string, command: string, key: string): void {
-  const task = { name: command, key, attempts: 0 };
-  tx.table<Task, TaskKey>(tasksTable).set([getQueue(task), tx.now, id], task);
+  enqueue(tx, { queue: command, dueAt: tx.now, id, row: { name: command, key, attempts: 0 } });
 }
-
-const isEmpty = (tx: Transaction, queue: string): boolean =>
-  tx.table<Task, TaskKey>(tasksTable).keys({ prefix: [queue], limit: 1 }).length === 0;

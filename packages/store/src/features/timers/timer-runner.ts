@@ -1,31 +1,36 @@
 import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
-import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
-import type { Write } from "../../data/encoding/rows.js";
-import type { StoreMachine } from "../../data/machine/store-machine.js";
+import { decodeValue } from "../../data/encoding/values.js";
 import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
-import type { ReadonlyTable } from "../../definition/table.js";
+import { isStoreRejection } from "../../definition/store.js";
 import type { TimerRetryOptions } from "../../definition/timers.js";
 import { maxInterruptions } from "../../execution/executor/attempts.js";
-import type { Executor } from "../../execution/executor/executor.js";
-import type { Handlers } from "../../execution/executor/handlers.js";
-import type { Reads } from "../../execution/executor/reads.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import type { ReleaseGate } from "../../schema/release-gate.js";
-import type { ClaimHost } from "../jobs/claims.js";
-import { otherReleaseDelayMs } from "../jobs/tasks.js";
+import type { StoreParts } from "../../schema/store-parts.js";
+import { DueWorkLoop } from "../due-work-loop.js";
+import { JobWriter } from "../jobs/job-rows.js";
+import type { JobHost } from "../jobs/job-table.js";
 import {
-  completeTask,
-  getQueue,
+  addStack,
+  describeFailure,
+  describeStack,
+  getBackoffMs,
+  inputsTable,
+  otherReleaseDelayMs,
+  timerPrefix,
+} from "../jobs/tasks.js";
+import {
+  dequeue,
+  findNext,
   isPaused,
-  isQueued,
-  moveTask,
+  moveTimer,
+  type QueuedTimer,
+  queuesTable,
   readInput,
+  readRow,
+  readTimers,
   startedQueue,
-  type Task,
-  type TaskKey,
-  tasksTable,
+  type TimerRow,
 } from "./queue.js";
-import { type Failure, recordFailure } from "./record-failure.js";
 
 /**
  * Bound the timers of one command that are firing at once, by number and by the expected time in
@@ -36,35 +41,23 @@ const maxFiringTimers = 128;
 const maxFiringMs = 20;
 /** The assumed duration of a command that this leader has not measured yet. */
 const initialCostMs = 2.5;
-/** A scheduler's timer is monotonic, so it misses a forward step of the clocks. */
-const maxSleepMs = 10_000;
 const resubmitDelayMs = 250;
 /** How long a timer waits if its command lacks space, or needs an index that is being built. */
 const blockedDelayMs = 5_000;
 /** A leader without a quorum cannot end its attempts, and must still close. */
 const maxStopMs = 500;
 
-/** The dependencies of a {@link TimerRunner}. */
-interface TimerDependencies {
-  readonly jobHost: ClaimHost;
-  readonly releaseGate: Pick<ReleaseGate, "isSuperseded">;
-  readonly machine: StoreMachine;
-  readonly executor: Executor;
-  readonly handlers: Handlers;
-  readonly reads: Reads;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-}
-
-interface Row {
-  readonly key: TaskKey;
-  readonly value: Task;
+/** A failed attempt, which is logged once it has been committed. */
+interface Failure {
+  readonly attempts: number;
+  readonly error: unknown;
+  /** Whether the timer became a dead letter. */
+  readonly isFinal: boolean;
 }
 
 /** What this leader knows about one queue. */
 interface QueueState {
-  /** The ids of the tasks that occupy a slot. */
+  /** The ids of the timers that occupy a slot. */
   readonly running: Set<string>;
   /** How many of those record their attempt first. */
   claims: number;
@@ -74,49 +67,45 @@ interface QueueState {
 
 /**
  * Fires due timers until `signal` aborts. Each transaction first checks that
- * its task is still queued, so repeating one is harmless, on this leader or on another.
+ * its timer is still queued, so repeating one is harmless, on this leader or on another.
  *
- * A task may end the process, so its attempt is claimed: committed before it starts. It skips
+ * A timer may end the process, so its attempt is claimed: committed before it starts. It skips
  * that entry unless it has failed or is older than this leader. The claims that a new leader finds
- * were interrupted. It repeats them one at a time, unless {@link isLikelyCause} holds.
+ * were interrupted. It repeats them one at a time, unless {@link isLikelyCrashCause} holds.
  */
 export class TimerRunner {
-  readonly #dependencies: TimerDependencies;
+  readonly #parts: StoreParts;
+  readonly #jobHost: JobHost;
+  readonly #loop: DueWorkLoop;
   readonly #options: Required<TimerRetryOptions>;
   readonly #signal: AbortSignal;
   /** Aborts with `#signal`, or earlier in {@link stop}. */
   readonly #stopping = new AbortController();
   readonly #queues = new Map<string, QueueState>();
-  /** The names for which this leader has logged that tasks wait for a newer release. */
+  /** The names for which this leader has logged that timers wait for a newer release. */
   readonly #deferred = new Set<string>();
   readonly #work = new PendingWork();
   readonly #startedAt: number;
   /** No other timer starts while the interrupted ones run, one at a time. */
   #isRecovering = true;
-  #timer: Timer | undefined;
-  #isWaking = false;
 
   constructor(
-    dependencies: TimerDependencies,
+    parts: StoreParts,
+    jobHost: JobHost,
     options: Required<TimerRetryOptions>,
     signal: AbortSignal,
   ) {
-    this.#dependencies = dependencies;
+    this.#parts = parts;
+    this.#jobHost = jobHost;
     this.#signal = signal;
     this.#options = options;
-    this.#startedAt = dependencies.executor.now();
-  }
-
-  start(): void {
-    const unsubscribe = this.#dependencies.machine.subscribe({
-      onApplied: ({ transactions }) => {
-        if (transactions.some(({ writes }) => writes.some(isTaskWrite))) this.#wake();
+    this.#startedAt = parts.executor.now();
+    this.#loop = new DueWorkLoop(parts, this.#stopping.signal, {
+      keyPrefix: queuesTable,
+      onWrite: () => this.#loop.wake(),
+      run: () => {
+        if (!this.#isRecovering) parts.reads.readIfIntact((view) => this.#startDue(view));
       },
-      onRestored: () => this.#wake(),
-    });
-    onAbort(this.#stopping.signal, () => {
-      unsubscribe();
-      this.#timer?.cancel();
     });
     onAbort(this.#signal, (reason) => this.#stopping.abort(reason));
     this.#track(this.#recover());
@@ -126,11 +115,7 @@ export class TimerRunner {
   async stop(): Promise<void> {
     this.#stopping.abort();
     if (this.#work.isIdle) return;
-    await settlesWithin(this.#work.waitUntilIdle(), maxStopMs, this.#dependencies.scheduler);
-  }
-
-  get #isStopped(): boolean {
-    return this.#stopping.signal.aborted;
+    await settlesWithin(this.#work.waitUntilIdle(), maxStopMs, this.#parts.scheduler);
   }
 
   #track(work: Promise<void>): void {
@@ -140,52 +125,32 @@ export class TimerRunner {
 
   /** Handles the attempts that earlier leaders claimed and did not end. */
   async #recover(): Promise<void> {
-    const { reads } = this.#dependencies;
-    const rows = reads.readIfIntact((view) => readStarted(view.table(tasksTable))) ?? [];
-    const failures = rows.filter(({ value }) => isLikelyCause(value));
-    for (const { key, value } of failures)
-      this.#track(
-        this.#settle({ key, value }, (tx) => this.#fail(tx, key, value, createInterruptedError())),
-      );
-    for (const row of rows) if (!isLikelyCause(row.value)) await this.#runClaimed(row);
+    const { reads } = this.#parts;
+    const timers = reads.readIfIntact((view) => readTimers(view, { prefix: [startedQueue] })) ?? [];
+    for (const timer of timers.filter(isLikelyCrashCause))
+      this.#track(this.#settle(timer, (tx) => this.#fail(tx, timer, createInterruptedError())));
+    for (const timer of timers) if (!isLikelyCrashCause(timer)) await this.#runClaimed(timer);
     this.#isRecovering = false;
-    this.#wake();
+    this.#loop.wake();
   }
 
-  #wake(): void {
-    if (this.#isWaking || this.#isStopped) return;
-    this.#isWaking = true;
-    this.#dependencies.scheduler.nextTurn(() => {
-      this.#isWaking = false;
-      if (!this.#isStopped && !this.#isRecovering)
-        this.#dependencies.reads.readIfIntact((view) => this.#scan(view));
-    });
-  }
-
-  #scan(view: ReadTransaction): void {
-    const tasks = view.table<Task, TaskKey>(tasksTable);
-    const now = this.#dependencies.executor.now();
-    const findFirst = (gt: TaskKey) => tasks.range({ gt, limit: 1 })[0];
-    const findNextQueue = (queue: string) => findFirst([queue, Infinity, "~"]);
-    const due: Row[] = [];
+  #startDue(view: ReadTransaction): void {
+    const now = this.#parts.executor.now();
+    const due: QueuedTimer[] = [];
     let nextDueAt = Infinity;
-    // The queues come from the table, because one may belong to a name that this code lacks.
-    for (let head = findNextQueue(startedQueue); head; head = findNextQueue(head.key[0])) {
-      const [queue, dueAt] = head.key;
+    // The queues come from the table, because one may belong to a command that this code lacks.
+    for (let head = findNext(view, [startedQueue]); head; head = findNext(view, [head.queue])) {
+      const { queue, dueAt } = head;
       if (dueAt <= now && isPaused(view, queue)) continue;
-      if (dueAt <= now) due.push(...this.#takeDue(tasks, head, now));
-      const next = dueAt > now ? head.key : findFirst([queue, now + 1, ""])?.key;
-      if (next?.[0] === queue) nextDueAt = Math.min(nextDueAt, next[1]);
+      if (dueAt <= now) due.push(...this.#takeDue(view, queue, now));
+      const next = dueAt > now ? head : findNext(view, [queue, now], queue);
+      nextDueAt = Math.min(nextDueAt, next?.dueAt ?? Infinity);
     }
-    for (const row of due.sort((a, b) => a.key[1] - b.key[1])) this.#track(this.#run(row));
-    this.#timer?.cancel();
-    if (nextDueAt === Infinity) return;
-    const delayMs = Math.min(nextDueAt - now, maxSleepMs);
-    this.#timer = this.#dependencies.scheduler.setTimer(delayMs, () => this.#wake());
+    for (const timer of due.sort((a, b) => a.dueAt - b.dueAt)) this.#track(this.#run(timer));
+    this.#loop.runBy(nextDueAt);
   }
 
-  #getState(task: Task): QueueState {
-    const queue = getQueue(task);
+  #getState(queue: string): QueueState {
     const state = this.#queues.get(queue) ?? {
       running: new Set(),
       claims: 0,
@@ -195,129 +160,148 @@ export class TimerRunner {
     return state;
   }
 
-  /** Fills the free slots of the queue that starts with `head`. */
-  #takeDue(tasks: ReadonlyTable<Task, TaskKey>, head: Row, now: number): Row[] {
-    const state = this.#getState(head.value);
+  /** Returns the due timers of a queue that may start now, and marks them as running. */
+  #takeDue(view: ReadTransaction, queue: string, now: number): QueuedTimer[] {
+    const state = this.#getState(queue);
     const { running } = state;
     const limit = Math.min(Math.ceil(maxFiringMs / state.costMs), maxFiringTimers);
     if (running.size >= limit) return [];
-    const [queue] = head.key;
-    const taken: Row[] = [];
-    for (const row of tasks.range({ prefix: [queue], lt: [queue, now + 1], limit })) {
-      if (running.has(row.key[2])) continue;
-      const needsClaim = this.#needsClaim(row);
+    const taken: QueuedTimer[] = [];
+    for (const timer of readTimers(view, { prefix: [queue], lt: [queue, now + 1], limit })) {
+      if (running.has(timer.id)) continue;
+      const needsClaim = this.#needsClaim(timer);
       // A timer without a claim would overtake the earlier ones that wait for theirs.
       if (running.size >= limit || (state.claims > 0 && !needsClaim)) break;
       if (needsClaim) state.claims++;
-      running.add(row.key[2]);
-      taken.push(row);
+      running.add(timer.id);
+      taken.push(timer);
     }
     return taken;
   }
 
-  #needsClaim({ key, value }: Row): boolean {
-    return value.attempts > 0 || key[1] <= this.#startedAt;
+  #needsClaim({ dueAt, row }: QueuedTimer): boolean {
+    return row.attempts > 0 || dueAt <= this.#startedAt;
   }
 
-  async #run(row: Row): Promise<void> {
-    const { key, value } = row;
-    const state = this.#getState(value);
-    const needsClaim = this.#needsClaim(row);
-    if (needsClaim) await this.#runClaimed(row);
-    else await this.#settle(row, (tx) => this.#fireTimer(tx, key, row));
-    if (state.running.delete(key[2]) && needsClaim) state.claims--;
-    this.#wake();
+  async #run(timer: QueuedTimer): Promise<void> {
+    const state = this.#getState(timer.queue);
+    const needsClaim = this.#needsClaim(timer);
+    if (needsClaim) await this.#runClaimed(timer);
+    else await this.#settle(timer, (tx) => this.#fire(tx, timer));
+    if (state.running.delete(timer.id) && needsClaim) state.claims--;
+    this.#loop.wake();
   }
 
   /** Commits an attempt, runs it, and commits its result. */
-  async #runClaimed(row: Row): Promise<void> {
-    if (this.#isStopped) return;
-    const { key, value } = row;
-    const started: TaskKey = [startedQueue, key[1], key[2]];
-    const task = countAttempt(value);
-    const claimed = { key: started, value: task };
-    const isSuspect = value.isSuspect === true || key[0] === startedQueue;
-    const isClaimed = await this.#submit(row, (tx) => {
-      if (isQueued(tx, key)) moveTask(tx, key, started, isSuspect ? { ...task, isSuspect } : task);
+  async #runClaimed(timer: QueuedTimer): Promise<void> {
+    if (this.#stopping.signal.aborted) return;
+    const started = { ...timer, queue: startedQueue };
+    const counted = countAttempt(timer.row);
+    const isSuspect = timer.row.isSuspect === true || timer.queue === startedQueue;
+    const row = isSuspect ? { ...counted, isSuspect } : counted;
+    const isClaimed = await this.#submit(timer, (tx) => {
+      if (isQueued(tx, timer)) moveTimer(tx, timer, { queue: startedQueue, row });
       return isQueued(tx, started);
     });
-    const { handlers } = this.#dependencies;
     if (isClaimed && !this.#signal.aborted)
-      await this.#settle(claimed, (tx) => handlers.guard(() => this.#fireTimer(tx, started, row)));
+      await this.#settle(started, (tx) =>
+        this.#parts.handlers.guard(() => this.#fire(tx, started)),
+      );
   }
 
-  /** Commits the result of an attempt, if the task is still queued as `row`. */
-  async #settle(row: Row, work: (tx: Transaction) => Failure | undefined): Promise<void> {
-    const { key } = row;
-    const failure = await this.#submit(row, (tx) => (isQueued(tx, key) ? work(tx) : undefined));
+  /** Commits the result of an attempt, unless the timer has been moved or deleted meanwhile. */
+  async #settle(timer: QueuedTimer, work: (tx: Transaction) => Failure | undefined): Promise<void> {
+    const failure = await this.#submit(timer, (tx) => (isQueued(tx, timer) ? work(tx) : undefined));
     if (failure === undefined) return;
-    const { task, error, isFinal } = failure;
-    const { name, attempts } = task;
-    const fields = { id: key[2], command: name, key: task.key, attempts, error };
-    if (isFinal) this.#dependencies.logger.error(fields, "Timer became a dead letter");
-    else this.#dependencies.logger.warn(fields, "Timer failed and will be retried");
+    const { attempts, error, isFinal } = failure;
+    const fields = { id: timer.id, command: timer.row.name, key: timer.row.key, attempts, error };
+    if (isFinal) this.#parts.logger.error(fields, "Timer became a dead letter");
+    else this.#parts.logger.warn(fields, "Timer failed and will be retried");
   }
 
   /** Retries until `work` commits. Returns undefined if this node stops leading first. */
-  async #submit<T>({ key }: Row, work: (tx: Transaction) => T): Promise<T | undefined> {
+  async #submit<T>({ id }: QueuedTimer, work: (tx: Transaction) => T): Promise<T | undefined> {
     while (!this.#signal.aborted) {
       try {
-        return await this.#dependencies.executor.submit(work, "timers");
+        return await this.#parts.executor.submit(work, "timers");
       } catch (error) {
         if (this.#signal.aborted) break;
-        this.#dependencies.logger.debug({ id: key[2], error }, "Timer transaction failed");
-        await sleep(this.#dependencies.scheduler, resubmitDelayMs, this.#signal);
+        this.#parts.logger.debug({ id, error }, "Timer transaction failed");
+        await sleep(this.#parts.scheduler, resubmitDelayMs, this.#signal);
       }
     }
     return undefined;
   }
 
-  /** @param key - Where the timer is now. A claim has moved it from `row.key`. */
-  #fireTimer(tx: Transaction, key: TaskKey, { value: task }: Row): Failure | undefined {
-    const dueAt = (task.at ?? -Infinity) + tx.timeOffsetMs;
-    if (dueAt > tx.now) return void moveTask(tx, key, [getQueue(task), dueAt, key[2]], task);
-    // The pause may have overtaken this transaction.
-    if (isPaused(tx, task.name))
-      return void moveTask(tx, key, [getQueue(task), key[1], key[2]], task);
-    const { clock, handlers } = this.#dependencies;
+  /** Runs a timer's command, or postpones the timer. `timer.row` does not count this attempt. */
+  #fire(tx: Transaction, timer: QueuedTimer): Failure | undefined {
+    const { id, row } = timer;
+    // If the store time was set back, the timer's date is in the future again.
+    const dueAt = (row.at ?? -Infinity) + tx.timeOffsetMs;
+    if (dueAt > tx.now) return void moveTimer(tx, timer, { dueAt });
+    // The command may have been paused while this transaction was queued.
+    if (isPaused(tx, row.name)) return void moveTimer(tx, timer);
+    const { clock, handlers } = this.#parts;
     const startedAt = clock.now();
     try {
       tx.attemptIfSpace(() => {
-        const input = readInput(tx, key[2]);
+        const input = decodeValue(readInput(tx, id));
         // Deleting first lets the command schedule the same key again.
-        completeTask(tx, key, task);
-        handlers.runCommand(tx, task.name, input);
+        dequeue(tx, timer);
+        tx.table(inputsTable).delete(id);
+        handlers.runCommand(tx, row.name, input);
       });
       return undefined;
     } catch (error) {
       if (!isStoreError(error, "OCTOPII_NO_SPACE") && !isIndexBuilding(error))
-        return this.#fail(tx, key, countAttempt(task), error);
+        return this.#fail(tx, { ...timer, row: countAttempt(row) }, error);
       // Not an attempt, because the command is not at fault.
-      moveTask(tx, key, [getQueue(task), tx.now + blockedDelayMs, key[2]], task);
+      moveTimer(tx, timer, { dueAt: tx.now + blockedDelayMs });
       return undefined;
     } finally {
-      const state = this.#getState(task);
+      const state = this.#getState(row.name);
       state.costMs += (clock.now() - startedAt - state.costMs) / 4;
     }
   }
 
-  /** @param task - Counts the failed attempt. */
-  #fail(tx: Transaction, key: TaskKey, task: Task, error: unknown): Failure | undefined {
-    const { releaseGate, logger, jobHost } = this.#dependencies;
-    if (!releaseGate.isSuperseded || this.#accepts(task, readInput(tx, key[2])))
-      return recordFailure(tx, key, task, error, this.#options, jobHost);
-    const uncounted = { ...task, attempts: task.attempts - 1 };
-    moveTask(tx, key, [getQueue(task), tx.now + otherReleaseDelayMs, key[2]], uncounted);
-    if (!this.#deferred.has(task.name))
-      logger.warn({ command: task.name, error }, "Timers are waiting for a newer release");
-    this.#deferred.add(task.name);
-    return undefined;
+  /** Retries a timer with backoff, or makes it a dead letter. `timer.row` counts the attempt. */
+  #fail(tx: Transaction, timer: QueuedTimer, error: unknown): Failure | undefined {
+    const { releaseGate, logger, random } = this.#parts;
+    const { name, attempts } = timer.row;
+    if (releaseGate.isSuperseded && !this.#accepts(name, decodeValue(readInput(tx, timer.id)))) {
+      // A newer release may be able to run the timer, so the attempt does not count.
+      const row = { ...timer.row, attempts: attempts - 1 };
+      moveTimer(tx, timer, { dueAt: tx.now + otherReleaseDelayMs, row });
+      if (!this.#deferred.has(name))
+        logger.warn({ command: name, error }, "Timers are waiting for a newer release");
+      this.#deferred.add(name);
+      return undefined;
+    }
+    const { maxAttempts, retryDelayMs } = this.#options;
+    const isFinal = attempts >= maxAttempts || isStoreRejection(error);
+    if (isFinal) this.#makeDeadLetter(tx, timer, error);
+    else moveTimer(tx, timer, { dueAt: tx.now + getBackoffMs(retryDelayMs, attempts, random) });
+    return { attempts, error, isFinal };
   }
 
-  /** Whether this code has the task's name and accepts its input. */
-  #accepts(task: Task, input: unknown): boolean {
+  /** Turns a timer into a failed job, which an operator can inspect, retry or delete. */
+  #makeDeadLetter(tx: Transaction, timer: QueuedTimer, error: unknown): void {
+    const { policies, recordStacks, maxCallBytes } = this.#jobHost;
+    const { name, attempts, key } = timer.row;
+    const stack = recordStacks ? describeStack(error) : undefined;
+    const failure = addStack(describeFailure(error), stack, maxCallBytes);
+    const job = { name: timerPrefix + name, attempts, key, error: failure };
+    dequeue(tx, timer);
+    JobWriter.run(tx, policies, (writer) => {
+      const sequence = writer.editType(job.name).sequence++;
+      writer.insert(timer.id, { ...job, state: "failed", at: tx.now, sequence, batch: sequence });
+    });
+  }
+
+  /** Whether this code defines the command and accepts its input. */
+  #accepts(command: string, input: unknown): boolean {
     try {
-      this.#dependencies.handlers.checkCommand(task.name, input);
+      this.#parts.handlers.checkCommand(command, input);
       return true;
     } catch {
       return false;
@@ -325,24 +309,21 @@ export class TimerRunner {
   }
 }
 
-const isTaskWrite = ({ key }: Write): boolean => key.startsWith(tasksTable);
+const isQueued = (tx: Transaction, timer: QueuedTimer): boolean => readRow(tx, timer) !== undefined;
 
 /**
  * Whether an interrupted attempt counts as a failure. The guard stops most faults of a timer, so
  * its interruptions usually have another cause. Backoff would let later timers overtake it, and a
  * dead letter would keep a lease alive forever.
  */
-const isLikelyCause = (task: Task): boolean =>
-  task.isSuspect === true && task.attempts >= maxInterruptions;
+const isLikelyCrashCause = ({ row }: QueuedTimer): boolean =>
+  row.isSuspect === true && row.attempts >= maxInterruptions;
 
-/** Returns the task as it is after one more attempt that ends normally. */
-const countAttempt = ({ isSuspect, ...task }: Task): Task => ({
-  ...task,
-  attempts: task.attempts + 1,
+/** Returns the timer as it is after one more attempt that ends normally. */
+const countAttempt = ({ isSuspect, ...row }: TimerRow): TimerRow => ({
+  ...row,
+  attempts: row.attempts + 1,
 });
-
-const readStarted = (tasks: ReadonlyTable<Task, TaskKey>): Row[] =>
-  tasks.range({ prefix: [startedQueue] });
 
 const createInterruptedError = (): StoreError =>
   new StoreError(

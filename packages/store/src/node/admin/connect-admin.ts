@@ -2,8 +2,8 @@ import type { ClientDependencies } from "@octopii/core/client";
 import { defaultPageRows } from "../../data/tables/row-range.js";
 import type { AdminClient, RowPage } from "../../definition/admin.js";
 import { isStoreError } from "../../definition/errors.js";
+import type { TimerClient } from "../../definition/operations.js";
 import { editCommand } from "../../execution/requests/batch.js";
-import { createTimerClient } from "../../features/timers/timer-client.js";
 import { type ConnectOptions, openConnection } from "../../remote/client/connect.js";
 import type { SizeStep } from "./read-rows.js";
 
@@ -50,4 +50,21 @@ export function connectAdmin(
       return size;
     },
   };
+}
+
+type Call = (name: string, input: unknown, options: never) => Promise<unknown>;
+
+/** Implements `AdminClient.timers`. */
+function createTimerClient(command: Call, query: Call): TimerClient {
+  const bind = (call: Call, method: string) => call.bind(null, `$timers.${method}`);
+  const client: Record<keyof TimerClient, unknown> = {
+    status: bind(query, "status").bind(null, undefined),
+    list: bind(query, "list"),
+    get: bind(query, "get"),
+    cancel: bind(command, "cancel"),
+    retry: bind(command, "retry"),
+    pause: bind(command, "pause"),
+    resume: bind(command, "resume"),
+  };
+  return client as TimerClient;
 }

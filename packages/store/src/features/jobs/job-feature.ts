@@ -1,11 +1,12 @@
 import { anArray, aString, checkArgument } from "@octopii/common";
 import type { EnqueueOptions, JobSelection } from "../../definition/jobs.js";
-import type { BuiltIns } from "../../execution/executor/handlers.js";
+import type { Handlers } from "../../execution/executor/handlers.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
-import type { CallerRelease } from "../../schema/release.js";
-import { type ClaimHost, claimJobs, endAttempt, findLeased, renewLease } from "./claims.js";
+import type { Feature, StoreParts } from "../../schema/store-parts.js";
+import { claimJobs, createBudget, endAttempt, findLeased, renewLease } from "./claims.js";
 import { isFinished, JobReader, type JobRow, JobWriter } from "./job-rows.js";
-import { Enqueuer, JobCommands, JobQueries } from "./job-table.js";
+import { JobScheduler } from "./job-scheduler.js";
+import { Enqueuer, JobCommands, type JobHost, JobQueries } from "./job-table.js";
 import {
   aLease,
   aSyncRequest,
@@ -20,22 +21,20 @@ import {
   toCompleted,
 } from "./protocol.js";
 
-/** The dependencies of {@link createJobBuiltIns}. */
-export interface BuiltInHost extends ClaimHost {
-  readonly isOutdated: (worker: CallerRelease) => boolean;
-  readonly runCommand: (tx: Transaction, name: string, input: unknown) => unknown;
-}
-
 const leaseList = listOf(aLease);
 const nameList = listOf(aString, maxTypesPerCall);
 
-/** Returns the commands and queries behind `Store.jobs` and workers. */
-export function createJobBuiltIns(host: BuiltInHost): BuiltIns {
+/** The commands and queries behind `Store.jobs` and workers, and the leader's job scheduler. */
+export function createJobFeature(parts: StoreParts, host: JobHost): Feature {
   const change = (method: "cancel" | "retry" | "delete" | "pause" | "resume") => [
     `$jobs.${method}`,
     (tx: Transaction, id: string) => new JobCommands(tx, host)[method](id),
   ];
   return {
+    lead(signal) {
+      const names = parts.reads.readIfIntact((view) => new JobReader(view).listTypes()) ?? [];
+      if (names.length + host.policies.size > 0) new JobScheduler(parts, host, signal).start(names);
+    },
     commands: {
       ...Object.fromEntries(
         (["cancel", "retry", "delete", "pause", "resume"] as const).map(change),
@@ -51,7 +50,8 @@ export function createJobBuiltIns(host: BuiltInHost): BuiltIns {
           mapUntil(leases, createBudget(writer, host), (lease) => renewLease(writer, host, lease)),
         );
       },
-      "$jobs.complete": (tx, completion: Completion) => complete(tx, host, completion),
+      "$jobs.complete": (tx, completion: Completion) =>
+        complete(tx, host, parts.handlers, completion),
     },
     queries: {
       "$jobs.get": (view, id: string) => new JobQueries(view, host).get(id),
@@ -75,12 +75,12 @@ export function createJobBuiltIns(host: BuiltInHost): BuiltIns {
   };
 }
 
-function sync(tx: Transaction, host: BuiltInHost, request: SyncRequest): SyncResponse {
+function sync(tx: Transaction, host: JobHost, request: SyncRequest): SyncResponse {
   checkArgument("sync", "input", request, aSyncRequest);
   return JobWriter.run(tx, host.policies, (writer) => {
     const isFull = createBudget(writer, host);
     const states = mapUntil(request.reports, isFull, (report) => endAttempt(writer, host, report));
-    if (request.claims.length > 0 && host.isOutdated(request.release))
+    if (request.claims.length > 0 && host.releaseGate.isOutdated(request.release))
       return { states, claims: null };
     const claim = ([name, count]: SyncRequest["claims"][number]) =>
       claimJobs(writer, host, name, count, isFull);
@@ -89,7 +89,12 @@ function sync(tx: Transaction, host: BuiltInHost, request: SyncRequest): SyncRes
 }
 
 /** The job ends first, so that the command can enqueue another with its key or in its group. */
-function complete(tx: Transaction, host: BuiltInHost, completion: Completion): unknown {
+function complete(
+  tx: Transaction,
+  host: JobHost,
+  handlers: Handlers,
+  completion: Completion,
+): unknown {
   checkArgument("complete", "input", completion, aLease);
   const { id, token, progress, command, input } = completion;
   JobWriter.run(tx, host.policies, (writer) => {
@@ -97,7 +102,7 @@ function complete(tx: Transaction, host: BuiltInHost, completion: Completion): u
     if (job === undefined || job.isCancelled) throw createLeaseLostError(id, job !== undefined);
     endAttempt(writer, host, { id, token, progress, outcome: "completed" });
   });
-  const value = host.runCommand(tx, command, input);
+  const value = handlers.runOwnCommand(tx, command, input);
   const { result, error } = toCompleted(value, Math.min(maxResultBytes, host.maxCallBytes));
   const change: Partial<JobRow> = { ...(result && { result }), ...(error && { error }) };
   JobWriter.run(tx, host.policies, (writer) => {
@@ -106,12 +111,6 @@ function complete(tx: Transaction, host: BuiltInHost, completion: Completion): u
     if (job !== undefined && value !== undefined) writer.update(id, job, change);
   });
   return value;
-}
-
-/** Returns a function that tells whether the writes from now on have reached a call's limit. */
-export function createBudget(writer: JobWriter, { maxCallBytes }: ClaimHost): () => boolean {
-  const end = writer.bytes + maxCallBytes;
-  return () => writer.bytes >= end;
 }
 
 function mapUntil<T, U>(items: readonly T[], isFull: () => boolean, map: (item: T) => U): U[] {

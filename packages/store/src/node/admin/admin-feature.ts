@@ -1,17 +1,14 @@
 import type { RowEdit, RowSelection, StoreDescription } from "../../definition/admin.js";
-import type { StoreDefinition } from "../../definition/definition.js";
 import type { Key } from "../../definition/table.js";
-import type { BuiltIns } from "../../execution/executor/handlers.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { editCommand } from "../../execution/requests/batch.js";
+import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { checkEdits, editRows } from "./edit-rows.js";
 import { createRowReader, listStoredTables } from "./read-rows.js";
 
 /** Returns the commands and queries behind the rows of an `AdminClient`. */
-export function createDataBuiltIns(
-  { name, tables, commands, queries }: StoreDefinition,
-  maxEntryBytes: number,
-): BuiltIns {
+export function createAdminFeature({ definition, executor }: StoreParts): Feature {
+  const { name, tables, commands, queries } = definition;
   const read = (view: ReadTransaction) => createRowReader(view, tables);
   return {
     commands: { [editCommand]: (tx, edits: RowEdit[]) => editRows(tx, tables, edits) },
@@ -30,7 +27,8 @@ export function createDataBuiltIns(
         read(view).measure(call[0], call[1], call[2]),
       "$data.get": (view, call: [string, Key]) => read(view).get(call[0], call[1]),
       "$data.scan": (view, selection: RowSelection) => read(view).scan(selection),
-      "$data.check": (view, edits: RowEdit[]) => checkEdits(view, tables, edits, maxEntryBytes),
+      "$data.check": (view, edits: RowEdit[]) =>
+        checkEdits(view, tables, edits, executor.maxEntryBytes),
     },
   };
 }

@@ -1,0 +1,79 @@
+import {
+  decodeExpiry,
+  deleteExpiredRows,
+  expiriesTable,
+  findRowExpiry,
+} from "../data/tables/write-row.js";
+import { isStoreError } from "../definition/errors.js";
+import type { ReadTransaction, Transaction } from "../execution/executor/transaction.js";
+import { deleteExpiredKeys, findKeyExpiry } from "../execution/requests/idempotency.js";
+import { deleteExpiredRecords, findRecordExpiry } from "../execution/requests/run-batch.js";
+import type { Feature, StoreParts } from "../schema/store-parts.js";
+import { DueWorkLoop } from "./due-work-loop.js";
+
+/** How often expired idempotency keys and batch records are deleted, so that many share an entry. */
+const requestSweepIntervalMs = 10_000;
+/** Lets many expired rows share a log entry. Watches report the deletions up to this much later. */
+const minSleepMs = 100;
+const maxRowsPerSweep = 512;
+/** More than the writes that delete the longest idempotency key and a record. */
+const maxDeletionBytes = 4_096;
+
+const findRequestExpiry = (view: ReadTransaction): number =>
+  Math.min(findKeyExpiry(view), findRecordExpiry(view));
+
+/** Deletes expired rows, idempotency keys and batch records. Writes only if one has expired. */
+export const createExpiryFeature = (parts: StoreParts): Feature => ({
+  lead: (signal) => sweepExpired(parts, signal),
+});
+
+function sweepExpired(parts: StoreParts, signal: AbortSignal): void {
+  const { executor, reads, logger } = parts;
+  const limit = Math.min(maxRowsPerSweep, Math.ceil(executor.maxEntryBytes / maxDeletionBytes));
+  const sweepRequests = (tx: Transaction): boolean => {
+    const hasMoreKeys = deleteExpiredKeys(tx, limit);
+    return deleteExpiredRecords(tx, limit) || hasMoreKeys;
+  };
+  const sweepRows = (tx: Transaction): boolean => {
+    deleteExpiredRows(tx, maxRowsPerSweep, () => tx.isLarge);
+    return findRowExpiry(tx) <= tx.now;
+  };
+  let isSweeping = false;
+  const schedule = (rowExpiry: number): void => {
+    const now = executor.now();
+    loop.runBy(Math.min(Math.max(rowExpiry, now + minSleepMs), now + requestSweepIntervalMs));
+  };
+  const sweep = async (): Promise<void> => {
+    if (isSweeping) return;
+    isSweeping = true;
+    /** The next expiry of a row, or null if no row, key or record is left to expire. */
+    let nextAt: number | null = Infinity;
+    try {
+      let hasRequests = reads.read(findRequestExpiry) < executor.now();
+      let hasRows = reads.read(findRowExpiry) <= executor.now();
+      while ((hasRequests || hasRows) && !signal.aborted) {
+        if (hasRequests) hasRequests = await executor.submit(sweepRequests);
+        if (hasRows) hasRows = await executor.submit(sweepRows);
+      }
+      nextAt = reads.read(findRowExpiry);
+      if (nextAt === Infinity && reads.read(findRequestExpiry) === Infinity) nextAt = null;
+    } catch (error) {
+      const level = isStoreError(error, "OCTOPII_TOO_LARGE") ? "warn" : "debug";
+      logger[level]({ error }, "Deleting expired rows failed");
+    }
+    isSweeping = false;
+    if (nextAt !== null) schedule(nextAt);
+  };
+  const loop = new DueWorkLoop(parts, signal, {
+    // Row expiries, idempotency keys and batch records are all in system tables.
+    keyPrefix: "$",
+    onWrite({ key, value }) {
+      // A sweep ends by reading the next expiry, so it covers the writes that it overlaps.
+      if (isSweeping || value === undefined) return;
+      const rowExpiry = key.startsWith(expiriesTable) ? decodeExpiry(key) : Infinity;
+      if (rowExpiry < loop.runsAt || loop.runsAt === Infinity) schedule(rowExpiry);
+    },
+    run: () => void sweep(),
+  });
+  loop.runBy(0);
+}

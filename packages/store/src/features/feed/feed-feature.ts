@@ -1,0 +1,63 @@
+import { writesAny } from "../../data/machine/entry.js";
+import type { Feature, StoreParts } from "../../schema/store-parts.js";
+import { schemaKey } from "../../schema/stored-schema.js";
+import { Feed } from "./feed.js";
+import { FeedClient } from "./feed-client.js";
+import { FeedSession } from "./feed-session.js";
+import { recordChanges, setHistoryLimit } from "./history.js";
+import { LiveQueryRunner } from "./live-queries.js";
+import type { OpenSession } from "./messages.js";
+import { isOtherCluster, recoveryKey, skipLostRevisions } from "./recovery.js";
+
+const maxLiveBytes = 512 * 1024 * 1024;
+
+/** Serves the watches and live queries of a node and of its clients. */
+export interface FeedFeature extends Feature {
+  readonly open: OpenSession;
+  /** These run the node's own. */
+  readonly watches: FeedClient;
+  readonly live: FeedClient;
+  close(): void;
+}
+
+/**
+ * Records the history of a node's tables, and serves watches and live queries.
+ * @param timeoutMs - How long the node's own watches and live queries wait during an outage.
+ */
+export function createFeedFeature(parts: StoreParts, timeoutMs: number): FeedFeature {
+  const { definition, cluster, machine, executor, reads, clock, scheduler, releaseGate } = parts;
+  const feed = new Feed(parts);
+  machine.subscribe({
+    onApplied(entry, encoded) {
+      const tables = recordChanges(machine.rows, machine.head.history, entry, encoded);
+      // Open watches must be checked again after a recovery or a migration step.
+      if (writesAny(entry, [recoveryKey, schemaKey])) feed.reset();
+      else feed.notify(tables);
+    },
+    onRestored: () => feed.reset(),
+  });
+  const maxResultBytes = executor.maxEntryBytes;
+  const runner = new LiveQueryRunner({ ...parts, maxResultBytes, maxTotalBytes: maxLiveBytes });
+  const open: OpenSession = async function* (commands, signal) {
+    watches.closed.throwIfAborted();
+    yield* new FeedSession(feed, runner, parts).run(commands, signal);
+  };
+  const { release } = releaseGate;
+  const createClient = () => new FeedClient({ clock, scheduler, timeoutMs, open, release });
+  const watches: FeedClient = createClient();
+  const live = createClient();
+  return {
+    open,
+    watches,
+    live,
+    async recover() {
+      // Commands wait for this commit, so an ordinary change of leader skips it.
+      if (reads.read((view) => isOtherCluster(view, cluster)))
+        await executor.submit((tx) => skipLostRevisions(tx, cluster));
+    },
+    prepare: (tx) => setHistoryLimit(tx, definition.maxHistoryBytes),
+    close() {
+      for (const client of [watches, live]) client.close("The node is closed.");
+    },
+  };
+}

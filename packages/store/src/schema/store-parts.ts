@@ -1,0 +1,46 @@
+import type { EmbeddedNode } from "@octopii/core/embedding";
+import type { Clock, Logger, Random, Scheduler } from "@octopii/interfaces";
+import type { RpcRouter } from "@octopii/rpc";
+import type { StoreMachine } from "../data/machine/store-machine.js";
+import type { StoreDefinition } from "../definition/definition.js";
+import type { Executor } from "../execution/executor/executor.js";
+import type { BuiltIns, Handlers } from "../execution/executor/handlers.js";
+import type { Reads } from "../execution/executor/reads.js";
+import type { StoreClock } from "../execution/executor/store-clock.js";
+import type { Transaction } from "../execution/executor/transaction.js";
+import type { ReleaseGate } from "./release-gate.js";
+
+/** The components of one node that the schema, the features and the node's services build on. */
+export interface StoreParts {
+  readonly definition: StoreDefinition;
+  readonly cluster: EmbeddedNode;
+  /** Serves the store's RPC methods. */
+  readonly router: RpcRouter;
+  readonly machine: StoreMachine;
+  readonly executor: Executor;
+  readonly reads: Reads;
+  readonly storeClock: StoreClock;
+  readonly handlers: Handlers;
+  readonly releaseGate: ReleaseGate;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Logs a handler's exception, and returns the error. */
+  readonly logFailure: (error: unknown, handler: string) => unknown;
+}
+
+/**
+ * What a feature adds to a node: built-in commands and queries, and work on the leader. Each new
+ * leader calls the methods in the order in which they are listed.
+ */
+export interface Feature extends Partial<BuiltIns> {
+  /** Commits what must precede every other write of the leader, including migrations. */
+  recover?(): Promise<void>;
+  /** Runs before the leader's first command, in one transaction that all features share. */
+  prepare?(tx: Transaction): void;
+  /** Starts background work, which must end when `signal` aborts. */
+  lead?(signal: AbortSignal): void;
+  /** Ends the background work gracefully when the node closes. The node may not be the leader. */
+  drain?(): Promise<void> | undefined;
+}
