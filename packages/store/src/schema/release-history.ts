@@ -55,6 +55,6 @@ export function setHandovers(tx: Transaction, { fingerprint }: Release, count: n
   const history = settings.get("releases") ?? [];
   settings.set(
     "releases",
-    history.map((one) => (one[0] === fingerprint ? [fingerprint, count] : one)),
+    history.map(([one, handovers]) => [one, one === fingerprint ? count : handovers]),
   );
 }

@@ -15,8 +15,8 @@ const getAttempts = (tx: Transaction) => tx.table<[code: string, count: number]>
  * @returns The number of earlier attempts in a row that never reached {@link endAttempt}.
  */
 export function beginAttempt(tx: Transaction, work: string, code = ""): number {
-  const previous = getAttempts(tx).get(work);
-  const count = previous?.[0] === code ? previous[1] : 0;
+  const [storedCode, storedCount = 0] = getAttempts(tx).get(work) ?? [];
+  const count = storedCode === code ? storedCount : 0;
   if (count < maxInterruptions) getAttempts(tx).set(work, [code, count + 1]);
   return count;
 }
@@ -28,7 +28,7 @@ export function beginAttempt(tx: Transaction, work: string, code = ""): number {
  *   crash.
  */
 export function endAttempt(tx: Transaction, work: string, staysSuspect = false): void {
-  const previous = getAttempts(tx).get(work);
-  if (previous !== undefined && staysSuspect) getAttempts(tx).set(work, [previous[0], 1]);
+  const [code] = getAttempts(tx).get(work) ?? [];
+  if (code !== undefined && staysSuspect) getAttempts(tx).set(work, [code, 1]);
   else getAttempts(tx).delete(work);
 }

@@ -19,16 +19,16 @@ const getExpiries = (tx: Transaction) => tx.table<true, [number, string]>(expiri
  */
 export function runWithKey(tx: Transaction, key: string, call: Call, run: () => Result): Result {
   const fingerprint = getFingerprint(call);
-  const record = getRecords(tx).get(key);
-  if (record !== undefined && record[0] > tx.now) {
-    if (record[1] === fingerprint) return record[2];
+  const [expiresAt, storedFingerprint, storedResult] = getRecords(tx).get(key) ?? [];
+  if (expiresAt !== undefined && expiresAt > tx.now) {
+    if (storedFingerprint === fingerprint) return storedResult;
     const message = `The idempotency key ${JSON.stringify(key)} was used with another command or input. Use a new key for each request.`;
     throw new StoreError("OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED", message);
   }
   const before = tx.growthBytes;
   const result = run();
   const store = (): void => {
-    if (record !== undefined) getExpiries(tx).delete([record[0], key]);
+    if (expiresAt !== undefined) getExpiries(tx).delete([expiresAt, key]);
     storeResult(tx, key, fingerprint, result);
   };
   // Check the quota for the key's record only if the command left the data size unchanged. One that

@@ -158,8 +158,8 @@ function tryRunAll(tx: Transaction, calls: Call[], runAll: RunAll): Result[] | u
 }
 
 function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
-  const execute = () => pack(run(tx, call[0], unpack(call[1])), "The result");
-  const key = call[2];
+  const [name, input, key] = call;
+  const execute = () => pack(run(tx, name, unpack(input)), "The result");
   if (key === undefined) return tx.attemptIfSpace(execute);
   const executeOrReject = (): Result => {
     try {

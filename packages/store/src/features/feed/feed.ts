@@ -181,9 +181,11 @@ export class Feed {
     const last = changes.at(-1);
     const isPageFull = last !== undefined && subscription.bytes + bytes > maxPageBytes;
     if (isPageFull || memory.bytes >= maxSessionBytes) {
-      const isWithin = last?.[0] === revision;
-      const position = isWithin ? { revision, rowKey: last[1] } : { revision: revision - 1 };
-      const isResuming = !isWithin && subscription.position.revision === revision;
+      // The watch resumes from the history, after its last buffered change.
+      const [lastRevision, lastKey] = last ?? [];
+      const isMidRevision = lastRevision === revision;
+      const position = isMidRevision ? { revision, rowKey: lastKey } : { revision: revision - 1 };
+      const isResuming = !isMidRevision && subscription.position.revision === revision;
       this.#unsync(subscription, isResuming ? subscription.position : position);
       return;
     }

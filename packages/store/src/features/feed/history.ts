@@ -147,8 +147,14 @@ export function readChanges(
         if (!isAfter(at, rowKey, after)) continue;
         sent += measureChange(rowKey, value);
         const last = changes.at(-1);
-        if (last !== undefined && (sent > maxBytes || changes.length === maxPageChanges))
-          return { changes, revision: last[0], rowKey: last[0] === at ? last[1] : undefined };
+        if (last !== undefined && (sent > maxBytes || changes.length === maxPageChanges)) {
+          const [lastRevision, lastKey] = last;
+          return {
+            changes,
+            revision: lastRevision,
+            rowKey: lastRevision === at ? lastKey : undefined,
+          };
+        }
         changes.push([at, rowKey, value]);
       }
     }

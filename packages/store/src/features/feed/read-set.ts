@@ -22,10 +22,8 @@ export class ReadSet implements EngineReader {
     const byTable = new Map<string, Range>();
     for (const [from, to] of this.#ranges) {
       const table = getTableName(from);
-      const range = byTable.get(table) ?? [from, to];
-      if (from < range[0]) range[0] = from;
-      if (to > range[1]) range[1] = to;
-      byTable.set(table, range);
+      const [first, end] = byTable.get(table) ?? [from, to];
+      byTable.set(table, [from < first ? from : first, to > end ? to : end]);
     }
     return [...byTable.values()];
   }

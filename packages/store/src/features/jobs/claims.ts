@@ -90,12 +90,12 @@ function isolate(writer: JobWriter, id: string): boolean {
 
 function recordStarts(type: TypeRow, { rateLimit }: JobPolicy, now: number, count: number): void {
   const durationMs = rateLimit?.durationMs ?? 0;
-  type.starts = type.starts.filter(([at]) => at + durationMs > now);
+  type.starts = type.starts.filter(({ at }) => at + durationMs > now);
   if (rateLimit === undefined) return;
   const getSlice = (at: number): number => Math.floor((at * slicesPerPeriod) / durationMs);
   const last = type.starts.at(-1);
-  const merged = last && getSlice(last[0]) === getSlice(now) ? type.starts.pop() : undefined;
-  type.starts.push([now, count + (merged?.[1] ?? 0)]);
+  const merged = last && getSlice(last.at) === getSlice(now) ? type.starts.pop() : undefined;
+  type.starts.push({ at: now, count: count + (merged?.count ?? 0) });
 }
 
 /** Returns the job if the lease is still its current one. */
@@ -211,7 +211,7 @@ const putBack = (writer: JobWriter, id: string, job: JobRow): void =>
 
 function countAttempt(writer: JobWriter, { name, startedAt }: JobRow, failures: number): void {
   const { totals } = writer.editType(name);
-  totals[0]++;
-  totals[1] += failures;
-  totals[2] += writer.tx.now - (startedAt as number);
+  totals.ended++;
+  totals.failed += failures;
+  totals.durationMs += writer.tx.now - (startedAt as number);
 }

@@ -41,7 +41,8 @@ export function createJobFeature(parts: StoreParts, host: JobHost): Feature {
       ),
       "$jobs.enqueue"(tx, call: [name: string, input: unknown, options?: EnqueueOptions]) {
         checkArgument("jobs.enqueue()", "input", call, anArray);
-        return Enqueuer.run(tx, host, (enqueuer) => enqueuer.enqueue(call[0], call[1], call[2]));
+        const [name, input, options] = call;
+        return Enqueuer.run(tx, host, (enqueuer) => enqueuer.enqueue(name, input, options));
       },
       "$jobs.sync": (tx, request: SyncRequest) => sync(tx, host, request),
       "$jobs.renew"(tx, leases: Lease[]) {

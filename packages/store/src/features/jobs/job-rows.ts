@@ -88,12 +88,30 @@ export interface TypeRow {
   isClaimable: boolean;
   isPaused: boolean;
   /** The claims that count against the rate limit, oldest first. */
-  starts: [at: number, count: number][];
+  starts: { at: number; count: number }[];
   retainedBytes: number;
+  /** The attempts that have ended, those of them that failed, and the duration of all. */
+  totals: { ended: number; failed: number; durationMs: number };
+}
+
+interface StoredType extends Omit<TypeRow, "starts" | "totals"> {
+  starts: [at: number, count: number][];
   totals: [ended: number, failed: number, durationMs: number];
 }
 
-export type QueueKey = [name: string, state: number, priority: number, at: number, batch: number];
+function encodeType(type: TypeRow): Uint8Array {
+  const { ended, failed, durationMs } = type.totals;
+  const starts = type.starts.map(({ at, count }) => [at, count]);
+  return encodeValue({ ...type, starts, totals: [ended, failed, durationMs] });
+}
+
+function decodeType(stored: StoredType): TypeRow {
+  const [ended, failed, durationMs] = stored.totals;
+  const starts = stored.starts.map(([at, count]) => ({ at, count }));
+  return { ...stored, starts, totals: { ended, failed, durationMs } };
+}
+
+type QueueKey = [name: string, state: number, priority: number, at: number, batch: number];
 export type Policies = ReadonlyMap<string, JobPolicy>;
 
 /** Roughly the size of the rows of a finished job, without its values. */
@@ -113,7 +131,7 @@ export function countClaimable(type: TypeRow, policy: JobPolicy | undefined, now
   if (policy === undefined || type.isPaused) return 0;
   const { max = Infinity, durationMs = 0 } = policy.rateLimit ?? {};
   let left = max;
-  for (const [at, count] of type.starts) if (at + durationMs > now) left -= count;
+  for (const { at, count } of type.starts) if (at + durationMs > now) left -= count;
   const slots = policy.concurrency - getCount(type, "active");
   return Math.max(0, Math.min(getCount(type, "waiting"), slots, left));
 }
@@ -138,7 +156,8 @@ export class JobReader {
   }
 
   getType(name: string): TypeRow {
-    return this.view.table<TypeRow>(typesTable).get(name) ?? createType();
+    const stored = this.view.table<StoredType>(typesTable).get(name);
+    return stored ? decodeType(stored) : createType();
   }
 
   findByKey(name: string, key: string): string | undefined {
@@ -163,10 +182,17 @@ export class JobReader {
     return ids.slice(0, limit);
   }
 
-  /** Returns the `at` of the first job of a queue, or Infinity. */
-  findFirstTime(name: string, state: JobState): number {
-    const [key] = this.queues.keys({ prefix: [name, jobStates.indexOf(state)], limit: 1 });
-    return key?.[3] ?? Infinity;
+  /** Returns the position of a queue's first job, or of the first one after `afterPriority`. */
+  findFirst(
+    name: string,
+    state: JobState,
+    afterPriority: number = -Infinity,
+  ): { priority: number; at: number } | undefined {
+    const prefix: [string, number] = [name, jobStates.indexOf(state)];
+    const [key] = this.queues.keys({ prefix, gt: [...prefix, afterPriority], limit: 1 });
+    if (key === undefined) return undefined;
+    const [, , priority, at] = key;
+    return { priority, at };
   }
 }
 
@@ -195,7 +221,7 @@ export class JobWriter extends JobReader {
       for (const [name, type] of jobs.#types) {
         type.version++;
         type.isClaimable = countClaimable(type, policies.get(name), tx.now) > 0;
-        tx.write(encodeKey(typesTable, name), encodeValue(type));
+        tx.write(encodeKey(typesTable, name), encodeType(type));
       }
       return result;
     });
@@ -232,7 +258,8 @@ export class JobWriter extends JobReader {
     if (group !== undefined) {
       const groups = tx.table<string, [string, number]>(groupsTable);
       const [last] = groups.keys({ prefix: [group], reverse: true, limit: 1 });
-      row.group = [group, last === undefined ? 0 : last[1] + 1];
+      const [, lastPosition = -1] = last ?? [];
+      row.group = [group, lastPosition + 1];
       if (last !== undefined) row.state = "blocked";
       groups.set(row.group, id);
     }
@@ -243,7 +270,7 @@ export class JobWriter extends JobReader {
   insert(id: string, job: JobRow): void {
     this.#count(job, 1);
     let batch = this.#entered;
-    if (isAt(batch, job) && batch.ids.length < maxBatchJobs) batch.ids.push(id);
+    if (matchesPosition(batch, job) && batch.ids.length < maxBatchJobs) batch.ids.push(id);
     else {
       // A job that returns to its place may find the rest of the batch that it once started.
       batch = this.#openBatch(job, job.sequence);
@@ -251,7 +278,7 @@ export class JobWriter extends JobReader {
     }
     this.#entered = batch;
     this.#batchBytes += idBytes;
-    job.batch = batch.key[4];
+    job.batch = batch.sequence;
     this.tx.write(encodeKey(jobsTable, id), encodeJob(job));
   }
 
@@ -284,7 +311,8 @@ export class JobWriter extends JobReader {
     tx.write(encodeKey(groupsTable, group), undefined);
     if (!wasFirst) return;
     const groups = tx.table<string, [string, number]>(groupsTable);
-    const [next] = groups.range({ prefix: [group[0]], gt: group, limit: 1 });
+    const [groupName] = group;
+    const [next] = groups.range({ prefix: [groupName], gt: group, limit: 1 });
     if (next === undefined) return;
     const successor = this.get(next.value) as JobRow;
     this.requeue(next.value, successor, successor.at);
@@ -299,13 +327,15 @@ export class JobWriter extends JobReader {
 
   #dequeue(id: string, job: JobRow): void {
     this.#count(job, -1);
-    if (!isAt(this.#left, job) || this.#left.key[4] !== job.batch)
+    if (!matchesPosition(this.#left, job) || this.#left.sequence !== job.batch)
       this.#left = this.#openBatch(job, job.batch);
     this.#left.ids.splice(this.#left.ids.indexOf(id), 1);
   }
 
-  #openBatch(job: JobRow, batch: number): Batch {
-    const key: QueueKey = [job.name, jobStates.indexOf(job.state), getRank(job), job.at, batch];
+  #openBatch(job: JobRow, sequence: number): Batch {
+    const { name, state, at } = job;
+    const priority = getQueuePriority(job);
+    const key: QueueKey = [name, jobStates.indexOf(state), priority, at, sequence];
     const rowKey = encodeKey(queuesTable, key);
     let ids = this.#batches.get(rowKey);
     if (ids === undefined) {
@@ -313,7 +343,7 @@ export class JobWriter extends JobReader {
       this.#batches.set(rowKey, ids);
       this.#batchBytes += rowKey.length + ids.length * idBytes;
     }
-    return { key, ids };
+    return { name, state, priority, at, sequence, ids };
   }
 
   #writeBatches(): void {
@@ -334,21 +364,21 @@ export class JobWriter extends JobReader {
   }
 }
 
-interface Batch {
-  readonly key: QueueKey;
+/** A row of {@link queuesTable}: the jobs that share one position in a queue. */
+interface Batch extends Pick<JobRow, "name" | "state" | "priority" | "at" | "sequence"> {
   readonly ids: string[];
 }
 
-const getRank = ({ state, priority = 0 }: JobRow): number => (state === "waiting" ? priority : 0);
+/** Priority orders only the waiting jobs. The other queues are ordered by time. */
+const getQueuePriority = ({ state, priority = 0 }: JobRow): number =>
+  state === "waiting" ? priority : 0;
 
 /** Whether a batch has the position that a job needs. */
-function isAt(batch: Batch | undefined, job: JobRow): batch is Batch {
-  if (batch === undefined) return false;
-  const [name, state, rank, at] = batch.key;
-  return (
-    at === job.at && jobStates[state] === job.state && name === job.name && rank === getRank(job)
-  );
-}
+const matchesPosition = (batch: Batch | undefined, job: JobRow): batch is Batch =>
+  batch?.at === job.at &&
+  batch.state === job.state &&
+  batch.name === job.name &&
+  batch.priority === getQueuePriority(job);
 
 const createType = (): TypeRow => ({
   counts: jobStates.map(() => 0),
@@ -358,5 +388,5 @@ const createType = (): TypeRow => ({
   isPaused: false,
   starts: [],
   retainedBytes: 0,
-  totals: [0, 0, 0],
+  totals: { ended: 0, failed: 0, durationMs: 0 },
 });

@@ -97,9 +97,9 @@ export class JobScheduler {
     const isClaimable = countClaimable(type, this.#host.policies.get(name), now) > 0;
     if (isClaimable !== type.isClaimable || type.retainedBytes > maxRetainedBytes) return now;
     const findFirst = (state: JobRow["state"]): number =>
-      getCount(type, state) === 0 ? Infinity : reader.findFirstTime(name, state);
+      getCount(type, state) === 0 ? Infinity : (reader.findFirst(name, state)?.at ?? Infinity);
     const isLimited = rateLimit !== undefined && !isClaimable && getCount(type, "waiting") > 0;
-    const windowEnds = isLimited ? type.starts.map(([at]) => at + rateLimit.durationMs) : [];
+    const windowEnds = isLimited ? type.starts.map(({ at }) => at + rateLimit.durationMs) : [];
     return Math.min(
       findFirst("delayed"),
       Math.max(findFirst("active"), this.#steadySince + leaseMs),

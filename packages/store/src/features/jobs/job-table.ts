@@ -44,7 +44,6 @@ import {
   maxBatchJobs,
   type NewJob,
   type Policies,
-  type QueueKey,
 } from "./job-rows.js";
 import { createId, getCreationTime, inputsTable, timerPrefix } from "./tasks.js";
 
@@ -97,7 +96,7 @@ export function validateJobInput(jobs: JobHost["jobs"], name: string, input: unk
 export class Enqueuer {
   readonly #tx: Transaction;
   readonly #host: JobHost;
-  #pending: [id: string, job: NewJob, group: string | undefined][] = [];
+  #pending: { id: string; job: NewJob; group: string | undefined }[] = [];
   #hasEnded = false;
 
   private constructor(tx: Transaction, host: JobHost) {
@@ -135,7 +134,7 @@ export class Enqueuer {
     const job: NewJob = { name, at: tx.now + Math.ceil(delayMs), attempts: 0 };
     if (priority) job.priority = priority;
     if (key !== undefined) job.key = key;
-    this.#pending.push([id, job, group]);
+    this.#pending.push({ id, job, group });
     return id;
   }
 
@@ -146,7 +145,7 @@ export class Enqueuer {
   flush(): void {
     if (this.#pending.length === 0) return;
     JobWriter.run(this.#tx, this.#host.policies, (writer) => {
-      for (const [id, job, group] of this.#pending) writer.add(id, job, group);
+      for (const { id, job, group } of this.#pending) writer.add(id, job, group);
     });
     this.#pending = [];
   }
@@ -219,13 +218,14 @@ export class JobCommands extends JobQueries implements JobTable {
   retry(id: string): boolean {
     return this.#change("retry", id, (writer, job) => {
       if (job.state !== "failed") return false;
-      const { name, priority, key, group } = job;
+      const { name, priority, key } = job;
+      const [group] = job.group ?? [];
       const { tx } = writer;
       writer.remove(id, job, true);
       const kept = { ...(priority && { priority }), ...(key && { key }) };
       if (name.startsWith(timerPrefix))
         this.host.retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
-      else writer.add(id, { name, at: tx.now, attempts: 0, ...kept }, group?.[0]);
+      else writer.add(id, { name, at: tx.now, attempts: 0, ...kept }, group);
       return true;
     });
   }
@@ -267,21 +267,18 @@ export function readStatus(view: ReadTransaction, defined: Iterable<string>): Jo
   return [...new Set([...defined, ...reader.listTypes()])].sort().map((name) => {
     const type = reader.getType(name);
     const counts = Object.fromEntries(jobStates.map((state) => [state, getCount(type, state)]));
-    const [ended, failed, durationMs] = type.totals;
-    const prefix: [string, number] = [name, jobStates.indexOf("waiting")];
     let oldest = view.now;
     // The first job of each priority is its oldest.
-    for (let priority: number | undefined = -Infinity; priority !== undefined; ) {
-      const keys: QueueKey[] = reader.queues.keys({ prefix, gt: [...prefix, priority], limit: 1 });
-      oldest = Math.min(oldest, keys[0]?.[3] ?? Infinity);
-      priority = keys[0]?.[2];
+    for (let first = reader.findFirst(name, "waiting"); first !== undefined; ) {
+      oldest = Math.min(oldest, first.at);
+      first = reader.findFirst(name, "waiting", first.priority);
     }
     return {
       name,
       isPaused: type.isPaused,
       counts: counts as JobTypeStatus["counts"],
       oldestWaitingMs: view.now - oldest,
-      attempts: { ended, failed, durationMs },
+      attempts: type.totals,
     };
   });
 }
@@ -310,15 +307,16 @@ function* scanQueue(
 }
 
 function describeJob(reader: JobReader, id: string, row: JobRow): { job: Job; bytes: number } {
-  const { name, state, attempts, priority = 0, group, key, at, startedAt, error } = row;
+  const { name, state, attempts, priority = 0, key, at, startedAt, error } = row;
   const { progress, result } = row;
+  const [group] = row.group ?? [];
   const input = reader.getInput(id);
   const offsetMs = reader.view.timeOffsetMs;
   const job = {
     ...{ id, name, state, attempts, priority },
     input: input && decodeValue(input),
     enqueuedAt: getCreationTime(id) - offsetMs,
-    ...(group && { group: group[0] }),
+    ...(group && { group }),
     ...(key !== undefined && { key }),
     ...(state === "delayed" && { dueAt: at - offsetMs }),
     ...(startedAt !== undefined && { startedAt: startedAt - offsetMs }),

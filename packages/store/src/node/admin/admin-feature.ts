@@ -23,9 +23,9 @@ export function createAdminFeature({ definition, executor }: StoreParts): Featur
         commands: Object.keys(commands).sort(),
         queries: Object.keys(queries).sort(),
       }),
-      "$data.measure": (view, call: [string, string?, string?]) =>
-        read(view).measure(call[0], call[1], call[2]),
-      "$data.get": (view, call: [string, Key]) => read(view).get(call[0], call[1]),
+      "$data.measure": (view, [table, index, start]: [string, string?, string?]) =>
+        read(view).measure(table, index, start),
+      "$data.get": (view, [table, key]: [string, Key]) => read(view).get(table, key),
       "$data.scan": (view, selection: RowSelection) => read(view).scan(selection),
       "$data.check": (view, edits: RowEdit[]) =>
         checkEdits(view, tables, edits, executor.maxEntryBytes),

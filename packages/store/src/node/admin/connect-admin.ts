@@ -42,10 +42,14 @@ export function connectAdmin(
       const size = { rows: 0, bytes: 0 };
       let next: string | undefined;
       do {
-        const step = (await query("$data.measure", [table, index, next], limits)) as SizeStep;
-        size.rows += step[0];
-        size.bytes += step[1];
-        next = step[2];
+        const [rows, bytes, end] = (await query(
+          "$data.measure",
+          [table, index, next],
+          limits,
+        )) as SizeStep;
+        size.rows += rows;
+        size.bytes += bytes;
+        next = end;
       } while (next !== undefined);
       return size;
     },
