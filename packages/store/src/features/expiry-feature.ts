@@ -16,7 +16,7 @@ const requestSweepIntervalMs = 10_000;
 /** Lets many expired rows share a log entry. Watches report the deletions up to this much later. */
 const minSleepMs = 100;
 const maxRowsPerSweep = 512;
-/** More than the writes that delete the longest idempotency key and a record. */
+/** An upper bound of the entry bytes that delete one idempotency key and one batch record. */
 const maxDeletionBytes = 4_096;
 
 const findRequestExpiry = (view: ReadTransaction): number =>

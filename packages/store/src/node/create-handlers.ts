@@ -7,7 +7,7 @@ import { cancelTimer } from "../features/timers/queue.js";
 import { retryTimer, scheduleTimer } from "../features/timers/schedule.js";
 import type { ReleaseGate } from "../schema/release-gate.js";
 
-/** Keeps the transactions of workers short. */
+/** How much one call of a worker may write, which keeps its transaction short. */
 const maxJobCallBytes = 128 * 1024;
 
 /** Binds a definition's handlers to contexts with randomness, timers and jobs. */

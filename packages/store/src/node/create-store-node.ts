@@ -160,7 +160,7 @@ function createParts(
     stateMachine: wrapStateMachine?.(machine) ?? machine,
     services: addServices(router, dependencies.services),
     serviceOperations: new Map([...(dependencies.serviceOperations ?? []), ...serviceOperations]),
-    // A raw entry would bypass the handlers.
+    // Reject entries that clients propose directly, because they would bypass the handlers.
     remoteProposals: false,
     beforeClose: callbacks.beforeClose,
     replicatedTime: {
@@ -212,7 +212,7 @@ function createParts(
 /** Raft's default of 4 MiB can hold 60,000 small rows, which would block a node for seconds. */
 function withSmallApplyBatches(options: NodeOptions): NodeOptions {
   const { tuning = {} } = options;
-  // Core reports an invalid value.
+  // Pass an invalid value on unchanged, so that core's validation reports it.
   if (!anObject.accepts(tuning)) return options;
   return { ...options, tuning: { maxApplyBytes: 128 * 1024, ...tuning } };
 }

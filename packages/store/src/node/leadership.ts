@@ -134,8 +134,9 @@ export class Leadership {
 }
 
 /**
- * A handler that throws is rolled back and logged. It must not keep the cluster from working.
- * @param interruptions - The result of `beginAttempt`, which has been committed.
+ * Runs the `onElected` handlers. One that throws is rolled back and logged, so that it cannot keep
+ * the cluster from serving.
+ * @param interruptions - How many earlier leaders stopped while running them, from `beginAttempt`.
  */
 function runOnElected(tx: Transaction, parts: StoreParts, interruptions: number): void {
   const { definition, handlers, logger } = parts;

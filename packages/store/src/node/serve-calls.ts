@@ -30,7 +30,10 @@ interface Services {
   readonly metrics: StoreMetrics;
 }
 
-/** Returns the runner for one suspect batch, whose queries share the time limit. */
+/**
+ * Guards the queries of a batch that may have crashed or blocked another node. They share one time
+ * limit.
+ */
 function guardQueries(run: RunQuery, { handlers, clock }: StoreParts): RunQuery {
   const deadline = clock.now() + maxGuardedMs;
   return (query, input) => {
@@ -51,7 +54,8 @@ function refuseBatch(
   const isCurrent = leadership.isExecuting && release.version === releaseGate.release.version;
   const obsolete = isCurrent ? null : releaseGate.findObsoleteError(release);
   if (obsolete !== null) {
-    // Recording the refusal also settles earlier attempts, so the caller's outcome is `failed`.
+    // Record the refusal as the batch's result. A delayed earlier attempt then cannot run, so the
+    // caller's outcome is `failed` instead of `unknown`.
     const refuse = (): never => {
       throw obsolete;
     };
@@ -59,7 +63,7 @@ function refuseBatch(
   }
   const newer = leadership.isExecuting ? releaseGate.findNewerError(release) : null;
   if (newer === null) return null;
-  // An earlier attempt may have run on newer code.
+  // Return the recorded response if an earlier attempt already ran on a leader with newer code.
   const response = reads.read((view) => findResponse(view, batch));
   return response === undefined ? Promise.reject(newer) : Promise.resolve(response);
 }

@@ -6,7 +6,7 @@ import type { Caller } from "../remote/client/caller.js";
 import type { StoreParts } from "../schema/store-parts.js";
 import type { Leadership } from "./leadership.js";
 
-/** The default of core. */
+/** Equals the default of core's option `closeTimeoutMs`. */
 export const defaultCloseTimeoutMs = 8_000;
 
 interface Parts extends StoreParts {
@@ -34,7 +34,10 @@ export class Shutdown {
     return this.#closing;
   }
 
-  /** Core's `beforeClose`. The node's own calls need it to execute or forward until they finish. */
+  /**
+   * Waits for the node's own pending calls. It runs as core's `beforeClose`, while the node can
+   * still execute or forward them.
+   */
   async drain(signal: AbortSignal): Promise<void> {
     onAbort(signal, () => this.#stopCalls());
     this.#isDraining = true;
@@ -52,7 +55,7 @@ export class Shutdown {
 
   async #close(): Promise<void> {
     const { cluster, executor, feed, clock, jobs } = this.#parts;
-    // Core allows `drain` at most an election timeout, so running jobs finish before it starts.
+    // Wait for running jobs here, because core limits `drain` to an election timeout.
     const jobsClosed = jobs.close();
     if (jobs.isBusy) await jobsClosed;
     const deadline = clock.now() + this.#timeoutMs;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { describeStack } from "../../src/features/jobs/tasks.js";
+import { describeStack } from "../../src/features/jobs/shared.js";
 import { defineStore, type StoreNodeOptions } from "../../src/index.js";
 
 function explode(): never {

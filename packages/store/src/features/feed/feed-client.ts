@@ -45,7 +45,7 @@ interface OpenWatch {
   wake: (() => void) | undefined;
 }
 
-/** A node sends a message or an error sooner than this. */
+/** A session fails after this long without a message. A working node always sends one sooner. */
 const maxSilenceMs = heartbeatMs + catchUpTimeoutMs + 1_000;
 const retryDelayMs = 100;
 /** The pages that a watch receives ahead of its consumer. */
@@ -103,7 +103,7 @@ export class FeedClient {
           pages.shift();
           this.#commands?.push({ type: "credit", id });
         } else if (failure !== null) throw failure.error;
-        else if (reportsProgress && isWhole(after) && after.revision > reported) {
+        else if (reportsProgress && isEndOfRevision(after) && after.revision > reported) {
           reported = after.revision;
           yield reported;
         } else await waitForMessage(watch);
@@ -261,7 +261,7 @@ export class FeedClient {
   }
 }
 
-const isWhole = (position: Position | undefined): position is Position =>
+const isEndOfRevision = (position: Position | undefined): position is Position =>
   position !== undefined && position.rowKey === undefined;
 
 const toOpenCommand = ({ id, request, after, pages }: OpenWatch): FeedCommand =>

@@ -7,14 +7,14 @@ import { FeedSession } from "./feed-session.js";
 import { recordChanges, setHistoryLimit } from "./history.js";
 import { LiveQueryRunner } from "./live-queries.js";
 import type { OpenSession } from "./messages.js";
-import { isOtherCluster, recoveryKey, skipLostRevisions } from "./recovery.js";
+import { hasClusterIdChanged, recoveryKey, skipLostRevisions } from "./recovery.js";
 
 const maxLiveBytes = 512 * 1024 * 1024;
 
 /** Serves the watches and live queries of a node and of its clients. */
 export interface FeedFeature extends Feature {
   readonly open: OpenSession;
-  /** These run the node's own. */
+  /** The clients for the node's own `watch` and `live` calls. */
   readonly watches: FeedClient;
   readonly live: FeedClient;
   close(): void;
@@ -52,7 +52,7 @@ export function createFeedFeature(parts: StoreParts, timeoutMs: number): FeedFea
     live,
     async recover() {
       // Commands wait for this commit, so an ordinary change of leader skips it.
-      if (reads.read((view) => isOtherCluster(view, cluster)))
+      if (reads.read((view) => hasClusterIdChanged(view, cluster)))
         await executor.submit((tx) => skipLostRevisions(tx, cluster));
     },
     prepare: (tx) => setHistoryLimit(tx, definition.maxHistoryBytes),

@@ -32,7 +32,7 @@ interface ServedWatch {
   error?: unknown;
 }
 
-/** Reading the history for many watches must not block the event loop. */
+/** A session yields to the event loop after reading for this long. */
 const maxTurnMs = 5;
 
 /** Serves the watches or the live queries of one node or client. */
@@ -136,7 +136,7 @@ export class FeedSession {
       ? this.#subscribe(watch, request, wake)
       : this.#watch(watch, request, wake);
     opened.then(wake, (error: unknown) => {
-      if (!concernsOnly(watch, error)) return this.#fail(error);
+      if (!endsOnlyWatch(watch, error)) return this.#fail(error);
       watch.error = error;
       wake();
     });
@@ -197,7 +197,7 @@ export class FeedSession {
       this.#schedule(watch);
       return message;
     } catch (error) {
-      if (!concernsOnly(watch, error)) throw error;
+      if (!endsOnlyWatch(watch, error)) throw error;
       this.#close(watch);
       return { type: "error", id, error };
     }
@@ -211,8 +211,8 @@ export class FeedSession {
   }
 }
 
-/** Any other error ends the session, and a client then tries another node. */
-const concernsOnly = ({ isLive }: ServedWatch, error: unknown): boolean =>
+/** Whether an error ends only its watch. Others end the session, so a client tries another node. */
+const endsOnlyWatch = ({ isLive }: ServedWatch, error: unknown): boolean =>
   isLive
     ? !["OCTOPII_UNAVAILABLE", "OCTOPII_CLOSED"].includes(String(getErrorCode(error))) ||
       isStoreRejection(error)

@@ -32,9 +32,10 @@ export interface Subscription {
 const maxSessionBytes = 16 * 1024 * 1024;
 
 /**
- * Serves watches from this node's history. A watch that has read all of it is synced, as in etcd:
- * it gets its changes from each applied entry through an index, so that other keys neither wake it
- * nor evict its position. It returns to the history if it buffers more than a page.
+ * Serves watches from this node's history. A watch that has read all of it is "synced", as in etcd:
+ * applied entries then push their changes to it through an index of key ranges. Writes to other
+ * keys neither wake a synced watch nor push its position out of the history. A watch that buffers
+ * more than a page becomes unsynced, and reads the history again.
  */
 export class Feed {
   readonly #parts: StoreParts;
@@ -67,7 +68,7 @@ export class Feed {
     this.#revision = this.#parts.machine.head.revision;
   }
 
-  /** Returns every watch to the history, because the rows have changed without {@link notify}. */
+  /** Unsyncs every watch, because the rows have changed without {@link notify}. */
   reset(): void {
     for (const subscription of this.#synced.keys())
       this.#unsync(subscription, this.#getPosition(subscription));
@@ -88,23 +89,23 @@ export class Feed {
     const { machine, releaseGate } = this.#parts;
     const { head, rows } = machine;
     const { revision } = head;
-    // A restore replaces the rows some time before it ends.
+    // A snapshot restore changes the head before it calls `reset`, so detect it here too.
     if (revision !== this.#revision) this.reset();
     const { request, changes, position } = subscription;
     if (changes.length > 0 || this.#synced.has(subscription)) {
       this.#clearBuffer(subscription);
       return { ...this.#getPosition(subscription), changes };
     }
-    // A migration step returns every watch to the history, so none passes it without this check.
+    // A migration step unsyncs every watch, so each one reaches this check after a migration.
     releaseGate.checkWatch(request.release ?? {}, request.table, position.revision);
-    // A node that rebuilds its state passes through old revisions.
+    // A node that is replaying its log may be behind the watch. Keep the position until then.
     const page =
       revision < position.revision
         ? { ...position, changes: [] }
         : readChanges(rows, request, position, head);
     subscription.position = { revision: page.revision, rowKey: page.rowKey };
     if (revision < page.revision || (revision === page.revision && page.rowKey === undefined)) {
-      // The code units of a row key are below 0x100.
+      // The code units of a row key are below 0x100, so this range covers the whole prefix.
       const { prefix } = request;
       this.#synced.set(subscription, this.#index.add(prefix, `${prefix}\u0100`, subscription));
     }
@@ -153,7 +154,7 @@ export class Feed {
    * @throws {StoreError} `UNAVAILABLE` without a quorum.
    */
   catchUp(): Promise<void> {
-    // A running confirmation may have started before such an entry was committed.
+    // Wait for a new confirmation: a running one may have started before the latest commit.
     this.#nextConfirmation ??= (this.#confirming ?? Promise.resolve())
       .finally(() => {
         this.#nextConfirmation = null;
@@ -167,7 +168,7 @@ export class Feed {
       let change: RawChange | undefined;
       for (const subscription of this.#index.find(rowKey)) {
         if (!isAfter(revision, rowKey, subscription.position)) continue;
-        // The value is a view of the log entry.
+        // Copy the value, because a view would keep the whole log entry in memory.
         change ??= [revision, rowKey, value === undefined ? null : new Uint8Array(value)];
         this.#buffer(subscription, change);
       }

@@ -40,7 +40,10 @@ export interface Commit {
 
 /** Approximates a row's key and index entry, which also bounds the number of rows. */
 const rowOverheadBytes = 64;
-/** An entry that is this full of one table's changes is itself the row, without a new encoding. */
+/**
+ * If one table's changes make up this share of an entry, the entry's bytes are stored as the
+ * history row, which saves encoding them again.
+ */
 const minEntryShare = 7 / 8;
 /** A page ends after this much history, so that a reader does not block the event loop. */
 const maxScanBytes = 128 * 1024;

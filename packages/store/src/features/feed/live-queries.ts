@@ -58,7 +58,10 @@ interface Run extends RawResult {
 const maxBusyMs = 5;
 /** How often results that depend on the time are checked. */
 const tickMs = 1_000;
-/** Long enough for a new release to take the leadership and declare its indexes. */
+/**
+ * How long a live query waits for a missing index. A new release needs this time to take the
+ * leadership and declare its indexes.
+ */
 const maxMissingMs = 10_000;
 /** Roughly the memory of the objects for one subscription or one range. */
 const overheadBytes = 256;
@@ -129,7 +132,7 @@ export class LiveQueryRunner {
     this.#stale.delete(query);
     this.#deadlines.delete(query);
     this.#updateTicker();
-    // A lost client ends thousands at once, so their ranges are removed in turns.
+    // Remove the ranges in later turns, because a disconnect can end thousands of queries at once.
     this.#ended.push(query);
     this.#schedule();
   }
@@ -170,14 +173,20 @@ export class LiveQueryRunner {
         for (const [query, rangeId] of this.#index.find(key)) this.#onWrite(query, rangeId);
   }
 
-  /** Drops a range until its query runs, so that applying does not cost writes times queries. */
+  /**
+   * Marks a query stale. If it already is, removes the written range from the index until the query
+   * reruns, so that further writes to the range cost nothing.
+   */
   #onWrite(query: SharedQuery, rangeId: string): void {
     if (!this.#stale.has(query)) return this.#markStale(query);
     query.ranges.get(rangeId)?.();
     query.ranges.delete(rangeId);
   }
 
-  /** Sends every result again, so that each caller is checked. Callers drop equal results. */
+  /**
+   * Reruns every query and resends its result, so that each caller's release is checked again.
+   * Callers drop unchanged results.
+   */
   #onGlobalChange(): void {
     for (const query of this.#queries.values()) {
       for (const subscription of query.subscriptions) subscription.state = "new";
@@ -205,7 +214,7 @@ export class LiveQueryRunner {
       this.#track(this.#ended.pop() as SharedQuery, [], Infinity);
     if (this.#stale.size > 0) this.#runStale(isOver);
     const now = clock.now();
-    // Short turns add up, because every write can cause one.
+    // Carry the owed rest over to the next turn, because every write can cause a short turn.
     this.#restedAt = Math.max(this.#restedAt, startedAt) + 2 * (now - startedAt);
     const restMs = this.#restedAt - now;
     this.#isScheduled = restMs >= maxBusyMs || this.#stale.size + this.#ended.length > 0;
@@ -213,7 +222,8 @@ export class LiveQueryRunner {
   }
 
   #runStale(isOver: () => boolean): void {
-    // These need no guard, whose time limit a pause of the process can exceed too.
+    // Run built-in queries without the guard. They cannot loop, and a pause of the process could
+    // exceed the guard's time limit and fail them.
     for (const query of this.#stale) {
       if (!isBuiltIn(query)) break;
       this.#finish(query, this.#execute(query));
@@ -255,7 +265,7 @@ export class LiveQueryRunner {
     } catch (error) {
       const isMissing =
         isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "missing";
-      // A change of the catalog ends the wait for a build.
+      // Wait for the build. Its end changes the catalog, which reruns every query.
       if (isIndexBuilding(error)) return this.#track(query, [], Infinity);
       if (isMissing) {
         const now = this.#dependencies.clock.now();
@@ -310,7 +320,7 @@ export class LiveQueryRunner {
   #track(query: SharedQuery, ranges: readonly [string, string][], deadline: number): void {
     const tracked = new Map<string, () => void>();
     for (const [from, to] of ranges) {
-      // The code units of a row key are below 0x100.
+      // The code units of a row key are below 0x100, so the separator is unambiguous.
       const id = `${from}\u0100${to}`;
       if (!tracked.has(id))
         tracked.set(id, query.ranges.get(id) ?? this.#index.add(from, to, [query, id]));
@@ -329,7 +339,10 @@ export class LiveQueryRunner {
     } else this.#ticker ??= this.#dependencies.scheduler.setTimer(tickMs, () => this.#tick());
   }
 
-  /** The deletion of an expired row usually comes first, but the leader may have a backlog. */
+  /**
+   * Reruns the queries whose result has expired. Deleting an expired row usually causes the rerun
+   * sooner, but the leader may be behind with its deletions.
+   */
   #tick(): void {
     const now = this.#dependencies.reads.readIfIntact((view) => view.now) ?? Infinity;
     for (const [query, deadline] of this.#deadlines) if (deadline <= now) this.#markStale(query);
@@ -338,7 +351,7 @@ export class LiveQueryRunner {
   }
 }
 
-// Inputs and ranges are also kept as IDs.
+// The lengths count twice, because each input and range is also copied into an ID.
 const measureRequest = ({ name, input }: LiveRequest): number =>
   overheadBytes + 2 * (name.length + input.length);
 const measureRange = ([from, to]: [string, string]): number =>

@@ -21,7 +21,7 @@ export interface LiveRequest extends Pick<FeedRequest, "release"> {
   readonly name: string;
   /** CBOR. */
   readonly input: Uint8Array;
-  /** No result may be older. */
+  /** The revision of the caller's last result. The node sends no older one. */
   readonly after?: Position | undefined;
 }
 

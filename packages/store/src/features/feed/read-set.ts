@@ -4,7 +4,10 @@ import type { EngineReader } from "../../data/engine/engine.js";
 
 type Range = [from: string, to: string];
 
-/** Beyond this, one range covers all reads of a table. That costs reruns, but bounds the memory. */
+/**
+ * With more ranges than this, those of each table are merged into one. That causes needless reruns,
+ * but bounds the memory.
+ */
 const maxRanges = 256;
 
 /** Passes reads on, and records the keys whose change could alter their results. */

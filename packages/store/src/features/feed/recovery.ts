@@ -5,14 +5,19 @@ import type { EngineReader } from "../../data/engine/engine.js";
 import { StoreError } from "../../definition/errors.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
 
-/** More than a store can commit. Revisions remain safe integers until the year 2255. */
+/**
+ * Converts a time to a revision that no store can have reached by then. Revisions remain safe
+ * integers until the year 2255.
+ */
 const revisionsPerMs = 1_000;
-/** More revisions than a survivor can plausibly have missed. It covers a clock that is behind. */
+/**
+ * The minimum skip, in case the clock is behind. It exceeds any plausible number of lost writes.
+ */
 const minSkippedRevisions = 2 ** 32;
 export const recoveryKey: string = encodeKey("$settings", "recoveryRevision");
 
 /** Whether {@link skipLostRevisions} has yet to commit in this cluster. */
-export const isOtherCluster = (
+export const hasClusterIdChanged = (
   view: ReadTransaction,
   node: Pick<EmbeddedNode, "clusterId">,
 ): boolean => view.table<number>("$settings").get("clusterId") !== node.clusterId;
@@ -43,7 +48,8 @@ export function skipLostRevisions(
 export function checkNotLost(engine: EngineReader, table: string, revision: number): void {
   const oldestRevision = readValue<number>(engine, recoveryKey);
   if (oldestRevision === undefined) return;
-  // Even the survivor's last revision is unsafe: its log may end with entries that never committed.
+  // Reject every revision from before the recovery, even the last: the recovered log may end with
+  // entries that never committed.
   if (revision >= oldestRevision) return;
   const message = `Revision ${revision} precedes a forced recovery or the restore of a backup, which may have discarded changes. Read the table again and watch from the revision of that read.`;
   const details = { table, oldestRevision };

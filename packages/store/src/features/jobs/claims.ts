@@ -16,26 +16,29 @@ import {
   getBackoffMs,
   getCreationTime,
   otherReleaseDelayMs,
-} from "./tasks.js";
+} from "./shared.js";
 
-// The life of an attempt on the leader. A claim counts the attempt before it starts, so a job that
-// ends its process cannot repeat without bound.
+// How the leader starts, renews and ends the attempts of jobs. A claim counts the attempt before it
+// starts, so a job that crashes its worker is not retried forever.
 
-/** Keeps a claim's response, which is recorded in the log, in proportion to its writes. */
+/** A claim's response is stored in the log, so a worker reads a larger input with a query. */
 const maxInlineInputBytes = 512;
-/** A crash also interrupts the jobs beside its cause, so fewer in a row make no dead letter. */
+/** A crash interrupts every job on a worker. Require three in a row before blaming one job. */
 const maxInterruptions = 3;
 const isolationDelayMs = 1_000;
 const minPostponeMs = 10_000;
 const maxPostponeMs = 600_000;
-/** The claims of each such part of a rate limit's period are recorded as one, at its last time. */
+/**
+ * Bounds the stored history of a rate limit. Its period is divided into this many slices, and the
+ * claims in a slice are merged into one record with the time of the latest.
+ */
 const slicesPerPeriod = 16;
 
-/** A deploy may have removed the type of a job that is still active or retained. */
+/** Falls back to the defaults, because a deploy may have removed the type of a stored job. */
 export const findPolicy = ({ policies }: JobHost, name: string): JobPolicy =>
   policies.get(name) ?? defaultPolicy;
 
-/** Returns a function that tells whether the writes from now on have reached a call's limit. */
+/** Returns a function that is true once `maxCallBytes` more bytes have been written. */
 export function createBudget(writer: JobWriter, { maxCallBytes }: JobHost): () => boolean {
   const end = writer.bytes + maxCallBytes;
   return () => writer.bytes >= end;
@@ -58,7 +61,7 @@ export function claimJobs(
   for (const id of writer.listFirst(name, "waiting", Math.min(count, countLeft()))) {
     if (isFull()) break;
     const job = writer.get(id) as JobRow;
-    if (isLastChance(job, policy, 1) && !isolate(writer, id)) {
+    if (isLastChance(job, policy, 1) && !tryIsolate(writer, id)) {
       writer.requeue(id, job, now + isolationDelayMs);
       continue;
     }
@@ -70,7 +73,7 @@ export function claimJobs(
   }
   if (jobs.length > 0) recordStarts(writer.editType(name), policy, now, jobs.length);
   const hasMore = countLeft() > 0;
-  // Workers wait for a change of the type, so it must show what this claim has found.
+  // Idle workers watch `isClaimable`. If it is stale, editing the type recomputes it.
   if (writer.getType(name).isClaimable !== hasMore) writer.editType(name);
   return { name, token, leaseMs, timeoutMs, jobs, hasMore };
 }
@@ -79,8 +82,11 @@ export function claimJobs(
 const isLastChance = (job: JobRow, { maxAttempts }: JobPolicy, added: number): boolean =>
   (job.interruptions ?? 0) + 1 >= maxInterruptions && job.attempts + added >= maxAttempts;
 
-/** Only one job at a time has its last chance, so that one's crash does not condemn the others. */
-function isolate(writer: JobWriter, id: string): boolean {
+/**
+ * Lets only one job at a time run its last attempt, so that its crash cannot turn other jobs into
+ * dead letters. Returns false if another such job is active.
+ */
+function tryIsolate(writer: JobWriter, id: string): boolean {
   const settings = writer.tx.table<string>("$settings");
   const current = settings.get("isolatedJob");
   if (current !== undefined && writer.get(current)?.state === "active") return false;
@@ -126,7 +132,10 @@ export function endAttempt(writer: JobWriter, host: JobHost, report: Report): Jo
   if (progress !== undefined) job.progress = progress;
   if (job.isCancelled) writer.finish(id, job, "cancelled");
   else if (outcome === "postponed") postpone(writer, job, report);
-  else if (outcome === "released" || (outcome === "invalid" && isOtherRelease(writer, host, id))) {
+  else if (
+    outcome === "released" ||
+    (outcome === "invalid" && mayFitOtherRelease(writer, host, id))
+  ) {
     job.attempts--;
     if (outcome === "released") putBack(writer, id, job);
     else writer.requeue(id, job, now + otherReleaseDelayMs);
@@ -161,7 +170,10 @@ function fail(writer: JobWriter, host: JobHost, job: JobRow, report: Report): vo
   writer.requeue(report.id, job, writer.tx.now + Math.ceil(delayMs));
 }
 
-/** Each run repeats the handler's requests, so the delay grows with the job's age. */
+/**
+ * Requeues a job that lacked space or an index, without counting the attempt. Each run repeats the
+ * handler's side effects, so the delay grows with the job's age.
+ */
 function postpone(writer: JobWriter, job: JobRow, { id, error }: Report): void {
   const { now } = writer.tx;
   const delayMs = Math.min(Math.max(now - getCreationTime(id), minPostponeMs), maxPostponeMs);
@@ -171,7 +183,7 @@ function postpone(writer: JobWriter, job: JobRow, { id, error }: Report): void {
 }
 
 /** Whether an input that a worker's schema rejected may be valid for another release. */
-function isOtherRelease(writer: JobWriter, host: JobHost, id: string): boolean {
+function mayFitOtherRelease(writer: JobWriter, host: JobHost, id: string): boolean {
   try {
     const input = decodeValue(writer.getInput(id) as Uint8Array);
     validateJobInput(host.jobs, (writer.get(id) as JobRow).name, input);
@@ -187,7 +199,7 @@ const leaseExpired: JobFailure = {
     "The worker stopped renewing the lease. It crashed, lost its connection, or blocked its event loop for longer than leaseMs.",
 };
 
-/** Ends an attempt whose worker is silent. Returns the job. */
+/** Ends an attempt whose worker stopped renewing its lease. Returns the job. */
 export function expireLease(writer: JobWriter, host: JobHost, id: string): JobRow {
   const job = writer.get(id) as JobRow;
   const policy = findPolicy(host, job.name);

@@ -17,7 +17,7 @@ import {
   type Report,
   toCompleted,
 } from "./protocol.js";
-import { describeFailure, describeStack } from "./tasks.js";
+import { describeFailure, describeStack } from "./shared.js";
 
 type Call = (name: string, input: unknown, options?: CommandOptions) => Promise<unknown>;
 
@@ -96,7 +96,7 @@ export class JobAttempt {
       const value = await runDetached(handler, input as never, this.#createContext() as never);
       this.#end(toCompleted(value));
     } catch (error) {
-      // An input that can never be read must not be claimed again without bound.
+      // Count an input that is too large to read as a failure, or the job would be claimed forever.
       if (outcome === "released" && isStoreError(error, "OCTOPII_TOO_LARGE")) outcome = "failed";
       if (isStoreError(error, "OCTOPII_NO_SPACE") || isIndexBuilding(error)) outcome = "postponed";
       this.#fail(outcome, error);
@@ -112,7 +112,7 @@ export class JobAttempt {
 
   /** Handles a refused renewal. The attempt keeps its slot until its handler has stopped. */
   revoke(isCancelled: boolean): void {
-    // A renewal that overtakes the response to `complete` finds the job completed.
+    // Ignore the refusal after `complete`, which itself ends the lease.
     if (this.#completions > 0 || this.ending !== null) return;
     this.#controller.abort(createLeaseLostError(this.id, isCancelled));
   }

@@ -89,7 +89,10 @@ function sync(tx: Transaction, host: JobHost, request: SyncRequest): SyncRespons
   });
 }
 
-/** The job ends first, so that the command can enqueue another with its key or in its group. */
+/**
+ * Completes a job and runs a command in one transaction. The job ends first, so that the command
+ * can enqueue another job with the same key or group.
+ */
 function complete(
   tx: Transaction,
   host: JobHost,

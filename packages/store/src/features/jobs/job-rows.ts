@@ -4,7 +4,7 @@ import type { JobPolicy } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import type { ReadonlyTable } from "../../definition/table.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import { inputsTable } from "./tasks.js";
+import { inputsTable } from "./shared.js";
 
 /** An id to the members of its {@link JobRow}, in the order of {@link jobFields}. */
 const jobsTable = "$jobs";
@@ -82,7 +82,10 @@ export interface TypeRow {
   /** In the order of {@link jobStates}. */
   counts: number[];
   sequence: number;
-  /** Counts the writes of this row, so that a worker can tell two equal states apart. */
+  /**
+   * Counts the writes of this row. A worker's live query then reports new jobs even if
+   * `isClaimable` was already true.
+   */
   version: number;
   /** Whether a claim would return a job. Workers read it instead of applying limits themselves. */
   isClaimable: boolean;
@@ -272,7 +275,7 @@ export class JobWriter extends JobReader {
     let batch = this.#entered;
     if (matchesPosition(batch, job) && batch.ids.length < maxBatchJobs) batch.ids.push(id);
     else {
-      // A job that returns to its place may find the rest of the batch that it once started.
+      // Start a batch. A requeued job may have started one here before, whose row is reused.
       batch = this.#openBatch(job, job.sequence);
       batch.ids.unshift(id);
     }

@@ -15,7 +15,7 @@ import {
 import type { JobHost } from "./job-table.js";
 
 const maxRetainedBytes = 64 * 1024 * 1024;
-/** Collects the deletions of many finished jobs in one entry. */
+/** Finished jobs are deleted this much late, so that many deletions share a log entry. */
 const retentionSlackMs = 1_000;
 const maxJobsPerStep = 256;
 /** The interval of the checks while a job is active. */
@@ -24,8 +24,8 @@ const retryDelayMs = 250;
 const unclaimedWarningMs = 10_000;
 
 /**
- * Does on the leader what time does to jobs: it ends delays, leases, rate limits and retention. It
- * writes only if something is due, and has no timer while nothing can be.
+ * Runs on the leader. Starts delayed jobs, expires leases, reopens rate limits and deletes old
+ * jobs. It writes only if one of these is due.
  */
 export class JobScheduler {
   readonly #parts: StoreParts;
@@ -40,10 +40,11 @@ export class JobScheduler {
   /** The types whose transaction is in flight. */
   readonly #busy = new Set<string>();
   /**
-   * Since when workers have been able to renew their leases. An election, a pause of this process
-   * or a step of the time restarts it, and no lease ends until its whole duration has passed since.
+   * The log time since which this leader could accept lease renewals. An election, a pause of this
+   * process or a clock jump resets it. No lease expires within `leaseMs` of it, so workers do not
+   * lose their jobs to the leader's outage.
    */
-  #steadySince = 0;
+  #availableSince = 0;
   #checkedAt = -Infinity;
 
   constructor(parts: StoreParts, host: JobHost, signal: AbortSignal) {
@@ -74,7 +75,7 @@ export class JobScheduler {
     const now = executor.now();
     for (const key of this.#changed) this.#checks.set(decodeKey(key) as string, 0);
     this.#changed.clear();
-    this.#observe(now);
+    this.#detectPause(now);
     for (const [name, at] of [...this.#checks]) {
       this.#checks.delete(name);
       if (this.#busy.has(name)) continue;
@@ -85,8 +86,8 @@ export class JobScheduler {
     }
   }
 
-  #observe(now: number): void {
-    if (now - this.#checkedAt > 2 * tickMs) this.#steadySince = now;
+  #detectPause(now: number): void {
+    if (now - this.#checkedAt > 2 * tickMs) this.#availableSince = now;
     this.#checkedAt = now;
   }
 
@@ -102,7 +103,7 @@ export class JobScheduler {
     const windowEnds = isLimited ? type.starts.map(({ at }) => at + rateLimit.durationMs) : [];
     return Math.min(
       findFirst("delayed"),
-      Math.max(findFirst("active"), this.#steadySince + leaseMs),
+      Math.max(findFirst("active"), this.#availableSince + leaseMs),
       getCount(type, "active") > 0 ? now + tickMs : Infinity,
       Math.min(findFirst("completed"), findFirst("cancelled")) + retentionMs + retentionSlackMs,
       ...windowEnds.filter((at) => at > now),
@@ -110,7 +111,7 @@ export class JobScheduler {
     );
   }
 
-  /** Returns when to call it again. */
+  /** Warns once if jobs keep waiting without a worker. Returns the log time of the next check. */
   #warnIfUnclaimed(name: string, type: TypeRow, now: number): number {
     const { logger } = this.#parts;
     const waiting = getCount(type, "waiting");
@@ -151,7 +152,7 @@ export class JobScheduler {
   #step(tx: Transaction, name: string): [id: string, job: JobRow][] {
     const { leaseMs, retentionMs } = findPolicy(this.#host, name);
     const { now } = tx;
-    this.#observe(now);
+    this.#detectPause(now);
     return JobWriter.run(tx, this.#host.policies, (writer) => {
       const isFull = createBudget(writer, this.#host);
       const forEach = (state: JobRow["state"], until: number, work: (id: string) => void) => {
@@ -161,7 +162,7 @@ export class JobScheduler {
       const read = (id: string) => writer.get(id) as JobRow;
       const expired: [string, JobRow][] = [];
       const type = writer.editType(name);
-      if (this.#steadySince + leaseMs <= now)
+      if (this.#availableSince + leaseMs <= now)
         forEach("active", now, (id) => expired.push([id, expireLease(writer, this.#host, id)]));
       forEach("delayed", now, (id) => writer.update(id, read(id), { state: "waiting" }));
       const until = type.retainedBytes > maxRetainedBytes ? now : now - retentionMs;

@@ -45,9 +45,9 @@ import {
   type NewJob,
   type Policies,
 } from "./job-rows.js";
-import { createId, getCreationTime, inputsTable, timerPrefix } from "./tasks.js";
+import { createId, getCreationTime, inputsTable, timerPrefix } from "./shared.js";
 
-/** What the jobs of a node's transactions need. */
+/** The job types and settings of a node, for the transactions that read or change jobs. */
 export interface JobHost {
   readonly jobs: ModuleDefinition["jobs"];
   readonly policies: Policies;
@@ -92,7 +92,7 @@ export function validateJobInput(jobs: JobHost["jobs"], name: string, input: unk
   return validate(`Job ${name}`, job.input, input);
 }
 
-/** Implements `CommandContext.enqueue`. It holds jobs back, so that they can share a batch. */
+/** Implements `CommandContext.enqueue`. It buffers jobs, so that they can share a queue row. */
 export class Enqueuer {
   readonly #tx: Transaction;
   readonly #host: JobHost;
@@ -119,7 +119,7 @@ export class Enqueuer {
 
   enqueue(name: string, input: unknown, options: EnqueueOptions = {}): string {
     const tx = this.#tx;
-    // The transaction stays open for the other commands of its batch.
+    // The transaction cannot detect a late call, because it stays open for the next command.
     if (this.#hasEnded) throw createClosedError();
     validateJobInput(this.#host.jobs, name, input);
     const invalid = findOptionsError("enqueue()", options, enqueueRules);
@@ -139,7 +139,7 @@ export class Enqueuer {
   }
 
   /**
-   * Queues the jobs so far. If it throws, they stay held back, so a handler that catches the error
+   * Writes the buffered jobs. If it throws, they stay buffered, so a handler that catches the error
    * cannot commit without them.
    */
   flush(): void {
@@ -163,7 +163,7 @@ export class JobQueries implements ReadonlyJobTable {
     this.#enqueuer = enqueuer;
   }
 
-  /** A command sees the jobs that it has enqueued. */
+  /** Writes the buffered jobs first, so that a command sees the jobs that it has enqueued. */
   protected get view(): ReadTransaction {
     this.#enqueuer?.flush();
     return this.#view;
@@ -197,7 +197,7 @@ export class JobQueries implements ReadonlyJobTable {
   }
 
   status(): JobTypeStatus[] {
-    // The ages change without a write, so a live query must run again.
+    // `oldestWaitingMs` changes without a write, so make a live query rerun periodically.
     this.view.validUntil = 0;
     return readStatus(this.view, this.host.policies.keys());
   }

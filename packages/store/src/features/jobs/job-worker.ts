@@ -28,7 +28,7 @@ import {
   type SyncRequest,
   type SyncResponse,
 } from "./protocol.js";
-import { describeFailure } from "./tasks.js";
+import { describeFailure } from "./shared.js";
 
 /** The node or client through which jobs are used. */
 export interface JobConnection extends Pick<AttemptHost, "command" | "query" | "recordStacks"> {
@@ -43,13 +43,13 @@ interface Slots {
   readonly name: string;
   free: number;
   mayHaveJobs: boolean;
-  /** The last result of the live query. */
+  /** The type's version from the live query `$jobs.claimable`, or 0 if no job can be claimed. */
   version: number;
 }
 
 const defaultConcurrency = 16;
 const maxConcurrency = 10_000;
-/** A worker without a quorum cannot hand its jobs back, and must still close. */
+/** How long `close()` tries to release aborted jobs, which is impossible without a quorum. */
 const maxReleaseMs = 1_000;
 /** How long a closing worker whose jobs have ended retries their reports. Covers an election. */
 const maxReportMs = 5_000;
@@ -79,7 +79,7 @@ export class JobWorker implements Worker {
   /** The attempts whose leases it renews: from their claim until the leader has their report. */
   readonly #attempts = new Set<JobAttempt>();
   readonly #unreported = new Set<JobAttempt>();
-  /** Counts the attempts and the loop of calls. */
+  /** Counts the unreported attempts and a running `#syncAll`. `close()` waits for them. */
   readonly #work = new PendingWork();
   /** Counts the attempts that occupy a slot. */
   readonly #running = new PendingWork();
@@ -90,7 +90,10 @@ export class JobWorker implements Worker {
   #isSyncing = false;
   #maxReports = maxJobsPerCall;
   #renewal: { readonly timer: Timer; readonly at: number } | null = null;
-  /** A live query can work while the calls fail, as they do for older code. */
+  /**
+   * When each loop began to fail. They are tracked separately, because an outdated worker's live
+   * query succeeds while its claims fail.
+   */
   readonly #failingSince = new Map<"follow" | "sync", number>();
 
   /** @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`. */
@@ -224,7 +227,7 @@ export class JobWorker implements Worker {
     const nextTurn = () => new Promise<void>((done) => this.#connection.scheduler.nextTurn(done));
     while (!signal.aborted) {
       const attempts = this.#takeReports();
-      // A report frees a group or a slot of the cluster, which the same call can then claim.
+      // Also claim the reported types: ending a job may unblock its group or a concurrency limit.
       const reported = new Set(attempts.map(({ claim }) => claim.name));
       const types = [...this.#types.values()].filter(
         ({ name, free, mayHaveJobs }) =>
@@ -236,7 +239,7 @@ export class JobWorker implements Worker {
         // Short jobs end in this turn, and their reports then share the next call.
         await nextTurn();
       } catch (error) {
-        if (isStoreError(error, "OCTOPII_TOO_LARGE")) this.#shrink(attempts);
+        if (isStoreError(error, "OCTOPII_TOO_LARGE")) this.#shrinkReports(attempts);
         await this.#backOff("sync", error, attempts.length > 0 ? signal : this.#stopping.signal);
       }
     }
@@ -257,7 +260,7 @@ export class JobWorker implements Worker {
   }
 
   /** Adapts to a small `maxEntryBytes`: with fewer reports, and then without a result or stack. */
-  #shrink(attempts: readonly JobAttempt[]): void {
+  #shrinkReports(attempts: readonly JobAttempt[]): void {
     const [first] = attempts;
     const result = first?.ending?.result;
     if (attempts.length > 1) this.#maxReports = attempts.length >> 1;
@@ -289,7 +292,7 @@ export class JobWorker implements Worker {
     this.#failingSince.delete("sync");
     for (const [index, claim] of response.claims.entries()) {
       const type = types[index] as Slots;
-      // A change during the call may be newer than the response.
+      // If the live query reported a change during the call, `hasMore` may be stale.
       if (type.version === versions[index]) type.mayHaveJobs = claim.hasMore;
       this.#startAll(type, claim, sentAt);
     }
@@ -297,7 +300,8 @@ export class JobWorker implements Worker {
 
   #startAll(type: Slots, claim: Claim, sentAt: number): void {
     if (claim.jobs.length === 0 || this.#stopped.signal.aborted) return;
-    // A response may end before the last type, so the next call starts with another.
+    // Move this type to the end. The leader stops claiming at a size limit, so a fixed order would
+    // starve the last types.
     this.#types.delete(type.name);
     this.#types.set(type.name, type);
     const now = this.#connection.clock.now();
@@ -315,7 +319,10 @@ export class JobWorker implements Worker {
     }
   }
 
-  /** After a slow claim, another worker may have run the job and the later ones of its group. */
+  /**
+   * Renews the lease before running a job whose claim took longer than the lease. Another worker
+   * may already have run the job and the later jobs of its group.
+   */
   async #runIfLeased(attempt: JobAttempt, input: Uint8Array | null): Promise<void> {
     const renewal = this.#connection.command("$jobs.renew", [attempt.lease], { reserved: true });
     const [state] = (await renewal.catch(() => [])) as Renewal[];
@@ -344,7 +351,10 @@ export class JobWorker implements Worker {
     this.#renewal = { at, timer: scheduler.setTimer(delayMs, () => this.#renewDue()) };
   }
 
-  /** It does not wait for earlier renewals, which may be stuck at a leader that is gone. */
+  /**
+   * Renews the leases that are due. Does not wait for earlier renewals, which may be stuck at a
+   * failed leader.
+   */
   #renewDue(): void {
     const now = this.#connection.clock.now();
     const due: JobAttempt[] = [];

@@ -4,7 +4,7 @@ import { StoreError } from "../../definition/errors.js";
 import { yearMs } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import { type CallerRelease, isCallerRelease } from "../../schema/release.js";
-import { describeFailure, maxMessageChars, maxStackBytes } from "./tasks.js";
+import { describeFailure, maxMessageChars, maxStackBytes } from "./shared.js";
 
 // A worker uses built-in commands and queries, so its calls are batched, retried and deduplicated
 // like any other. Results and progress travel as CBOR, so that a bad one fails only its own job.
@@ -26,8 +26,8 @@ export interface Lease {
 /** How an attempt ended. */
 export interface Ending {
   /**
-   * `released` costs no attempt, nor does `postponed`, for which space or an index was missing.
-   * `invalid` means that the worker's schema rejected the input.
+   * `released`: the worker returned the job unfinished. `postponed`: the handler lacked space or an
+   * index. Neither counts as an attempt. `invalid`: the worker's schema rejected the input.
    */
   readonly outcome: "completed" | "failed" | "unrecoverable" | "invalid" | "released" | "postponed";
   readonly result?: Uint8Array | undefined;
@@ -59,7 +59,10 @@ export interface Claim {
 }
 
 export interface SyncResponse {
-  /** For each of the first reports, the job's new state, or null if the lease was lost. */
+  /**
+   * For each report, the job's new state, or null if the lease was lost. It is shorter than
+   * `reports` if the call reached its size limit.
+   */
   readonly states: (JobState | null)[];
   /** Null if the worker's code is older than the leader's. */
   readonly claims: Claim[] | null;
@@ -76,7 +79,7 @@ export interface Completion extends Lease {
 
 export const aRetryDelay: Rule = between(0, yearMs);
 
-/** A value that cannot be decoded would fail every page of `jobs.list` that has its job. */
+/** Accepts only valid CBOR, because `jobs.list` would fail on a job with an undecodable value. */
 function isEncoded(value: unknown, maxBytes: number): boolean {
   if (value === undefined) return true;
   if (!(value instanceof Uint8Array) || value.length > maxBytes) return false;
@@ -95,7 +98,7 @@ function isFailure(value: unknown): boolean {
   return isShort(message) && isShort(code) && Object.keys(rest).length === 0;
 }
 
-/** Bounds the leader's work for one call. */
+/** Returns a rule for an array of limited length, which bounds the leader's work for one call. */
 export const listOf = (item: Rule, maxLength: number = maxJobsPerCall): Rule => {
   const list = arrayOf(item);
   const accepts = (value: unknown) => Object(value).length <= maxLength && list.accepts(value);
@@ -138,7 +141,10 @@ export const aSyncRequest: Rule = rule("a worker's request", (value) => {
   );
 });
 
-/** The work is done even if its result cannot be stored, so that is no reason to repeat it. */
+/**
+ * Encodes a handler's result. If it cannot be stored, the job still completes, with an error in
+ * place of the result, because a retry would repeat finished work.
+ */
 export function toCompleted(value: unknown, maxBytes: number = maxResultBytes): Ending {
   if (value === undefined) return { outcome: "completed" };
   try {

@@ -1,7 +1,7 @@
 import { aString, checkArgument } from "@octopii/common";
 import type { RangeOptions } from "../../definition/table.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import { inputsTable } from "../jobs/tasks.js";
+import { inputsTable } from "../jobs/shared.js";
 
 /** Every timer: its {@link StoredPosition} to its {@link TimerRow}. */
 export const queuesTable = "$tasks";

@@ -5,7 +5,7 @@ import { encodeValue } from "../../data/encoding/values.js";
 import { maxReservedInputBytes, reservedIdSuffix } from "../../data/machine/data-size.js";
 import type { TimerOptions } from "../../definition/timers.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
-import { createId, inputsTable } from "../jobs/tasks.js";
+import { createId, inputsTable } from "../jobs/shared.js";
 import { assignKey, cancelTimer, countTimers, enqueue } from "./queue.js";
 
 const timerRules = {

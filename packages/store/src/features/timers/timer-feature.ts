@@ -45,7 +45,7 @@ type Commands = ModuleDefinition["commands"];
 
 const defaultPageTimers = 100;
 const maxPageBytes = 1024 * 1024;
-/** No counter is stored, because every timer would have to write it. */
+/** The status counts rows up to this limit. A stored counter would cost every timer a write. */
 const maxCountedTimers = 10_000;
 const selectionRules = {
   command: aString,
@@ -173,7 +173,10 @@ function listTimers(view: ReadTransaction, selection: TimerSelection = {}): Time
   return { timers, cursor: undefined };
 }
 
-/** After a reset of the store time, a timer with a date moves only when it is reached. */
+/**
+ * Returns the due time in store time. After the time is set back, a timer with a date is requeued
+ * only once its old position is due, so its date may be later than its position.
+ */
 const getDueTime = (view: ReadTransaction, { dueAt, row }: QueuedTimer): number =>
   Math.max(dueAt - view.timeOffsetMs, row.at ?? -Infinity);
 

@@ -17,7 +17,7 @@ import {
   inputsTable,
   otherReleaseDelayMs,
   timerPrefix,
-} from "../jobs/tasks.js";
+} from "../jobs/shared.js";
 import {
   dequeue,
   findNext,
@@ -33,9 +33,9 @@ import {
 } from "./queue.js";
 
 /**
- * Bound the timers of one command that are firing at once, by number and by the expected time in
- * their handler. All timers share a lane of the executor, which keeps them in order, so another
- * command's timer waits behind that much.
+ * Limit how many timers of one command are submitted at once, by count and by expected handler
+ * time. All timers share one FIFO lane of the executor, so these limits bound how long one
+ * command's timers delay another's.
  */
 const maxFiringTimers = 128;
 const maxFiringMs = 20;
@@ -44,7 +44,7 @@ const initialCostMs = 2.5;
 const resubmitDelayMs = 250;
 /** How long a timer waits if its command lacks space, or needs an index that is being built. */
 const blockedDelayMs = 5_000;
-/** A leader without a quorum cannot end its attempts, and must still close. */
+/** How long `stop()` waits for running attempts, which cannot commit without a quorum. */
 const maxStopMs = 500;
 
 /** A failed attempt, which is logged once it has been committed. */
@@ -57,7 +57,7 @@ interface Failure {
 
 /** What this leader knows about one queue. */
 interface QueueState {
-  /** The ids of the timers that occupy a slot. */
+  /** The IDs of the timers that have been submitted and have not ended. */
   readonly running: Set<string>;
   /** How many of those record their attempt first. */
   claims: number;
@@ -66,12 +66,13 @@ interface QueueState {
 }
 
 /**
- * Fires due timers until `signal` aborts. Each transaction first checks that
- * its timer is still queued, so repeating one is harmless, on this leader or on another.
+ * Fires due timers until `signal` aborts. Each transaction first checks that its timer is still
+ * queued, so repeating one is harmless, on this leader or on another.
  *
- * A timer may end the process, so its attempt is claimed: committed before it starts. It skips
- * that entry unless it has failed or is older than this leader. The claims that a new leader finds
- * were interrupted. It repeats them one at a time, unless {@link isLikelyCrashCause} holds.
+ * A timer's command may crash the process. To detect that, the runner claims an attempt: it commits
+ * the timer to {@link startedQueue} before running it. A claim costs a log entry, so a first
+ * attempt is not claimed, unless it was due before this leader started. Claims that a new leader
+ * finds were interrupted. It reruns them one at a time, unless {@link isLikelyCrashCause} holds.
  */
 export class TimerRunner {
   readonly #parts: StoreParts;
@@ -312,9 +313,10 @@ export class TimerRunner {
 const isQueued = (tx: Transaction, timer: QueuedTimer): boolean => readRow(tx, timer) !== undefined;
 
 /**
- * Whether an interrupted attempt counts as a failure. The guard stops most faults of a timer, so
- * its interruptions usually have another cause. Backoff would let later timers overtake it, and a
- * dead letter would keep a lease alive forever.
+ * Whether an interrupted attempt counts as a failure, which takes many interruptions.
+ * `Handlers.guard` stops most crashes that a command can cause, so a leader usually stops for
+ * another reason. Blaming the timer early is harmful: backoff reorders timers, and if a timer that
+ * expires a lease becomes a dead letter, the lease never expires.
  */
 const isLikelyCrashCause = ({ row }: QueuedTimer): boolean =>
   row.isSuspect === true && row.attempts >= maxInterruptions;

@@ -76,7 +76,8 @@ export function checkEdits(
     const tx = new OverlayTransaction(overlay, view.now, view.revision, maxBytes);
     try {
       validateEdit(tx, tables, edit);
-      // Whether another row's entry is in the way depends on the edits before this one.
+      // Remove rows with a conflicting unique entry from the overlay, because an earlier edit may
+      // change them. The caller finds the real conflicts from `uniqueEntries`.
       for (let owner = tryEdit(tx, tables, edit); owner !== undefined; ) {
         tx.table<unknown, Key>(edit.table).delete(owner);
         owner = tryEdit(tx, tables, edit);
@@ -94,7 +95,7 @@ export function checkEdits(
   });
 }
 
-/** Returns the key of a row that has one of the edit's unique entries, if it therefore failed. */
+/** Applies an edit. If it violates a unique index, returns the key of the conflicting row. */
 function tryEdit(tx: Transaction, tables: Tables, edit: RowEdit): Key | undefined {
   try {
     applyEdit(tx, tables, edit);

@@ -18,7 +18,7 @@ import { RowReader } from "./read-rows.js";
 type StoredRow = [rowKey: string, stored: Uint8Array];
 type ReadRows = () => AsyncIterable<StoredRow[]>;
 
-/** More than a page holds. */
+/** How many bytes of rows one scan loads from the file. It exceeds the largest page. */
 const maxWindowBytes = 2 * 1024 * 1024;
 
 /**
@@ -57,7 +57,7 @@ export async function openBackup(
 }
 
 interface Summary {
-  /** By table. That of an index counts only its entries. */
+  /** The size of each table and index. The size of an index counts only its entries. */
   readonly sizes: ReadonlyMap<string, TableSize>;
   /** The head and the settings, which every read needs. */
   readonly settings: readonly StoredRow[];

@@ -21,7 +21,10 @@ import type { ReadTransaction } from "../../execution/executor/transaction.js";
 /** One step of measuring a table or an index. `next` is the row key at which to continue. */
 export type SizeStep = [rows: number, bytes: number, next: string | undefined];
 
-/** The others have no CBOR values, or have the results of other callers' commands. */
+/**
+ * The system tables that an operator may read. The others hold values that are not CBOR, or the
+ * results of other callers' commands.
+ */
 const visibleSystemTables = /^\$(job\w*|task\w*|timers|settings|attempts)$/;
 const maxStepRows = 8_192;
 const maxStepBytes = 4 * 1024 * 1024;
@@ -83,7 +86,7 @@ export class RowReader {
     checkOptions("scan()", selection, selectionRules, "selection");
     const { table, index, cursor, ...bounds } = selection;
     this.validateTable(table);
-    // A scan also passes the expired rows that are not deleted yet.
+    // Bound the rows read, because expired rows that await deletion do not count towards `limit`.
     this.#view.rowsLeft = maxReadRows;
     const page =
       index === undefined

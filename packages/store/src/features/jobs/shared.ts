@@ -7,8 +7,8 @@ import type { JobFailure } from "../../definition/jobs.js";
 // What jobs share with timers, whose dead letters are failed jobs.
 
 /**
- * An id to its encoded input. A change of state does not rewrite the input, so it cannot exceed the
- * size limit of a transaction.
+ * The ID of a job or timer to its encoded input. Inputs have their own rows, so that a change of
+ * state stays small however large the input is.
  */
 export const inputsTable = "$taskInputs";
 /** Precedes the command's name in the type of a timer's dead letter. */
@@ -54,12 +54,12 @@ export function describeFailure(error: unknown): JobFailure {
 /** Returns the first frames of a thrown value's stack that fit in {@link maxStackBytes}. */
 export function describeStack(error: unknown): string | undefined {
   try {
-    // The store's wrapper does not show where the command threw.
+    // Use the stack of the cause, because HANDLER_FAILED does not show where the command threw.
     const isWrapped = isStoreError(error, "OCTOPII_STORE_HANDLER_FAILED");
     const { stack, message } = Object((isWrapped && error.cause) || error);
     const frames: string[] = [];
     let bytes = 0;
-    // The message may quote another stack.
+    // Remove the message first, because it may quote another stack.
     for (const [, frame] of stack.replace(message, "").matchAll(/^ +(at .*)/gm)) {
       const encoded = Buffer.from(frame);
       bytes += encoded.length + 1;
