@@ -51,7 +51,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "run a command that ended two processes on a third",
-    file: "packages/store/src/execution/requests/claim-batch.ts",
+    file: "packages/store/src/execution/requests/run-batch.ts",
     patches: [{ find: "results?.[0] === processId", replace: "results !== null" }],
     profile: "store-crashes",
   },

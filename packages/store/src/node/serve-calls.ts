@@ -1,21 +1,29 @@
+import type { Node } from "@octopii/core";
+import type { RpcRouter } from "@octopii/rpc";
 import { StoreError } from "../definition/errors.js";
+import type { HandlerStats } from "../definition/operations.js";
+import { boundsMs } from "../execution/executor/call-counter.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
-import { maxGuardedMs } from "../execution/executor/handlers.js";
+import { type Handlers, maxGuardedMs } from "../execution/executor/handlers.js";
 import type { Submitter } from "../execution/executor/transaction.js";
 import { type Batch, type BatchResponse, getLane } from "../execution/requests/batch.js";
-import { claimBatch, refuseCommand } from "../execution/requests/claim-batch.js";
 import {
+  claimBatch,
   type FindRunAll,
   findResponse,
   type RunCommand,
+  refuseCommand,
   runBatch,
 } from "../execution/requests/run-batch.js";
 import type { FeedFeature } from "../features/feed/feed-feature.js";
 import { Caller, type CallerOptions } from "../remote/client/caller.js";
 import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
-import type { BatchRequest } from "../remote/rpc/protocol.js";
+import {
+  type BatchRequest,
+  handlerStatsMethod,
+  handlerTotalsMethod,
+} from "../remote/rpc/protocol.js";
 import { serveFeed } from "../remote/rpc/serve-feed.js";
-import { serveHandlerStats } from "../remote/rpc/serve-handler-stats.js";
 import { hasIndexes } from "../schema/declare-indexes.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { StoreParts } from "../schema/store-parts.js";
@@ -136,4 +144,22 @@ export function serveCalls(
     options,
     parts,
   );
+}
+
+/** A member that is down delays the response by this much at most. */
+const maxStatsWaitMs = 1_000;
+
+/** Collects the totals from the members, because a client may be unable to reach them all. */
+function serveHandlerStats(router: RpcRouter, cluster: Node, handlers: Handlers): void {
+  const readOwn = () => handlers.readTotals().filter(({ calls }) => calls > 0);
+  router.handle(handlerTotalsMethod, readOwn);
+  router.handle(handlerStatsMethod, async (_request, context): Promise<HandlerStats> => {
+    const timeoutMs = Math.min(maxStatsWaitMs, context.remainingMs() / 2);
+    const read = async (id: number) =>
+      id === cluster.id ? readOwn() : cluster.call(id, handlerTotalsMethod, null, { timeoutMs });
+    const nodes = cluster
+      .status()
+      .members.map(async ({ id }) => ({ id, handlers: await read(id).catch(() => undefined) }));
+    return { boundsMs, nodes: await Promise.all(nodes) };
+  });
 }

@@ -1,11 +1,11 @@
 import { getErrorMessage, sleep } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
+import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
 import type { CheckedRows } from "../data/machine/checked-rows.js";
 import { StoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { Announcer } from "./announcer.js";
-import { type CodeReport, chooseLeaders } from "./choose-leaders.js";
 import { MigrationRun } from "./migration-run.js";
 import type { Release } from "./release.js";
 import {
@@ -24,6 +24,17 @@ import {
   type StoredSchema,
   setSchema,
 } from "./stored-schema.js";
+
+/** A node's release, and the schema versions that it can migrate. */
+export interface CodeReport extends Release {
+  readonly id: NodeId;
+  /** The oldest schema version from which the node has all migrations up to its own version. */
+  readonly migratesFrom: number;
+  /** Whether a migration has failed in this process since it last served. */
+  readonly hasFailed: boolean;
+  /** Whether it has caught up with a leader, and is neither recovering nor closing. */
+  readonly isReady: boolean;
+}
 
 export const reportMethod: Method<null, CodeReport> = defineMethod("octopii-store.v1.schema", {
   request: cborCodec<null>(),
@@ -380,4 +391,36 @@ function getRemedy(stored: StoredSchema, reports: CodeReport[]): string {
   if (newer.length > 0) return "Deploy the same new version on a majority of the voters.";
   const needed = stored.version + (stored.cursor === undefined ? 0 : 1);
   return `A migration cannot be undone. Deploy version ${needed} or later.`;
+}
+
+/**
+ * Returns the voters that should lead, or none if no reachable voter can use the data. It prefers
+ * those that can migrate to a version that a majority runs, then those that match the stored
+ * version.
+ * @param reports - One report from each reachable voter.
+ * @param voters - The number of all voters, including unreachable ones.
+ */
+function chooseLeaders(
+  stored: StoredSchema,
+  reports: readonly CodeReport[],
+  voters: number,
+): CodeReport[] {
+  const newer = reports.filter(
+    (one) => one.version > stored.version && one.migratesFrom <= stored.version,
+  );
+  const chooseUpgraders = (candidates: CodeReport[]): CodeReport[] => {
+    const groups = candidates.map(({ version }) =>
+      candidates.filter((one) => one.version === version),
+    );
+    const majority = groups.find((group) => group.length > voters / 2);
+    // A migration that has started must finish, also if some of the new nodes are down.
+    return majority ?? (stored.isMigrating ? candidates : []);
+  };
+  const preferences = [
+    chooseUpgraders(newer.filter((one) => !one.hasFailed)),
+    reports.filter((one) => isMatching(stored, one.version)),
+    // As a last resort, use nodes whose migration has failed, because a retry may succeed.
+    chooseUpgraders(newer),
+  ];
+  return preferences.find((choice) => choice.length > 0) ?? [];
 }

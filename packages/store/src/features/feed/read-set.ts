@@ -25,8 +25,10 @@ export class ReadSet implements EngineReader {
     const byTable = new Map<string, Range>();
     for (const [from, to] of this.#ranges) {
       const table = getTableName(from);
-      const [first, end] = byTable.get(table) ?? [from, to];
-      byTable.set(table, [from < first ? from : first, to > end ? to : end]);
+      let [first, end] = byTable.get(table) ?? [from, to];
+      if (from < first) first = from;
+      if (to > end) end = to;
+      byTable.set(table, [first, end]);
     }
     return [...byTable.values()];
   }

@@ -27,9 +27,10 @@ import {
   createClient,
   createTransport,
   type TransportName,
+  toCallerError,
 } from "@octopii/core/client";
-import type { Clock, TlsCredentials, Transport } from "@octopii/interfaces";
-import type { Method } from "@octopii/rpc";
+import type { Clock, Scheduler, TlsCredentials, Transport } from "@octopii/interfaces";
+import { isRpcError, type Method } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { AdminClient } from "../../definition/admin.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
@@ -38,10 +39,17 @@ import type { LiveOptions, LiveResult } from "../../definition/live.js";
 import type { CallOptions, Store } from "../../definition/store.js";
 import {
   type BatchResponse,
+  type Call,
+  getCallSize,
   getResponseSize,
+  getSize,
   largeResponseBytes,
+  safeBatchBytes,
 } from "../../execution/requests/batch.js";
+import { decodeError } from "../../execution/requests/wire-error.js";
+import { FeedClient } from "../../features/feed/feed-client.js";
 import { subscribe, watch } from "../../features/feed/iterators.js";
+import type { FeedCommand } from "../../features/feed/messages.js";
 import { JobService } from "../../features/jobs/job-client.js";
 import type { CallerRelease } from "../../schema/release.js";
 import {
@@ -53,11 +61,10 @@ import {
   mayEditMethod,
   queryMethod,
 } from "../rpc/protocol.js";
+import { type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
 import { BulkRoute } from "./bulk-route.js";
-import { Caller } from "./caller.js";
-import { isSmall, takeFitting } from "./input-limit.js";
-import { createRemoteFeed, toAttemptError } from "./remote-feed.js";
+import { Caller, createInputTooLargeError, defaultRequestTimeoutMs } from "./caller.js";
 
 /**
  * Options of {@link connect}. One of `certificates`, `dev` and `credentials` is required, unless a
@@ -320,3 +327,71 @@ function createCallers(call: (name: string, input: unknown, options: never) => u
  */
 const toEncodable = (name: string): string =>
   name.slice(0, maxNameChars).replace(/\p{Surrogate}/gu, "\ufffd");
+
+// A node's `maxEntryBytes` may be lower than the client's, so the client checks large batches
+// against the node's limit. An oversized frame would reset the stream, and fail every call in
+// flight with the outcome `unknown`.
+
+/** Whether the calls fit in a frame, whatever the node's limit is. */
+const isSmall = (calls: readonly Call[]): boolean =>
+  calls.reduce((sum, call) => sum + getCallSize(call), 0) <= safeBatchBytes;
+
+/**
+ * Returns the first calls that fit together in a frame. The batcher sends the rest again.
+ * @throws {StoreError} `TOO_LARGE` if the first call does not fit.
+ */
+function takeFitting(calls: readonly Call[], maxEntryBytes: number): readonly Call[] {
+  let room = maxEntryBytes + safeBatchBytes;
+  const index = calls.findIndex((call) => {
+    room -= getCallSize(call);
+    return room < 0 || getSize(call[1]) > maxEntryBytes;
+  });
+  if (index === 0) throw createInputTooLargeError(calls[0] as Call, maxEntryBytes);
+  return index === -1 ? calls : calls.slice(0, index);
+}
+
+/** Creates the client's side of its watches, or of its live queries. */
+function createRemoteFeed(
+  opening: Promise<{ readonly client: Client }>,
+  {
+    name,
+    requestTimeoutMs = defaultRequestTimeoutMs,
+  }: { readonly name?: string; readonly requestTimeoutMs?: number },
+  { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
+  release: CallerRelease,
+): FeedClient {
+  async function* addStoreName(commands: AsyncIterable<FeedCommand>): AsyncGenerator<WatchRequest> {
+    for await (const command of commands)
+      yield "release" in command ? { ...command, store: name } : command;
+  }
+  return new FeedClient({
+    clock,
+    scheduler,
+    timeoutMs: requestTimeoutMs,
+    release,
+    async *open(commands, signal) {
+      const { client } = await opening;
+      const replies = client.stream(watchMethod, addStoreName(commands), { signal, retry: false });
+      try {
+        for await (const reply of replies) {
+          const message = fromReply(reply);
+          yield message.type === "error"
+            ? { ...message, error: decodeError(message.error as Uint8Array) }
+            : message;
+        }
+      } catch (error) {
+        throw toAttemptError(error);
+      }
+    },
+  });
+}
+
+/**
+ * Converts an RPC error to one with a `CallErrorCode`, which the retry logic understands. Core's
+ * client does that only for its own methods, not for the store's.
+ */
+function toAttemptError(cause: unknown): unknown {
+  if (!isRpcError(cause, "OCTOPII_RPC_UNIMPLEMENTED")) return toCallerError(cause);
+  const message = "The node does not run a store. Check the addresses.";
+  return new StoreError("OCTOPII_STATE_MACHINE_MISMATCH", message, { cause });
+}
