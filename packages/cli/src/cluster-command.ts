@@ -1,5 +1,6 @@
 import type { Client } from "@octopii/core";
-import { type AdminClient, isStoreError } from "@octopii/store";
+import { isStoreError } from "@octopii/store";
+import type { AdminClient } from "@octopii/store/admin";
 import type { Command } from "commander";
 import { integerParser } from "./argument-parsers.js";
 import type { Io } from "./command.js";

@@ -1,7 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
-import { type AdminClient, connectAdmin, StoreError, startNode } from "@octopii/store";
+import { StoreError, startNode } from "@octopii/store";
+import { type AdminClient, connectAdmin } from "@octopii/store/admin";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { reservePort } from "../../../tools/suite/reserve-ports.js";
 import type { AdminCall } from "../src/data/calls.js";

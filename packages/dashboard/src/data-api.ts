@@ -1,17 +1,14 @@
 // The requests of the data pages. Each is a POST of JSON to `api/NAME`. Stored values are JSON with
 // tags such as `$date`, and keys are text, both as in `octopii data`.
+import type { Job, JobPage, JobSelection, JobTypeStatus } from "@octopii/store";
 import type {
   HandlerStats,
-  Job,
-  JobPage,
-  JobSelection,
-  JobTypeStatus,
   StoreDescription,
   TableSize,
   TimerPage,
   TimerSelection,
   TimerStatus,
-} from "@octopii/store";
+} from "@octopii/store/admin";
 
 /** Selects a page of rows. */
 export interface RowQuery {

@@ -23,19 +23,6 @@ export type { StandardSchema } from "@octopii/rpc";
 export type { Engine, EngineReader, EngineSnapshot } from "./data/engine/engine.js";
 export { memoryEngine } from "./data/engine/memory-engine.js";
 export type {
-  AdminClient,
-  BackupReader,
-  DataReader,
-  EditCheck,
-  Row,
-  RowEdit,
-  RowPage,
-  RowSelection,
-  StoreDescription,
-  TableDescription,
-  TableSize,
-} from "./definition/admin.js";
-export type {
   CommandContext,
   Database,
   QueryContext,
@@ -90,15 +77,6 @@ export {
   type WorkerOptions,
 } from "./definition/jobs.js";
 export type { LiveOptions, LiveResult } from "./definition/live.js";
-export type {
-  HandlerStats,
-  HandlerTotals,
-  PendingTimer,
-  TimerClient,
-  TimerPage,
-  TimerSelection,
-  TimerStatus,
-} from "./definition/operations.js";
 export {
   type Callers,
   type CallOptions,
@@ -129,9 +107,6 @@ export type {
 } from "./definition/table.js";
 export type { TimerOptions, TimerRetryOptions } from "./definition/timers.js";
 export type { Change, Watch, WatchOptions, WatchProgress } from "./definition/watch.js";
-export { decodeRow, readTables } from "./execution/executor/inspect.js";
-export { connectAdmin } from "./node/admin/connect-admin.js";
-export { openBackup } from "./node/admin/open-backup.js";
 export { createStoreNode } from "./node/create-store-node.js";
 export { restoreNode } from "./node/restore-node.js";
 export { type StartOptions, startNode } from "./node/start-node.js";

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { startCluster } from "../../../tools/suite/simulated-cluster.js";
-import { connectAdmin, defineStore } from "../src/index.js";
+import { connectAdmin } from "../src/admin.js";
+import { defineStore } from "../src/index.js";
 
 const anything = {
   "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) },

@@ -1,10 +1,7 @@
 import { sometimes } from "../../../packages/simulator/src/adapters/current-run.js";
 import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
-import {
-  decodeRow,
-  type EngineReader,
-  type IndexDefinition,
-} from "../../../packages/store/src/index.js";
+import { decodeRow } from "../../../packages/store/src/admin.js";
+import type { EngineReader, IndexDefinition } from "../../../packages/store/src/index.js";
 
 // These checks read the stored rows, because an index's own methods skip the entries of missing
 // rows. They do not share the store's encoder: each indexed value must be null or a `<word>`.

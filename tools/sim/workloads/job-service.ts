@@ -7,8 +7,8 @@ import {
   createStoreService,
   type TablesOf,
 } from "../../../packages/simulator/src/store/store-service.js";
+import { decodeRow } from "../../../packages/store/src/admin.js";
 import {
-  decodeRow,
   defineStore,
   type EngineReader,
   isStoreRejection,

@@ -1,4 +1,5 @@
-import { isStoreRejection, type StoreDescription } from "@octopii/store";
+import { isStoreRejection } from "@octopii/store";
+import type { StoreDescription } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import { parsePath } from "../argument-parsers.js";
 import { addClusterOptions, withAdmin } from "../cluster-command.js";

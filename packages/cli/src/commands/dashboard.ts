@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { getErrorMessage } from "@octopii/common";
 import type { Client } from "@octopii/core";
 import { createDashboardHandler, type MemberReport } from "@octopii/http";
-import type { AdminClient } from "@octopii/store";
+import type { AdminClient } from "@octopii/store/admin";
 import type { Command } from "commander";
 import { parseHttpAddress } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";

@@ -1,4 +1,4 @@
-import { openBackup } from "@octopii/store";
+import { openBackup } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import { integerParser, parsePath } from "../argument-parsers.js";
 import { addClusterOptions, withAdmin } from "../cluster-command.js";

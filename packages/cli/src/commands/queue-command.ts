@@ -1,5 +1,6 @@
 // The subcommands and output formats that `octopii jobs` and `octopii timers` share.
-import type { AdminClient, CallOptions } from "@octopii/store";
+import type { CallOptions } from "@octopii/store";
+import type { AdminClient } from "@octopii/store/admin";
 import type { Command, Option } from "commander";
 import { integerParser } from "../argument-parsers.js";
 import { addClusterOptions, withAdmin } from "../cluster-command.js";

@@ -1,4 +1,4 @@
-import type { PendingTimer } from "@octopii/store";
+import type { PendingTimer } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import { integerParser } from "../argument-parsers.js";
 import type { CommandContext } from "../command.js";

@@ -16,7 +16,8 @@ import {
   createClient,
 } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
-import { type AdminClient, connectAdmin, connect as connectToStore } from "@octopii/store";
+import { connect as connectToStore } from "@octopii/store";
+import { type AdminClient, connectAdmin } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import { parseNodeAddress, parsePath } from "../argument-parsers.js";
 import { usageError } from "../command.js";

@@ -1,5 +1,6 @@
 import type { DataReads, DataWrites, LockClaim } from "@octopii/dashboard";
-import { type AdminClient, isStoreRejection, type Job, type Key } from "@octopii/store";
+import { isStoreRejection, type Job, type Key } from "@octopii/store";
+import type { AdminClient } from "@octopii/store/admin";
 import { readPages } from "../commands/queue-command.js";
 import { describeRejection } from "../data/edit-row.js";
 import { fromJson, parseKey, parseValue, showValue, toJson } from "../data/json.js";

@@ -1,5 +1,5 @@
 import type { RowQuery, ShownPage } from "@octopii/dashboard";
-import type { AdminClient, Row, RowSelection } from "@octopii/store";
+import type { AdminClient, Row, RowSelection } from "@octopii/store/admin";
 import { parseKey, parseValue, showKey, toJson } from "../data/json.js";
 
 const pageRows = 50;

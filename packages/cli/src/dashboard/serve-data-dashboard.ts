@@ -3,7 +3,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from "node:http
 import { getErrorMessage, isLoopback, parseListenAddress } from "@octopii/common";
 import { getDataPage } from "@octopii/dashboard";
 import { type HttpServer, isHttpError, serveHttp } from "@octopii/http";
-import type { AdminClient } from "@octopii/store";
+import type { AdminClient } from "@octopii/store/admin";
 import { usageError } from "../command.js";
 import { createReads, createWrites } from "./data-api.js";
 

@@ -1,4 +1,4 @@
-import type { AdminClient, DataReader, StoreDescription } from "@octopii/store";
+import type { AdminClient, DataReader, StoreDescription } from "@octopii/store/admin";
 import type { ClusterCall } from "../cluster-command.js";
 import { CliError } from "../errors.js";
 import { runQuery } from "../requests.js";

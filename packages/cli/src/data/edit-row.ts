@@ -2,10 +2,10 @@ import {
   isStoreError,
   isStoreRejection,
   type Key,
-  type RowEdit,
   StoreError,
   type UniqueViolation,
 } from "@octopii/store";
+import type { RowEdit } from "@octopii/store/admin";
 import { usageError } from "../command.js";
 import { CliError } from "../errors.js";
 import { runChange } from "../requests.js";

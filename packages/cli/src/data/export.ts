@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
 import type { BackupProgress } from "@octopii/core";
-import { openBackup, type Row, type StoreDescription } from "@octopii/store";
+import { openBackup, type Row, type StoreDescription } from "@octopii/store/admin";
 import { usageError } from "../command.js";
 import { connect } from "../config/client-config.js";
 import { CliError } from "../errors.js";

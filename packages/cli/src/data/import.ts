@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, rmSync, type Stats, statSync } from "node:fs";
 import { getErrorMessage } from "@octopii/common";
-import { isStoreError, isStoreRejection, type StoreDescription } from "@octopii/store";
+import { isStoreError, isStoreRejection } from "@octopii/store";
+import type { StoreDescription } from "@octopii/store/admin";
 import { systemClock } from "@octopii/system";
 import { usageError } from "../command.js";
 import { describeFileError, readObject } from "../config/config-file.js";

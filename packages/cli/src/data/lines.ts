@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { getErrorMessage } from "@octopii/common";
-import type { Row, RowEdit } from "@octopii/store";
+import type { Row, RowEdit } from "@octopii/store/admin";
 import { CliError } from "../errors.js";
 import { isKey, parseValue, showValue } from "./json.js";
 import { decodeText } from "./read-value.js";

@@ -1,4 +1,5 @@
-import type { Key, Row, RowSelection, TableDescription, TableSize } from "@octopii/store";
+import type { Key } from "@octopii/store";
+import type { Row, RowSelection, TableDescription, TableSize } from "@octopii/store/admin";
 import { CliError } from "../errors.js";
 import { writeAndDrain } from "../output.js";
 import { runQuery } from "../requests.js";

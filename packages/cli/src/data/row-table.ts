@@ -1,4 +1,4 @@
-import type { Row } from "@octopii/store";
+import type { Row } from "@octopii/store/admin";
 import { measureWidth, truncate } from "../text.js";
 import { showKey, showValue } from "./json.js";
 

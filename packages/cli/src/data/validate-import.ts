@@ -1,4 +1,5 @@
-import { type EditCheck, isStoreError, type Key } from "@octopii/store";
+import { isStoreError, type Key } from "@octopii/store";
+import type { EditCheck } from "@octopii/store/admin";
 import { runQuery } from "../requests.js";
 import type { AdminCall } from "./calls.js";
 import { showKey } from "./json.js";

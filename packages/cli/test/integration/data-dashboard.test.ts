@@ -12,7 +12,8 @@ import {
 } from "@octopii/certificates";
 import { createCoordinator } from "@octopii/coordination";
 import { createHttpHandler, serveHttp } from "@octopii/http";
-import { type AdminClient, type JobTypeStatus, startNode } from "@octopii/store";
+import { type JobTypeStatus, startNode } from "@octopii/store";
+import type { AdminClient } from "@octopii/store/admin";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";

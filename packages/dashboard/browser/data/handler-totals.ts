@@ -1,4 +1,4 @@
-import type { HandlerStats as Stats } from "@octopii/store";
+import type { HandlerStats as Stats } from "@octopii/store/admin";
 
 export type Totals = NonNullable<Stats["nodes"][number]["handlers"]>[number];
 

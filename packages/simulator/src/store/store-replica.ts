@@ -1,4 +1,5 @@
-import { decodeRow, type EngineReader } from "@octopii/store";
+import type { EngineReader } from "@octopii/store";
+import { decodeRow } from "@octopii/store/admin";
 import { formatValue } from "../linearizability/format-value.js";
 import { describeDifference } from "../oracles/describe-difference.js";
 import { hashBytes } from "../oracles/entry-hash.js";

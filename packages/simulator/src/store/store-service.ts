@@ -9,7 +9,6 @@ import {
   isStoreRejection,
   memoryEngine,
   type ReadonlyDatabase,
-  readTables,
   type Store,
   type StoreDefinition,
   type StoreErrorCode,
@@ -18,6 +17,7 @@ import {
   type StoreNodeOptions,
   type TypesOf,
 } from "@octopii/store";
+import { readTables } from "@octopii/store/admin";
 import type { Calls } from "../cluster/calls.js";
 import type { Endpoint, ServiceHost } from "../cluster/service-host.js";
 import { getStack, OracleViolation } from "../oracles/violation.js";

@@ -7,14 +7,8 @@ import {
   members,
   startCluster,
 } from "../../../../tools/suite/simulated-cluster.js";
-import {
-  connectAdmin,
-  type DataReader,
-  defineStore,
-  openBackup,
-  type RowSelection,
-  table,
-} from "../../src/index.js";
+import { connectAdmin, type DataReader, openBackup, type RowSelection } from "../../src/admin.js";
+import { defineStore, table } from "../../src/index.js";
 
 const user = z.object({ email: z.string(), age: z.number(), note: z.string().optional() });
 const people = defineStore({

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { defineStore, type Engine, memoryEngine, readTables, table } from "../../src/index.js";
+import { readTables } from "../../src/admin.js";
+import { defineStore, type Engine, memoryEngine, table } from "../../src/index.js";
 
 /** Version 2 converts a price to cents in a step that ends with `getCursor`. */
 const definePrices = (getCursor?: (cursor: never) => unknown) =>

@@ -1,12 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import {
-  connectAdmin,
-  defineStore,
-  type TimerOptions,
-  type TimerSelection,
-  table,
-} from "../../src/index.js";
+import { connectAdmin, type TimerSelection } from "../../src/admin.js";
+import { defineStore, type TimerOptions, table } from "../../src/index.js";
 
 const anything = {
   "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) },

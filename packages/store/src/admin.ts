@@ -1,0 +1,31 @@
+/**
+ * Inspects and repairs the rows of a cluster, a backup or an engine. For tools and tests.
+ *
+ * @packageDocumentation
+ */
+
+export type {
+  AdminClient,
+  BackupReader,
+  DataReader,
+  EditCheck,
+  Row,
+  RowEdit,
+  RowPage,
+  RowSelection,
+  StoreDescription,
+  TableDescription,
+  TableSize,
+} from "./definition/admin.js";
+export type {
+  HandlerStats,
+  HandlerTotals,
+  PendingTimer,
+  TimerClient,
+  TimerPage,
+  TimerSelection,
+  TimerStatus,
+} from "./definition/operations.js";
+export { decodeRow, readTables } from "./execution/executor/inspect.js";
+export { connectAdmin } from "./node/admin/connect-admin.js";
+export { openBackup } from "./node/admin/open-backup.js";
