@@ -123,7 +123,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "skip the rest of a revision when a watch's buffer is full",
     file: "packages/store/src/features/feed/feed.ts",
-    patches: [{ find: "{ revision, rowKey: last[1] }", replace: "{ revision }" }],
+    patches: [{ find: "{ revision, rowKey: lastKey }", replace: "{ revision }" }],
     tests: ["feed/progress"],
   },
   {

@@ -11,7 +11,7 @@ import { deleteExpiredRecords, findRecordExpiry } from "../execution/requests/ru
 import type { Feature, StoreParts } from "../schema/store-parts.js";
 import { DueWorkLoop } from "./due-work-loop.js";
 
-/** How often expired idempotency keys and batch records are deleted, so that many share an entry. */
+/** How often expired idempotency keys and batch records are deleted, many in one entry. */
 const requestSweepIntervalMs = 10_000;
 /** Lets many expired rows share a log entry. Watches report the deletions up to this much later. */
 const minSleepMs = 100;

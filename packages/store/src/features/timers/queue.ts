@@ -38,7 +38,7 @@ export interface TimerRow {
   readonly attempts: number;
   /** Set from the attempt that follows an interruption, until an attempt ends normally. */
   readonly isSuspect?: true;
-  /** The store time of a timer that was set to a date. Setting the time back postpones the timer. */
+  /** The store time of a timer that was set to a date. Setting the time back postpones it. */
   readonly at?: number;
 }
 
