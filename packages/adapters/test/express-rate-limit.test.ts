@@ -16,9 +16,11 @@ describe("RateLimitStore", () => {
     await world.runFor(6_000);
     await run(store.increment("ip"));
     await run(store.decrement("ip"));
+    const before = Date.now();
     const { totalHits, resetTime } = await run(store.increment("ip"));
     expect(totalHits).toBe(2);
-    expect(Math.abs(Number(resetTime) - Date.now() - 4_000)).toBeLessThan(1_000);
+    expect(Number(resetTime)).toBeGreaterThan(before + 3_000);
+    expect(Number(resetTime)).toBeLessThan(Date.now() + 5_000);
     await world.runFor(4_100);
     expect(await run(store.get("ip"))).toBeUndefined();
     expect(await run(store.increment("ip"))).toMatchObject({ totalHits: 1 });

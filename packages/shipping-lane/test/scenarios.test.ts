@@ -3,7 +3,8 @@
 import { createReadStream } from "node:fs";
 import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterEach, describe, expect, it } from "vitest";
+import { systemScheduler } from "@octopii/system";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import type { TransferResult } from "../src/index.js";
 import { captureError, content, sha256 } from "./support/harness.js";
 import { type Kind, TransportHarness } from "./support/transport-harness.js";
@@ -150,11 +151,13 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
   }, async () => {
     const { lane, connection, directory, current: harness } = await setUp(kind);
     const transport = await harness.transport();
-    const startedAt = performance.now();
-    expect(
-      await captureError(transport.connect("127.0.0.1:1", { timeoutMs: 2_000 })),
-    ).not.toBeNull();
-    expect(performance.now() - startedAt).toBeLessThan(8_000);
+    const dial = captureError(transport.connect("127.0.0.1:1", { timeoutMs: 2_000 }));
+    // Timers fire in order even on a busy machine. This one precedes the default timeout of 5 s.
+    const onLate = vi.fn();
+    const timer = systemScheduler.setTimer(4_000, onLate);
+    expect(await dial).not.toBeNull();
+    timer.cancel();
+    expect(onLate).not.toHaveBeenCalled();
     expect(await captureError(lane.sendFile(connection, join(directory, "none")))).toMatchObject({
       code: "OCTOPII_LANE_SOURCE_FAILED",
     });

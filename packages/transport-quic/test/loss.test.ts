@@ -17,6 +17,7 @@ import {
   toText,
   until,
   waitForClose,
+  withSteadyTimeout,
   writeAll,
 } from "./support.js";
 
@@ -57,10 +58,9 @@ describe("a lost CONNECTION_CLOSE", () => {
     pair.dialer.close(7, "enough");
     await new Promise((resolve) => setTimeout(resolve, 100));
     network.loss = 0;
-    const started = performance.now();
-    expect(await pair.acceptor.closed).toMatchObject({ by: "remote", code: 7, reason: "enough" });
     // Long before the idle timeout of 10 s.
-    expect(performance.now() - started).toBeLessThan(3_000);
+    const close = await withSteadyTimeout(pair.acceptor.closed, 3_000);
+    expect(close).toMatchObject({ by: "remote", code: 7, reason: "enough" });
     await pair.close();
   });
 });
@@ -225,9 +225,8 @@ describe("QUIC over a corrupting, slow or interrupted link", () => {
       if (datagrams > 0) await until(() => sent >= before + datagrams);
       dialer.close(7, "enough");
       await until(() => accepted.length === 1);
-      const started = performance.now();
-      expect(await accepted[0]?.closed).toMatchObject({ by: "remote", code: 7, reason: "enough" });
-      expect(performance.now() - started).toBeLessThan(4_000);
+      const close = await withSteadyTimeout((accepted[0] as Connection).closed, 4_000);
+      expect(close).toMatchObject({ by: "remote", code: 7, reason: "enough" });
       await Promise.all([client.close(), server.close()]);
     },
   );

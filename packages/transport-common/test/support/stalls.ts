@@ -45,6 +45,14 @@ export const steadyTime: { readonly clock: Clock; readonly scheduler: Scheduler 
   scheduler: { ...systemScheduler, setTimer },
 };
 
+/** Returns the result of `promise`, or rejects after `timeoutMs` of {@link steadyTime}. */
+export function withSteadyTimeout<T>(promise: Promise<T>, timeoutMs: number): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimer(timeoutMs, () => reject(new Error(`Timed out after ${timeoutMs} ms.`)));
+    void promise.then(resolve, reject).finally(() => timer.cancel());
+  });
+}
+
 /**
  * Runs `work`, and repeats it up to twice if it fails after this process stalled for `minStallMs`.
  * Use it only for the QUIC engine's idle timeout, which runs on the OS clock.
