@@ -3,14 +3,15 @@ import type { Stream, TlsTransportConfig } from "@octopii/interfaces";
 import type { BaseStream } from "./base-stream.js";
 import type { BaseStreamTable } from "./base-stream-table.js";
 import { transportCodes } from "./close.js";
-import type { TransportContext } from "./context.js";
 
 /** How many local streams of each kind may wait for the peer's credit on one connection. */
 const maxWaitingStreams = 4_096;
 
 /** The operations that the streams of a connection call on it. */
-export interface StreamsOwner<Config extends TlsTransportConfig = TlsTransportConfig> {
-  readonly context: TransportContext<Config>;
+export interface StreamsOwner {
+  readonly context: {
+    readonly config: Pick<TlsTransportConfig, "sendBufferBytes" | "streamWindowBytes">;
+  };
   readonly remoteAddress: string;
   readonly onStream: ((stream: Stream) => void) | null;
   /** Requests a flush, normally in a microtask, so that consecutive writes leave together. */

@@ -1,5 +1,5 @@
 /**
- * Code shared by the QUIC and TCP transports. This package is private and is bundled into both.
+ * Code shared by the QUIC, TCP and in-memory transports. It is private, and bundled into each.
  *
  * @packageDocumentation
  */
@@ -24,9 +24,22 @@ export {
   toRemoteClose,
   transportCodes,
   truncateReason,
+  validateApplicationCode,
 } from "./close.js";
 export type { TransportContext } from "./context.js";
 export { validateCredentials } from "./credentials.js";
 export { createDialError, Dial } from "./dial.js";
-export { resolveTransportOptions, sharedTable } from "./options.js";
+export {
+  FrameReceiver,
+  type MultiplexerParts,
+  noHello,
+  type ReceiveLimits,
+} from "./multiplexer/frame-receiver.js";
+export { type FrameFormat, FrameSender } from "./multiplexer/frame-sender.js";
+export {
+  FramedStreams,
+  type FramedStreamsOwner,
+  FramedStreamTable,
+} from "./multiplexer/framed-streams.js";
+export { maxSendBufferBytes, resolveTransportOptions, sharedTable } from "./options.js";
 export { SendQueue } from "./send-queue.js";

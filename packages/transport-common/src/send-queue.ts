@@ -36,7 +36,7 @@ export class SendQueue {
    * Removes the first `count` bytes. `count` must not exceed {@link bytes}.
    * @param out - receives the removed bytes, which are not copied.
    */
-  consume(count: number, out?: Uint8Array[]): void {
+  consume(count: number, out?: { push(chunk: Uint8Array): void }): void {
     this.bytes -= count;
     for (let rest = count; rest > 0; ) {
       const chunk = this.#chunks[this.#head] as Uint8Array;

@@ -1,5 +1,9 @@
 import type { Stream } from "@octopii/interfaces";
-import { BaseConnectionStreams, type StreamsOwner } from "@octopii/transport-common";
+import {
+  BaseConnectionStreams,
+  type StreamsOwner,
+  type TransportContext,
+} from "@octopii/transport-common";
 import type { EngineConnection } from "../dependencies.js";
 import type { ControlMessage } from "../wire/control.js";
 import { QuicStream, type QuicStreamOwner } from "./quic-stream.js";
@@ -9,6 +13,7 @@ import { StreamTable } from "./stream-table.js";
 
 /** The operations that the streams of a QUIC connection call on it. */
 export interface QuicStreamsOwner extends StreamsOwner {
+  readonly context: TransportContext;
   readonly accepted: boolean;
   /** Both sides have accepted each other, and the connection is not closing. */
   readonly isOpen: boolean;

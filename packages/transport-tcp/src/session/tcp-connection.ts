@@ -5,18 +5,20 @@ import {
   type ConnectionOwner,
   closes,
   createDialError,
+  FramedStreams,
+  type FramedStreamsOwner,
+  FramedStreamTable,
+  FrameSender,
   toRemoteClose,
   transportCodes,
   truncateReason,
 } from "@octopii/transport-common";
 import type { TlsFailure, TlsSocket } from "../dependencies.js";
 import type { TcpTransportConfig } from "../options.js";
-import { encodeClose, encodeHello, type Hello } from "../wire/frame.js";
+import { encodeClose, encodeHello, frameFormat } from "../wire/frame.js";
 import { FrameReader } from "../wire/frame-reader.js";
-import { ConnectionStreams, StreamTable, type TcpStreamsOwner } from "./connection-streams.js";
-import { FrameReceiver, type ReceiverOwner } from "./frame-receiver.js";
-import { FrameSender } from "./frame-sender.js";
 import { KeepAlive } from "./keep-alive.js";
+import { type ReceiverOwner, TcpFrameReceiver } from "./tcp-frame-receiver.js";
 
 /** The operations that a connection calls on its transport. */
 export interface TcpConnectionOwner extends ConnectionOwner<TcpTransportConfig> {
@@ -41,14 +43,14 @@ const maxRounds = 8;
 /** Drives one TLS socket from the handshake to the final frame. */
 export class TcpConnection
   extends BaseConnection<TcpTransportConfig>
-  implements TcpStreamsOwner, ReceiverOwner
+  implements FramedStreamsOwner, ReceiverOwner
 {
-  readonly receiver: FrameReceiver;
+  readonly receiver: TcpFrameReceiver;
   readonly #socket: TlsSocket;
   readonly #owner: TcpConnectionOwner;
-  readonly #table: StreamTable;
-  readonly #streams: ConnectionStreams;
-  readonly #sender: FrameSender;
+  readonly #table: FramedStreamTable;
+  readonly #streams: FramedStreams<Uint8Array>;
+  readonly #sender: FrameSender<Uint8Array>;
   readonly #reader: FrameReader;
   readonly #keepAlive: KeepAlive;
   /** The handshake timeout, and later the linger timeout. */
@@ -64,20 +66,20 @@ export class TcpConnection
     const { config, scheduler } = owner.context;
     this.#socket = socket;
     this.#owner = owner;
-    const table = new StreamTable(accepted, config.maxIncomingStreams);
-    const sender = new FrameSender(socket, config.maxFrameBytes, (stream, isLast) =>
+    const table = new FramedStreamTable(accepted, config.maxIncomingStreams);
+    const sender = new FrameSender(socket, frameFormat, config.maxFrameBytes, (stream, isLast) =>
       this.#streams.onSent(stream, isLast),
     );
     this.#table = table;
     this.#sender = sender;
-    this.#streams = new ConnectionStreams(this, table, sender);
+    this.#streams = new FramedStreams(this, table, sender);
     this.#keepAlive = new KeepAlive(owner.context, {
       push: (frame) => this.#push(frame),
       onTimeout: () => this.closeWith(closes.idleTimeout),
       onInterval: () => this.enforceTrust(),
     });
     const parts = { table, sender, streams: this.#streams, keepAlive: this.#keepAlive };
-    this.receiver = new FrameReceiver(this, parts, config);
+    this.receiver = new TcpFrameReceiver(this, parts, config);
     this.#reader = new FrameReader(this.receiver);
     socket.onSecure = (problem) => this.#guard(() => this.#onSecure(problem));
     socket.onData = this.#onData;
@@ -238,7 +240,7 @@ export class TcpConnection
     this.#finish(close, null);
   }
 
-  // TcpStreamsOwner
+  // FramedStreamsOwner
 
   wake(): void {
     this.#hasOutput = true;
@@ -263,10 +265,8 @@ export class TcpConnection
     return this.state === "confirming" || this.state === "open";
   }
 
-  onHello(hello: Hello): void {
+  onHello(): void {
     if (this.state !== "confirming") return;
-    this.#sender.open(Math.max(1, hello.maxFrameBytes), hello.connectionWindowBytes);
-    this.#table.addCredit(hello.streams, hello.streams);
     this.#timer?.cancel();
     this.#timer = null;
     this.state = "open";

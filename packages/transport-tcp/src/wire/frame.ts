@@ -1,4 +1,4 @@
-import { maxReasonBytes } from "@octopii/transport-common";
+import { type FrameFormat, maxReasonBytes } from "@octopii/transport-common";
 
 /**
  * The `octopii-tcp/1` protocol sends frames back to back on the TLS stream. Each frame starts with
@@ -147,3 +147,18 @@ export function encodeClose(code: number, reason: string): Uint8Array {
   out.set(reasonBytes, frameHeaderBytes + codeBytes);
   return out;
 }
+
+/** The frames that the multiplexer sends. */
+export const frameFormat: FrameFormat<Uint8Array> = {
+  headerBytes: frameHeaderBytes,
+  // Several TLS records, to amortize the cost of the call.
+  maxWriteBytes: 128 * 1024,
+  open: encodeOpen,
+  data: (id, length) => encodeHeader(frameTypes.data, id, length),
+  end: (id) => encodeHeader(frameTypes.end, id, 0),
+  reset: encodeReset,
+  stop: encodeStop,
+  streamLimit: encodeStreamLimit,
+  connectionLimit: encodeConnectionLimit,
+  streamCount: encodeStreamCount,
+};

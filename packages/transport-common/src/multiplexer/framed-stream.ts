@@ -3,24 +3,24 @@ import {
   type StreamDirections,
   type StreamError,
   type StreamOwner,
-} from "@octopii/transport-common";
+} from "../base-stream.js";
 import { ReceiveQueue } from "./receive-queue.js";
 
-/** The operations that a TCP stream calls on its connection. */
-export interface TcpStreamOwner extends StreamOwner {
+/** The operations that a stream calls on its connection. */
+export interface FramedStreamOwner extends StreamOwner {
   readonly streamWindowBytes: number;
-  sendReset(stream: TcpStream, code: number): void;
-  sendStop(stream: TcpStream, code: number): void;
+  sendReset(stream: FramedStream, code: number): void;
+  sendStop(stream: FramedStream, code: number): void;
   /** Data was read or discarded, so the peer may be due more credit. */
-  onConsumed(stream: TcpStream, bytes: number): void;
+  onConsumed(stream: FramedStream, bytes: number): void;
   /** Passes an incoming stream to the application, or rejects it. */
-  deliver(stream: TcpStream): void;
+  deliver(stream: FramedStream): void;
 }
 
 /**
- * A stream on a TCP connection. Its methods only record events, which `emitEvents` delivers later.
+ * A multiplexed stream. Its methods only record events, which `emitEvents` delivers later.
  */
-export class TcpStream extends BaseStream<TcpStreamOwner> {
+export class FramedStream extends BaseStream<FramedStreamOwner> {
   readonly received: ReceiveQueue;
   /** The bytes sent so far, and the total that the peer allows. */
   sent = 0;
@@ -32,7 +32,7 @@ export class TcpStream extends BaseStream<TcpStreamOwner> {
   #isDeliveryPending = false;
   #isDrainPending = false;
 
-  constructor(owner: TcpStreamOwner, protocol: string, directions: StreamDirections) {
+  constructor(owner: FramedStreamOwner, protocol: string, directions: StreamDirections) {
     super(owner, protocol, directions);
     this.received = new ReceiveQueue(owner.streamWindowBytes);
   }

@@ -1,16 +1,11 @@
-import {
-  BaseConnectionStreams,
-  BaseStreamTable,
-  getStreamKind,
-  type StreamsOwner,
-  validateProtocolName,
-} from "@octopii/transport-common";
-import { encodeOpen, encodeReset, encodeStop, encodeStreamCount } from "../wire/frame.js";
-import type { FrameSender } from "./frame-sender.js";
-import { TcpStream, type TcpStreamOwner } from "./tcp-stream.js";
+import { BaseConnectionStreams, type StreamsOwner } from "../base-connection-streams.js";
+import { validateProtocolName } from "../base-stream.js";
+import { BaseStreamTable, getStreamKind } from "../base-stream-table.js";
+import type { FrameSender, SizedFrame } from "./frame-sender.js";
+import { FramedStream, type FramedStreamOwner } from "./framed-stream.js";
 
-/** The operations that the streams of a TCP connection call on it. */
-export interface TcpStreamsOwner extends StreamsOwner {
+/** The operations that the streams of a multiplexed connection call on it. */
+export interface FramedStreamsOwner extends StreamsOwner {
   /** This side closed the connection, so no more streams are delivered. */
   readonly isClosedLocally: boolean;
   /** Requests a call of `emitEvents`. */
@@ -19,20 +14,20 @@ export interface TcpStreamsOwner extends StreamsOwner {
     /** The initial send limit of each stream, from the peer's hello. */
     readonly peerStreamWindow: number;
     /** Data of a stream was read or discarded. */
-    onConsumed(stream: TcpStream, bytes: number): void;
+    onConsumed(stream: FramedStream, bytes: number): void;
   };
 }
 
 /** Opens and closes the streams of one connection, and runs their callbacks. */
-export class ConnectionStreams
-  extends BaseConnectionStreams<TcpStreamsOwner, StreamTable>
-  implements TcpStreamOwner
+export class FramedStreams<Frame extends SizedFrame>
+  extends BaseConnectionStreams<FramedStreamsOwner, FramedStreamTable>
+  implements FramedStreamOwner
 {
   readonly streamWindowBytes: number;
-  withPendingEvents: TcpStream[] = [];
-  readonly #sender: FrameSender;
+  withPendingEvents: FramedStream[] = [];
+  readonly #sender: FrameSender<Frame>;
 
-  constructor(owner: TcpStreamsOwner, table: StreamTable, sender: FrameSender) {
+  constructor(owner: FramedStreamsOwner, table: FramedStreamTable, sender: FrameSender<Frame>) {
     super(owner, table);
     this.#sender = sender;
     this.streamWindowBytes = owner.context.config.streamWindowBytes;
@@ -42,10 +37,10 @@ export class ConnectionStreams
    * Opens a local stream.
    * @throws `LIMIT_EXCEEDED`, or a RangeError if the protocol name is invalid.
    */
-  open(protocol: string, unidirectional: boolean): TcpStream {
+  open(protocol: string, unidirectional: boolean): FramedStream {
     validateProtocolName(protocol);
     this.checkWaitingLimit(unidirectional);
-    const stream = new TcpStream(this, protocol, { send: true, receive: !unidirectional });
+    const stream = new FramedStream(this, protocol, { send: true, receive: !unidirectional });
     this.table.enqueue(stream, unidirectional);
     this.openCount += 1;
     // If there is credit, queue the open frame now so that it precedes the stream's other frames.
@@ -56,7 +51,10 @@ export class ConnectionStreams
 
   /** Adds a stream that the peer opened within its credit. */
   createIncoming(id: number, protocol: string): void {
-    const stream = new TcpStream(this, protocol, { send: getStreamKind(id) === 0, receive: true });
+    const stream = new FramedStream(this, protocol, {
+      send: getStreamKind(id) === 0,
+      receive: true,
+    });
     stream.sendLimit = this.owner.receiver.peerStreamWindow;
     this.table.addIncoming(id, stream);
     this.openCount += 1;
@@ -70,25 +68,27 @@ export class ConnectionStreams
    * covers.
    */
   openWaiting(): void {
+    const { format } = this.#sender;
     const credit = this.table.nextCredit();
-    if (credit !== null) this.#push(encodeStreamCount(credit.bidirectional, credit.unidirectional));
+    if (credit !== null)
+      this.#push(format.streamCount(credit.bidirectional, credit.unidirectional));
     this.table.openWaiting((stream) => {
       stream.sendLimit = this.owner.receiver.peerStreamWindow;
-      this.#sender.push(encodeOpen(stream.id, stream.protocol));
+      this.#sender.push(format.open(stream.id, stream.protocol));
       if (stream.pendingStopCode >= 0)
-        this.#sender.push(encodeStop(stream.id, stream.pendingStopCode));
+        this.#sender.push(format.stop(stream.id, stream.pendingStopCode));
       this.#sender.markSendable(stream);
     });
   }
 
   /** Called when data of a stream, and with `isLast` also its end, has been sent. */
-  onSent(stream: TcpStream, isLast: boolean): void {
+  onSent(stream: FramedStream, isLast: boolean): void {
     stream.onSent(isLast);
     if (isLast) this.removeIfDone(stream);
   }
 
   /** Releases a stream if nothing remains to be done for it, which may free credit for the peer. */
-  removeIfDone(stream: TcpStream): void {
+  removeIfDone(stream: FramedStream): void {
     if (this.table.removeIfDone(stream)) this.owner.wake();
   }
 
@@ -107,56 +107,56 @@ export class ConnectionStreams
     }
   }
 
-  #push(frame: Uint8Array): void {
+  #push(frame: Frame): void {
     this.#sender.push(frame);
     this.owner.wake();
   }
 
-  // TcpStreamOwner
+  // FramedStreamOwner
 
-  override deliver(stream: TcpStream): void {
+  override deliver(stream: FramedStream): void {
     if (!this.owner.isClosedLocally) super.deliver(stream);
   }
 
-  markSendable(stream: TcpStream): void {
+  markSendable(stream: FramedStream): void {
     this.#sender.markSendable(stream);
     this.owner.wake();
   }
 
-  scheduleEvents(stream: TcpStream): void {
+  scheduleEvents(stream: FramedStream): void {
     if (stream.isScheduled) return;
     stream.isScheduled = true;
     this.withPendingEvents.push(stream);
     this.owner.scheduleEvents();
   }
 
-  sendReset(stream: TcpStream, code: number): void {
+  sendReset(stream: FramedStream, code: number): void {
     if (stream.id >= 0) {
       stream.isWireSendDone = true;
-      this.#push(encodeReset(stream.id, code));
+      this.#push(this.#sender.format.reset(stream.id, code));
       this.removeIfDone(stream);
     } else if (this.table.dequeue(stream)) stream.closeUnopened(code);
   }
 
-  sendStop(stream: TcpStream, code: number): void {
+  sendStop(stream: FramedStream, code: number): void {
     if (stream.id < 0) stream.pendingStopCode = code;
-    else if (!stream.isWireReceiveDone) this.#push(encodeStop(stream.id, code));
+    else if (!stream.isWireReceiveDone) this.#push(this.#sender.format.stop(stream.id, code));
   }
 
-  onConsumed(stream: TcpStream, bytes: number): void {
+  onConsumed(stream: FramedStream, bytes: number): void {
     this.owner.receiver.onConsumed(stream, bytes);
     if (this.#sender.controlBytes > 0) this.owner.wake();
   }
 
-  onFinished(stream: TcpStream): void {
+  onFinished(stream: FramedStream): void {
     this.openCount -= 1;
     this.removeIfDone(stream);
     stream.scheduleClose();
   }
 }
 
-/** The stream table of a TCP connection, on which the peer's streams must arrive in order. */
-export class StreamTable extends BaseStreamTable<TcpStream> {
+/** The stream table of a multiplexed connection. The peer's streams must arrive in order. */
+export class FramedStreamTable extends BaseStreamTable<FramedStream> {
   constructor(accepted: boolean, maxIncoming: number) {
     // The hello frame announces the initial credit.
     super(accepted, maxIncoming, { announced: maxIncoming, reserved: 0 });

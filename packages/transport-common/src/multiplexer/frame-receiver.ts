@@ -1,33 +1,35 @@
-import { encodeConnectionLimit, encodePong, encodeStreamLimit, type Hello } from "../wire/frame.js";
-import type { FrameHandler } from "../wire/frame-reader.js";
-import type { ConnectionStreams, StreamTable } from "./connection-streams.js";
-import type { FrameSender } from "./frame-sender.js";
-import type { KeepAlive } from "./keep-alive.js";
-import type { TcpStream } from "./tcp-stream.js";
+import type { FrameSender, SizedFrame } from "./frame-sender.js";
+import type { FramedStream } from "./framed-stream.js";
+import type { FramedStreams, FramedStreamTable } from "./framed-streams.js";
 
-/** The operations that {@link FrameReceiver} calls on its connection. */
-export interface ReceiverOwner {
-  /** The peer sent its first frame, which means that it accepts this side. */
-  onHello(hello: Hello): void;
-  onRemoteClose(code: number, reason: string): void;
-  /** Requests a flush, because there may be something to send. */
-  wake(): void;
-  /** False once the connection starts closing. */
-  readonly acceptsFrames: boolean;
+/** The parts of a connection that its receiver drives. */
+export interface MultiplexerParts<Frame extends SizedFrame> {
+  readonly table: FramedStreamTable;
+  readonly sender: FrameSender<Frame>;
+  readonly streams: FramedStreams<Frame>;
+}
+
+/** What one side of a connection accepts from the other. */
+export interface ReceiveLimits {
+  readonly maxFrameBytes: number;
+  readonly streamWindowBytes: number;
+  readonly connectionWindowBytes: number;
 }
 
 /**
  * Validates the peer's frames, enforces flow control, and dispatches the frames to their streams.
+ * A method for a frame returns how the frame violates the protocol, or null if it is valid.
  */
-export class FrameReceiver implements FrameHandler {
-  readonly #owner: ReceiverOwner;
-  readonly #table: StreamTable;
-  readonly #streams: ConnectionStreams;
-  readonly #sender: FrameSender;
-  readonly #keepAlive: KeepAlive;
+export class FrameReceiver<Frame extends SizedFrame> {
+  /** The initial send limit of each stream, from the peer's hello. */
+  peerStreamWindow = 0;
+  protected hasHello = false;
+  readonly #owner: { wake(): void };
+  readonly #table: FramedStreamTable;
+  readonly #streams: FramedStreams<Frame>;
+  readonly #sender: FrameSender<Frame>;
   readonly #window: number;
   readonly #maxFrameBytes: number;
-  #hello: Hello | null = null;
   /**
    * The data bytes on all streams that have been received, that have been read, and that are
    * allowed.
@@ -36,40 +38,21 @@ export class FrameReceiver implements FrameHandler {
   #read = 0;
   #limit: number;
 
-  constructor(
-    owner: ReceiverOwner,
-    parts: {
-      readonly table: StreamTable;
-      readonly sender: FrameSender;
-      readonly streams: ConnectionStreams;
-      readonly keepAlive: KeepAlive;
-    },
-    limits: { readonly connectionWindowBytes: number; readonly maxFrameBytes: number },
-  ) {
+  constructor(owner: { wake(): void }, parts: MultiplexerParts<Frame>, limits: ReceiveLimits) {
     this.#owner = owner;
     this.#table = parts.table;
     this.#sender = parts.sender;
     this.#streams = parts.streams;
-    this.#keepAlive = parts.keepAlive;
     this.#window = limits.connectionWindowBytes;
     this.#limit = limits.connectionWindowBytes;
     this.#maxFrameBytes = limits.maxFrameBytes;
   }
 
-  get isDone(): boolean {
-    return !this.#owner.acceptsFrames;
-  }
-
-  /** The initial send limit of each stream, from the peer's hello. */
-  get peerStreamWindow(): number {
-    return this.#hello?.streamWindowBytes ?? 0;
-  }
-
   /** Grants the peer more credit, if due, after data of a stream was read or discarded. */
-  onConsumed(stream: TcpStream, bytes: number): void {
+  onConsumed(stream: FramedStream, bytes: number): void {
     if (stream.isReading) {
       const limit = stream.received.nextLimit();
-      if (limit !== null) this.#sender.push(encodeStreamLimit(stream.id, limit));
+      if (limit !== null) this.#sender.push(this.#sender.format.streamLimit(stream.id, limit));
     }
     this.#consume(bytes);
   }
@@ -78,18 +61,21 @@ export class FrameReceiver implements FrameHandler {
     this.#read += bytes;
     if ((this.#limit - this.#read) * 2 > this.#window) return;
     this.#limit = this.#read + this.#window;
-    this.#sender.push(encodeConnectionLimit(this.#limit));
+    this.#sender.push(this.#sender.format.connectionLimit(this.#limit));
   }
 
-  hello(hello: Hello): string | null {
-    if (this.#hello !== null) return "received a second hello";
-    this.#hello = hello;
-    this.#owner.onHello(hello);
+  /** Applies the peer's limits. `streams` is how many of each kind this side may open. */
+  hello(hello: ReceiveLimits & { readonly streams: number }): string | null {
+    if (this.hasHello) return "received a second hello";
+    this.hasHello = true;
+    this.peerStreamWindow = hello.streamWindowBytes;
+    this.#sender.open(Math.max(1, hello.maxFrameBytes), hello.connectionWindowBytes);
+    this.#table.addCredit(hello.streams, hello.streams);
     return null;
   }
 
   open(id: number, protocol: string): string | null {
-    if (this.#hello === null) return noHello;
+    if (!this.hasHello) return noHello;
     if (!this.#table.mayOpen(id)) return `stream ${id} was opened out of order or without credit`;
     this.#streams.createIncoming(id, protocol);
     return null;
@@ -151,43 +137,27 @@ export class FrameReceiver implements FrameHandler {
   }
 
   connectionLimit(limit: number): string | null {
-    if (this.#hello === null) return noHello;
+    if (!this.hasHello) return noHello;
     this.#sender.raiseLimit(limit);
     this.#owner.wake();
     return null;
   }
 
   streamCount(bidirectional: number, unidirectional: number): string | null {
-    if (this.#hello === null) return noHello;
+    if (!this.hasHello) return noHello;
     this.#table.addCredit(bidirectional, unidirectional);
     this.#owner.wake();
     return null;
   }
 
-  ping(token: Uint8Array): string | null {
-    if (this.#hello === null) return noHello;
-    this.#sender.push(encodePong(token));
-    this.#owner.wake();
-    return null;
-  }
-
-  pong(token: Uint8Array): string | null {
-    this.#keepAlive.onPong(token);
-    return null;
-  }
-
-  close(code: number, reason: string): string | null {
-    this.#owner.onRemoteClose(code, reason);
-    return null;
-  }
-
   /** Returns the stream if the peer may still send on it. */
-  #receiving(id: number): TcpStream | null {
+  #receiving(id: number): FramedStream | null {
     const stream = this.#table.get(id);
     return stream === undefined || stream.isWireReceiveDone ? null : stream;
   }
 }
 
-const noHello = "the first frame is not a hello";
+/** The protocol violation of a frame that precedes the hello. */
+export const noHello = "the first frame is not a hello";
 const unknownStream = (id: number): string =>
   `received a frame for stream ${id}, which was never opened`;

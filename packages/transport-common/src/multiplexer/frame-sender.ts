@@ -1,27 +1,52 @@
-import type { TlsSocket } from "../dependencies.js";
-import { encodeHeader, frameHeaderBytes, frameTypes } from "../wire/frame.js";
-import type { TcpStream } from "./tcp-stream.js";
+import type { FramedStream } from "./framed-stream.js";
 
-/** The size of one write: several TLS records, to amortize the cost of the call. */
-const maxWriteBytes = 128 * 1024;
 /** If a write has less space left than this, the next data frame goes into a new write. */
 const minDataBytes = 256;
+
+/** A frame, in the representation of its transport. */
+export interface SizedFrame {
+  /** The size on the wire, in bytes. */
+  readonly length: number;
+}
+
+/** Creates the frames of one transport. Limits and counts are totals, so they never decrease. */
+export interface FrameFormat<Frame> {
+  /** The size of an end frame, and of a data frame without its data. */
+  readonly headerBytes: number;
+  /** The size at which frames are split into another write to the socket. */
+  readonly maxWriteBytes: number;
+  open(id: number, protocol: string): Frame;
+  /** The header of a data frame. The chunks that follow it in the write hold `length` bytes. */
+  data(id: number, length: number): Frame;
+  end(id: number): Frame;
+  reset(id: number, code: number): Frame;
+  stop(id: number, code: number): Frame;
+  streamLimit(id: number, limit: number): Frame;
+  connectionLimit(limit: number): Frame;
+  streamCount(bidirectional: number, unidirectional: number): Frame;
+}
+
+interface FrameSocket<Frame> {
+  /** Writes `chunks`, which have `length` bytes in total. Returns false if the socket is full. */
+  send(chunks: (Frame | Uint8Array)[], length: number): boolean;
+}
 
 /**
  * Writes a connection's frames to the socket: control frames first, then stream data in round-robin
  * order.
  */
-export class FrameSender {
+export class FrameSender<Frame extends SizedFrame> {
+  readonly format: FrameFormat<Frame>;
   bytesSent = 0;
   /** The total size of the queued control frames. */
   controlBytes = 0;
   /** The socket accepts no writes until its `onDrain`. */
   isBlocked = false;
-  readonly #socket: TlsSocket;
+  readonly #socket: FrameSocket<Frame>;
   readonly #maxFrameBytes: number;
-  readonly #onSent: (stream: TcpStream, ended: boolean) => void;
-  #control: Uint8Array[] = [];
-  readonly #ready = new Set<TcpStream>();
+  readonly #onSent: (stream: FramedStream, ended: boolean) => void;
+  #control: Frame[] = [];
+  readonly #ready = new Set<FramedStream>();
   #peerFrameBytes = 0;
   /** The data bytes sent on all streams, and the total that the peer allows. */
   #dataSent = 0;
@@ -29,11 +54,13 @@ export class FrameSender {
 
   /** @param onSent - called after a stream sent its end, or sent data while it needs a drain. */
   constructor(
-    socket: TlsSocket,
+    socket: FrameSocket<Frame>,
+    format: FrameFormat<Frame>,
     maxFrameBytes: number,
-    onSent: (stream: TcpStream, ended: boolean) => void,
+    onSent: (stream: FramedStream, ended: boolean) => void,
   ) {
     this.#socket = socket;
+    this.format = format;
     this.#maxFrameBytes = maxFrameBytes;
     this.#onSent = onSent;
   }
@@ -45,12 +72,12 @@ export class FrameSender {
   }
 
   /** Queues a control frame. It is sent before any data. */
-  push(frame: Uint8Array): void {
+  push(frame: Frame): void {
     this.#control.push(frame);
     this.controlBytes += frame.length;
   }
 
-  markSendable(stream: TcpStream): void {
+  markSendable(stream: FramedStream): void {
     if (stream.id >= 0) this.#ready.add(stream);
   }
 
@@ -69,7 +96,7 @@ export class FrameSender {
    */
   flush(): boolean {
     while (!this.isBlocked && (this.controlBytes > 0 || this.#ready.size > 0)) {
-      const chunks: Uint8Array[] = [];
+      const chunks: (Frame | Uint8Array)[] = [];
       let length = this.controlBytes > 0 ? this.#takeControl(chunks) : 0;
       if (this.controlBytes === 0) length = this.#takeData(chunks, length);
       if (length === 0) break;
@@ -80,10 +107,10 @@ export class FrameSender {
   }
 
   /** Moves control frames to `chunks`, and returns their size. */
-  #takeControl(chunks: Uint8Array[]): number {
+  #takeControl(chunks: (Frame | Uint8Array)[]): number {
     let length = 0;
     for (const frame of this.#control) {
-      if (length + frame.length > maxWriteBytes) break;
+      if (length + frame.length > this.format.maxWriteBytes) break;
       chunks.push(frame);
       length += frame.length;
     }
@@ -93,11 +120,12 @@ export class FrameSender {
   }
 
   /** Appends data frames to `chunks`, which hold `start` bytes, and returns their new size. */
-  #takeData(chunks: Uint8Array[], start: number): number {
+  #takeData(chunks: (Frame | Uint8Array)[], start: number): number {
+    const { format } = this;
     let at = start;
-    let blocked: TcpStream[] | null = null;
+    let blocked: FramedStream[] | null = null;
     for (const stream of this.#ready) {
-      const room = maxWriteBytes - at - frameHeaderBytes;
+      const room = format.maxWriteBytes - at - format.headerBytes;
       if (room < minDataBytes) break;
       this.#ready.delete(stream);
       const allowed = Math.min(
@@ -108,16 +136,16 @@ export class FrameSender {
       );
       const length = Math.min(allowed, this.#dataLimit - this.#dataSent, room);
       if (length > 0) {
-        chunks.push(encodeHeader(frameTypes.data, stream.id, length));
+        chunks.push(format.data(stream.id, length));
         stream.queue.consume(length, chunks);
         stream.sent += length;
         this.#dataSent += length;
-        at += frameHeaderBytes + length;
+        at += format.headerBytes + length;
       }
       const ends = stream.queue.bytes === 0 && stream.isEnding;
       if (ends) {
-        chunks.push(encodeHeader(frameTypes.end, stream.id, 0));
-        at += frameHeaderBytes;
+        chunks.push(format.end(stream.id));
+        at += format.headerBytes;
       }
       // A stream that is out of its own credit is re-added when credit arrives. A stream that is
       // blocked by the connection's credit is retried at the next flush.
