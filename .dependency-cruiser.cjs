@@ -15,7 +15,7 @@ const allowedImports = {
   interfaces: { system: false },
   common: { system: false },
   system: { system: false },
-  testing: { system: false },
+  testing: { system: false, packages: ["transport-common"] },
   raft: {},
   walrus: { npm: ["xxhash-wasm"] },
   "transport-common": {},

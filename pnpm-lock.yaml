@@ -1147,6 +1147,9 @@ importers:
       '@octopii/common':
         specifier: workspace:*
         version: link:../common
+      '@octopii/transport-common':
+        specifier: workspace:*
+        version: link:../transport-common
 
   packages/transport-common:
     dependencies:

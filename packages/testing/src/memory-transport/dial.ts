@@ -2,6 +2,7 @@ import { formatAddress, maxTimerMs, TransportError } from "@octopii/common";
 import type { Connection, ConnectOptions, IdentityRejection, Timer } from "@octopii/interfaces";
 import { parseAddress } from "./address.js";
 import { limitAttempts } from "./endpoint.js";
+import { createCloseFrame, frameBytes } from "./frames.js";
 import { type HandshakeRequest, identifyPeer } from "./handshake.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryTransportConfig } from "./options.js";
@@ -128,7 +129,7 @@ export class Dial {
     const { network, endpoint } = this.#core;
     const arrive = (): void =>
       server.endpoint.enter(() =>
-        server.receive([{ kind: "close", code: 0, reason: "The connection attempt was aborted." }]),
+        server.receive([createCloseFrame(0, "The connection attempt was aborted.")], frameBytes),
       );
     network.wire.send(endpoint, this.#peerHost, arrive, limitAttempts());
   }

@@ -7,19 +7,19 @@ import type {
   PeerIdentity,
   Stream,
 } from "@octopii/interfaces";
-import { checkCode, checkProtocol } from "./codes.js";
-import type { Endpoint, Wire } from "./endpoint.js";
-import { limitAttempts } from "./endpoint.js";
-import type { Frame } from "./frames.js";
+import {
+  type FramedStreamsOwner,
+  truncateReason,
+  validateApplicationCode,
+} from "@octopii/transport-common";
+import { type Endpoint, limitAttempts, type Wire } from "./endpoint.js";
+import { createCloseFrame, type Frame, FrameOrder, frameBytes } from "./frames.js";
 import { IdleMonitor } from "./idle-monitor.js";
-import type { MemoryStream } from "./memory-stream.js";
+import { createMultiplexer, type Multiplexer } from "./multiplexer.js";
 import type { ConnectionLimits } from "./options.js";
-import { Outbox } from "./outbox.js";
-import { RoundTripEstimator } from "./round-trip-estimator.js";
-import { StreamTable } from "./stream-table.js";
 
-/** Close reasons are truncated to this length, roughly what fits in a QUIC packet. */
-const maxReasonChars = 1024;
+/** The weight of a new sample in the smoothed round-trip time (RFC 9002 §5.3). */
+const sampleWeight = 1 / 8;
 const resetReason = "The connection was reset.";
 
 /** Constructor options of {@link MemoryConnection}. */
@@ -44,11 +44,14 @@ export class MemoryConnection implements Connection {
   readonly closed: Promise<ConnectionClose>;
   onStream: ((stream: Stream) => void) | null = null;
   readonly #options: ConnectionOptions;
-  readonly #streams: StreamTable;
-  readonly #outbox: Outbox;
+  readonly #multiplexer: Multiplexer;
+  readonly #order = new FrameOrder((frame) => {
+    const problem = this.#handle(frame);
+    // Both ends run this code, so a violation is a bug that must fail the test.
+    if (problem !== null)
+      throw new Error(`The in-memory transport violated its protocol: ${problem}.`);
+  });
   readonly #idleMonitor: IdleMonitor;
-  readonly #roundTrip: RoundTripEstimator;
-  readonly #callbackQueue: MemoryStream[] = [];
   #settleClosed: (close: ConnectionClose) => void = () => undefined;
   #remote: MemoryConnection | null = null;
   #confirmed = false;
@@ -58,8 +61,7 @@ export class MemoryConnection implements Connection {
   /** True during an event that will dispatch any callbacks queued now. */
   #inEvent = false;
   #received = 0;
-  #consumed = 0;
-  #receiveLimit: number;
+  #roundTripMs: number | null = null;
 
   constructor(options: ConnectionOptions) {
     const { endpoint, limits } = options;
@@ -69,10 +71,10 @@ export class MemoryConnection implements Connection {
     this.closed = new Promise((resolve) => {
       this.#settleClosed = resolve;
     });
-    this.#outbox = new Outbox(limits.peer.connectionWindowBytes);
-    this.#receiveLimit = limits.own.connectionWindowBytes;
-    this.#roundTrip = new RoundTripEstimator(endpoint.clock);
-    this.#streams = new StreamTable(limits, this.#session(), options.initiator);
+    const owner = MemoryConnection.#createStreamsOwner(this);
+    this.#multiplexer = createMultiplexer(owner, options.initiator, limits, (packet, bytes) =>
+      this.#transmit(packet, bytes, () => this.#isClosed),
+    );
     const onTimeout = (): void =>
       this.#finish({ by: "timeout", code: 0, reason: "The idle timeout expired." }, true);
     this.#idleMonitor = new IdleMonitor(
@@ -91,30 +93,29 @@ export class MemoryConnection implements Connection {
   }
 
   openStream(protocol: string, options: OpenStreamOptions = {}): Stream {
-    checkProtocol(protocol);
     if (this.#isClosed) {
       throw new TransportError(
         "OCTOPII_TRANSPORT_CLOSED",
         `The connection to ${this.peer.name} is closed. Open a new connection.`,
       );
     }
-    return this.#streams.open({ protocol, unidirectional: options.unidirectional ?? false });
+    return this.#multiplexer.streams.open(protocol, options.unidirectional ?? false);
   }
 
   close(code: number, reason: string): void {
-    checkCode(code);
+    validateApplicationCode(code);
     if (this.#isClosed) return;
-    const truncated = reason.slice(0, maxReasonChars);
+    const truncated = truncateReason(reason);
     this.sendClose(code, truncated);
     this.#finish({ by: "local", code, reason: truncated }, false);
   }
 
   stats(): ConnectionStats {
     return {
-      bytesSent: this.#outbox.bytesSent,
+      bytesSent: this.#multiplexer.sender.bytesSent,
       bytesReceived: this.#received,
-      roundTripMs: this.#roundTrip.smoothedMs,
-      openStreams: this.#isClosed ? 0 : this.#streams.size,
+      roundTripMs: this.#roundTripMs,
+      openStreams: this.#multiplexer.streams.openCount,
     };
   }
 
@@ -139,7 +140,7 @@ export class MemoryConnection implements Connection {
    * out of resources. Returns false if there are no streams.
    */
   resetStream(choose: (count: number) => number, code: number): boolean {
-    const streams = this.#isClosed ? [] : this.#streams.all();
+    const streams = this.#multiplexer.table.all().filter((stream) => !stream.isFinished);
     const stream = streams.length === 0 ? undefined : streams[choose(streams.length)];
     if (stream === undefined) return false;
     stream.reset(code);
@@ -156,13 +157,14 @@ export class MemoryConnection implements Connection {
     return this.#options.endpoint;
   }
 
-  /** Handles a packet from the peer. */
-  receive(frames: readonly Frame[]): void {
+  /** Handles a packet from the peer, which has a size of `bytes`. */
+  receive(frames: readonly Frame[], bytes: number): void {
     if (this.#isClosed) return;
     this.#idleMonitor.recordActivity();
+    this.#received += bytes;
     this.#asEvent(() => {
       if (!this.#confirmed) this.#confirm(frames);
-      for (const frame of frames) if (!this.#isClosed) this.#handle(frame);
+      for (const frame of frames) if (!this.#isClosed) this.#order.receive(frame);
       this.#dispatchCallbacks();
     });
   }
@@ -172,9 +174,9 @@ export class MemoryConnection implements Connection {
     this.sendClose(0, resetReason);
   }
 
-  /** Sends a close frame immediately, bypassing the outbox. */
+  /** Sends a close frame immediately, ahead of any queued frames. */
   sendClose(code: number, reason: string): void {
-    this.#transmit([{ kind: "close", code, reason }], limitAttempts());
+    this.#transmit([createCloseFrame(code, reason)], frameBytes, limitAttempts());
   }
 
   /** If the peer's first frame is a close, the connection is never reported to the listener. */
@@ -183,83 +185,91 @@ export class MemoryConnection implements Connection {
     if (frames[0]?.kind !== "close") this.#options.onConfirmed(this);
   }
 
-  #handle(frame: Frame): void {
+  /** Returns how `frame` violates the protocol, or null if it is valid. */
+  #handle(frame: Frame): string | null {
+    const { receiver } = this.#multiplexer;
     switch (frame.kind) {
-      case "stream": {
-        this.#received += frame.bytes?.length ?? 0;
-        const stream = this.#streams.forFrame(frame.id, frame.opening);
-        if (stream === null) return this.#consume(frame.bytes?.length ?? 0);
-        stream.receive(frame);
-        return this.#queueCallbacks(stream);
+      case "data": {
+        const problem = receiver.dataBegins(frame.id, frame.bytes.length);
+        if (problem === null) receiver.data(frame.id, frame.bytes);
+        return problem;
       }
-      case "streamLimit":
-        return this.#streams.find(frame.id)?.receiveLimit(frame.limit);
-      case "connectionLimit":
-        this.#outbox.grow(frame.limit);
-        return this.#wake();
-      case "streamCount":
-        return this.#streams.raise(frame.limit);
+      case "open":
+        return receiver.open(frame.id, frame.protocol);
+      case "end":
+        return receiver.end(frame.id);
+      case "reset":
+        return receiver.reset(frame.id, frame.code);
       case "stop":
-        return this.#streams.stop(frame.id, frame.code);
-      case "endReceived":
-        return this.#streams.find(frame.id)?.receiveEndReceived();
+        return receiver.stop(frame.id, frame.code);
+      case "streamLimit":
+        return receiver.streamLimit(frame.id, frame.limit);
+      case "connectionLimit":
+        return receiver.connectionLimit(frame.limit);
+      case "streamCount":
+        return receiver.streamCount(frame.bidirectional, frame.unidirectional);
       case "ping":
-        return this.#send({ kind: "pong", sentAt: frame.sentAt });
+        this.#send({ ...frame, kind: "pong" });
+        return null;
       case "pong":
-        return this.#roundTrip.addSample(frame.sentAt);
+        this.#measureRoundTrip(frame.sentAt);
+        return null;
       case "close":
-        return this.#finish({ by: "remote", code: frame.code, reason: frame.reason }, true);
+        this.#finish({ by: "remote", code: frame.code, reason: frame.reason }, true);
+        return null;
     }
   }
 
-  #session(): ConstructorParameters<typeof StreamTable>[1] {
+  /**
+   * The class does not implement this interface itself, because its published declaration must not
+   * import the private `transport-common` package.
+   */
+  static #createStreamsOwner(connection: MemoryConnection): FramedStreamsOwner {
     return {
-      queue: (stream) => {
-        this.#outbox.enqueue(stream);
-        this.#wake();
+      context: { config: connection.#options.limits.own },
+      remoteAddress: connection.remoteAddress,
+      get onStream() {
+        return connection.onStream;
       },
-      notify: (stream) => this.#queueCallbacks(stream),
-      control: (frame) => this.#send(frame),
-      consumed: (bytes) => this.#consume(bytes),
-      remove: (stream) => {
-        this.#streams.remove(stream);
-        // The peer may be waiting for the stream credit that this frees.
-        if (!stream.local) this.#wake();
+      get isClosedLocally() {
+        return connection.#isClosed;
       },
-      accept: (stream) => {
-        // After a close, new streams are neither delivered nor rejected.
-        if (this.#isClosed) return true;
-        if (this.onStream === null) return false;
-        this.onStream(stream);
-        return true;
+      get receiver() {
+        return connection.#multiplexer.receiver;
+      },
+      wake: () => connection.#wake(),
+      scheduleEvents() {
+        if (!connection.#inEvent) connection.#wake();
+      },
+      call(callback) {
+        try {
+          callback();
+        } catch (error) {
+          connection.endpoint.scheduler.nextTurn(() => {
+            throw error;
+          });
+        }
       },
     };
   }
 
-  #consume(bytes: number): void {
-    this.#consumed += bytes;
-    const window = this.#options.limits.own.connectionWindowBytes;
-    if ((this.#receiveLimit - this.#consumed) * 2 > window) return;
-    this.#receiveLimit = this.#consumed + window;
-    this.#send({ kind: "connectionLimit", limit: this.#receiveLimit });
+  #ping(): void {
+    this.#send({ kind: "ping", length: frameBytes, sentAt: this.endpoint.clock?.now() ?? null });
   }
 
-  #ping(): void {
-    this.#send({ kind: "ping", sentAt: this.#roundTrip.getTimestamp() });
+  /** @param sentAt - The timestamp of a ping, which its pong has echoed. */
+  #measureRoundTrip(sentAt: number | null): void {
+    const { clock } = this.endpoint;
+    if (clock === null || sentAt === null) return;
+    const sample = Math.max(0, clock.now() - sentAt);
+    const previous = this.#roundTripMs ?? sample;
+    this.#roundTripMs = previous + (sample - previous) * sampleWeight;
   }
 
   #send(frame: Frame): void {
     if (this.#isClosed) return;
-    this.#outbox.put(frame);
+    this.#multiplexer.sender.push(frame);
     this.#wake();
-  }
-
-  #queueCallbacks(stream: MemoryStream): void {
-    if (!stream.callbacksQueued) {
-      stream.callbacksQueued = true;
-      this.#callbackQueue.push(stream);
-    }
-    if (!this.#inEvent) this.#wake();
   }
 
   /**
@@ -291,18 +301,9 @@ export class MemoryConnection implements Connection {
   #dispatchCallbacks(): void {
     if (this.#dispatching) return;
     this.#dispatching = true;
-    try {
-      for (
-        let stream = this.#callbackQueue.shift();
-        stream !== undefined;
-        stream = this.#callbackQueue.shift()
-      ) {
-        stream.callbacksQueued = false;
-        stream.dispatchCallbacks();
-      }
-    } finally {
-      this.#dispatching = false;
-    }
+    const { streams } = this.#multiplexer;
+    while (streams.withPendingEvents.length > 0) streams.emitEvents();
+    this.#dispatching = false;
   }
 
   #sendPackets(): void {
@@ -312,28 +313,18 @@ export class MemoryConnection implements Connection {
       this.sendReset();
       return this.#finish({ by: "error", code: 0, reason: resetReason }, true);
     }
-    const limit = this.#streams.creditDue();
-    if (limit !== null) this.#outbox.put({ kind: "streamCount", limit });
-    for (
-      let packet = this.#outbox.nextPacket();
-      packet !== null;
-      packet = this.#outbox.nextPacket()
-    ) {
-      this.#transmit(packet, () => this.#isClosed);
-    }
+    const { table, streams, sender } = this.#multiplexer;
+    if (table.hasChanged) streams.openWaiting();
+    sender.flush();
   }
 
-  #transmit(packet: readonly Frame[], abandoned: () => boolean): void {
+  #transmit(packet: readonly Frame[], bytes: number, abandoned: () => boolean): void {
     const remote = this.#remote;
     if (remote === null) return;
-    const arrive = (): void => remote.endpoint.enter(() => remote.receive(packet));
-    this.#options.wire.send(
-      this.#options.endpoint,
-      this.#options.peerHost,
-      arrive,
-      abandoned,
-      estimateSize(packet),
-    );
+    for (const frame of packet) remote.#order.expect(frame);
+    const { wire, endpoint, peerHost } = this.#options;
+    const arrive = (): void => remote.endpoint.enter(() => remote.receive(packet, bytes));
+    wire.send(endpoint, peerHost, arrive, abandoned, bytes);
   }
 
   /**
@@ -344,20 +335,9 @@ export class MemoryConnection implements Connection {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#idleMonitor.stop();
-    this.#outbox.clear();
-    for (const stream of this.#streams.all()) stream.lose(close.code);
+    this.#multiplexer.streams.closeAll(close.code);
     this.#options.onClosed(this);
     this.#settleClosed(close);
     if (inEvent) this.#dispatchCallbacks();
   }
-}
-
-/** The approximate size of a frame, excluding stream data. */
-const frameOverheadBytes = 24;
-
-function estimateSize(packet: readonly Frame[]): number {
-  let bytes = 0;
-  for (const frame of packet)
-    bytes += frameOverheadBytes + (frame.kind === "stream" ? (frame.bytes?.length ?? 0) : 0);
-  return bytes;
 }

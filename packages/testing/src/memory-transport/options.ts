@@ -1,5 +1,6 @@
 import { between, integer } from "@octopii/common";
 import type { Identify, OptionTable, PeerIdentity } from "@octopii/interfaces";
+import { maxSendBufferBytes } from "@octopii/transport-common";
 
 /** The limits of the in-memory transport. */
 export interface MemoryTransportLimits {
@@ -19,7 +20,10 @@ export interface MemoryTransportLimits {
    * so that the writer can keep the window full.
    */
   readonly sendBufferBytes?: number;
-  /** The maximum number of concurrent streams that a peer may open. Default: 1,024. */
+  /**
+   * The maximum number of concurrent streams that a peer may open. Bidirectional and unidirectional
+   * streams are counted separately. Default: 1,024.
+   */
   readonly maxStreams?: number;
   /** The maximum number of concurrent connections. Default: 3,072. */
   readonly maxConnections?: number;
@@ -49,7 +53,7 @@ export const transportTable: OptionTable<MemoryTransportConfig> = {
   idleTimeoutMs: [10_000, between(4, 3_600_000)],
   streamWindowBytes: [256 * 1024, integer(1, 2 ** 30)],
   connectionWindowBytes: [4 * 1024 * 1024, integer(1, 2 ** 32)],
-  sendBufferBytes: [256 * 1024, integer(1, 2 ** 30)],
+  sendBufferBytes: [256 * 1024, integer(1, maxSendBufferBytes)],
   maxStreams: [1_024, integer(1, 1_000_000)],
   maxConnections: [3_072, integer(1, 1_000_000)],
 };

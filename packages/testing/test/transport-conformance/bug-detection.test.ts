@@ -198,7 +198,11 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly detectedBy: st
       breakConnection: (connection) =>
         breakIncoming(
           connection,
-          (stream) => void Object.defineProperty(stream, "resetCode", { value: null }),
+          (stream) =>
+            void Object.defineProperty(stream, "resetCode", {
+              get: () => null,
+              set: () => undefined,
+            }),
         ),
     },
     detectedBy: "delivers a reset while the other direction is open",
