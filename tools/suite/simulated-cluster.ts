@@ -185,7 +185,7 @@ class SimulatedCluster<A extends Application> {
     return this.leader();
   };
 
-  /** Creates a node without starting it. Crashes the previous node with that ID if it still runs. */
+  /** Creates a node without starting it. Crashes a running node with the same ID. */
   create = (id: number, own: NodeSettings<A> = {}): NodeOf<A> => {
     let process = this.getProcess(id);
     if (process.state === "dead" || this.#usedProcesses.has(process)) process = process.restart();
