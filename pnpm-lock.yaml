@@ -697,18 +697,9 @@ importers:
       '@keyv/test-suite':
         specifier: 'catalog:'
         version: 2.1.2(@opentelemetry/api@1.9.1)(@types/node@20.19.43)(keyv@5.6.0)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(tsx@4.23.15)(yaml@2.9.1))
-      '@octopii/certificates':
-        specifier: workspace:*
-        version: link:../certificates
       '@octopii/common':
         specifier: workspace:*
         version: link:../common
-      '@octopii/testing':
-        specifier: workspace:*
-        version: link:../testing
-      '@octopii/walrus':
-        specifier: workspace:*
-        version: link:../walrus
       '@types/express':
         specifier: 'catalog:'
         version: 5.0.6
@@ -820,9 +811,6 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
-      '@octopii/walrus':
-        specifier: workspace:*
-        version: link:../walrus
 
   packages/core:
     dependencies:
@@ -946,12 +934,6 @@ importers:
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
-      '@octopii/testing':
-        specifier: workspace:*
-        version: link:../testing
-      '@octopii/walrus':
-        specifier: workspace:*
-        version: link:../walrus
       '@types/express':
         specifier: 'catalog:'
         version: 5.0.6

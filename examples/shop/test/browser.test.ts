@@ -1,6 +1,6 @@
 // Runs a copy of the shop on three nodes. Saves screenshots to `.cache/screenshots`.
 
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
   cpSync,
@@ -16,7 +16,6 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { chromium, type Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
-import { findProgram } from "../../../tools/shared/find-program.js";
 
 const example = fileURLToPath(new URL("..", import.meta.url));
 const cli = join(example, "node_modules/@octopii/cli/dist/main.js");
@@ -106,7 +105,7 @@ test("loses no order and fails no request while the leader is killed and release
     console.warn("Skipped the browser test of the shop: Chromium is not installed.");
     return skip("Chromium is not installed");
   }
-  skip(findProgram("git") === null, "git, which applies the second release, is not installed.");
+  skip(spawnSync("git", ["--version"]).status !== 0, "git is not installed.");
   const { cwd, type } = startShop();
   const url = await type("help", /application is at (\S+).*show this help/s);
   const browser = await chromium.launch({ executablePath });
