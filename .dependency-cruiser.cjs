@@ -189,7 +189,7 @@ const storeLayers = [
 ];
 
 const storeRules = storeLayers.map((folder, index) => ({
-  name: "store-layer",
+  name: `store-layer-${folder}`,
   comment: `Folders of store that ${folder}/ may import: ${storeLayers.slice(0, index).join(", ") || "none"}.`,
   from: { path: `^packages/store/src/${folder}/` },
   to: {
