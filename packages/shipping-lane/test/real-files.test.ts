@@ -4,13 +4,15 @@ import fs from "node:fs";
 import { createServer } from "node:net";
 import type { FileSystem } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { findProgram } from "../../../tools/shared/find-program.js";
 import { createShippingLane, type SendOptions } from "../src/index.js";
 import { captureError, content } from "./support/harness.js";
 import { TransportHarness } from "./support/transport-harness.js";
 
 const bytes = content(4_000_000);
 const modeOf = (path: string): number => fs.statSync(path).mode & 0o7777;
+const lacksMkfifo = findProgram("mkfifo") === null;
 const mkfifo = (path: string): void => void execFileSync("mkfifo", [path]);
 
 /** Sends `source` to `destination` in an inbox that allows replacing. */
@@ -120,6 +122,8 @@ describe.each<[string, (path: string) => unknown]>([
     },
   ],
 ])("%s", (_, create) => {
+  beforeEach(({ skip }) => skip(create === mkfifo && lacksMkfifo, "mkfifo is not installed."));
+
   it("is rejected as the source", async () => {
     const { source, send } = await setUp();
     fs.rmSync(source);
@@ -147,7 +151,8 @@ describe.each<[string, (path: string) => unknown]>([
   });
 });
 
-it("ignores a FIFO that is named like a partial file", async () => {
+it("ignores a FIFO that is named like a partial file", async ({ skip }) => {
+  skip(lacksMkfifo, "mkfifo is not installed.");
   const { inbox, send } = await setUp();
   mkfifo(`${inbox}/.octopii-lane-1-${"0".repeat(32)}-${Date.now()}-00`);
   await send();

@@ -2,10 +2,12 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, it, onTestFinished } from "vitest";
+import { findProgram } from "../../../tools/shared/find-program.js";
 import { ThreadQuota } from "../src/file-system/thread-quota.js";
 import { nodeFileSystem } from "../src/index.js";
 
-it("leaves threads for other files while system calls hang", async () => {
+it("leaves threads for other files while system calls hang", async ({ skip }) => {
+  skip(findProgram("mkfifo") === null, "mkfifo is not installed.");
   const directory = fs.mkdtempSync(`${tmpdir()}/octopii-quota-`);
   onTestFinished(() => fs.rmSync(directory, { recursive: true }));
   const pipes = Array.from({ length: 8 }, (_, at) => `${directory}/${at}`);
