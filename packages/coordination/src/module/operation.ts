@@ -1,18 +1,6 @@
 import { checkArgument, type Rule, rule, text } from "@octopii/common";
-import { type CommandContext, type QueryContext, StoreError } from "@octopii/store";
+import { StoreError } from "@octopii/store";
 import type { toSchema } from "./inputs.js";
-
-/** The context of any command or query. */
-export type AnyContext = Pick<QueryContext, "now" | "reject"> & { readonly db: object };
-
-/** The context of any command. */
-export type AnyCommandContext = AnyContext & Pick<CommandContext, "cancel">;
-
-/** A node or a client of any store. */
-export interface AnyStore {
-  readonly commands: object;
-  readonly queries: object;
-}
 
 /** Leaves room for a prefix and a suffix within the 64 characters of a handler's name. */
 export const aModuleName: Rule = text("1 to 40 letters, digits, _ and -", /^[\w-]{1,40}$/);

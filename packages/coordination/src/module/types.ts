@@ -1,4 +1,16 @@
-import type { StoreRejection, TableDefinition } from "@octopii/store";
+import type { CommandContext, QueryContext, StoreRejection, TableDefinition } from "@octopii/store";
+
+/** The context of any command or query. */
+export type AnyContext = Pick<QueryContext, "now" | "reject"> & { readonly db: object };
+
+/** The context of any command. */
+export type AnyCommandContext = AnyContext & Pick<CommandContext, "cancel">;
+
+/** A node or a client of any store. */
+export interface AnyStore {
+  readonly commands: object;
+  readonly queries: object;
+}
 
 /** The value of a key. It is read back as the type that was written. */
 export type Value = string | Uint8Array;

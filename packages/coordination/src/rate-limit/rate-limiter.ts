@@ -8,12 +8,8 @@ import {
   table,
 } from "@octopii/store";
 import { aName, objectOf, toSchema } from "../module/inputs.js";
-import {
-  type AnyCommandContext,
-  type AnyStore,
-  aModuleName,
-  toOperation,
-} from "../module/operation.js";
+import { aModuleName, toOperation } from "../module/operation.js";
+import type { AnyCommandContext, AnyStore } from "../module/types.js";
 
 /** The rate of a limiter. All values are positive integers. */
 export interface RateLimiterOptions {
