@@ -7,7 +7,8 @@ import { expect, test } from "vitest";
 
 test("reports EMFILE, keeps acknowledged entries and recovers once descriptors are free", {
   timeout: 60_000,
-}, async () => {
+}, async ({ skip }) => {
+  skip(process.platform === "win32", "Windows has no ulimit.");
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   try {
     const script = fileURLToPath(new URL("./support/child/few-descriptors.ts", import.meta.url));
