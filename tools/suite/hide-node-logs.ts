@@ -1,5 +1,5 @@
 // Tests break nodes on purpose, and most pass no logger. This drops the lines of the default logger
-// in the test's own process. Set SHOW_NODE_LOGS=1 to see them.
+// and of `toErrorResponse` in the test's own process. Set SHOW_NODE_LOGS=1 to see them.
 
 const isInstalled = Symbol.for("octopii.hideNodeLogs");
 const { stderr } = process;
@@ -10,7 +10,7 @@ if (!(isInstalled in stderr) && process.env.SHOW_NODE_LOGS === undefined) {
   Object.assign(stderr, {
     [isInstalled]: true,
     write: (chunk: unknown, ...rest: unknown[]) =>
-      (typeof chunk === "string" && /^\S+ (warn |error) octopii: /.test(chunk)) ||
+      (typeof chunk === "string" && /^\S+ ((warn |error) octopii|Request failed): /.test(chunk)) ||
       write(chunk, ...rest),
   });
 }

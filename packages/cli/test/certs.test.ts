@@ -149,7 +149,7 @@ describe("octopii certs", () => {
     const { code, stdout } = await certs("show", both);
     expect(code).toBe(1);
     expect(stdout).toMatch(
-      /^\S*both\.pem: authority of cluster reef.*^\S*both\.pem: read-write client short of cluster reef/ms,
+      /^[^\n]*both\.pem: authority of cluster reef.*^[^\n]*both\.pem: read-write client short of cluster reef/ms,
     );
   });
 

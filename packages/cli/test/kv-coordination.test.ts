@@ -13,8 +13,8 @@ beforeAll(async () => {
 });
 afterAll(() => node?.close());
 
-const kv = (line: string): ReturnType<typeof octopii> =>
-  octopii("kv", ...line.split(" "), "--config", node.config);
+const kv = (line: string, ...args: string[]): ReturnType<typeof octopii> =>
+  octopii("kv", ...line.split(" "), ...args, "--config", node.config);
 const getRevision = async (line: string): Promise<number> =>
   JSON.parse((await kv(`${line} --json`)).stdout).revision;
 const notMet = { code: 1, stderr: expect.stringContaining("does not meet the condition") };
@@ -70,7 +70,7 @@ it("replaces a value that would not fit in a log entry beside the new one", asyn
     { key: "large", value: readFileSync(file) },
     { timeoutMs: 60_000 },
   );
-  const { stdout } = await kv(`put large --file ${file} --json --timeout 60`);
+  const { stdout } = await kv("put large --json --timeout 60 --file", file);
   expect(Object.keys(JSON.parse(stdout))).toEqual(["key", "bytes", "revision"]);
 }, 120_000);
 

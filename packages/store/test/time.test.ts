@@ -55,6 +55,8 @@ describe("a wrong clock", () => {
 
   it.each([30, -30])("of %d days does not count at a restart of all nodes", async (days) => {
     const { world, nodes, run, restart, elect, step, getError } = await start();
+    // Node 1 can win the election below only if it has the whole log.
+    await world.runFor(1_000);
     await run(Promise.all(nodes.map((node) => node.close())));
     await world.runFor(60_000);
     step(1, days * dayMs);
