@@ -1,5 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { parseAllDocuments } from "yaml";
+import { findProgram } from "../shared/find-program.js";
 import type { CodeBlock } from "./code-blocks.js";
 
 function checkWith(command: string, args: readonly string[], input: string): void {
@@ -11,7 +12,10 @@ function checkWith(command: string, args: readonly string[], input: string): voi
 export const syntaxCheckers: Readonly<Record<string, (block: CodeBlock) => void>> = {
   js: ({ source }) => checkWith(process.execPath, ["--check", "--input-type=module"], source),
   json: ({ code }) => void JSON.parse(code),
-  sh: ({ source }) => checkWith("bash", ["-n"], source),
+  sh({ source }) {
+    if (findProgram("bash") !== null) checkWith("bash", ["-n"], source);
+    else console.error("Skipped the syntax check of a shell block: bash is not installed.");
+  },
   yaml({ source }) {
     const [error] = parseAllDocuments(source).flatMap(({ errors }) => errors);
     if (error !== undefined) throw error;

@@ -8,6 +8,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
+import { findProgram } from "../shared/find-program.js";
 import { repositoryRoot } from "../shared/root.js";
 import { listEntries, readJson, type WorkspacePackage } from "../shared/workspace.js";
 import { type Example, readExample } from "./read-example.js";
@@ -140,6 +141,8 @@ async function loadEntries(project: Project, specifiers: readonly string[]): Pro
 async function runExample(project: Project, { language, code }: Example): Promise<void> {
   const script = join(project.cwd, language === "ts" ? "example.mjs" : "example.sh");
   if (language === "sh") {
+    if (findProgram("sh") === null)
+      return console.error("Skipped the shell example of a README: sh is not installed.");
     writeFileSync(script, code);
   } else {
     writeFileSync(join(project.cwd, "example.mts"), code);

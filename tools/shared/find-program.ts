@@ -6,7 +6,7 @@ import { repositoryRoot } from "./root.js";
 export function findProgram(name: string): string | null {
   const directories = (process.env.PATH ?? "").split(delimiter);
   const paths = [...directories, join(repositoryRoot, ".cache/tools/bin")].map((directory) =>
-    join(directory, name),
+    join(directory, process.platform === "win32" ? `${name}.exe` : name),
   );
   return paths.find((path) => existsSync(path)) ?? null;
 }

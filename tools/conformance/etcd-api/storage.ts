@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+} from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import type * as Etcd from "../../../packages/etcd/src/index.js";
@@ -77,8 +85,10 @@ async function copyModule(original: string): Promise<string> {
   const copy = join(goCache, "apiserver");
   rmSync(copy, { recursive: true, force: true });
   mkdirSync(goCache, { recursive: true });
-  await runProgram("cp", ["-R", original, copy]);
-  await runProgram("chmod", ["-R", "u+w", copy]);
+  cpSync(original, copy, { recursive: true });
+  // Go's module cache is read-only, and so is the copy.
+  for (const path of [".", ...readdirSync(copy, { recursive: true, encoding: "utf8" })])
+    chmodSync(join(copy, path), 0o755);
   const file = "testserver/test_server.go";
   copyFileSync(join(goModule, file), join(copy, testPackage, file));
   return copy;

@@ -85,7 +85,7 @@ it("leaves fast tests in every package that has tests", () => {
   expect(listFolders(fast)).toEqual(listFolders(tests));
 });
 
-it.each([
+it.for([
   ["echo 5 passed, 0 failed", "echo 7 passed, 0 failed", "13 passed, 0 failed", 0],
   [
     "echo 5 passed, 2 failed; echo noise; exit 1",
@@ -95,7 +95,8 @@ it.each([
   ],
   ["echo 5 passed, 0 failed", "echo 7 passed, 0 failed; exit 1", "13 passed, 1 failed", 1],
   ["echo 5 passed, 0 failed", "true", "6 passed, 1 failed", 1],
-])(".ci/run sums up the tiers `%s` and `%s`", (fast, full, last, code) => {
+] as const)(".ci/run sums up the tiers `%s` and `%s`", ([fast, full, last, code], { skip }) => {
+  skip(process.platform === "win32", "It needs bash.");
   const writeScript = (name: string, text: string) =>
     writeFileSync(join(directory, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   cpSync(join(repositoryRoot, ".ci"), join(directory, ".ci"), { recursive: true });

@@ -1,13 +1,14 @@
 import { execFileSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { openWalrus } from "@octopii/walrus";
-import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { temporaryDirectory } from "../support/directories.js";
 import { checkBuild, eventually, program, type Run, start } from "../support/program.js";
 import { createSingleNode } from "../support/single-node.js";
 
 const root = temporaryDirectory();
 
+beforeEach(({ skip }) => skip(process.platform === "win32", "It needs mkfifo."));
 beforeAll(checkBuild);
 
 /** Starts a command whose whole thread pool {@link hang} can block, as a hung disk does. */

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import { temporaryDirectory } from "../support/directories.js";
 import { octopii } from "../support/in-process.js";
 import { type LossyNode, openLossyNode } from "../support/lossy-node.js";
@@ -7,6 +7,7 @@ import { checkBuild, type Run, start } from "../support/program.js";
 const directory = temporaryDirectory();
 let node: LossyNode;
 
+beforeEach(({ skip }) => skip(process.platform === "win32", "It needs a POSIX shell and signals."));
 beforeAll(async () => {
   checkBuild();
   node = await openLossyNode(directory);
