@@ -16,7 +16,7 @@ const allowedImports = {
   common: { system: false },
   system: { system: false },
   testing: { system: false, packages: ["transport-common"] },
-  raft: {},
+  raft: { inTests: ["walrus"] },
   walrus: { npm: ["xxhash-wasm"] },
   "transport-common": {},
   "transport-quic": { packages: ["transport-common"], npm: ["@matrixai/quic"] },

@@ -952,6 +952,9 @@ importers:
         specifier: workspace:^
         version: link:../interfaces
     devDependencies:
+      '@octopii/certificates':
+        specifier: workspace:*
+        version: link:../certificates
       '@octopii/common':
         specifier: workspace:*
         version: link:../common
@@ -961,6 +964,15 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
+      '@octopii/transport-quic':
+        specifier: workspace:*
+        version: link:../transport-quic
+      '@octopii/transport-tcp':
+        specifier: workspace:*
+        version: link:../transport-tcp
+      '@octopii/walrus':
+        specifier: workspace:*
+        version: link:../walrus
 
   packages/rpc:
     dependencies:

@@ -88,3 +88,11 @@ export function getMessageWithCause(error: unknown): string {
 function isSystemCode(code: unknown): code is string {
   return typeof code === "string" && /^E[A-Z0-9]+$/.test(code);
 }
+
+/** Returns a `catch` handler that maps ENOENT to `value`. */
+export const ifMissing =
+  <T>(value: T) =>
+  (error: unknown): T => {
+    if (getErrorCode(error) === "ENOENT") return value;
+    throw error;
+  };

@@ -35,6 +35,7 @@ export {
   getErrorCode,
   getErrorMessage,
   getMessageWithCause,
+  ifMissing,
 } from "./errors.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { HappyEyeballs } from "./happy-eyeballs.js";

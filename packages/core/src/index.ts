@@ -55,7 +55,7 @@ export type {
   NodeDependencies,
 } from "./server/options/dependencies.js";
 export type { NodeLane } from "./server/rpc/node-lane.js";
-export { createWalrusLogStorage } from "./storage/log/walrus-log-storage.js";
+
 export type {
   BackupInfo,
   BackupOptions,

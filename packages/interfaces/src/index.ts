@@ -52,3 +52,4 @@ export type {
   TlsTransportOptions,
   TransportDependencies,
 } from "./transport-options.js";
+export type { BatchOperation, IndexRange, Payload, WriteAheadLog } from "./write-ahead-log.js";

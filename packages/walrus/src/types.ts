@@ -1,4 +1,15 @@
-import type { Clock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
+import type {
+  BatchOperation,
+  Clock,
+  FileSystem,
+  IndexRange,
+  Logger,
+  Random,
+  Scheduler,
+  WriteAheadLog,
+} from "@octopii/interfaces";
+
+export type { BatchOperation, IndexRange, Payload } from "@octopii/interfaces";
 
 /**
  * Injected dependencies of the log. Each defaults to the real implementation; the default logger
@@ -30,27 +41,6 @@ export interface WalrusEntry {
    */
   readonly payload: Uint8Array;
 }
-
-/** The indexes `[first, next)`. */
-export interface IndexRange {
-  readonly first: number;
-  readonly next: number;
-}
-
-/**
- * The bytes of one entry of a batch: an array, or parts that the log joins, such as a header and a
- * body. Parts are copied before the call returns.
- */
-export type Payload = Uint8Array | readonly Uint8Array[];
-
-/** One operation of a batch. Operations are executed in order. */
-export type BatchOperation =
-  /** Appends the payloads, in order. */
-  | { readonly topic: string; readonly append: readonly Payload[] }
-  /** As {@link Walrus.truncateBack}. */
-  | { readonly topic: string; readonly truncateBack: number }
-  /** As {@link Walrus.truncateFront}. */
-  | { readonly topic: string; readonly truncateFront: number };
 
 /** Options of one append or truncation. */
 export interface AppendOptions {
@@ -209,7 +199,7 @@ export interface WalrusStatus {
  * also waits for future truncations. It gets its index only once there is space, so truncations
  * called later can overtake it.
  */
-export interface Walrus {
+export interface Walrus extends WriteAheadLog {
   /**
    * Appends one entry and resolves with its index. The first append creates the topic.
    * @param topic - 1 to 255 bytes of UTF-8.

@@ -304,6 +304,10 @@ export class WalrusLog implements Walrus {
     await this.#reclaimer.force();
   }
 
+  get config(): Walrus["config"] {
+    return { ...this.#context.config };
+  }
+
   status(): WalrusStatus {
     const { config, id, recovery, state } = this.#context;
     const { segments } = state;

@@ -2,14 +2,6 @@
 
 import { hashBytes, hashText, hashWord } from "../../../packages/common/src/hash.js";
 import {
-  acceptHandshake,
-  type Handshake,
-  linkProtocol,
-  sendHandshake,
-} from "../../../packages/core/src/network/peers/handshake.js";
-import { snapshotProtocol } from "../../../packages/core/src/network/raft/snapshot-transfers.js";
-import { raftProtocol } from "../../../packages/core/src/network/raft/transport-peer-network.js";
-import {
   revokedCode,
   revokedWhileOpenCode,
   tooManyClientsCode,
@@ -25,6 +17,14 @@ import {
   getForwardedCaller,
 } from "../../../packages/core/src/server/rpc/forwarder.js";
 import type { Connection, Stream } from "../../../packages/interfaces/src/index.js";
+import {
+  acceptHandshake,
+  type Handshake,
+  linkProtocol,
+  sendHandshake,
+} from "../../../packages/raft/src/network/peers/handshake.js";
+import { snapshotProtocol } from "../../../packages/raft/src/network/snapshot-transfers.js";
+import { raftProtocol } from "../../../packages/raft/src/network/transport-peer-network.js";
 import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.js";
 import { rpcStreamCodes } from "../../../packages/rpc/src/index.js";
 import {

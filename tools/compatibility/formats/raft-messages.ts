@@ -1,8 +1,5 @@
-/** Raft messages, and the call that carries a snapshot. */
-import {
-  encodeSnapshot,
-  installSnapshotMethod,
-} from "../../../packages/core/src/network/raft/snapshot-transfers.js";
+/** Raft messages, and the stream that carries a snapshot. */
+
 import {
   decodeMessages,
   encodeMessages,
@@ -11,6 +8,10 @@ import {
   type MessageType,
 } from "../../../packages/raft/src/index.js";
 import { readRejections } from "../../../packages/raft/src/messages.js";
+import {
+  encodeSnapshot,
+  snapshotResults,
+} from "../../../packages/raft/src/network/snapshot-transfers.js";
 import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples } from "../samples.js";
 
@@ -74,5 +75,5 @@ for await (const request of encodeSnapshot(message, readState()))
 export const raftMessages: Format = defineSamples({
   ...Object.fromEntries(messages),
   "read rejections": createConstants(Object.fromEntries(readRejections.entries())),
-  [installSnapshotMethod.name]: createConstants({ requests: snapshotRequests }),
+  "snapshot stream": createConstants({ requests: snapshotRequests, ...snapshotResults }),
 });

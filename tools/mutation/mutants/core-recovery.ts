@@ -50,7 +50,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "accept a directory that was replaced",
-    file: "packages/core/src/network/peers/known-peers.ts",
+    file: "packages/raft/src/network/peers/known-peers.ts",
     patches: [{ find: ".slice(0, -1);", replace: ".slice(0, 0);" }],
     tests: ["storage/quarantine"],
   },

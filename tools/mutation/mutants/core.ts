@@ -4,7 +4,7 @@ import type { Mutant } from "../mutant.js";
 export const coreMutants: readonly Mutant[] = [
   {
     name: "lose the hard state of a write that has entries",
-    file: "packages/core/src/storage/log/walrus-log-storage.ts",
+    file: "packages/raft/src/storage/wal-log-storage.ts",
     patches: [
       {
         find: "entries.map(encodeEntry) }); } if (hardState !== null)",
@@ -15,7 +15,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "keep the log entries after an installed snapshot",
-    file: "packages/core/src/storage/log/walrus-log-storage.ts",
+    file: "packages/raft/src/storage/wal-log-storage.ts",
     patches: [
       {
         find: "{ topic, truncateBack: first }, { topic, truncateFront: index + 1 }",
@@ -26,7 +26,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "compact the log without a base record",
-    file: "packages/core/src/storage/log/walrus-log-storage.ts",
+    file: "packages/raft/src/storage/wal-log-storage.ts",
     patches: [
       {
         find: "await this.#wal.appendBatch([...base, compacted, ...this.#truncateOldHardStates(group)]);",
@@ -38,7 +38,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "load the oldest hard state",
-    file: "packages/core/src/storage/log/walrus-log-storage.ts",
+    file: "packages/raft/src/storage/wal-log-storage.ts",
     patches: [
       {
         find: "const [record] = await this.#wal.read(topic, next - 1, { maxEntries: 1 });",
@@ -49,7 +49,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "lose the last entry on restart",
-    file: "packages/core/src/storage/log/walrus-log-storage.ts",
+    file: "packages/raft/src/storage/wal-log-storage.ts",
     patches: [
       {
         find: "...range, terms }",
@@ -61,7 +61,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "rename a snapshot before fsync",
-    file: "packages/core/src/storage/snapshots/snapshot-writer.ts",
+    file: "packages/raft/src/storage/snapshot-writer.ts",
     patches: [
       {
         find: "await this.#file.sync(); await this.#file.close();",
@@ -72,11 +72,11 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "accept a snapshot with a wrong checksum",
-    file: "packages/core/src/network/raft/snapshot-transfers.ts",
+    file: "packages/raft/src/network/snapshot-transfers.ts",
     patches: [
       {
-        find: "!hash.digest().equals(await readChunk(requests))",
-        replace: "!(await readChunk(requests))",
+        find: "!hash.digest().equals(await readChunk(frames))",
+        replace: "!(await readChunk(frames))",
       },
     ],
     tests: ["network/snapshot-transfers"],
@@ -172,7 +172,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "never redial a peer",
-    file: "packages/core/src/network/peers/backoff.ts",
+    file: "packages/raft/src/network/peers/backoff.ts",
     patches: [{ find: "this.#timer = null; });", replace: "});" }],
     profile: "swarm",
   },

@@ -7,11 +7,11 @@ import {
   checkOptions,
   getErrorMessage,
   getParentDirectory,
+  ifMissing,
   rule,
 } from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
-import { ifMissing } from "../storage/directory/identity-file.js";
-import { maxUnsyncedBytes } from "../storage/snapshots/snapshot-writer.js";
+import { maxUnsyncedBytes } from "@octopii/raft/adapters";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 

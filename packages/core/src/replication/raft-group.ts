@@ -8,9 +8,9 @@ import {
   type RaftNode,
   type SnapshotStorage,
 } from "@octopii/raft";
+import { WalLogStorage } from "@octopii/raft/adapters";
 import type { Walrus } from "@octopii/walrus";
 import { toCallerError } from "../protocol/error-mapping.js";
-import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
 import type { BaseDependencies } from "../types/base-dependencies.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
@@ -116,7 +116,7 @@ export class RaftGroup {
             fail: (error) => raft?.fail(error),
           });
     const loader = new StateLoader(deps, groupId, checkpointer);
-    const storage: WalrusLogStorage = new WalrusLogStorage(deps.wal, {
+    const storage: WalLogStorage = new WalLogStorage(deps.wal, {
       findPrefix: (log) => loader.findCheckpoint(log),
       onCorrupt: () => checkpointer?.reportCorruptLog(),
       onEntry: (entry) => loader.read(entry),

@@ -1,6 +1,6 @@
 import type { Entry, GroupId, Index, ResumePoint, SnapshotStorage, StoredLog } from "@octopii/raft";
+import type { LogOutline } from "@octopii/raft/adapters";
 import { decodeEnvelope } from "../protocol/envelope.js";
-import type { LogOutline } from "../storage/log/walrus-log-storage.js";
 import { CoreError } from "../types/errors.js";
 import type { Checkpointer, StoredCheckpoint } from "./checkpointer.js";
 import type { ReplicatedStateMachine } from "./replicated-state-machine.js";

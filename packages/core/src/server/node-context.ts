@@ -1,13 +1,12 @@
 import type { Transport } from "@octopii/interfaces";
+import type { FileSnapshotStorage, Peers } from "@octopii/raft/adapters";
 import type { Rpc } from "@octopii/rpc";
 import type { ShippingLane } from "@octopii/shipping-lane";
 import type { Walrus } from "@octopii/walrus";
-import type { Peers } from "../network/peers/peers.js";
 import type { ManagedTransport } from "../network/transport/managed-transport.js";
 import type { MemberCalls } from "../protocol/member-calls.js";
 import type { RetryTimers } from "../protocol/retry-timers.js";
 import type { RaftGroup } from "../replication/raft-group.js";
-import type { FileSnapshotStorage } from "../storage/snapshots/file-snapshot-storage.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { Bootstrapper } from "./bootstrap/bootstrapper.js";
 import type { DiskMonitor } from "./disk/disk-monitor.js";

@@ -1,11 +1,10 @@
 import { noopLogger } from "@octopii/common";
 import type { Logger, Transport } from "@octopii/interfaces";
-import { createManualTime, createSimulation } from "@octopii/testing";
+import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { members } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import { Reachability } from "../../src/network/peers/reachability.js";
 import { adminIdentity, bytes, createIdentity, createTestNode } from "../support/nodes.js";
 
 beforeAll(() => prepareWalrus());
@@ -121,29 +120,5 @@ describe("an unreachable peer", () => {
     const { client, getFailure } = await start((_from, address) => unresolved(address));
     const message = await getFailure(client.propose(bytes("a")));
     for (const { address } of members) expect(message).toContain(`Cannot resolve ${address}.`);
-  });
-});
-
-describe("Reachability", () => {
-  function countWarnings(step: (reachability: Reachability, i: number) => void): number {
-    const time = createManualTime();
-    const { lines, logger } = createLog();
-    const reachability = new Reachability(2, time.clock, logger);
-    for (let i = 0; i < 1_200; i++) {
-      step(reachability, i);
-      time.advance(100);
-    }
-    return lines.filter((line) => line.startsWith("warn")).length;
-  }
-
-  it("repeats a warning once a minute", () => {
-    expect(countWarnings((one) => one.failed("a:1", "Refused."))).toBe(2);
-  });
-
-  it("warns every five seconds at most if the cause changes or the peer flaps", () => {
-    expect(countWarnings((one, i) => one.failed("a:1", `Cause ${i}.`))).toBe(24);
-    expect(
-      countWarnings((one, i) => (i % 2 ? one.connected("a:1") : one.failed("a:1", "Refused."))),
-    ).toBe(24);
   });
 });

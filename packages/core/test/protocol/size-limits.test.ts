@@ -1,4 +1,5 @@
 import { writeU32 } from "@octopii/common";
+import { raftProtocol } from "@octopii/raft/adapters";
 import { describe, expect, it } from "vitest";
 import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
@@ -8,7 +9,6 @@ import {
   type Node,
   type StateMachine,
 } from "../../src/index.js";
-import { raftProtocol } from "../../src/network/raft/transport-peer-network.js";
 import { createIdentity, createJoiningNode, createRecordingLogger } from "../support/nodes.js";
 
 const maxEntryBytes = 100_000;

@@ -2,6 +2,7 @@ import { Readable } from "node:stream";
 import { addLengthPrefix } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import { emptyConfiguration, encodeMessages } from "@octopii/raft";
+import { raftProtocol, SnapshotTransfers } from "@octopii/raft/adapters";
 import { createRouter, createRpc, defineMethod, textCodec } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import type { World } from "@octopii/testing";
@@ -19,8 +20,6 @@ import {
   type NodeDependencies,
   recoverCluster,
 } from "../../src/index.js";
-import { SnapshotTransfers } from "../../src/network/raft/snapshot-transfers.js";
-import { raftProtocol } from "../../src/network/raft/transport-peer-network.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { encodeSkip } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
@@ -385,7 +384,7 @@ describe("a removed node", () => {
 describe("Raft traffic", () => {
   /** Sends `target` a heartbeat and a snapshot of a later term. Returns the snapshot's outcome. */
   async function claimLeadership(world: World, peer: PeerIdentity, target: Node) {
-    const { connection, clock, scheduler } = await dial(world, peer, target.id);
+    const { connection } = await dial(world, peer, target.id);
     const { logger } = createRecordingLogger();
     const envelope = { group: 0, from: peer.nodeId ?? 4, to: target.id, term: 100 };
     const heartbeat = { ...envelope, type: "Heartbeat", commitIndex: 0, readRound: 0 } as const;
@@ -393,7 +392,7 @@ describe("Raft traffic", () => {
     for (const chunk of addLengthPrefix(encodeMessages([heartbeat]))) stream.write(chunk);
     const configuration = { ...emptyConfiguration, voters: [envelope.from, target.id].sort() };
     const snapshot = { index: 1, term: 1, configuration };
-    const sent = new SnapshotTransfers({ clock, scheduler, logger }, async () => undefined).send(
+    const sent = new SnapshotTransfers(logger, async () => undefined).send(
       connection,
       { ...envelope, type: "InstallSnapshot", snapshot },
       Readable.from([]),

@@ -1,6 +1,6 @@
 import { getErrorCode } from "@octopii/common";
-import { createWalrusLogStorage } from "@octopii/core";
 import type { Entry, HardState, Index } from "@octopii/raft";
+import { WalLogStorage } from "@octopii/raft/adapters";
 import type { SimulatedDisk, SimulatedProcess, World } from "@octopii/testing";
 import { isWalrusError, openWalrus } from "@octopii/walrus";
 import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
@@ -36,7 +36,7 @@ export async function readStoredLog(
       isWalrusError(error, "OCTOPII_WALRUS_UNSUPPORTED_VERSION")
     )
       return null;
-    if (getErrorCode(error) === "OCTOPII_CORE_UNREADABLE_RECORD") return null;
+    if (getErrorCode(error) === "OCTOPII_RAFT_UNREADABLE_RECORD") return null;
     throw error;
   } finally {
     process.kill();
@@ -68,7 +68,7 @@ async function readLog(process: SimulatedProcess, member: SimulatedMember): Prom
     { directory: logDirectory },
     { fileSystem, clock, scheduler, random },
   );
-  const storage = createWalrusLogStorage(walrus);
+  const storage = new WalLogStorage(walrus);
   const { hardState, compactedIndex, lastIndex } = await storage.load(group);
   const entries: Entry[] = [];
   for (let from = compactedIndex + 1; from <= lastIndex; ) {

@@ -1,14 +1,3 @@
-/** Close codes of connections between members. */
-export const closeCodes = {
-  gone: 0,
-  wrongNode: 1,
-  superseded: 2,
-  noResponse: 3,
-  storageIdMismatch: 4,
-  clusterIdMismatch: 5,
-  stateMachineMismatch: 6,
-} as const;
-
 /**
  * The code with which a node closes a client's connection, before serving any request on it,
  * because it has reached `maxClients`.

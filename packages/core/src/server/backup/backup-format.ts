@@ -1,24 +1,14 @@
-import {
-  concatBytes,
-  getErrorCode,
-  getErrorMessage,
-  integer,
-  readU32,
-  toHex,
-  writeU32,
-} from "@octopii/common";
+import { getErrorCode, getErrorMessage, integer, readU32, toHex, writeU32 } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 import type { SnapshotMetadata } from "@octopii/raft";
 import {
   checksumBytes,
-  chunkLengthBytes,
   chunkOverheadBytes,
-  computeChecksum,
-  encodeFooter,
-  encodeHeader,
+  encodeSnapshotFile,
+  readSnapshotChunks,
+  readSnapshotHeader,
   type SnapshotError,
-} from "../../storage/snapshots/snapshot-format.js";
-import { readHeader, readSnapshotChunks } from "../../storage/snapshots/snapshot-reader.js";
+} from "@octopii/raft/adapters";
 import type { BackupInfo } from "../../types/backup.js";
 import { CoreError } from "../../types/errors.js";
 
@@ -56,32 +46,8 @@ export function encodeBackup(
   const bytes = snapshot.fileBytes + first.length + chunkOverheadBytes;
   return {
     info: { ...manifest, index: metadata.index, bytes },
-    chunks: encodeFile(encodeHeader(0, metadata), first, snapshot.chunks),
+    chunks: encodeSnapshotFile(metadata, first, snapshot.chunks),
   };
-}
-
-async function* encodeFile(
-  header: Uint8Array,
-  first: Uint8Array,
-  rest: AsyncIterable<Uint8Array>,
-): AsyncGenerator<Uint8Array, void, void> {
-  const extent = { chunks: 0, bytes: 0 };
-  let checksum = header.subarray(-checksumBytes);
-  const encodeChunk = (data: Uint8Array): Uint8Array => {
-    const length = new Uint8Array(chunkLengthBytes);
-    writeU32(length, 0, data.length);
-    checksum = computeChecksum(checksum, length, data);
-    extent.chunks += 1;
-    extent.bytes += data.length;
-    return concatBytes([length, data, checksum]);
-  };
-  const start = concatBytes([header, encodeChunk(first)]);
-  // Yield nothing before the first read, which keeps a newer snapshot from deleting the file.
-  for await (const data of rest) {
-    if (extent.chunks === 1) yield start;
-    yield encodeChunk(data);
-  }
-  yield encodeFooter(extent, checksum);
 }
 
 /** A backup whose checksums have all been verified. */
@@ -100,7 +66,7 @@ export interface VerifiedBackup {
  */
 export async function readBackup(file: File, path: string): Promise<VerifiedBackup> {
   try {
-    const { index, term } = (await readHeader(file, path)).metadata;
+    const { index, term } = (await readSnapshotHeader(file, path)).metadata;
     if (Math.max(index, term) > maxIndexOrTerm)
       throw new Error(`its index ${index} or term ${term} is out of range`);
     let manifest: Manifest | undefined;
@@ -141,7 +107,7 @@ function decodeManifest(chunk: Uint8Array): Manifest {
 
 /** Creates the `BACKUP_INVALID` error for a failure to open or read a backup. */
 export function invalidBackupError(path: string, cause: unknown): CoreError {
-  if (getErrorCode(cause) !== "OCTOPII_CORE_SNAPSHOT_CORRUPT") {
+  if (getErrorCode(cause) !== "OCTOPII_RAFT_SNAPSHOT_CORRUPT") {
     const message = `Cannot read the backup ${path}: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the path and the release, or use another backup.`;
     return new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { cause, details: { path } });
   }

@@ -1,4 +1,4 @@
-import { getErrorCode, getErrorMessage, getParentDirectory } from "@octopii/common";
+import { getErrorCode, getErrorMessage, getParentDirectory, ifMissing } from "@octopii/common";
 import type { RpcRouter } from "@octopii/rpc";
 import { type BackupMessages, writeBackup } from "../../client/write-backup.js";
 import { toCallerError, toRpcError } from "../../protocol/error-mapping.js";
@@ -6,7 +6,6 @@ import { backupMethod } from "../../protocol/methods.js";
 import { maxCallTimeoutMs, type RetryContext, RetryState } from "../../protocol/retry.js";
 import { readIndexForClient } from "../../replication/read-index.js";
 import type { TaskContext } from "../../runtime/task.js";
-import { ifMissing } from "../../storage/directory/identity-file.js";
 import type {
   BackupInfo,
   BackupOptions,
@@ -144,7 +143,7 @@ export class NodeBackups {
         }
       } catch (error) {
         signal?.throwIfAborted();
-        const isReplaced = getErrorCode(error) === "OCTOPII_CORE_SNAPSHOT_MISSING";
+        const isReplaced = getErrorCode(error) === "OCTOPII_RAFT_SNAPSHOT_MISSING";
         if (isReplaced && !hasStarted && attempt < maxAttempts) continue;
         const cause = toCallerError(error);
         if (isCoreError(cause)) throw cause;

@@ -5,11 +5,11 @@ import {
   inspectGroup,
   recoverGroup,
 } from "@octopii/raft";
+import { WalLogStorage } from "@octopii/raft/adapters";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { Walrus } from "@octopii/walrus";
 import { loadCertificates } from "../../network/certificates/certificate-files.js";
 import type { DataDirectory } from "../../storage/directory/data-directory.js";
-import { WalrusLogStorage } from "../../storage/log/walrus-log-storage.js";
 import { CoreError } from "../../types/errors.js";
 import type { NodeOptions } from "../../types/node-options.js";
 import {
@@ -138,7 +138,7 @@ async function withSurvivor(
   let info: RecoveryInfo;
   try {
     const groupStorage = {
-      storage: new WalrusLogStorage(wal),
+      storage: new WalLogStorage(wal),
       snapshots: createSnapshotStorage({ config, dependencies }),
     };
     const found = await inspectGroup(groupStorage);

@@ -1,4 +1,10 @@
-import { aPath, checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
+import {
+  aPath,
+  checkArgument,
+  checkDependencies,
+  getErrorMessage,
+  ifMissing,
+} from "@octopii/common";
 import type { File, FileSystem } from "@octopii/interfaces";
 import {
   emptyConfiguration,
@@ -6,10 +12,9 @@ import {
   recoveringIndex,
   type SnapshotMetadata,
 } from "@octopii/raft";
+import { WalLogStorage } from "@octopii/raft/adapters";
 import { AddressBook } from "../../replication/address-book.js";
 import { skipOwnState } from "../../replication/replicated-state-machine.js";
-import { ifMissing } from "../../storage/directory/identity-file.js";
-import { WalrusLogStorage } from "../../storage/log/walrus-log-storage.js";
 import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
 import type { BackupInfo } from "../../types/backup.js";
 import { CoreError, configurationError } from "../../types/errors.js";
@@ -148,7 +153,7 @@ async function fillDirectory(context: StorageContext, backup: VerifiedBackup): P
       commitIndex: index,
       nonVotingUntilIndex: recoveringIndex,
     };
-    await new WalrusLogStorage(wal).install(0, hardState, metadata);
+    await new WalLogStorage(wal).install(0, hardState, metadata);
     await directory.recordRestore(wal.status().logId, checksum, voters.length);
   } catch (error) {
     // Report the original error, not a failure to close.

@@ -1,11 +1,7 @@
 import type { NodeId, Timer } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
-import {
-  KnownPeers,
-  type StorageIdentity,
-  type StorageReport,
-} from "../../network/peers/known-peers.js";
-import type { Peers } from "../../network/peers/peers.js";
+import type { Peers } from "@octopii/raft/adapters";
+import { KnownPeers, type StorageIdentity, type StorageReport } from "@octopii/raft/adapters";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import type { DataDirectory, DirectoryState } from "../../storage/directory/data-directory.js";
 import { hashFnv1a, mismatchError } from "../../storage/directory/identity-file.js";

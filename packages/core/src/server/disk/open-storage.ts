@@ -1,10 +1,10 @@
 import { getErrorCode } from "@octopii/common";
 import { isRaftError, type RaftNode } from "@octopii/raft";
+import { FileSnapshotStorage } from "@octopii/raft/adapters";
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
 import { getAuthorityFingerprints } from "../../network/certificates/credentials.js";
 import { DataDirectory } from "../../storage/directory/data-directory.js";
 import { getLogLimits } from "../../storage/log/log-limits.js";
-import { FileSnapshotStorage } from "../../storage/snapshots/file-snapshot-storage.js";
 import type { NodeConfig } from "../../types/node-options.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
 
@@ -44,8 +44,8 @@ export function createDataDirectory(
 const damageCodes: ReadonlySet<unknown> = new Set([
   "OCTOPII_WALRUS_CORRUPT",
   "OCTOPII_CORE_LOG_MISSING",
-  "OCTOPII_CORE_SNAPSHOT_CORRUPT",
-  "OCTOPII_CORE_SNAPSHOT_MISSING",
+  "OCTOPII_RAFT_SNAPSHOT_CORRUPT",
+  "OCTOPII_RAFT_SNAPSHOT_MISSING",
 ]);
 
 /** Whether an error from opening the storage proves damage. A failed I/O operation does not. */
@@ -60,7 +60,7 @@ export function createSnapshotStorage({
   config,
   dependencies: { fileSystem, logger },
 }: StorageContext): FileSnapshotStorage {
-  return new FileSnapshotStorage(fileSystem, `${config.directory}/snapshots`, logger);
+  return new FileSnapshotStorage(`${config.directory}/snapshots`, fileSystem, logger);
 }
 
 /**

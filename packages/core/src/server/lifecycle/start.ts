@@ -1,12 +1,12 @@
 import { getErrorMessage } from "@octopii/common";
 import type { Connection, NodeId, Transport } from "@octopii/interfaces";
 import type { PeerNetwork } from "@octopii/raft";
+import type { FileSnapshotStorage } from "@octopii/raft/adapters";
+import { Peers, TransportPeerNetwork } from "@octopii/raft/adapters";
 import { createRpc, type Rpc } from "@octopii/rpc";
 import type { Walrus } from "@octopii/walrus";
 import { loadCertificates } from "../../network/certificates/certificate-files.js";
-import { Peers } from "../../network/peers/peers.js";
 import { FaultyNetwork, tapNetwork } from "../../network/raft/network-faults.js";
-import { TransportPeerNetwork } from "../../network/raft/transport-peer-network.js";
 import { ConnectionLimit } from "../../network/transport/connection-limit.js";
 import { listen } from "../../network/transport/listen.js";
 import { ManagedTransport } from "../../network/transport/managed-transport.js";
@@ -17,7 +17,6 @@ import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import { RaftGroup } from "../../replication/raft-group.js";
 import type { DataDirectory } from "../../storage/directory/data-directory.js";
 import { getLogLimits, maxSharedFrameBytes } from "../../storage/log/log-limits.js";
-import type { FileSnapshotStorage } from "../../storage/snapshots/file-snapshot-storage.js";
 import { Bootstrapper } from "../bootstrap/bootstrapper.js";
 import { DiskMonitor } from "../disk/disk-monitor.js";
 import {
@@ -291,11 +290,7 @@ function openPeers(
     maxBatchBytes: Math.min(maxEntryBytes + maxAppendBytes + envelopeBytes, maxSharedFrameBytes),
     maxQueuedBytes: 2 * maxInflightBytes,
   };
-  const network = new TransportPeerNetwork(
-    (peer) => peers.connectionTo(peer),
-    limits,
-    dependencies,
-  );
+  const network = new TransportPeerNetwork((peer) => peers.connectionTo(peer), limits, logger);
   peers.network = network;
   peers.admit = (connection) => permissions.gate.admit(connection);
   const faulty =

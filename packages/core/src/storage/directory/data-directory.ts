@@ -1,4 +1,4 @@
-import { getErrorMessage, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
+import { getErrorMessage, ifMissing, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import { stateMachineMismatchError } from "../../types/state-machine.js";
@@ -6,7 +6,6 @@ import {
   type DirectoryIdentity,
   hashFnv1a,
   identityFile,
-  ifMissing,
   mismatchError,
   readIdentity,
   writeIdentity,

@@ -1,3 +1,4 @@
+import { ifMissing } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { CoreError } from "../../types/errors.js";
 
@@ -94,14 +95,6 @@ export async function writeIdentity(
 export function mismatchError(message: string): CoreError {
   return new CoreError("OCTOPII_CORE_DATA_DIRECTORY_MISMATCH", message);
 }
-
-/** Returns a `catch` handler that maps ENOENT to `value`. */
-export const ifMissing =
-  <T>(value: T) =>
-  (error: unknown): T => {
-    if ((error as { code?: unknown }).code === "ENOENT") return value;
-    throw error;
-  };
 
 function parse(text: string): Record<string, unknown> | null {
   try {

@@ -1,5 +1,6 @@
+import { ifMissing } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
-import { identityFile, ifMissing } from "./identity-file.js";
+import { identityFile } from "./identity-file.js";
 
 /** The number of folders that are kept. */
 const maxFolders = 3;

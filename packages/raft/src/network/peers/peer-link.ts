@@ -1,0 +1,471 @@
+import { getErrorMessage, getIdentityRejection } from "@octopii/common";
+import type { Connection, NodeId, Timer } from "@octopii/interfaces";
+import { Backoff, type BackoffOptions } from "./backoff.js";
+import { closeCodes } from "./close-codes.js";
+import { connectToPeer, isRefused } from "./connect-to-peer.js";
+import { type Handshake, sendHandshake } from "./handshake.js";
+import { IdentityWarnings } from "./identity-warnings.js";
+import { type HandshakeError, handshakeErrors } from "./known-peers.js";
+import {
+  type LinkDependencies,
+  type LinkObserver,
+  type LocalNode,
+  toHandshakeError,
+} from "./link-types.js";
+import { LivenessConnection } from "./liveness-connection.js";
+import { Reachability } from "./reachability.js";
+import { type Ping, SilenceMonitor } from "./silence-monitor.js";
+
+/** The handshake timeout. A peer that completed TLS but stalls for longer is treated as down. */
+const handshakeTimeoutMs = 5_000;
+/** Lower bound of the time after which a silent dial, handshake or connection is suspect. */
+const minStallTimeoutMs = 500;
+/**
+ * A peer that resumes after a pause may complete a dial before it responds on the old connection.
+ */
+const resumeGraceMs = 50;
+
+/** A dial and the handshake that follows it. */
+interface Attempt {
+  readonly address: string;
+  readonly abort: AbortController;
+  /** Set once the dial has succeeded and the hello has been sent. */
+  handshake: {
+    readonly connection: Connection;
+    readonly timer: Timer;
+    readonly sentAt: number;
+    stop: () => void;
+  } | null;
+}
+
+/**
+ * The connection to one peer, dialed by either side. It is dialed on demand, kept open, and
+ * redialed with backoff after a failure. Concurrent senders share one dial, and dials to different
+ * peers are independent.
+ *
+ * Two members share one connection for both directions. The dialer uses a new connection only after
+ * the other side has accepted it in a handshake, so nothing is sent on a connection that is then
+ * discarded. If both send a hello at once, the lower node ID wins. Hellos are numbered, and a
+ * response carries the number of hellos that its sender withdraws. This distinguishes a delayed
+ * hello from one sent by a peer that has really lost the connection.
+ *
+ * A lost connection is redialed immediately, because a refusal shows that the peer's process is
+ * gone. A silent connection stays in use until a new dial succeeds or is refused.
+ */
+export class PeerLink {
+  readonly peerId: NodeId;
+  readonly #self: LocalNode;
+  readonly #dependencies: LinkDependencies;
+  readonly #backoff: Backoff;
+  readonly #observer: LinkObserver;
+  readonly #reachability: Reachability;
+  readonly #warnings: IdentityWarnings;
+  readonly #stallTimeoutMs: number;
+  #monitor: SilenceMonitor | null = null;
+  /** Outlives the connection, which may close before the redial is refused. */
+  #liveness: LivenessConnection | null = null;
+  #address: string | null;
+  #connection: Connection | null = null;
+  #isDialed = false;
+  #attempt: Attempt | null = null;
+  #helloCount = 0;
+  /** The peer's handshake message that established the current connection. */
+  #establishedBy: Handshake | null = null;
+  /** The deadline of a {@link refresh} in progress. */
+  #refreshTimer: Timer | null = null;
+  #closed = false;
+
+  /** @param address - Null if it is not known yet. The peer can still dial this node. */
+  constructor(
+    peerId: NodeId,
+    address: string | null,
+    self: LocalNode,
+    dependencies: LinkDependencies,
+    backoff: BackoffOptions,
+    observer: LinkObserver,
+  ) {
+    this.peerId = peerId;
+    this.#address = address;
+    this.#self = self;
+    this.#dependencies = dependencies;
+    this.#backoff = new Backoff(backoff, dependencies.scheduler, dependencies.random);
+    this.#stallTimeoutMs = Math.max(minStallTimeoutMs, backoff.maxMs);
+    this.#observer = observer;
+    const { clock, logger, warnAfterMs } = dependencies;
+    this.#reachability = new Reachability(peerId, clock, logger, warnAfterMs);
+    this.#warnings = new IdentityWarnings(dependencies.logger, peerId, this.#reachability);
+  }
+
+  /** The current connection. If there is none, starts dialing and returns null. */
+  get connection(): Connection | null {
+    this.dial();
+    return this.#connection;
+  }
+
+  /** The address to dial; null if unknown. */
+  get address(): string | null {
+    return this.#address;
+  }
+
+  /** Whether the peer has an address but no connection. */
+  get isDisconnected(): boolean {
+    return this.#connection === null && this.#address !== null;
+  }
+
+  /** Why the peer is not connected. Null if it is, or if no dial has failed yet. */
+  get connectionError(): string | null {
+    return this.isDisconnected ? this.#reachability.cause : null;
+  }
+
+  /** Whether the link has neither a connection nor an address. */
+  get isUnused(): boolean {
+    return this.#connection === null && this.#address === null;
+  }
+
+  /** Starts dialing, unless the link is connected, dialing or backing off. */
+  dial(): void {
+    if (this.#connection === null) this.#startAttempt();
+  }
+
+  #startAttempt(): void {
+    const address = this.#address;
+    if (this.#closed || this.#attempt !== null || this.#backoff.isPaused || address === null)
+      return;
+    const attempt: Attempt = { address, abort: new AbortController(), handshake: null };
+    this.#attempt = attempt;
+    connectToPeer(this.#dependencies, address, attempt.abort.signal, this.#stallTimeoutMs).then(
+      (connection) => {
+        const dialed = (): void => this.#dialed(attempt, connection);
+        if (this.#connection === null) dialed();
+        else this.#dependencies.scheduler.setTimer(resumeGraceMs, dialed);
+      },
+      (error: unknown) => this.#failed(attempt, error),
+    );
+  }
+
+  /**
+   * Changes the peer's address. Closes a connection dialed by this node, but keeps one dialed by
+   * the peer.
+   */
+  moveTo(address: string | null): void {
+    if (address === this.#address) return;
+    this.#address = address;
+    this.#cancelAttempt(closeCodes.gone, "member address changed");
+    this.#backoff.reset();
+    this.#reachability.record(null);
+    if (this.#isDialed) this.#drop(closeCodes.gone, "member address changed");
+    this.#watch();
+  }
+
+  /** Closes the current connection, if any, without redialing. */
+  #drop(code: number, reason: string): void {
+    const connection = this.#connection;
+    if (connection === null) return;
+    this.#forget();
+    connection.close(code, reason);
+    this.#observer.disconnected();
+  }
+
+  /** Replaces the liveness connection with one for the current connection and address. */
+  #watch(): void {
+    this.#liveness?.close();
+    this.#liveness = null;
+    const { tcp } = this.#dependencies.transport;
+    const [address, connection] = [this.#address, this.#connection];
+    if (tcp === undefined || address === null || connection === null || this.#closed) return;
+    this.#liveness = new LivenessConnection(tcp, this.#dependencies, {
+      address,
+      connection,
+      ping: this.#createPing(connection),
+      onRefused: () => {
+        this.#reachability.failed(
+          address,
+          `${address} refused the connection. Check that the node is running.`,
+        );
+        this.#drop(closeCodes.noResponse, "the member's port refuses connections");
+        this.#observer.disconnected(true);
+      },
+    });
+  }
+
+  #createPing(connection: Connection): Ping {
+    return (onDone) => {
+      try {
+        sendHandshake(connection, this.#createHandshake("hello"), (response) =>
+          onDone(response !== null),
+        );
+      } catch {
+        // The connection has closed.
+        onDone(false);
+      }
+    };
+  }
+
+  /**
+   * Handles a hello on a connection that the peer dialed.
+   * @returns The response.
+   */
+  acceptHello(connection: Connection, hello: Handshake): Handshake {
+    if (this.#isDuplicate(hello)) {
+      // The first process keeps the connection for as long as it responds.
+      this.refresh();
+      this.#warnings.duplicate(connection.remoteAddress);
+      return this.#createHandshake("yield");
+    }
+    const verdict = this.#self.knownPeers.verify(this.peerId, hello);
+    if (verdict !== "accept") {
+      this.#warnings.handshakeRejected(connection.remoteAddress, "local", verdict);
+      return this.#createHandshake(verdict);
+    }
+    if (!this.#shouldAccept(connection, hello)) return this.#createHandshake("yield");
+    this.#cancelAttempt(closeCodes.superseded, "using the connection dialed by the peer");
+    this.#backoff.end();
+    const old = this.#connection;
+    this.#establish(connection, false, hello);
+    if (old !== null) {
+      // The peer has lost the old connection, or it would not have dialed. Messages in flight on it
+      // are lost.
+      old.close(closeCodes.superseded, "the peer opened a new connection");
+      this.#observer.disconnected();
+    }
+    return this.#createHandshake("accept");
+  }
+
+  /**
+   * Requests the peer's current report, and closes the connection if the peer does not respond.
+   * Dials if there is no connection.
+   */
+  refresh(): void {
+    const { connection } = this;
+    if (connection === null || this.#refreshTimer !== null || this.#closed) return;
+    const onResponse = (response: Handshake | null): void => {
+      if (connection !== this.#connection) return;
+      this.#endRefresh();
+      const { knownPeers } = this.#self;
+      if (response === null) connection.close(closeCodes.noResponse, "no handshake response");
+      else if (knownPeers.verify(this.peerId, response) === "accept")
+        knownPeers.record(this.peerId, response);
+    };
+    const noResponse = (): void => onResponse(null);
+    this.#refreshTimer = this.#dependencies.scheduler.setTimer(handshakeTimeoutMs, noResponse);
+    try {
+      sendHandshake(connection, this.#createHandshake("hello"), onResponse);
+    } catch {
+      // The connection has just closed.
+      noResponse();
+    }
+  }
+
+  #endRefresh(): void {
+    this.#refreshTimer?.cancel();
+    this.#refreshTimer = null;
+  }
+
+  /** Whether the hello is from another process and directory than the current connection. */
+  #isDuplicate({ incarnation, storageId }: Handshake): boolean {
+    const current = this.#establishedBy;
+    return (
+      current !== null && current.incarnation !== incarnation && current.storageId !== storageId
+    );
+  }
+
+  close(): void {
+    this.#endRefresh();
+    this.#closed = true;
+    this.#monitor?.stop();
+    this.#liveness?.close();
+    this.#backoff.end();
+    this.#cancelAttempt(closeCodes.gone, "node is closing");
+    this.#connection?.close(closeCodes.gone, "node is closing");
+  }
+
+  #shouldAccept(connection: Connection, { incarnation, helloCount }: Handshake): boolean {
+    if (this.#closed || connection === this.#connection) return false;
+    const agreed = this.#establishedBy;
+    if (agreed?.incarnation === incarnation && helloCount <= agreed.helloCount) return false;
+    const own = this.#attempt?.handshake ?? null;
+    if (own === null || this.#self.id > this.peerId) return true;
+    // An overdue hello probably went to the peer's previous process.
+    const overdueMs = this.#stallTimeoutMs + 4 * (own.connection.stats().roundTripMs ?? 0);
+    return this.#dependencies.clock.now() - own.sentAt > overdueMs;
+  }
+
+  #dialed(attempt: Attempt, connection: Connection): void {
+    if (attempt !== this.#attempt) return connection.close(closeCodes.superseded, "dial cancelled");
+    if (this.#monitor?.isSilent === false) {
+      this.#attempt = null;
+      return connection.close(closeCodes.superseded, "the old connection works again");
+    }
+    this.#drop(closeCodes.superseded, "replaced by a new connection after a silence");
+    const { name, nodeId } = connection.peer;
+    if (nodeId !== this.peerId) {
+      connection.close(
+        closeCodes.wrongNode,
+        `expected node ${this.peerId} at ${attempt.address}, found ${name}`,
+      );
+      // A member that replaced the peer may have taken over its address.
+      if (this.#observer.isAddressOf(nodeId, attempt.address))
+        this.#dependencies.logger.debug(
+          { peer: this.peerId, found: nodeId },
+          "Peer's address now belongs to another member",
+        );
+      else this.#warnings.wrongNode(attempt.address, name);
+      return this.#onUnreachable();
+    }
+    if (this.#observer.admit?.(connection) === false) {
+      const cause = `The certificate of ${name} is revoked. Give the node a new one.`;
+      this.#reachability.failed(attempt.address, cause);
+      return this.#onUnreachable();
+    }
+    this.#observer.dialed(connection);
+    this.#startHandshake(attempt, connection);
+  }
+
+  #startHandshake(attempt: Attempt, connection: Connection): void {
+    this.#helloCount += 1;
+    const noResponse = (): void => this.#onResponse(attempt, connection, null);
+    const handshake = {
+      connection,
+      timer: this.#dependencies.scheduler.setTimer(handshakeTimeoutMs, noResponse),
+      sentAt: this.#dependencies.clock.now(),
+      stop: (): void => undefined,
+    };
+    attempt.handshake = handshake;
+    try {
+      handshake.stop = sendHandshake(connection, this.#createHandshake("hello"), (response) =>
+        this.#onResponse(attempt, connection, response),
+      );
+    } catch {
+      // The connection has just closed.
+      noResponse();
+    }
+  }
+
+  #onResponse(attempt: Attempt, connection: Connection, response: Handshake | null): void {
+    if (attempt !== this.#attempt) return;
+    const rejection = handshakeErrors.find((error) => error === response?.kind);
+    if (rejection !== undefined) {
+      this.#onRejected(attempt.address, rejection);
+      return this.#rejectAttempt(rejection);
+    }
+    if (response?.kind === "accept") {
+      const verdict = this.#self.knownPeers.verify(this.peerId, response);
+      if (verdict !== "accept") {
+        this.#warnings.handshakeRejected(attempt.address, "local", verdict);
+        return this.#rejectAttempt(verdict);
+      }
+      attempt.handshake?.timer.cancel();
+      this.#attempt = null;
+      return this.#establish(connection, true, response);
+    }
+    if (response === null) {
+      this.#cancelAttempt(closeCodes.noResponse, "no handshake response");
+      this.#reachability.failed(
+        attempt.address,
+        `${attempt.address} accepted the connection but did not respond to the handshake. Check that the node is not overloaded and runs the same version.`,
+      );
+      return this.#onUnreachable();
+    }
+    // Not a failure: the peer is about to provide its own connection. If it does not, dial again
+    // after the backoff.
+    this.#cancelAttempt(closeCodes.superseded, "using the connection dialed by the peer");
+    this.#backoff.pause();
+  }
+
+  #onRejected(address: string, handshakeError: HandshakeError): void {
+    this.#warnings.handshakeRejected(address, "remote", handshakeError);
+    this.#observer.rejected(handshakeError);
+  }
+
+  #rejectAttempt(verdict: HandshakeError): void {
+    this.#cancelAttempt(closeCodes[verdict], "storage ID, cluster ID or state machine mismatch");
+    this.#onUnreachable();
+  }
+
+  #establish(connection: Connection, isDialed: boolean, message: Handshake): void {
+    this.#endRefresh();
+    this.#connection = connection;
+    this.#isDialed = isDialed;
+    this.#establishedBy = message;
+    this.#warnings.clear();
+    this.#reachability.connected(connection.remoteAddress);
+    this.#self.knownPeers.record(this.peerId, message);
+    this.#monitor?.stop();
+    this.#monitor = new SilenceMonitor(connection, this.#dependencies, this.#stallTimeoutMs / 2, {
+      ping: this.#createPing(connection),
+      onSilent: () => this.#startAttempt(),
+    });
+    this.#watch();
+    const openedAt = this.#dependencies.clock.now();
+    void connection.closed.then((close) => {
+      if (connection !== this.#connection) return;
+      this.#dependencies.logger.debug({ peer: this.peerId, ...close }, "Peer connection closed");
+      this.#reachability.record(`The connection closed: ${close.reason || `code ${close.code}`}.`);
+      this.#forget();
+      // A dialer learns this node's identity only from the response, so its rejection arrives as a
+      // close code.
+      const handshakeError = close.by === "remote" ? toHandshakeError(close.code) : null;
+      if (handshakeError !== null) this.#onRejected(connection.remoteAddress, handshakeError);
+      if (!this.#closed) this.#backoff.lost(this.#dependencies.clock.now() - openedAt);
+      this.#observer.disconnected();
+      this.dial();
+    });
+  }
+
+  #forget(): void {
+    this.#monitor?.stop();
+    this.#monitor = null;
+    this.#endRefresh();
+    this.#connection = null;
+    this.#isDialed = false;
+    this.#establishedBy = null;
+  }
+
+  /** Cancels the dial or handshake in progress, if any. */
+  #cancelAttempt(code: number, reason: string): void {
+    const attempt = this.#attempt;
+    if (attempt === null) return;
+    this.#attempt = null;
+    attempt.abort.abort();
+    attempt.handshake?.timer.cancel();
+    attempt.handshake?.stop();
+    attempt.handshake?.connection.close(code, reason);
+  }
+
+  #failed(attempt: Attempt, error: unknown): void {
+    if (attempt !== this.#attempt) return;
+    const isGone = isRefused(error);
+    // With two transports, a silent member that refuses TCP may be a paused one that only uses
+    // QUIC.
+    if (
+      isGone &&
+      this.#dependencies.transport.tcp === undefined &&
+      this.#monitor?.isSilent === true
+    )
+      this.#drop(closeCodes.noResponse, "the member's port refuses connections");
+    if (this.#connection !== null) {
+      this.#attempt = null;
+      return;
+    }
+    const { address } = attempt;
+    const rejection = getIdentityRejection(error);
+    if (rejection === null) this.#reachability.failed(address, getErrorMessage(error));
+    else this.#warnings.rejected(address, rejection);
+    this.#onUnreachable(isGone);
+  }
+
+  #onUnreachable(isGone = false): void {
+    this.#attempt = null;
+    this.#backoff.pause();
+    this.#observer.disconnected(isGone);
+  }
+
+  #createHandshake(kind: Handshake["kind"]): Handshake {
+    return {
+      kind,
+      incarnation: this.#self.incarnation,
+      helloCount: this.#helloCount,
+      ...this.#self.knownPeers.createReport(this.peerId),
+    };
+  }
+}

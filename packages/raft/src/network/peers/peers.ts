@@ -1,0 +1,280 @@
+import type { Connection, NodeId, Stream, Timer } from "@octopii/interfaces";
+import type { TransportPeerNetwork } from "../transport-peer-network.js";
+import type { BackoffOptions } from "./backoff.js";
+import { acceptHandshake, type Handshake, linkProtocol } from "./handshake.js";
+import type { HandshakeError, KnownPeers } from "./known-peers.js";
+import type { LinkDependencies, LocalNode } from "./link-types.js";
+import { PeerLink } from "./peer-link.js";
+
+/** A member and the address at which the others dial it. */
+export interface MemberAddress {
+  readonly id: NodeId;
+  /** `host:port`, or a format that the transport defines. */
+  readonly address: string;
+}
+
+/** Serves the streams of other protocols than Raft's, as an endpoint of `@octopii/rpc` does. */
+export interface StreamAcceptor {
+  /** Takes over the stream, or returns false if its protocol is unknown. */
+  acceptStream(stream: Stream, connection: Connection): boolean;
+}
+
+/** Stream reset codes: the protocol is unknown; the peer may not use it. */
+const unknownProtocol = 3;
+const notPermitted = 4;
+
+/**
+ * Manages a node's connections, one per member plus those of clients, and routes their streams by
+ * protocol.
+ */
+export class Peers {
+  /**
+   * Includes members that connected before their address was known, such as the leader of a joining
+   * node.
+   */
+  readonly #links = new Map<NodeId, PeerLink>();
+  readonly #id: NodeId;
+  readonly #incarnation: number;
+  readonly #cluster: string;
+  readonly #application: StreamAcceptor;
+  readonly #dependencies: LinkDependencies;
+  readonly #backoff: BackoffOptions;
+  readonly #configured: readonly MemberAddress[];
+  /** The links whose other address is being dialed. */
+  readonly #probes = new Map<PeerLink, AbortController>();
+  #members: readonly MemberAddress[] = [];
+  #network: TransportPeerNetwork | null = null;
+  #self: LocalNode | null = null;
+  #redialTimer: Timer | null = null;
+  #isClosed = false;
+  /** Called when a member rejects this node's handshake. */
+  onRejected: ((by: NodeId, handshakeError: HandshakeError) => void) | null = null;
+
+  /** Returns false, and closes the connection, if the peer's certificate is revoked. */
+  admit: (connection: Connection) => boolean = () => true;
+  /**
+   * Whether a node has left the configuration. It is then dialed only to send it a message. Its
+   * connection stays open and it may dial this node, which is how it learns of its removal.
+   */
+  isRemoved: (id: NodeId) => boolean = () => false;
+
+  constructor(
+    own: {
+      readonly cluster: string;
+      readonly id: NodeId;
+      readonly members?: readonly MemberAddress[];
+    },
+    application: StreamAcceptor,
+    dependencies: LinkDependencies,
+    backoff: BackoffOptions,
+  ) {
+    this.#id = own.id;
+    this.#incarnation = dependencies.random.uint32();
+    this.#cluster = own.cluster;
+    this.#configured = own.members ?? [];
+    this.#application = application;
+    this.#dependencies = dependencies;
+    this.#backoff = backoff;
+  }
+
+  /** The handler of Raft streams. Set it once, before any connection is accepted. */
+  set network(network: TransportPeerNetwork) {
+    this.#network = network;
+  }
+
+  /** Enables handshakes. Until then, every hello gets a `yield` response. */
+  start(knownPeers: KnownPeers): void {
+    this.#self = { id: this.#id, incarnation: this.#incarnation, knownPeers };
+  }
+
+  /**
+   * Updates the members and their addresses. Dials new and moved members, and stops dialing those
+   * that are no longer listed. Has no effect before {@link start}.
+   */
+  setMembers(members: readonly MemberAddress[]): void {
+    const self = this.#self;
+    if (self === null) return;
+    for (const { id, address } of members) {
+      if (id === this.#id) continue;
+      const link = this.#linkTo(id, self);
+      // A member that was found at its configured address stays there until its record changes.
+      if (link.address === null || address !== findAddress(this.#members, id)) link.moveTo(address);
+      // Dial now: the first message may be a vote request, which is not retransmitted.
+      if (!this.isRemoved(id)) link.dial();
+    }
+    this.#members = members;
+    for (const [id, link] of this.#links) {
+      if (members.some((member) => member.id === id)) continue;
+      link.moveTo(null);
+      this.#forgetUnused(id);
+    }
+  }
+
+  /**
+   * Returns the connection to a member, or null while there is none. A member with an unknown
+   * address is reached over the connection it dialed.
+   */
+  connectionTo(id: NodeId): Connection | null {
+    return this.#links.get(id)?.connection ?? null;
+  }
+
+  /** Returns why a member is not connected. Null if it is, or if no dial has failed yet. */
+  getConnectionError(id: NodeId): string | null {
+    return this.#links.get(id)?.connectionError ?? null;
+  }
+
+  /** Returns one sentence with the cause for each member that is not connected. */
+  describeUnreachable(): string[] {
+    return this.#listDisconnected().map(
+      ({ peerId, address, connectionError }) =>
+        `Node ${this.#id} cannot reach node ${peerId} at ${address}: ${connectionError ?? "No response yet."}`,
+    );
+  }
+
+  /** Requests a member's current handshake report. */
+  refresh(id: NodeId): void {
+    this.#links.get(id)?.refresh();
+  }
+
+  /** Routes the streams that the peer opens on a connection. */
+  accept(connection: Connection): void {
+    connection.onStream = (stream) => {
+      if (stream.protocol === linkProtocol) this.#onHandshake(stream, connection);
+      else this.#routeStream(stream, connection);
+    };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#redialTimer?.cancel();
+    for (const probe of this.#probes.values()) probe.abort();
+    for (const link of this.#links.values()) link.close();
+  }
+
+  #onHandshake(stream: Stream, connection: Connection): void {
+    const { nodeId } = connection.peer;
+    if (nodeId === null || nodeId === this.#id || this.#isForeign(connection))
+      return rejectStream(stream, notPermitted);
+    acceptHandshake(stream, (hello) => {
+      if (this.#self === null) return createYield(this.#incarnation);
+      const response = this.#linkTo(nodeId, this.#self).acceptHello(connection, hello);
+      this.#forgetUnused(nodeId);
+      return response;
+    });
+  }
+
+  #routeStream(stream: Stream, connection: Connection): void {
+    if (!this.#isForeign(connection) && this.#network?.acceptStream(stream, connection)) return;
+    if (this.#application.acceptStream(stream, connection)) return;
+    this.#dependencies.logger.warn(
+      { peer: connection.peer.name, protocol: stream.protocol },
+      "Peer requested an unsupported protocol",
+    );
+    rejectStream(stream, unknownProtocol);
+  }
+
+  /**
+   * Whether the peer belongs to another cluster. A transport may admit it for application methods,
+   * but its node ID has no meaning here.
+   */
+  #isForeign({ peer }: Connection): boolean {
+    return peer.cluster !== null && peer.cluster !== this.#cluster;
+  }
+
+  #linkTo(id: NodeId, self: LocalNode): PeerLink {
+    const known = this.#links.get(id);
+    if (known !== undefined) return known;
+    const link = new PeerLink(id, null, self, this.#dependencies, this.#backoff, {
+      admit: (connection) => this.admit(connection),
+      dialed: (connection) => this.accept(connection),
+      disconnected: (isRefused) => {
+        this.#scheduleRedial();
+        this.#network?.disconnected(id, isRefused);
+        this.#forgetUnused(id);
+      },
+      rejected: (handshakeError) => this.onRejected?.(id, handshakeError),
+      isAddressOf: (other, address) =>
+        other !== null && this.#links.get(other)?.address === address,
+    });
+    this.#links.set(id, link);
+    return link;
+  }
+
+  /**
+   * Followers send each other nothing that would trigger a dial, so their connection errors would
+   * otherwise outlast the outage.
+   */
+  #scheduleRedial(): void {
+    if (this.#isClosed) return;
+    this.#redialTimer ??= this.#dependencies.scheduler.setTimer(this.#backoff.maxMs, () => {
+      this.#redialTimer = null;
+      const links = this.#listDisconnected();
+      for (const link of links) {
+        link.dial();
+        void this.#probeOtherAddress(link);
+      }
+      if (links.length > 0) this.#scheduleRedial();
+    });
+  }
+
+  /**
+   * Moves a link between the member's recorded and configured address, if the member is found at
+   * the other one. Either may be outdated, and correcting the record needs a quorum.
+   */
+  async #probeOtherAddress(link: PeerLink): Promise<void> {
+    const { peerId, address } = link;
+    const recorded = findAddress(this.#members, peerId);
+    const other = address === recorded ? findAddress(this.#configured, peerId) : recorded;
+    if (other === undefined || other === address || this.#probes.has(link)) return;
+    const { transport, logger } = this.#dependencies;
+    const probe = new AbortController();
+    this.#probes.set(link, probe);
+    const connection = await transport.connect(other, { signal: probe.signal }).catch(() => null);
+    this.#probes.delete(link);
+    connection?.close(0, "address checked");
+    if (connection?.peer.nodeId !== peerId || this.#isForeign(connection)) return;
+    if (this.#isClosed || !link.isDisconnected || link.address !== address) return;
+    if (other !== recorded)
+      logger.warn(
+        { peer: peerId, recorded, configured: other },
+        'Peer is at its configured address, not its recorded one. Record it with "octopii members move"',
+      );
+    link.moveTo(other);
+    link.dial();
+  }
+
+  #listDisconnected(): PeerLink[] {
+    return [...this.#links.values()].filter(
+      (link) => link.isDisconnected && !this.isRemoved(link.peerId),
+    );
+  }
+
+  #forgetUnused(id: NodeId): void {
+    if (this.#links.get(id)?.isUnused) this.#links.delete(id);
+  }
+}
+
+/**
+ * The response before {@link Peers.start}. The peer retries after its backoff, or this node dials
+ * it.
+ */
+const createYield = (incarnation: number): Handshake => ({
+  kind: "yield",
+  incarnation,
+  helloCount: 0,
+  storageId: 0,
+  clusterId: 0,
+  membersHash: 0,
+  stateMachineHash: 0,
+  hasHistory: false,
+  firstStorageId: 0,
+  bootstrapStorageId: 0,
+});
+
+const findAddress = (members: readonly MemberAddress[], id: NodeId): string | undefined =>
+  members.find((member) => member.id === id)?.address;
+
+function rejectStream(stream: Stream, code: number): void {
+  stream.reset(code);
+  stream.stop(code);
+}
