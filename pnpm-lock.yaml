@@ -524,6 +524,25 @@ importers:
         specifier: 'catalog:'
         version: 4.23.15
 
+  examples/raft:
+    dependencies:
+      '@octopii/certificates':
+        specifier: workspace:^
+        version: link:../../packages/certificates
+      '@octopii/raft':
+        specifier: workspace:^
+        version: link:../../packages/raft
+      '@octopii/transport-tcp':
+        specifier: workspace:^
+        version: link:../../packages/transport-tcp
+      '@octopii/walrus':
+        specifier: workspace:^
+        version: link:../../packages/walrus
+    devDependencies:
+      tsx:
+        specifier: 'catalog:'
+        version: 4.23.15
+
   examples/rpc:
     dependencies:
       '@octopii/certificates':

@@ -5,6 +5,7 @@ import { coreDirectories } from "./formats/core-directories.js";
 import { memberMessages } from "./formats/member-messages.js";
 import { partialFile } from "./formats/partial-file.js";
 import { raftMessages } from "./formats/raft-messages.js";
+import { raftServer } from "./formats/raft-server.js";
 import { lmdbDirectory, storeBackup, storeDirectory } from "./formats/store-directories.js";
 import { transportFrames } from "./formats/transport-frames.js";
 import { wal } from "./formats/wal.js";
@@ -19,6 +20,7 @@ export const formats: Readonly<Record<string, Format>> = {
   "member-messages": memberMessages,
   "partial-file": partialFile,
   "raft-messages": raftMessages,
+  "raft-server": raftServer,
   "rpc-calls": rpcCalls,
   "store-backup": storeBackup,
   "store-client": storeClient,

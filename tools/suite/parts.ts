@@ -17,6 +17,7 @@ const slowChecks = ["check:imports", "check:unused", "check:api", "check:package
 const testsWithoutQuic = [
   "transport-quic/",
   "core/test/network/",
+  "simultaneous-dial-real",
   "real-transports",
   "integration/dev",
 ];

@@ -15,6 +15,7 @@ async function startServers() {
   const tsconfig = join(root, "tsconfig.json");
   const paths = {
     "@octopii/core/*": [resolve("../../core/src/*/index.ts")],
+    "@octopii/raft/adapters": [resolve("../../raft/src/adapters/index.ts")],
     "@octopii/*": [`${resolve("../..")}/*/src/index.ts`],
   };
   const include = [`${resolve("../..")}/**/*.ts`];

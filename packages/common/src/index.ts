@@ -28,6 +28,7 @@ export {
 } from "./arguments.js";
 export { anAsyncIterable, withStream } from "./byte-stream.js";
 export { concatBytes, readU32, readU64, toDataView, toHex, writeU32, writeU64 } from "./bytes.js";
+export { closeAll } from "./close-all.js";
 export {
   defineError,
   defineErrorGuard,

@@ -34,6 +34,7 @@ export type {
   StoredLog,
 } from "./interfaces.js";
 export type { AppendEntries, InstallSnapshot, Message, MessageType } from "./messages.js";
+export type { MemberAddress } from "./network/peers/peers.js";
 export type {
   ChangeOptions,
   LearnerOptions,
@@ -61,6 +62,12 @@ export {
 } from "./node/recover-group.js";
 export { createRaftMetrics, type RaftMetrics } from "./observability/metrics.js";
 export type { RaftOptions } from "./options.js";
+export {
+  type RaftServer,
+  type RaftServerDependencies,
+  type RaftServerOptions,
+  startRaftServer,
+} from "./server/raft-server.js";
 export type { TraceEvent } from "./trace.js";
 export type {
   Entry,

@@ -19,6 +19,7 @@ it("loses nothing and applies nothing twice across kill -9", { timeout: 120_000 
   const tsconfig = join(root, "tsconfig.json");
   const paths = {
     "@octopii/core/*": [resolve("../../core/src/*/index.ts")],
+    "@octopii/raft/adapters": [resolve("../../raft/src/adapters/index.ts")],
     "@octopii/*": [`${resolve("../..")}/*/src/index.ts`],
   };
   const include = [`${resolve("../..")}/**/*.ts`];

@@ -1,6 +1,7 @@
 /**
  * Raft's dependencies on a write-ahead log, files and a transport, for hosts that wire a node
- * themselves, as `@octopii/core` does.
+ * themselves, as `@octopii/core` does. Prefer `startRaftServer`, which also decides who may connect
+ * and when a node may vote.
  *
  * @packageDocumentation
  */

@@ -67,6 +67,8 @@ export class TransportPeerNetwork implements PeerNetwork {
   readonly #snapshots: SnapshotTransfers;
   /** The length of the last oversized frame. The leader sends it again, but it is logged once. */
   #oversizedBytes = 0;
+  /** Whether to deliver the messages and snapshots of an authenticated node. Default: always. */
+  accepts: (from: NodeId) => boolean = () => true;
 
   /** @param connectionTo - Returns the connection to a peer, or starts dialing and returns null. */
   constructor(
@@ -81,6 +83,7 @@ export class TransportPeerNetwork implements PeerNetwork {
       const receiver = this.#receivers.get(message.group);
       if (receiver === undefined)
         throw new Error(`This node is not a member of group ${message.group}.`);
+      if (!this.accepts(from)) throw new Error(`Node ${from} is not a member of the cluster.`);
       await receiver.receiveSnapshot(from, message, chunks);
     });
   }
@@ -181,7 +184,7 @@ export class TransportPeerNetwork implements PeerNetwork {
 
   #deliver(from: NodeId, messages: readonly Message[]): void {
     const group = messages[0]?.group;
-    if (group === undefined) return;
+    if (group === undefined || !this.accepts(from)) return;
     if (messages.every((message) => message.group === group)) {
       this.#receivers.get(group)?.receive(from, messages);
     } else {

@@ -33,11 +33,13 @@ export interface RaftNodeDependencies<Result> {
 
 /** {@link RaftNodeDependencies} with the defaults filled in. */
 export type ResolvedDependencies<Result> = RaftNodeDependencies<Result> &
-  Required<Pick<RaftNodeDependencies<Result>, "clock" | "scheduler" | "random">>;
+  Required<SystemDependencies>;
 
-export function resolveDependencies<Result>(
-  dependencies: RaftNodeDependencies<Result>,
-): ResolvedDependencies<Result> {
+type SystemDependencies = Pick<RaftNodeDependencies<unknown>, "clock" | "scheduler" | "random">;
+
+export function resolveDependencies<Given extends SystemDependencies>(
+  dependencies: Given,
+): Given & Required<SystemDependencies> {
   const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
   return { ...dependencies, clock, scheduler, random };
 }

@@ -251,6 +251,11 @@ async function findTermRuns(
   return before.concat(await findTermRuns(middle, high, readTerm));
 }
 
+/** Whether the group has ever stored a hard state in this WAL. */
+export function hasHardState(wal: WriteAheadLog, group: GroupId): boolean {
+  return wal.bounds(hardStateTopic(group)).next > 1;
+}
+
 const entryTopic = (group: GroupId): string => `raft/${group}/entries`;
 const hardStateTopic = (group: GroupId): string => `raft/${group}/hard-state`;
 const baseTopic = (group: GroupId): string => `raft/${group}/base`;

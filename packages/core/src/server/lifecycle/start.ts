@@ -1,4 +1,4 @@
-import { getErrorMessage } from "@octopii/common";
+import { closeAll, getErrorMessage } from "@octopii/common";
 import type { Connection, NodeId, Transport } from "@octopii/interfaces";
 import type { PeerNetwork } from "@octopii/raft";
 import type { FileSnapshotStorage } from "@octopii/raft/adapters";
@@ -301,20 +301,4 @@ function openPeers(
     peers,
     network: dependencies.onMessage === null ? faulty : tapNetwork(faulty, dependencies.onMessage),
   };
-}
-
-/**
- * Runs every closer, even if some fail.
- * @throws the first failure, after all have run.
- */
-async function closeAll(closers: readonly (() => unknown)[]): Promise<void> {
-  const failures: unknown[] = [];
-  for (const close of closers) {
-    try {
-      await close();
-    } catch (error) {
-      failures.push(error);
-    }
-  }
-  if (failures.length > 0) throw failures[0];
 }

@@ -28,7 +28,7 @@ export interface KnownPeersDependencies {
   /** Called for each accepted report. */
   onReport(id: NodeId, report: StorageReport): void;
   /** Called when this node rejects a peer that was restored and waits for its bootstrap. */
-  onRestoringPeerRejected(): void;
+  onRestoringPeerRejected?(): void;
   /** Called for a peer whose cluster ID this node does not have, before it is accepted or not. */
   onOtherCluster?(id: NodeId): void;
   /** Called with all records after each change. */
@@ -70,7 +70,7 @@ export class KnownPeers {
       !own.isRestoring &&
       this.#host.getBootstrapStorageId(id) !== peer.storageId
     ) {
-      this.#host.onRestoringPeerRejected();
+      this.#host.onRestoringPeerRejected?.();
       return "clusterIdMismatch";
     }
     if (peer.clusterId !== 0 && peer.clusterId !== own.clusterId) this.#host.onOtherCluster?.(id);

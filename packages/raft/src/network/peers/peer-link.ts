@@ -313,7 +313,7 @@ export class PeerLink {
       return this.#onUnreachable();
     }
     if (this.#observer.admit?.(connection) === false) {
-      const cause = `The certificate of ${name} is revoked. Give the node a new one.`;
+      const cause = `The certificate of ${name} is revoked, or is for another cluster. Give the node a new one.`;
       this.#reachability.failed(attempt.address, cause);
       return this.#onUnreachable();
     }

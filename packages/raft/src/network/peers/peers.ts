@@ -50,7 +50,7 @@ export class Peers {
   /** Called when a member rejects this node's handshake. */
   onRejected: ((by: NodeId, handshakeError: HandshakeError) => void) | null = null;
 
-  /** Returns false, and closes the connection, if the peer's certificate is revoked. */
+  /** Returns false, and closes the connection, if the peer's certificate is not acceptable. */
   admit: (connection: Connection) => boolean = () => true;
   /**
    * Whether a node has left the configuration. It is then dialed only to send it a message. Its

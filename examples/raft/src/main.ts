@@ -1,0 +1,39 @@
+// One member of a replicated sum. Usage: main.ts ID ADDRESS_1 ADDRESS_2 ADDRESS_3
+import { readFile } from "node:fs/promises";
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import { identifyForCluster } from "@octopii/certificates";
+import { type StateMachine, startRaftServer } from "@octopii/raft";
+import { createTcpTransport } from "@octopii/transport-tcp";
+import { openWalrus } from "@octopii/walrus";
+
+const cluster = "sum";
+const id = Number(process.argv[2]);
+const members = process.argv.slice(3).map((address, at) => ({ id: at + 1, address }));
+
+let sum = 0;
+const stateMachine: StateMachine<number> = {
+  apply: (commands) => commands.map(({ data }) => (sum += Number(Buffer.from(data).toString()))),
+  async *snapshot() {
+    yield Buffer.from(String(sum));
+  },
+  async restore(chunks) {
+    sum = Number(await text(chunks));
+  },
+};
+
+const credentials = JSON.parse(await readFile(`certificates/${id}.json`, "utf8"));
+const transport = createTcpTransport({ credentials, identify: identifyForCluster({ cluster }) });
+const wal = await openWalrus({ directory: `data/${id}` });
+const { node, close } = await startRaftServer(
+  { cluster, id, members, snapshotThreshold: 10, trailingEntries: 2 },
+  { wal, transport, stateMachine },
+);
+
+// A line with an integer adds it to the sum. Any other line reads the sum.
+for await (const line of createInterface(process.stdin)) {
+  const isWrite = /^-?\d{1,9}$/.test(line);
+  const call = isWrite ? node.propose(Buffer.from(line)) : node.readIndex().then(() => sum);
+  console.log(await call.then(String, String));
+}
+await close();

@@ -1,0 +1,264 @@
+import { Readable } from "node:stream";
+import { text } from "node:stream/consumers";
+import { addLengthPrefix, noopLogger } from "@octopii/common";
+import type { PeerIdentity } from "@octopii/interfaces";
+import { createSimulation, type SimulatedProcess } from "@octopii/testing";
+import { openWalrus, prepareWalrus, type WalrusOptions } from "@octopii/walrus";
+import { repairWalrus } from "@octopii/walrus/tools";
+import { beforeAll, describe, expect, it } from "vitest";
+import { raftProtocol, SnapshotTransfers } from "../../src/adapters/index.js";
+import {
+  encodeMessages,
+  type RaftServer,
+  type RaftServerOptions,
+  type StateMachine,
+  startRaftServer,
+} from "../../src/index.js";
+import { captureError } from "../support/promises.js";
+import { createMetadata, createWarningLogger } from "../support/snapshot-harness.js";
+
+beforeAll(prepareWalrus);
+
+const toMembers = (...ids: number[]) => ids.map((id) => ({ id, address: `n${id}:7000` }));
+const asNode = (nodeId: number | null, cluster = "test") => ({
+  name: `n${nodeId}`,
+  cluster,
+  nodeId,
+});
+const command = Buffer.from("increment");
+
+function createCounter(): StateMachine<number> {
+  let count = 0;
+  return {
+    apply: (commands) => commands.map(() => ++count),
+    async *snapshot() {
+      yield Buffer.from(String(count));
+    },
+    async restore(chunks) {
+      count = Number(await text(chunks));
+    },
+  };
+}
+
+function createCluster(seed = 1) {
+  const world = createSimulation({ seed });
+  const processes = new Map<number, SimulatedProcess>();
+  const servers = new Map<number, RaftServer<number>>();
+  const warnings: string[] = [];
+  const getServer = (id: number) => servers.get(id) as RaftServer<number>;
+  const crash = (id: number): void => {
+    if (processes.get(id)?.state === "running") processes.get(id)?.crash();
+    servers.delete(id);
+  };
+  /** Starts a node, after a power failure if it is running. */
+  async function start(
+    id: number,
+    log: Partial<WalrusOptions> = {},
+    options: Partial<RaftServerOptions> = {},
+    stateMachine = createCounter(),
+  ) {
+    crash(id);
+    const process =
+      processes.get(id)?.restart() ?? world.process(`n${id}`, { identity: asNode(id) });
+    processes.set(id, process);
+    const { fileSystem, clock, scheduler, random, transport } = process;
+    const system = { fileSystem, clock, scheduler, random, logger: createWarningLogger(warnings) };
+    const wal = await world.runUntilSettled(
+      openWalrus({ directory: "/data", preallocateBytes: 0, ...log }, system),
+    );
+    const starting = startRaftServer(
+      { cluster: "test", id, members: toMembers(1, 2, 3), ...options },
+      { ...system, wal, transport, stateMachine },
+    );
+    servers.set(id, await world.runUntilSettled(starting));
+  }
+  async function findLeader() {
+    await world.runFor(6_000);
+    return [...servers].find(([id, { node }]) => node.leaderId === id)?.[1].node;
+  }
+  /** Returns the new count, or null if there is no leader. */
+  async function increment() {
+    const leader = await findLeader();
+    return leader === undefined ? null : world.runUntilSettled(leader.propose(command));
+  }
+  return { world, warnings, getServer, start, crash, findLeader, increment };
+}
+
+async function startCluster() {
+  const cluster = createCluster();
+  for (const id of [1, 2, 3]) await cluster.start(id);
+  expect(await cluster.increment()).toBe(1);
+  return cluster;
+}
+
+describe("a server with an empty directory", () => {
+  it("waits for every member before it creates a cluster", async () => {
+    const { start, increment } = createCluster();
+    for (const id of [1, 2]) await start(id);
+    expect(await increment()).toBeNull();
+    await start(3, {}, { members: toMembers(1, 3) });
+    expect(await increment()).toBeNull();
+    await start(3);
+    expect(await increment()).toBe(1);
+  });
+
+  it("bootstraps despite power failures", async () => {
+    for (let seed = 0; seed < 24; seed++) {
+      const { world, start, increment, getServer } = createCluster(seed);
+      for (const id of [1, 2, 3]) await start(id);
+      await world.runFor(seed * 13);
+      for (const id of [1, 2, 3]) if (id !== seed % 4) await start(id);
+      expect(await increment()).toBe(1);
+      expect([1, 2, 3].filter((id) => getServer(id).node.isRecovering)).toEqual([]);
+    }
+  });
+
+  it.each([
+    [1, 2],
+    [2, 1],
+  ])("does not let wiped node %i elect outdated node %i", async (wiped, outdated) => {
+    const { start, crash, increment, warnings } = await startCluster();
+    crash(outdated);
+    expect(await increment()).toBe(2);
+    crash(3);
+    for (let round = 0; round < 2; round++) {
+      await start(wiped, { directory: "/empty" });
+      await start(outdated);
+      expect(await increment()).toBeNull();
+    }
+    expect(await increment()).toBeNull();
+    expect(warnings.join()).toContain("Not voting yet");
+    await start(3);
+    expect(await increment()).toBe(3);
+    crash(3);
+    expect(await increment()).toBe(4);
+  });
+
+  it("creates no second cluster with another wiped member", async () => {
+    const { start, crash, increment } = await startCluster();
+    crash(3);
+    for (const id of [1, 2]) await start(id, { directory: "/empty" });
+    expect(await increment()).toBeNull();
+    await start(3);
+    expect(await increment()).toBeNull();
+  });
+
+  it.each([1, 4])("joins as node %i when the leader adds it", async (added) => {
+    const { world, start, findLeader, increment, getServer } = createCluster();
+    await start(2, {}, { members: toMembers(2) });
+    expect(await increment()).toBe(1);
+    for (const id of [added, 2]) await start(id, {}, { members: toMembers(2, added) });
+    await findLeader();
+    await world.runUntilSettled(getServer(2).node.addVoter(added));
+    await world.runUntilSettled(getServer(2).node.removeMember(2));
+    expect(await increment()).toBe(2);
+  });
+});
+
+describe("a server's storage", () => {
+  it.each([
+    [{ sync: "interval" }, "sync: interval"],
+    [{ sync: "never" }, "sync: never"],
+    [{ retention: "consumed" }, "retention: consumed"],
+    [{ maxDiskBytes: 2 ** 30, whenFull: "evict" }, "maxDiskBytes"],
+    [{ maxRecordBytes: 1_024 }, "limits are too low"],
+  ] as const)("is refused and closed with %o", async (options, message) => {
+    const { world, start } = createCluster();
+    await expect(start(1, options)).rejects.toThrow(message);
+    await world.runUntilSettled(openWalrus({ directory: "/data" }, world.process("n1")));
+  });
+
+  it("is refused without a way to compact it", async () => {
+    await expect(createCluster().start(1, {}, {}, { apply: () => [] })).rejects.toThrow(
+      "snapshot()",
+    );
+  });
+
+  it("is refused under another identity", async () => {
+    const { start } = await startCluster();
+    for (const options of [{ id: 2 }, { cluster: "other" }])
+      await expect(start(1, {}, options)).rejects.toThrow("belongs to node 1 of test");
+  });
+
+  it.each(["increment", "bootstrapStorageIds"])(
+    "is refused after a repair lost %s",
+    async (lost) => {
+      const { world, start, getServer, increment } = await startCluster();
+      await increment();
+      await world.runUntilSettled(getServer(1).node.snapshot());
+      await world.runUntilSettled(getServer(1).close());
+      const { disk, fileSystem, random } = world.process("n1");
+      for (const name of disk.listDirectory("/data")) {
+        const at = Buffer.from(disk.readDurable(`/data/${name}`) ?? []).lastIndexOf(lost);
+        if (at >= 0) disk.flipByte(`/data/${name}`, at);
+      }
+      await world.runUntilSettled(repairWalrus("/data", {}, { fileSystem, random }));
+      await expect(start(1)).rejects.toThrow("has lost data");
+    },
+  );
+
+  it("stops the node if a newer directory has replaced it", async () => {
+    const { start, increment, getServer } = await startCluster();
+    await start(3, { directory: "/newer" });
+    await increment();
+    await start(3);
+    await increment();
+    expect(String(getServer(3).node.stoppedBy)).toContain("is outdated");
+    await start(3);
+    expect(getServer(3).node.isRecovering).toBe(true);
+  });
+
+  it("is released on close, with the port and all timers", async () => {
+    const { world, start, getServer } = createCluster();
+    for (const id of [1, 2]) await start(id);
+    await world.runFor(1_000);
+    await world.runUntilSettled(Promise.all([getServer(1).close(), getServer(1).close()]));
+    await world.runUntilSettled(getServer(2).close());
+    await world.runFor(20);
+    expect(world.pendingByProcess().get("n1") ?? 0).toBe(0);
+    const process = world.process("n1");
+    await world.runUntilSettled(openWalrus({ directory: "/data" }, process));
+    await world.runUntilSettled(
+      process.createTransport().listen({ address: "n1:7000", onConnection: () => undefined }),
+    );
+  });
+});
+
+it.each<[string, PeerIdentity, number, boolean]>([
+  ["a member", asNode(2), 2, true],
+  ["a client", asNode(null), 2, false],
+  ["an unlisted node", asNode(4), 4, false],
+  ["a removed member", asNode(3), 3, false],
+  ["another cluster", asNode(2, "other"), 2, false],
+  ["a member under another ID", asNode(2), 3, false],
+])("accepts Raft traffic only from members: %s", async (_, identity, from, isAccepted) => {
+  const { world, findLeader, getServer, crash } = await startCluster();
+  await world.runUntilSettled(Promise.resolve((await findLeader())?.removeMember(3)));
+  await findLeader();
+  crash(3);
+  // Without a leader, only the list of members keeps a stranger out.
+  if (identity.nodeId !== 3) crash(2);
+  await findLeader();
+  const { transport } = world.process("sender", { identity });
+  const connection = await world.runUntilSettled(transport.connect("n1:7000"));
+  const envelope = { group: 0, from, to: 1, term: 100 };
+  const send = async () => {
+    const stream = connection.openStream(raftProtocol, { unidirectional: true });
+    const frame = encodeMessages([
+      { ...envelope, type: "Heartbeat", commitIndex: 0, readRound: 0 },
+    ]);
+    for (const chunk of addLengthPrefix(frame)) stream.write(chunk);
+    await new SnapshotTransfers(noopLogger, async () => undefined).send(
+      connection,
+      { ...envelope, type: "InstallSnapshot", snapshot: { ...createMetadata(1), term: 1 } },
+      Readable.from([]),
+      new AbortController().signal,
+    );
+  };
+  const error = await world.runUntilSettled(captureError(send()));
+  await world.runFor(50);
+  expect([error === null, getServer(1).node.status().currentTerm === 100]).toEqual([
+    isAccepted,
+    isAccepted,
+  ]);
+});

@@ -1,0 +1,47 @@
+/** The directory of a Raft server: its identity, a snapshot and a later entry. */
+import assert from "node:assert/strict";
+import { text } from "node:stream/consumers";
+import { type StateMachine, startRaftServer } from "../../../packages/raft/src/index.js";
+import type { SimulatedProcess } from "../../../packages/testing/src/index.js";
+import { openWalrus } from "../../../packages/walrus/src/index.js";
+import { decodeText, encodeText, type Format } from "../fixture.js";
+import { copyDisk, getSystem, simulate, spawn } from "../simulation.js";
+
+async function start(process: SimulatedProcess) {
+  let state = "";
+  const stateMachine: StateMachine<string> = {
+    apply: (commands) => commands.map(({ data }) => (state += decodeText(data))),
+    async *snapshot() {
+      yield encodeText(state);
+    },
+    async restore(chunks) {
+      state = await text(chunks);
+    },
+  };
+  const system = getSystem(process);
+  const wal = await openWalrus({ directory: "/log", preallocateBytes: 0 }, system);
+  const server = await startRaftServer(
+    { cluster: "test", id: 1, members: [{ id: 1, address: "n1:7000" }], trailingEntries: 0 },
+    { ...system, wal, transport: process.transport, stateMachine },
+  );
+  await server.node.waitForLeader();
+  return server;
+}
+
+export const raftServer: Format = {
+  record: () =>
+    simulate(async (world) => {
+      const process = spawn(world, 1);
+      const { node, close } = await start(process);
+      await node.propose(encodeText("a"));
+      await node.snapshot();
+      await node.propose(encodeText("b"));
+      await close();
+      return copyDisk(process);
+    }),
+  verify: (files) =>
+    simulate(async (world) => {
+      const { node } = await start(spawn(world, 1, files));
+      assert.equal(await node.propose(encodeText("c")), "abc");
+    }),
+};
