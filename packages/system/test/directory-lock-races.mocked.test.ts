@@ -105,19 +105,15 @@ vi.mock("node:fs/promises", () => {
   };
 });
 
-vi.mock("../src/file-system/process-identity.js", () => ({
-  ownIdentity: () => ({ pid: self.getStore()?.pid, bootId: null, startTime: null }),
-  ownPidScope: () => null,
-}));
 vi.mock("../src/file-system/owner-state.js", () => ({
-  ownLocation: async () => ({}),
+  ownLocation: async () => ({ pid: self.getStore()?.pid }),
   getOwnerState: async (_: string, { pid }: { pid: number }) =>
     sandbox.current?.living.has(pid) === true ? "alive" : "dead",
 }));
-vi.mock("../src/file-system/lock-socket.js", () => ({
-  socketPrefix: "lock.socket.",
-  listenOnSocket: async () => async () => undefined,
-  removeSocket: async () => undefined,
+vi.mock("../src/file-system/lock-beacon.js", () => ({
+  beaconPrefix: "lock.beacon.",
+  holdBeacon: async () => ({ hasFile: false, close: () => undefined }),
+  removeBeacon: async () => undefined,
 }));
 vi.mock("../src/file-system/ownership-check.js", () => ({
   OwnershipCheck: class {
@@ -181,7 +177,7 @@ async function race(seed: number, outcome: Outcome): Promise<void> {
     box.living.add(pid);
     runs.push(self.run(claimant, () => runClaimant(box, claimant, holders, outcome)));
   };
-  const dead = { version: 1, bootId: null, startTime: null };
+  const dead = { version: 1, hasBeaconFile: false };
   if (seed % 3 > 0) box.files.set("lock", JSON.stringify({ ...dead, pid: 1, nonce: "a" }));
   if (seed % 3 > 1)
     box.files.set("lock.takeover.a", JSON.stringify({ ...dead, pid: 2, nonce: "b" }));

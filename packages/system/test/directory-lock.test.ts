@@ -1,13 +1,24 @@
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
+import {
+  copyFile,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+  symlink,
+  writeFile,
+} from "node:fs/promises";
 import { tmpdir } from "node:os";
 import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
+import { holdBeacon, probeBeaconFile, removeBeacon } from "../src/file-system/lock-beacon.js";
 import { ownLocation } from "../src/file-system/owner-state.js";
-import { ownIdentity } from "../src/file-system/process-identity.js";
 import { nodeFileSystem as fileSystem } from "../src/index.js";
 
 let directory: string;
@@ -23,7 +34,8 @@ async function writeClaim(name: string, fields: Record<string, unknown>): Promis
     `${directory}/${name}`,
     JSON.stringify({
       version: 1,
-      ...ownIdentity(),
+      pid: process.pid,
+      hasBeaconFile: true,
       ...(await ownLocation(directory)),
       nonce: "1234",
       ...fields,
@@ -36,13 +48,12 @@ function deadPid(): number {
   return spawnSync(process.execPath, ["--version"]).pid;
 }
 
-function isSocket(name: string): boolean {
-  return name.startsWith("lock.socket.");
+function isBeacon(name: string): boolean {
+  return name.startsWith("lock.beacon.");
 }
 
 /** The names in a directory with a confirmed lock. */
-const heldNames =
-  process.platform === "linux" ? ["lock", expect.stringMatching(/^lock\.socket\./)] : ["lock"];
+const heldNames = ["lock", expect.stringMatching(/^lock\.beacon\./)];
 
 /** Returns the inode and contents of each file in the directory, by name. */
 async function snapshot(): Promise<Record<string, string>> {
@@ -51,7 +62,7 @@ async function snapshot(): Promise<Record<string, string>> {
     const path = `${directory}/${name}`;
     return [
       name,
-      `${(await stat(path)).ino} ${isSocket(name) ? "" : await readFile(path, "utf8")}`,
+      `${(await stat(path)).ino} ${isBeacon(name) ? "" : await readFile(path, "utf8")}`,
     ] as const;
   });
   return Object.fromEntries(await Promise.all(pairs));
@@ -90,22 +101,25 @@ test("release() waits for a pending confirm()", async () => {
 });
 
 test("rejects without writing when a live process holds the lock", async () => {
+  const beacon = await holdBeacon(directory, "1234");
   await writeClaim("lock", {});
   const before = await stat(directory, { bigint: true });
   await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED" });
-  await writeClaim("lock", { pid: 1, startTime: null, thread: null });
+  await writeClaim("lock", { pid: 1 });
   await expect(fileSystem.lock(directory)).rejects.toMatchObject({
     code: "ELOCKED",
     message: expect.stringContaining("process 1 on "),
   });
-  expect(await readdir(directory)).toEqual(["lock"]);
+  expect(await readdir(directory)).toEqual(heldNames);
   expect((await stat(directory, { bigint: true })).mtimeNs).toBe(before.mtimeNs);
+  beacon.close();
 });
 
 test.each<[string, () => Record<string, unknown>]>([
   ["a dead process", () => ({ pid: deadPid() })],
-  ["a process whose pid was reused", () => ({ startTime: "1" })],
-  ["a previous boot", () => ({ bootId: "another boot", pidScope: "another boot" })],
+  ["a process whose pid was reused", () => ({ pid: process.ppid })],
+  ["a renamed host or another container", () => ({ host: "other", networkNamespace: "other" })],
+  ["a previous boot", () => ({ bootId: "another boot" })],
 ])("keeps the stale lock of %s until the new lock is confirmed", async (_, fields) => {
   await writeClaim("lock", fields());
   const before = await snapshot();
@@ -122,7 +136,8 @@ test.each<[string, () => Record<string, unknown>]>([
   const lock = await fileSystem.lock(directory);
   await lock.confirm();
   expect(JSON.parse(await readFile(`${directory}/lock`, "utf8"))).toMatchObject({
-    ...ownIdentity(),
+    pid: process.pid,
+    hasBeaconFile: true,
     version: 1,
   });
   expect(await readdir(directory)).toEqual(heldNames);
@@ -132,7 +147,6 @@ test.each<[string, () => Record<string, unknown>]>([
 
 test("treats an unreadable lock file as held and names it in the error", async () => {
   for (const text of [
-    "",
     "{",
     "[]",
     '{"version":1}',
@@ -158,7 +172,7 @@ test("keeps the claims of killed processes until the lock is confirmed", async (
   await (await fileSystem.lock(directory)).release();
   expect(await snapshot()).toEqual(before);
   const lock = await fileSystem.lock(directory);
-  expect(Object.keys(await snapshot()).filter((name) => !isSocket(name))).toEqual(
+  expect(Object.keys(await snapshot()).filter((name) => !isBeacon(name))).toEqual(
     [...Object.keys(before), "lock.takeover.cc"].sort(),
   );
   await lock.confirm();
@@ -193,12 +207,13 @@ class Locker {
   readonly #lines: AsyncGenerator<string>;
 
   /** @param wrapper - a command that runs the process, such as `unshare`. */
-  constructor(wrapper: readonly string[] = [], path = directory) {
+  constructor(wrapper: readonly string[] = [], path = directory, ...platform: string[]) {
     const script = fileURLToPath(new URL("./support/child/locker.ts", import.meta.url));
     const config = fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url));
     const env = { ...process.env, TSX_TSCONFIG_PATH: config };
     const [command, ...args] = [...wrapper, process.execPath, "--import", "tsx", script, path];
-    this.#child = spawn(command ?? process.execPath, args, { env });
+    this.#child = spawn(command ?? process.execPath, [...args, ...platform], { env });
+    onTestFinished(() => void this.#child.kill("SIGKILL"));
     this.#lines = readLines(this.#child);
   }
 
@@ -309,13 +324,9 @@ test("holds a worker thread's lock until the thread exits", {
   };
   expect((await lines.next()).value).toBe("ready");
   expect([await send("lock"), await send("confirm")]).toEqual(["locked", "confirmed"]);
-  const message = expect.stringContaining(`another thread of this process, ${process.pid}`);
+  const message = expect.stringContaining("another thread of this process");
   await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED", message });
   await worker.terminate();
-  if (process.platform !== "linux") {
-    process.stderr.write("Skipped: thread exit can be detected only on Linux.\n");
-    return;
-  }
   const lock = await fileSystem.lock(directory);
   await lock.confirm();
   await lock.release();
@@ -325,16 +336,21 @@ test("holds a worker thread's lock until the thread exits", {
 test("takes over the lock of a zombie process", async ({ skip }) => {
   skip(process.platform !== "linux", "It needs Linux.");
   // The shell execs a program that never reaps its child.
-  const parent = spawn("sh", ["-c", "sleep 60 & echo $!; exec sleep 60"]);
+  const listen = `net.createServer().listen("lock.beacon.1234", () => console.log("%s", process.pid))`;
+  const parent = spawn("sh", ["-c", '"$0" -e "$1" & exec sleep 60', process.execPath, listen], {
+    cwd: directory,
+  });
   const pollStat = (pid: number | undefined) =>
     expect.poll(() => readFile(`/proc/${pid}/stat`, "utf8"), { interval: 5, timeout: 10_000 });
   try {
     const pid = Number(String(await once(parent.stdout, "data")));
     await pollStat(parent.pid).toContain("(sleep)");
-    await writeClaim("lock", { pid, startTime: null, thread: null });
+    await writeClaim("lock", { pid });
     await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED" });
     process.kill(pid, "SIGKILL");
     await pollStat(pid).toContain(") Z ");
+    // The process's other threads may outlive its main thread.
+    await expect.poll(() => readdir(`/proc/${pid}/task`), { timeout: 10_000 }).toHaveLength(1);
     await (await fileSystem.lock(directory)).release();
   } finally {
     parent.kill();
@@ -342,8 +358,8 @@ test("takes over the lock of a zombie process", async ({ skip }) => {
 });
 
 test.each<[string, Record<string, unknown>]>([
-  ["another host of a network file system", { bootId: "other", pidScope: "other", isLocal: false }],
-  ["another container that has no socket", { pidScope: "other" }],
+  ["another host of a network file system", { bootId: "other", isLocal: false }],
+  ["another container that has no socket", { networkNamespace: "other", hasBeaconFile: false }],
 ])("rejects with a remedy when the owner is in %s", async (_, fields) => {
   await writeClaim("lock", { pid: deadPid(), host: "db-2", ...fields });
   const before = await snapshot();
@@ -366,10 +382,7 @@ test("holds between containers on a long path until the owner is killed", {
   timeout: 60_000,
 }, async ({ skip }) => {
   const flags = ["-Urpfn", "--mount-proc", "--kill-child"];
-  if (spawnSync("unshare", [...flags, "true"]).status !== 0) {
-    process.stderr.write("Skipped: unshare cannot create namespaces here.\n");
-    skip();
-  }
+  skip(spawnSync("unshare", [...flags, "true"]).status !== 0, "unshare cannot create namespaces.");
   const path = `${directory}/${"long".repeat(50)}`;
   await mkdir(path);
   const first = new Locker(["unshare", ...flags], path);
@@ -386,4 +399,67 @@ test("holds between containers on a long path until the owner is killed", {
   expect(await second.send("release")).toBe("released");
   await second.kill();
   expect(await readdir(path)).toEqual([]);
+});
+
+test.for(["linux", "darwin", "win32"])(
+  "holds on imitated %s without /proc while the owner is paused, until it is killed",
+  { timeout: 60_000 },
+  async (platform, { skip }) => {
+    skip(process.platform !== "linux", "The imitation needs Linux.");
+    const path = `${directory}/${"long".repeat(50)}`;
+    await mkdir(path);
+    const [first, second] = [new Locker([], path, platform), new Locker([], path, platform)];
+    await Promise.all([first.readResponse(), second.readResponse()]);
+    expect(await first.send("lock")).toBe("locked");
+    process.kill(first.pid ?? expect.fail(), "SIGSTOP");
+    // Overflow the backlog of 511 connections.
+    const { nonce } = JSON.parse(await readFile(`${path}/lock`, "utf8"));
+    for (let count = 0; count < 520; count++)
+      expect(await probeBeaconFile(path, nonce)).toBe("held");
+    expect(await second.send("lock")).toBe("ELOCKED");
+    await first.kill();
+    expect([await second.send("lock"), await second.send("confirm")]).toEqual([
+      "locked",
+      "confirmed",
+    ]);
+    expect(await readdir(path)).toEqual(heldNames);
+  },
+);
+
+test("holds in a renamed directory, but not in a copy", async ({ skip }) => {
+  skip(process.platform === "win32", "Windows cannot rename a directory with open files.");
+  for (const name of ["first", "copy"]) await mkdir(`${directory}/${name}`);
+  const lock = await fileSystem.lock(`${directory}/first`);
+  await copyFile(`${directory}/first/lock`, `${directory}/copy/lock`);
+  await (await fileSystem.lock(`${directory}/copy`)).release();
+  await rename(`${directory}/first`, `${directory}/moved`);
+  await expect(fileSystem.lock(`${directory}/moved`)).rejects.toThrow("Stop it first");
+  await lock.release();
+  await (await fileSystem.lock(`${directory}/moved`)).release();
+});
+
+test.for([true, false])(
+  "holds without a socket file (created: %s)",
+  async (hasBeaconFile, { skip }) => {
+    skip(process.platform !== "linux", "Only Linux has abstract sockets.");
+    const beacon = await holdBeacon(directory, "1234");
+    await writeClaim("lock", { hasBeaconFile });
+    await removeBeacon(directory, "1234");
+    await expect(fileSystem.lock(directory)).rejects.toThrow("Stop it first");
+    beacon.close();
+    await (await fileSystem.lock(directory)).release();
+  },
+);
+
+test("takes over blank claims once their writer has ended", async () => {
+  const beacon = await holdBeacon(directory, "1234");
+  await writeClaim("lock.claim.1234", {});
+  await writeFile(`${directory}/lock`, "");
+  await writeFile(`${directory}/lock.takeover._`, "\0\0");
+  await expect(fileSystem.lock(directory)).rejects.toThrow("Stop it first");
+  beacon.close();
+  const lock = await fileSystem.lock(directory);
+  await lock.confirm();
+  expect(await readdir(directory)).toEqual(heldNames);
+  await lock.release();
 });

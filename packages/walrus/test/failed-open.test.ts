@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtemp, readdir, readFile, rm, unlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { toDataView } from "@octopii/common";
+import { nodeFileSystem } from "@octopii/system";
 import { createSimulation } from "@octopii/testing";
 import { afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { openHasher } from "../src/format/hasher.js";
@@ -65,13 +66,13 @@ const failures: Record<
 };
 
 async function writeClaim(name: string, pid: number, nonce: string): Promise<void> {
-  // Start from a real claim, so that the owner appears to be in this pid namespace.
+  // Start from a real claim, so that the owner appears to be on this host.
   const scratch = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   const log = await openWalrus({ directory: scratch });
   const claim = JSON.parse(await readFile(`${scratch}/lock`, "utf8")) as object;
   await log.close();
   await rm(scratch, { recursive: true });
-  const fields = { pid, startTime: null, thread: null, nonce };
+  const fields = { pid, nonce };
   await writeFile(`${directory}/${name}`, JSON.stringify({ ...claim, ...fields }));
 }
 
@@ -116,7 +117,7 @@ test("replaces stale lock files by its own, and removes that on close", async ()
   await owners["a killed owner and one that was killed while it opened the log"]?.();
   const log = await openWalrus({ directory });
   const names = await readdir(directory);
-  expect(names.filter((name) => !name.startsWith("lock.socket."))).toEqual([segment, "lock"]);
+  expect(names.filter((name) => !name.startsWith("lock.beacon."))).toEqual([segment, "lock"]);
   expect(JSON.parse(await readFile(`${directory}/lock`, "utf8"))).toMatchObject({
     pid: process.pid,
   });
@@ -126,10 +127,11 @@ test("replaces stale lock files by its own, and removes that on close", async ()
 
 test("leaves a live owner's directory unchanged", async () => {
   await (await openWalrus({ directory })).close();
-  await writeClaim("lock", process.ppid, "aa");
+  const lock = await nodeFileSystem.lock(directory);
   const before = await snapshotDirectory(directory);
   await expect(openWalrus({ directory })).rejects.toMatchObject({ code: "OCTOPII_WALRUS_LOCKED" });
   expect(await snapshotDirectory(directory)).toEqual(before);
+  await lock.release();
 });
 
 test("leaves a simulated disk unchanged on a failed open, and later takes a stale lock", async () => {

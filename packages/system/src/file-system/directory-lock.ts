@@ -10,12 +10,19 @@ import {
   rename,
   unlink,
 } from "node:fs/promises";
+import { dirname } from "node:path";
 import type { FileLock } from "@octopii/interfaces";
 import { createSystemError, errnoCode } from "./callbacks.js";
-import { listenOnSocket, probeSocket, removeSocket, socketPrefix } from "./lock-socket.js";
-import { getOwnerState, type Location, ownLocation } from "./owner-state.js";
+import {
+  type Beacon,
+  beaconPrefix,
+  holdBeacon,
+  probeBeacon,
+  probeBeaconFile,
+  removeBeacon,
+} from "./lock-beacon.js";
+import { getOwnerState, type Owner, type OwnerState, ownLocation } from "./owner-state.js";
 import { OwnershipCheck } from "./ownership-check.js";
-import { ownIdentity, ownPidScope, type ProcessIdentity } from "./process-identity.js";
 
 /*
  * Locking protocol. A process holds the directory by creating a claim file at `lock`. If a dead
@@ -27,9 +34,8 @@ import { ownIdentity, ownPidScope, type ProcessIdentity } from "./process-identi
  * processes cannot both take over from one dead owner. An unconfirmed claim changes no existing
  * file. Confirming moves the claim up the chain with one atomic rename per stale claim.
  *
- * An owner listens on `lock.socket.<nonce>` for as long as its claim is published, so that
- * processes in other containers can determine whether it is alive. Node.js has no `flock()`, and a
- * pid is meaningless in another container.
+ * An owner holds a beacon (lock-beacon.ts) for as long as its claim is published. Other processes
+ * probe the beacon to determine whether the claim is stale.
  */
 
 /** Bounds the retries when other processes keep acquiring and releasing the lock. */
@@ -49,6 +55,9 @@ const maxChainLength = 64;
  */
 const heldDirectories = new Set<string>();
 
+/** Matches a file that was created or extended, but not written. */
+const blankText = /^\0*$/;
+
 /** A dead owner's claim. */
 interface StaleClaim {
   readonly path: string;
@@ -61,39 +70,44 @@ interface ClaimChain {
   readonly path: string;
 }
 
-function describeOwner({ pid, host, pidScope }: Owner): string {
-  return pid === process.pid && pidScope === ownPidScope()
-    ? `another thread of this process, ${pid}`
-    : `process ${pid} on ${host}`;
+function describeOwner({ pid, host }: Owner): string {
+  const hint = pid === process.pid ? " (another thread of this process, or another container)" : "";
+  return `process ${pid} on ${host}${hint}`;
 }
 
-async function readClaimChain(directory: string, retries = maxAttempts): Promise<ClaimChain> {
+/** Follows the stale claims from `lock`. Rejects if it reaches an owner that may be running. */
+async function readClaimChain(
+  directory: string,
+  ownNonce: string,
+  retries = maxAttempts,
+): Promise<ClaimChain> {
   const staleClaims: StaleClaim[] = [];
   let path = `${directory}/lock`;
   while (staleClaims.length <= maxChainLength) {
     const owner = await readOwner(directory, path);
     if (owner === null) return { staleClaims, path };
-    const state = await getOwnerState(directory, owner);
-    // A release or takeover since the read removes the socket, which makes the state unknown. The
-    // error would then ask the operator to remove a lock that belongs to a running process.
-    if (
-      state === "unknown" &&
-      retries > 0 &&
-      !(await isUnchanged(directory, [{ path, nonce: owner.nonce }]))
-    )
-      return readClaimChain(directory, retries - 1);
+    const isBlank = owner === "blank";
+    const state = isBlank
+      ? await getBlankState(directory, path, ownNonce)
+      : await getOwnerState(directory, owner);
+    // A concurrent release or takeover can make the state unknown. The error would then ask the
+    // operator to remove a lock that belongs to a running process.
+    if (state === "unknown" && retries > 0) return readClaimChain(directory, ownNonce, retries - 1);
+    const by = isBlank ? "another process" : describeOwner(owner);
     if (state === "unknown")
       throw createLockedError(
         directory,
-        `${describeOwner(owner)}, or was until that process ended. Its state cannot be determined from this host or container. Make sure that it has stopped, then remove ${path}.`,
+        `${by}, or was until that process ended. Its state cannot be determined from this host or container. Make sure that it has stopped, then remove ${path}.`,
       );
     if (state === "alive")
       throw createLockedError(
         directory,
-        `${describeOwner(owner)}. Stop it first, or use a separate directory for each log.`,
+        `${by}. Stop it first, or use a separate directory for each log.`,
       );
-    staleClaims.push({ path, nonce: owner.nonce });
-    path = `${directory}/lock.takeover.${owner.nonce}`;
+    // A blank claim has no nonce, so its place in the chain identifies it.
+    const nonce = isBlank ? `${staleClaims.at(-1)?.nonce ?? ""}_` : owner.nonce;
+    staleClaims.push({ path, nonce });
+    path = `${directory}/lock.takeover.${nonce}`;
   }
   throw createLockedError(
     directory,
@@ -101,13 +115,58 @@ async function readClaimChain(directory: string, retries = maxAttempts): Promise
   );
 }
 
+/**
+ * Determines whether a blank claim was left by a crash, or is still being written. Its writer would
+ * have a beacon or a `lock.claim.<nonce>` file.
+ */
+async function getBlankState(
+  directory: string,
+  path: string,
+  ownNonce: string,
+): Promise<OwnerState> {
+  if (!(await ownLocation(directory)).isLocal) return "unknown";
+  // The handle ensures that the last check reads the file that existed before the search.
+  const file = await open(path, "r").catch(ignoreMissing);
+  if (!file) return "unknown";
+  try {
+    for (const name of await readdir(directory)) {
+      const isOfWriter = /^lock\.(claim|beacon)\./.test(name) && !name.endsWith(ownNonce);
+      if (isOfWriter && (await isInUse(directory, name))) return "alive";
+    }
+    return blankText.test(await file.readFile("utf8")) && (await file.stat()).nlink > 0
+      ? "dead"
+      : "unknown";
+  } finally {
+    await file.close();
+  }
+}
+
+/** Returns whether the owner of a beacon or claim may be running, or null if it names none. */
+async function isInUse(directory: string, name: string): Promise<boolean | null> {
+  if (name.startsWith(beaconPrefix))
+    return (await probeBeacon(directory, name.slice(beaconPrefix.length))) !== "free";
+  const owner = await readOwner(directory, `${directory}/${name}`);
+  if (owner === null || owner === "blank") return null;
+  return (await getOwnerState(directory, owner)) !== "dead";
+}
+
+/** Returns whether the file at `path` holds the claim with `nonce`. */
+async function hasClaim(directory: string, path: string, nonce: string): Promise<boolean> {
+  const owner = await readOwner(directory, path);
+  return owner !== "blank" && owner?.nonce === nonce;
+}
+
 /** Returns whether each of the stale claims is still in place. */
 async function isUnchanged(
   directory: string,
-  staleClaims: readonly StaleClaim[],
+  chain: ClaimChain,
+  ownNonce: string,
 ): Promise<boolean> {
-  for (const { path, nonce } of staleClaims) {
-    if ((await readOwner(directory, path))?.nonce !== nonce) return false;
+  for (const { path, nonce } of chain.staleClaims) {
+    const isInPlace = nonce.endsWith("_")
+      ? (await getBlankState(directory, path, ownNonce)) === "dead"
+      : await hasClaim(directory, path, nonce);
+    if (!isInPlace) return false;
   }
   return true;
 }
@@ -123,7 +182,7 @@ const noLinkCodes: ReadonlySet<string | undefined> = new Set([
 
 /**
  * Creates `to` with the contents of `from`. Returns false if `to` exists. Without hard links the
- * copy is not atomic: a reader that sees a partial file treats the directory as locked.
+ * copy is not atomic: the file is blank at first, and stays so after a crash.
  */
 async function publish(from: string, to: string): Promise<boolean> {
   try {
@@ -142,12 +201,15 @@ async function publish(from: string, to: string): Promise<boolean> {
  * Publishes the claim file `own` at the end of the chain. Returns null if another process won the
  * race.
  */
-async function tryClaim(directory: string, own: string): Promise<ClaimChain | null> {
-  const chain = await readClaimChain(directory);
+async function tryClaim(directory: string, own: string, owner: Owner): Promise<ClaimChain | null> {
+  const chain = await readClaimChain(directory, owner.nonce);
+  // The previous owner may have removed the beacon as stale, between its bind() and listen().
+  if (owner.hasBeaconFile && (await probeBeaconFile(directory, owner.nonce)) !== "held")
+    throw createLockedError(directory, "a process that locked it at the same time. Try again.");
   if (!(await publish(own, chain.path))) return null;
   let isOurs = false;
   try {
-    isOurs = await isUnchanged(directory, chain.staleClaims);
+    isOurs = await isUnchanged(directory, chain, owner.nonce);
     return isOurs ? chain : null;
   } finally {
     if (!isOurs) await unlink(chain.path);
@@ -159,7 +221,7 @@ async function claimDirectory(directory: string, owner: Owner): Promise<ClaimCha
   try {
     await writeOwner(own, owner);
     for (let attempt = 0; attempt < maxAttempts; attempt++) {
-      const chain = await tryClaim(directory, own);
+      const chain = await tryClaim(directory, own, owner);
       if (chain !== null) return chain;
     }
     throw createLockedError(
@@ -175,15 +237,9 @@ async function claimDirectory(directory: string, owner: Owner): Promise<ClaimCha
 /** Removes the files of dead processes. Only the holder of a confirmed lock may call this. */
 async function removeStaleClaims(directory: string): Promise<void> {
   const names = (await readdir(directory)).filter((name) => name.startsWith("lock."));
-  for (const name of names.filter((name) => !name.startsWith(socketPrefix))) {
-    const owner = await readOwner(directory, `${directory}/${name}`).catch(() => null);
-    if (owner !== null && (await getOwnerState(directory, owner)) === "dead")
+  for (const name of names) {
+    if ((await isInUse(directory, name).catch(() => null)) === false)
       await unlink(`${directory}/${name}`).catch(ignoreMissing);
-  }
-  // Sockets go last, because they are the proof that a claim is stale.
-  for (const name of names.filter((name) => name.startsWith(socketPrefix))) {
-    const nonce = name.slice(socketPrefix.length);
-    if ((await probeSocket(directory, nonce)) === "closed") await removeSocket(directory, nonce);
   }
 }
 
@@ -191,19 +247,14 @@ class DirectoryLock implements FileLock {
   readonly #directory: string;
   readonly #nonce: string;
   readonly #staleClaims: StaleClaim[];
-  readonly #closeSocket: () => Promise<void>;
+  readonly #beacon: Beacon;
   #path: string;
   #check: OwnershipCheck | null = null;
   #confirmed: Promise<void> | null = null;
   #released: Promise<void> | null = null;
 
-  constructor(
-    directory: string,
-    nonce: string,
-    chain: ClaimChain,
-    closeSocket: () => Promise<void>,
-  ) {
-    this.#closeSocket = closeSocket;
+  constructor(directory: string, nonce: string, chain: ClaimChain, beacon: Beacon) {
+    this.#beacon = beacon;
     this.#directory = directory;
     this.#nonce = nonce;
     this.#staleClaims = chain.staleClaims;
@@ -243,7 +294,7 @@ class DirectoryLock implements FileLock {
       await rename(this.#path, dead.path);
       this.#path = dead.path;
       this.#staleClaims.pop();
-      await removeSocket(this.#directory, dead.nonce);
+      await removeBeacon(this.#directory, dead.nonce);
     }
   }
 
@@ -257,7 +308,7 @@ class DirectoryLock implements FileLock {
   }
 
   async #assertOurs(): Promise<void> {
-    if ((await readOwner(this.#directory, this.#path))?.nonce === this.#nonce) return;
+    if (await hasClaim(this.#directory, this.#path, this.#nonce)) return;
     const by = `an unknown owner: ${this.#path} was removed or replaced. Try again.`;
     throw createLockedError(this.#directory, by);
   }
@@ -265,13 +316,14 @@ class DirectoryLock implements FileLock {
   async #release(): Promise<void> {
     await this.#confirmed?.catch(() => undefined);
     try {
-      // A claim left in a moved directory would lock it for as long as this process runs.
+      // The directory may have been moved.
       this.#path = this.#check?.findLockPath() ?? this.#path;
       this.#check?.close();
       this.#check = null;
       if (await this.#isOurs()) await unlink(this.#path);
     } finally {
-      await this.#closeSocket();
+      this.#beacon.close();
+      await removeBeacon(dirname(this.#path), this.#nonce);
       heldDirectories.delete(this.#directory);
     }
   }
@@ -283,7 +335,7 @@ class DirectoryLock implements FileLock {
    */
   async #isOurs(): Promise<boolean> {
     try {
-      return (await readOwner(this.#directory, this.#path))?.nonce === this.#nonce;
+      return await hasClaim(this.#directory, this.#path, this.#nonce);
     } catch (error) {
       if (errnoCode(error) === "EMFILE" || errnoCode(error) === "ENFILE") return true;
       throw error;
@@ -299,34 +351,31 @@ export async function lockDirectory(path: string): Promise<FileLock> {
     throw createLockedError(directory, `this process (${process.pid}). ${remedy}`);
   }
   heldDirectories.add(directory);
-  let closeSocket: (() => Promise<void>) | undefined;
+  const nonce = randomUUID();
+  let beacon: Beacon | undefined;
   try {
     // Check first, so that nothing is written to a directory that has a live owner.
-    await readClaimChain(directory);
-    const owner = await createOwner(directory, randomUUID());
-    closeSocket = await listenOnSocket(directory, owner.nonce);
+    await readClaimChain(directory, nonce);
+    beacon = await holdBeacon(directory, nonce);
+    const location = await ownLocation(directory);
+    const owner: Owner = {
+      version: 1,
+      pid: process.pid,
+      nonce,
+      hasBeaconFile: beacon.hasFile,
+      ...location,
+    };
     const chain = await claimDirectory(directory, owner);
     const isTooLong = chain.staleClaims.length > maxKeptStaleClaims;
-    const lock = new DirectoryLock(directory, owner.nonce, chain, closeSocket);
+    const lock = new DirectoryLock(directory, nonce, chain, beacon);
     if (isTooLong) await lock.replaceStaleClaims(1);
     return lock;
   } catch (error) {
-    await closeSocket?.();
+    beacon?.close();
+    await removeBeacon(directory, nonce);
     heldDirectories.delete(directory);
     throw error;
   }
-}
-
-/** The contents of a lock file. */
-interface Owner extends ProcessIdentity, Location {
-  readonly version: 1;
-  /** Uniquely identifies this claim. */
-  readonly nonce: string;
-}
-
-/** Returns the lock file contents for a claim by the current thread. */
-export async function createOwner(directory: string, nonce: string): Promise<Owner> {
-  return { version: 1, ...ownIdentity(), ...(await ownLocation(directory)), nonce };
 }
 
 /** Creates the `ELOCKED` error. `by` describes the owner and the remedy. */
@@ -334,35 +383,21 @@ function createLockedError(directory: string, by: string): NodeJS.ErrnoException
   return createSystemError("ELOCKED", `${directory} is in use by ${by}`);
 }
 
-function ignoreMissing(error: unknown): void {
+function ignoreMissing(error: unknown): undefined {
   if (errnoCode(error) !== "ENOENT") throw error;
 }
 
 function isOwner(value: unknown): value is Owner {
   if (typeof value !== "object" || value === null) return false;
-  const { version, pid, nonce, bootId, startTime, thread } = value as Record<string, unknown>;
-  const text = (field: unknown): boolean => field === null || typeof field === "string";
-  const named = typeof nonce === "string" && /^[0-9a-f-]{1,64}$/.test(nonce);
+  const { version, pid, nonce, hasBeaconFile } = value as Record<string, unknown>;
+  const isNamed = typeof nonce === "string" && /^[0-9a-f-]{1,64}$/.test(nonce);
   return (
-    version === 1 &&
-    Number.isSafeInteger(pid) &&
-    (pid as number) > 0 &&
-    named &&
-    text(bootId) &&
-    text(startTime) &&
-    isThread(thread)
+    version === 1 && Number.isSafeInteger(pid) && isNamed && typeof hasBeaconFile === "boolean"
   );
 }
 
-function isThread(value: unknown): boolean {
-  if (value === null || value === undefined) return true;
-  if (typeof value !== "object") return false;
-  const { id, startTime } = value as Record<string, unknown>;
-  return Number.isSafeInteger(id) && typeof startTime === "string";
-}
-
 /** Reads the lock file at `path`. Returns null if it does not exist. */
-async function readOwner(directory: string, path: string): Promise<Owner | null> {
+async function readOwner(directory: string, path: string): Promise<Owner | "blank" | null> {
   let text: string;
   try {
     text = await readFile(path, "utf8");
@@ -370,6 +405,7 @@ async function readOwner(directory: string, path: string): Promise<Owner | null>
     ignoreMissing(error);
     return null;
   }
+  if (blankText.test(text)) return "blank";
   try {
     const value: unknown = JSON.parse(text);
     if (isOwner(value)) return value;
@@ -383,7 +419,7 @@ async function readOwner(directory: string, path: string): Promise<Owner | null>
 }
 
 /**
- * Writes a new claim file and fsyncs it. Otherwise a power loss could leave an empty file, which
+ * Writes a new claim file and fsyncs it. Otherwise a power loss could leave a partial file, which
  * would block later owners.
  */
 async function writeOwner(path: string, owner: Owner): Promise<void> {

@@ -1,50 +1,97 @@
-import { stat, statfs } from "node:fs/promises";
+import { readFile, readlink, stat, statfs } from "node:fs/promises";
 import { hostname } from "node:os";
-import { probeSocket } from "./lock-socket.js";
-import { isAlive, ownIdentity, ownPidScope, type ProcessIdentity } from "./process-identity.js";
+import { errnoCode } from "./callbacks.js";
+import { lockFlags, probeBeacon } from "./lock-beacon.js";
 
-/** Where a process runs, and how it has mounted the directory. */
-export interface Location {
-  /** Used only in messages, because containers change and share hostnames. */
+/** Where a process runs. It determines which other processes can see the process's beacon. */
+interface Location {
   readonly host: string;
-  /** See {@link ownPidScope}. */
-  readonly pidScope: string | null;
+  /** Changes at every boot. Null without `/proc`, like `networkNamespace`. */
+  readonly bootId: string | null;
+  readonly networkNamespace: string | null;
   /** The device number of the directory. */
   readonly device: number;
   /** Whether the file system is of a type that only one host can mount at a time. */
   readonly isLocal: boolean;
 }
 
-/** The statfs(2) types of ext4, XFS, Btrfs, ZFS, F2FS, bcachefs, tmpfs and overlayfs. */
+/** The contents of a lock file. */
+export interface Owner extends Location {
+  readonly version: 1;
+  readonly pid: number;
+  /** Uniquely identifies this claim. */
+  readonly nonce: string;
+  readonly hasBeaconFile: boolean;
+}
+
+/** Whether the owner of a claim is running. */
+export type OwnerState = "alive" | "dead" | "unknown";
+
+/**
+ * Linux's statfs(2) types of ext4, XFS, Btrfs, ZFS, F2FS, bcachefs, tmpfs, overlayfs, ramfs, JFS,
+ * ReiserFS, NILFS, UBIFS, JFFS2, FAT, exFAT, NTFS and HFS+.
+ */
 const localTypes: ReadonlySet<number> = new Set([
   0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0xca451a4e, 0x01021994, 0x794c7630,
+  0x858458f6, 0x3153464a, 0x52654973, 0x3434, 0x24051905, 0x72b6, 0x4d44, 0x2011bab0, 0x7366746e,
+  0x482b,
 ]);
 
-/** Returns the location of the current process. */
+async function isOnLocalDisk(directory: string, device: number): Promise<boolean> {
+  // The real path of a mapped network drive is a UNC path.
+  if (process.platform === "win32") return !directory.startsWith("\\\\");
+  // The disks of macOS have the major device number 1.
+  if (process.platform === "darwin" && device >>> 24 === 1) return true;
+  const { type } = await statfs(directory);
+  // macOS and the BSDs have no fixed type numbers, so compare with the root file system.
+  return localTypes.has(type >>> 0) || (lockFlags !== null && type === (await statfs("/")).type);
+}
+
+/** Returns the location of the current process. `directory` must be a real path. */
 export async function ownLocation(directory: string): Promise<Location> {
+  const device = (await stat(directory)).dev;
   return {
     host: hostname(),
-    pidScope: ownPidScope(),
-    device: (await stat(directory)).dev,
-    isLocal: process.platform === "linux" && localTypes.has((await statfs(directory)).type >>> 0),
+    bootId: await readFile("/proc/sys/kernel/random/boot_id", "utf8").catch(() => null),
+    networkNamespace: await readlink("/proc/self/ns/net").catch(() => null),
+    device,
+    isLocal: await isOnLocalDisk(directory, device),
   };
 }
 
-/** Determines whether a claim's owner is running. Returns `dead` only with proof. */
-export async function getOwnerState(
-  directory: string,
-  owner: ProcessIdentity & Location & { readonly nonce: string },
-): Promise<"alive" | "dead" | "unknown"> {
-  const socket = await probeSocket(directory, owner.nonce);
-  if (socket === "listening") return "alive";
-  const own = await ownLocation(directory);
-  if (own.pidScope !== null && own.pidScope === owner.pidScope)
-    return isAlive(owner) ? "alive" : "dead";
-  const { bootId } = ownIdentity();
-  if (bootId === null || owner.bootId === null) return "unknown";
+function hasExited(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return false;
+  } catch (error) {
+    return errnoCode(error) === "ESRCH";
+  }
+}
+
+/** Returns whether a process at `own` would see the beacon of `owner` if the owner were running. */
+function canSeeBeacon(own: Location, owner: Owner): boolean {
   const isLocal = own.isLocal && owner.isLocal;
+  if (isLocal && owner.hasBeaconFile) return true;
+  if (own.bootId === null || owner.bootId === null) return false;
   // On a network file system, an earlier boot is indistinguishable from another running host.
-  if (bootId !== owner.bootId) return isLocal ? "dead" : "unknown";
+  if (own.bootId !== owner.bootId) return isLocal;
   // Separate mounts of one network file system do not share their sockets.
-  return socket === "closed" && (isLocal || own.device === owner.device) ? "dead" : "unknown";
+  if (own.device !== owner.device) return false;
+  return (
+    owner.hasBeaconFile ||
+    (own.networkNamespace !== null && own.networkNamespace === owner.networkNamespace)
+  );
+}
+
+/** Determines whether a claim's owner is running. Returns `dead` only with proof. */
+export async function getOwnerState(directory: string, owner: Owner): Promise<OwnerState> {
+  const beacon = await probeBeacon(directory, owner.nonce);
+  if (beacon === "held") return "alive";
+  const own = await ownLocation(directory);
+  if (beacon === "free" && canSeeBeacon(own, owner)) return "dead";
+  // Other platforms have no boot ID, so on a network file system only the pid remains. On Linux a
+  // pid proves nothing, because containers can share a host name.
+  const isSameHost =
+    process.platform !== "linux" && owner.bootId === null && own.host === owner.host;
+  return isSameHost && hasExited(owner.pid) ? "dead" : "unknown";
 }

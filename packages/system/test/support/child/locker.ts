@@ -1,9 +1,22 @@
 /**
  * Runs `lock`, `confirm` and `release` commands from standard input. The argument is the directory.
  */
+import { randomUUID } from "node:crypto";
+import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import os from "node:os";
 import { createInterface } from "node:readline";
 import type { FileLock } from "@octopii/interfaces";
-import { nodeFileSystem } from "../../../src/index.js";
+
+// Imitates a platform without /proc, on which this process has another host name and a reused pid.
+if (process.argv[3] !== undefined) {
+  const { existsSync } = fs;
+  fs.existsSync = (path) => !String(path).startsWith("/proc") && existsSync(path);
+  os.hostname = () => randomUUID();
+  syncBuiltinESMExports();
+  Object.defineProperties(process, { platform: { value: process.argv[3] }, pid: { value: 1 } });
+}
+const { nodeFileSystem } = await import("../../../src/index.js");
 
 const directory = process.argv[2] ?? "";
 let heldDirectories: FileLock | null = null;
