@@ -737,18 +737,14 @@ importers:
       keyv:
         specifier: 'catalog:'
         version: 5.6.0
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/certificates:
     dependencies:
       '@octopii/interfaces':
         specifier: workspace:^
         version: link:../interfaces
-      '@peculiar/x509':
-        specifier: 'catalog:'
-        version: 2.2.0
-      reflect-metadata:
-        specifier: 'catalog:'
-        version: 0.2.2
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
@@ -756,6 +752,14 @@ importers:
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
+      '@peculiar/x509':
+        specifier: 'catalog:'
+        version: 2.2.0
+      reflect-metadata:
+        specifier: 'catalog:'
+        version: 0.2.2
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/cli:
     dependencies:
@@ -802,6 +806,8 @@ importers:
       playwright-core:
         specifier: 'catalog:'
         version: 1.64.1
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/common:
     dependencies:
@@ -830,6 +836,8 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/core:
     dependencies:
@@ -873,6 +881,8 @@ importers:
       piscina:
         specifier: 'catalog:'
         version: 5.3.2
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/dashboard:
     devDependencies:
@@ -922,6 +932,8 @@ importers:
       '@octopii/walrus':
         specifier: workspace:*
         version: link:../walrus
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/http:
     dependencies:
@@ -962,8 +974,12 @@ importers:
       hono:
         specifier: 'catalog:'
         version: 4.13.28
+    linkDirectory: false
+    publishDirectory: .cache/package
 
-  packages/interfaces: {}
+  packages/interfaces:
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/raft:
     dependencies:
@@ -992,6 +1008,8 @@ importers:
       '@octopii/walrus':
         specifier: workspace:*
         version: link:../walrus
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/rpc:
     dependencies:
@@ -1032,6 +1050,8 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/shipping-lane:
     dependencies:
@@ -1057,6 +1077,8 @@ importers:
       '@octopii/transport-tcp':
         specifier: workspace:*
         version: link:../transport-tcp
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/simulator:
     dependencies:
@@ -1088,6 +1110,8 @@ importers:
       '@octopii/coordination':
         specifier: workspace:*
         version: link:../coordination
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/store:
     dependencies:
@@ -1128,6 +1152,8 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/store-lmdb:
     dependencies:
@@ -1144,6 +1170,8 @@ importers:
       '@octopii/common':
         specifier: workspace:*
         version: link:../common
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/system:
     dependencies:
@@ -1163,6 +1191,8 @@ importers:
       '@octopii/transport-common':
         specifier: workspace:*
         version: link:../transport-common
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/transport-common:
     dependencies:
@@ -1207,6 +1237,8 @@ importers:
       '@octopii/transport-common':
         specifier: workspace:*
         version: link:../transport-common
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/transport-tcp:
     dependencies:
@@ -1229,6 +1261,8 @@ importers:
       '@octopii/transport-common':
         specifier: workspace:*
         version: link:../transport-common
+    linkDirectory: false
+    publishDirectory: .cache/package
 
   packages/walrus:
     dependencies:
@@ -1248,6 +1282,8 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
+    linkDirectory: false
+    publishDirectory: .cache/package
 
 packages:
 

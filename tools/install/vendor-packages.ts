@@ -20,6 +20,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { create } from "tar";
 import { parse } from "yaml";
+import { stagePackage } from "../release/stage-package.js";
 import { repositoryRoot } from "../shared/root.js";
 import {
   listPublicPackages,
@@ -111,16 +112,10 @@ export function vendorPackages(directory: string, selected: Selected): void {
 
 /** Returns the tarball's name. It includes a hash, because package managers cache by name. */
 function pack(pkg: WorkspacePackage, selected: Selected, vendor: string): string {
-  const { directory, folder, manifest } = pkg;
+  const { folder, manifest } = pkg;
   const cwd = mkdtempSync(join(tmpdir(), "octopii-vendor-"));
   try {
-    const filter = (path: string) => !path.endsWith(".tsbuildinfo");
-    for (const name of (manifest.files as string[]).filter((file) => !file.startsWith("!")))
-      cpSync(join(directory, name), join(cwd, "package", name), { recursive: true, filter });
-    writeFileSync(
-      join(cwd, "package/package.json"),
-      JSON.stringify(toVendored(manifest, selected), null, 2),
-    );
+    stagePackage(pkg, join(cwd, "package"), toVendored(manifest, selected));
     const file = join(cwd, "package.tgz");
     create({ cwd, file, sync: true, gzip: true, portable: true, noMtime: true }, ["package"]);
     const hash = createHash("sha256").update(readFileSync(file)).digest("hex").slice(0, 8);
@@ -142,7 +137,6 @@ function toVendored(manifest: Manifest, selected: Selected): object {
   const forEachPeer = (value: unknown) => Object.fromEntries(peers.map((name) => [name, value]));
   return {
     ...manifest,
-    scripts: undefined,
     devDependencies: undefined,
     dependencies: resolveThirdParty(manifest.dependencies),
     optionalDependencies: resolveThirdParty(manifest.optionalDependencies),

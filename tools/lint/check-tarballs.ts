@@ -11,9 +11,14 @@ import { prune } from "../build/prune.js";
 import { repositoryRoot } from "../shared/root.js";
 import { describeFailure, run } from "../shared/run.js";
 import { listPublicPackages, type Manifest, type WorkspacePackage } from "../shared/workspace.js";
+import { inspectLinks } from "./documents.js";
 import { extractTarball, inspectContents } from "./tarball-contents.js";
 
 const timeoutMs = 2 * 60_000;
+
+/** The budget for the unpacked files of all packages together. */
+const maxTotalBytes = 8_000_000;
+let totalBytes = 0;
 
 /** Runs a command. Returns no problem if it succeeds, and its output otherwise. */
 async function runCheck(
@@ -35,12 +40,16 @@ async function checkPackage(pkg: WorkspacePackage, scratch: string): Promise<str
   if (packProblems.length > 0) return packProblems;
 
   const files = extractTarball(path, join(scratch, pkg.folder));
+  for (const { length } of files.values()) totalBytes += length;
   const manifest: Manifest = JSON.parse(String(files.get("package.json")));
   const tarball = new Uint8Array(readFileSync(path)).buffer;
   const { messages } = await publint({ pack: { tarball }, strict: true });
   const attwOptions = "--profile esm-only --no-definitely-typed --no-color --no-emoji".split(" ");
   return [
     ...inspectContents(files),
+    ...[...files]
+      .filter(([name]) => name.endsWith(".md"))
+      .flatMap(([name, text]) => inspectLinks(join(scratch, pkg.folder), name, String(text))),
     ...messages.map(
       (message) => `publint: ${formatMessage(message, manifest, { color: false }) ?? message.code}`,
     ),
@@ -60,7 +69,11 @@ const worker = async (): Promise<void> => {
       problems.push(`packages/${pkg.folder}: ${problem}`);
 };
 await Promise.all([worker(), worker()]);
+if (totalBytes > maxTotalBytes)
+  problems.push(`The packages unpack to ${totalBytes} bytes; the budget is ${maxTotalBytes}`);
 
 for (const problem of problems) console.error(problem);
-console.error(`${packages.length} tarballs, ${problems.length} problems`);
+console.error(
+  `${packages.length} tarballs, ${totalBytes} bytes unpacked, ${problems.length} problems`,
+);
 process.exitCode = problems.length === 0 ? 0 : 1;

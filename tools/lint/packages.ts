@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { stagingFolder } from "../release/stage-package.js";
 import { isTypeScript, listFiles } from "../shared/files.js";
 import { listPackages, readJson, type WorkspacePackage } from "../shared/workspace.js";
 
@@ -25,8 +26,12 @@ function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
     // The release workflow sets it.
     repository: undefined,
     ...(manifest.private !== true && {
-      files: ["dist", "!dist/.tsbuildinfo", "src", "README.md", "LICENSE"],
-      publishConfig: { access: "public" },
+      files: ["dist", "!dist/.tsbuildinfo", "README.md", "LICENSE"],
+      publishConfig: { access: "public", directory: stagingFolder, linkDirectory: false },
+      scripts: {
+        ...(manifest.scripts as object),
+        prepack: "node --import tsx ../../tools/release/prepack.ts",
+      },
     }),
   };
   const problems = Object.entries(expected)

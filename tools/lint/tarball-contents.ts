@@ -6,11 +6,8 @@ import { extract } from "tar";
 import { listImports } from "../build/prune.js";
 import { listEntries, type Manifest } from "../shared/workspace.js";
 
-/**
- * The allowed paths. Sources are TypeScript, except for scripts that worker threads load directly.
- */
-const shipped =
-  /^(package\.json|README\.md|LICENSE|CHANGELOG\.md|src\/.+(\.ts|-worker\.js)|dist\/.+\.(js|js\.map|d\.ts|d\.ts\.map))$/;
+/** The allowed paths. Sources and source maps would triple the installed size. */
+const shipped = /^(package\.json|README\.md|LICENSE|docs\/.+\.md|dist\/.+\.(js|d\.ts))$/;
 
 /**
  * Extracts an npm tarball into `directory` and returns its files by package-relative path.
@@ -51,6 +48,9 @@ export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[
     ...[...files.keys()]
       .filter((path) => !shipped.test(path))
       .map((path) => `${path} must not be published`),
+    ...[...files.keys()]
+      .filter((path) => /^\/\/# sourceMappingURL=/m.test(text(path)))
+      .map((path) => `${path} refers to a source map`),
     ...checkProtocols(manifest),
     ...[...files.keys()]
       .filter((path) => /^dist\/.+\.(js|d\.ts)$/.test(path))

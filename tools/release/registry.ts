@@ -1,9 +1,10 @@
 import { once } from "node:events";
-import { cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import type { Server } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { basename, delimiter, join } from "node:path";
+import { isDocument, listFiles } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
 import { runStep } from "./run-step.js";
 import { locateTool } from "./tools.js";
@@ -54,8 +55,8 @@ export async function startRegistry(directory: string): Promise<Registry> {
 
 /** Versions a copy of the built packages in `cwd`, publishes it, and returns the version. */
 export async function publishCopy({ url, env }: Registry, cwd: string): Promise<string> {
-  const paths = ["packages", ".changeset", "CHANGELOG.md", "package.json", "pnpm-workspace.yaml"];
-  for (const path of paths) {
+  const paths = ["packages", ".changeset", "tools", "package.json", "pnpm-workspace.yaml"];
+  for (const path of [...paths, ...listFiles(repositoryRoot, ".", isDocument)]) {
     cpSync(join(repositoryRoot, path), join(cwd, path), {
       recursive: true,
       // pnpm reads the versions of workspace dependencies through these relative links.
@@ -64,6 +65,9 @@ export async function publishCopy({ url, env }: Registry, cwd: string): Promise<
     });
   }
   const version = await versionPackages(cwd);
+  // The prepack script needs tsx.
+  mkdirSync(join(cwd, "node_modules"), { recursive: true });
+  symlinkSync(join(repositoryRoot, "node_modules/tsx"), join(cwd, "node_modules/tsx"));
   const options = ["--recursive", "--no-git-checks", "--registry", url];
   await runStep({ cwd, env }, "pnpm", "publish", ...options);
   return version;

@@ -35,6 +35,9 @@ const entryPeers: Readonly<Record<string, readonly string[]>> = {
   "@octopii/rpc/opentelemetry": ["@opentelemetry/api"],
 };
 
+/** How many packages the install command of a README may add to an empty project. */
+const maxPackages: Readonly<Record<string, number>> = { "@octopii/rpc": 8 };
+
 /** The options that docs/bundling.md prescribes. */
 const externals: Readonly<Record<string, string>> = {
   "@octopii/cli": "@octopii/cli",
@@ -74,6 +77,11 @@ export async function usePackage(
     await install(project, companions);
     await runExample(project, example);
   }
+  const { packages } = measure(npm);
+  if (packages > (maxPackages[name] ?? Infinity))
+    throw new Error(
+      `The README installs ${packages} packages; the budget is ${maxPackages[name]}.`,
+    );
   if (example.language === "ts") await runBundle(npm, "example.mts", "esm", externals[name]);
 
   const peers = specifiers.flatMap((specifier) => entryPeers[specifier] ?? []);

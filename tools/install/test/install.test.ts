@@ -16,6 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { inspectLinks } from "../../lint/documents.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { reservePorts } from "../../suite/reserve-ports.js";
 import { copyStarter } from "../copy-starter.js";
@@ -41,9 +42,8 @@ describe("install-into", () => {
     const withCode = selected.map(([name, { pkg, field }]) => {
       const code =
         pkg.folder === "rpc" ? `export * from "@octopii/interfaces"` : `export let build=${build}`;
-      const directory = createDirectory({ "dist/index.js": code });
-      const manifest = { ...pkg.manifest, files: ["dist"] };
-      return [name, { field, pkg: { ...pkg, directory, manifest } }] as const;
+      const directory = createDirectory({ "dist/index.js": code, LICENSE: "" });
+      return [name, { field, pkg: { ...pkg, directory } }] as const;
     });
     vendorPackages(project, new Map(withCode));
   }
@@ -74,6 +74,10 @@ describe("install-into", () => {
 
       vendorRpc(join(root, "first"), ["rpc"], 1);
       expect(await installAndLoad(join(root, "first"))).toBe("1\n");
+      const installed = join(root, "first/node_modules/@octopii/rpc");
+      const readme = readFileSync(join(installed, "README.md"), "utf8");
+      expect(readme).toContain("](docs/reference/rpc.md)");
+      expect(inspectLinks(installed, "README.md", readme)).toEqual([]);
       renameSync(join(root, "first"), join(root, "moved"));
       vendorRpc(join(root, "moved"), [], 2);
       expect(await installAndLoad(join(root, "moved"))).toBe("2\n");

@@ -26,7 +26,7 @@ describe("inspectContents", () => {
     "package.json": JSON.stringify(manifest),
     "README.md": "# Sample\n",
     LICENSE: "…",
-    "src/index.ts": "export {};\n",
+    "docs/install.md": "# Install\n",
     "dist/index.js": `import { a } from "./chunk-A.js";\nimport x from "xxhash-wasm";\nimport { createHash } from "node:crypto";\n`,
     "dist/chunk-A.js": "export const a = 1;\n",
     "dist/index.d.ts": `export type { A } from "./types.js";\nexport type { B } from "@octopii/interfaces";\n`,
@@ -64,6 +64,9 @@ describe("inspectContents", () => {
     [{ "dist/conformance/index.d.ts": null }, "dist/conformance/index.d.ts is missing"],
     [{ "dist/main.js": null }, "dist/main.js is missing"],
     [{ "dist/.tsbuildinfo": "{}" }, "dist/.tsbuildinfo must not be published"],
+    [{ "src/index.ts": "" }, "src/index.ts must not be published"],
+    [{ "dist/main.js.map": "" }, "dist/main.js.map must not be published"],
+    [{ "dist/main.js": "//# sourceMappingURL=main.js.map" }, "dist/main.js refers to a source map"],
     [{ "test/a.test.ts": "" }, "test/a.test.ts must not be published"],
     [
       { "dist/chunk-A.js": null },

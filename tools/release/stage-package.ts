@@ -1,0 +1,68 @@
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join, posix } from "node:path";
+import { repositoryRoot } from "../shared/root.js";
+import type { WorkspacePackage } from "../shared/workspace.js";
+
+/** The folder of a package that pnpm packs: its `publishConfig.directory`. */
+export const stagingFolder = ".cache/package";
+
+/** Matches a relative link's label, file and anchor. Also matches code, in order to skip it. */
+const codeOrLink = /(`+)[\s\S]*?\1|!?\[([^\]]*)\]\((?![a-z]+:)([^)#\s]+)(#[^)]*)?\)/g;
+
+/**
+ * Writes the files that users install to `target`: the build without its source maps, the README,
+ * and the pages that the README links to.
+ */
+export function stagePackage(
+  { directory, folder }: Pick<WorkspacePackage, "directory" | "folder">,
+  target: string,
+  manifest: object,
+): void {
+  const write = (path: string, text: string, mode?: number) => {
+    mkdirSync(dirname(join(target, path)), { recursive: true });
+    writeFileSync(join(target, path), text, { mode });
+  };
+  const built = readdirSync(join(directory, "dist"), { recursive: true, encoding: "utf8" })
+    .filter((path) => /\.(js|d\.ts)$/.test(path))
+    .map((path) => join("dist", path));
+  for (const path of ["LICENSE", ...built]) {
+    const source = join(directory, path);
+    const text = readFileSync(source, "utf8").replace(/^\/\/# sourceMappingURL=.*\n?/gm, "");
+    write(path, text, statSync(source).mode);
+  }
+  const pages = selectPages(`packages/${folder}/README.md`);
+  for (const [source, path] of pages) write(path, rewriteLinks(source, path, pages));
+  const fields = {
+    files: ["dist", "docs"],
+    scripts: undefined,
+    publishConfig: { access: "public" },
+  };
+  write("package.json", JSON.stringify({ ...manifest, ...fields }, null, 2));
+}
+
+function readPage(source: string): string {
+  return readFileSync(join(repositoryRoot, source), "utf8");
+}
+
+/** Maps the repository paths of a README and its linked pages to their paths in the package. */
+function selectPages(readme: string): Map<string, string> {
+  const pages = new Map<string, string>();
+  for (const [, , , file] of readPage(readme).matchAll(codeOrLink)) {
+    if (!file?.endsWith(".md")) continue;
+    const source = posix.join(posix.dirname(readme), file);
+    pages.set(source, source.startsWith("docs/") ? source : `docs/${source}`);
+  }
+  return pages.set(readme, "README.md");
+}
+
+/** Points a page's links at the packaged pages. A link to any other file becomes plain text. */
+function rewriteLinks(source: string, path: string, pages: ReadonlyMap<string, string>): string {
+  return readPage(source).replace(codeOrLink, (match, code, label, file, anchor = "") => {
+    if (code !== undefined) return match;
+    const linked = posix.join(posix.dirname(source), file);
+    const packaged = pages.get(linked);
+    return packaged === undefined
+      ? `${label} (\`${linked}\` in the source)`
+      : `[${label}](${posix.relative(posix.dirname(path), packaged)}${anchor})`;
+  });
+}
