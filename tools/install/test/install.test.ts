@@ -103,7 +103,7 @@ describe("install-into", () => {
     expect(selectPackages(project, {}).has("@octopii/store")).toBe(true);
     const selected = selectPackages(project, { dependencies: ["core"], devDependencies: ["cli"] });
     expect(selected.get("@octopii/raft")?.field).toBe("dependencies");
-    expect(selected.get("@octopii/simulator")?.field).toBe("devDependencies");
+    expect(selected.get("@octopii/http")?.field).toBe("devDependencies");
     expect(() => selectPackages(project, { dependencies: ["common"] })).toThrow("Choose from");
   });
 
