@@ -52,7 +52,13 @@ export const coreRecoveryMutants: readonly Mutant[] = [
     name: "accept a directory that was replaced",
     file: "packages/raft/src/network/peers/known-peers.ts",
     patches: [{ find: ".slice(0, -1);", replace: ".slice(0, 0);" }],
-    tests: ["storage/quarantine"],
+    tests: ["server/raft-server"],
+  },
+  {
+    name: "let a wiped server bootstrap",
+    file: "packages/raft/src/server/admission.ts",
+    patches: [{ find: "?.bootstrapStorageId === storageId", replace: " !== undefined" }],
+    tests: ["server/raft-server"],
   },
   {
     name: "forget the data loss after a quarantine",
