@@ -40,6 +40,7 @@ export const slowTests: readonly string[] = [
   "packages/core/test/server/discovery",
   "packages/core/test/server/octopii-defects",
   "packages/core/test/server/octopii-scenarios",
+  "packages/core/test/server/recover-from-snapshot",
   "packages/core/test/storage/disk-errors",
   "packages/core/test/storage/quarantine",
   "packages/etcd/test/module/large-values",

@@ -50,7 +50,7 @@ it("rejects a running node, inspects a stopped one and recovers it with its data
   await again.close();
 });
 
-it("reports the entries lost in a log repair and recovers from the snapshot", async () => {
+it("reports the entries lost in a log repair and keeps those before them", async () => {
   const lone = await createSingleNode(join(temporaryDirectory(), "lone"));
   const config = lone.configure("node", {});
   const node = await started(config);
@@ -67,10 +67,10 @@ it("reports the entries lost in a log repair and recovers from the snapshot", as
   expect(await octopii("wal", "repair", log)).toMatchObject({ code: 0 });
   const { stdout } = await octopii("recover", "--config", config, "--yes");
   expect(stdout).toMatch(
-    /^Node 1 has all entries up to index 2 \(term 1\); later entries up to 5 were committed but are lost\.\n/,
+    /^Node 1 has all entries up to index 3 \(term 1\); later entries up to 5 were committed but are lost\.\n.*\nlost: entries 4 to 5\n/,
   );
   const again = await started(config);
-  expect(await keyValueClient(again).get("colour")).toEqual(bytes("green"));
+  expect(await keyValueClient(again).get("colour")).toEqual(bytes("red"));
   await again.close();
 });
 

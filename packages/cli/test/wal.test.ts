@@ -81,9 +81,15 @@ describe("octopii wal", () => {
       problem: { code: "OCTOPII_WALRUS_CORRUPT", file: segment(2) },
     });
     expect((await octopii("wal", "dump", directory)).code).toBe(1);
+    expect((await octopii("wal", "repair", directory, "--dry-run")).stdout).toMatch(
+      /lost: entries 5 .*dry run/s,
+    );
     const repaired = await octopii("wal", "repair", directory);
     expect(repaired.code).toBe(0);
-    expect(repaired.stdout).toMatch(/^lost: entries 1 to 5 of topic "jobs"$/m);
+    expect(repaired.stdout).toMatch(/^lost: entries 5 to 5 of topic "jobs"$/m);
+    expect(repaired.stdout).toContain(
+      'moved: entries 1 to 4 of topic "jobs" to topic "jobs.salvaged-1"\n',
+    );
     expect(repaired.stdout).toMatch(
       /^The log has a new ID, [0-9a-f]{32}, .*cluster member, that node quarantines it .*"octopii recover"\.$/m,
     );

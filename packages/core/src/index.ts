@@ -40,6 +40,7 @@ export type { Session, SessionCallOptions } from "./protocol/session.js";
 export type { LogEntry } from "./replication/log-entries.js";
 export { closeOnSignal } from "./server/adapters/close-on-signal.js";
 export { type EnvironmentOptions, readEnvironment } from "./server/adapters/read-environment.js";
+export type { SalvageInfo } from "./server/backup/node-salvage.js";
 export {
   inspectNode,
   type RecoveryInfo,
@@ -55,7 +56,6 @@ export type {
   NodeDependencies,
 } from "./server/options/dependencies.js";
 export type { NodeLane } from "./server/rpc/node-lane.js";
-
 export type {
   BackupInfo,
   BackupOptions,

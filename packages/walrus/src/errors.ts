@@ -1,6 +1,5 @@
 import { defineError, defineErrorGuard, getErrorCode, getErrorMessage } from "@octopii/common";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
-import { segmentName } from "./format/format.js";
 
 /** The error codes of this package. */
 export type WalrusErrorCode =
@@ -16,6 +15,8 @@ export type WalrusErrorCode =
    * `directory`, `expected`, `found`, `lostData`.
    */
   | "OCTOPII_WALRUS_WRONG_LOG"
+  /** A repair was interrupted while it replaced the files. Run it again. Nothing was changed. */
+  | "OCTOPII_WALRUS_REPAIR_INTERRUPTED"
   /** The directory is locked by another process, or by another open log in this one. */
   | "OCTOPII_WALRUS_LOCKED"
   /**
@@ -160,26 +161,6 @@ export function asWalrusError(error: unknown, operation: string, path: string): 
 export function nullIfCorrupt(error: unknown): null {
   requireCorruption(error);
   return null;
-}
-
-/**
- * Reports a log of which a repair can salvage nothing.
- * @param backup - the backup directory, if any file was removed.
- */
-export function unrepairableError(
-  problem: WalrusError,
-  oldest: number,
-  backup: string | null,
-): WalrusError {
-  const {
-    file = segmentName(oldest),
-    offset = 0,
-    problem: what = problem.message,
-  } = problem.details ?? {};
-  const changed =
-    backup === null ? "nothing was changed" : `the files changed so far are in ${backup}`;
-  const remedy = `The log cannot be repaired because every segment has a corrupt head; ${changed}. Restore it from a backup.`;
-  return corruptionError(String(file), Number(offset), String(what), remedy);
 }
 
 /** Reports a call that was rejected, without any effect, because it exceeds a limit. */

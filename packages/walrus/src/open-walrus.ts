@@ -13,6 +13,7 @@ import { logIdBytes, shutdownMarkerName } from "./format/format.js";
 import { openHasher } from "./format/hasher.js";
 import { resolveWalrusOptions, type WalrusConfig, type WalrusOptions } from "./options.js";
 import {
+  checkNoPendingRepair,
   hasLogFiles,
   type LogDirectory,
   lockLog,
@@ -20,7 +21,6 @@ import {
   readLogDirectory,
   removeTemporaries,
 } from "./recovery/directory.js";
-import { type LogIdentity, readLogIdentity } from "./recovery/log-identity.js";
 import { recoverTail, restoreMissingBits } from "./recovery/recover-tail.js";
 import { recover } from "./recovery/recovery.js";
 import { LogState } from "./state/log-state.js";
@@ -46,7 +46,7 @@ const deadCorruptionWarning =
  * every file unchanged, including a stale lock file.
  * @throws {WalrusError} `OCTOPII_INVALID_ARGUMENT`, `OCTOPII_WALRUS_LOCKED`,
  *   `OCTOPII_WALRUS_WRONG_LOG`, `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`,
- *   `OCTOPII_WALRUS_IO_FAILED`
+ *   `OCTOPII_WALRUS_REPAIR_INTERRUPTED`, `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function openWalrus(
   options: WalrusOptions,
@@ -128,17 +128,17 @@ interface Opened {
 async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Opened> {
   const { fileSystem, directory, directorySyncer, hasher, random } = context;
   const files = await readLogDirectory(fileSystem, directory);
+  checkNoPendingRepair(files);
   const deadCorruption =
     context.config.verifyOnOpen === "all" ? await verifyAll(files, context.logger) : [];
   const found = await recover(files);
-  const name = found === null ? null : await readLogIdentity(files, found.logId);
-  checkLogId(context, name);
+  checkLogId(context, found && toHex(found.logId), files.contents.hasRepairMarker);
   await lock.confirm();
   await removeTemporaries(files);
   const log = await restoreMissingBits(files, found, context.logger);
   const createSegmentWriter = (logId: Uint8Array): SegmentWriter =>
     new SegmentWriter({ fileSystem, directorySyncer, logId, hasher, ...context.config });
-  if (log === null || name === null) {
+  if (log === null) {
     const logId = random.bytes(logIdBytes);
     const segments = createSegmentWriter(logId);
     const state = new LogState();
@@ -171,7 +171,7 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
   return {
     state,
     logId,
-    id: name.id,
+    id: toHex(logId),
     segments,
     active,
     recovery: { clean, tornBytes, deadCorruption },
@@ -196,10 +196,11 @@ async function verifyAll(
 
 function checkLogId(
   { directory, expectedLogId }: OpenDependencies,
-  found: LogIdentity | null,
+  found: string | null,
+  hasRepairMarker: boolean,
 ): void {
-  if (expectedLogId === null || found?.id === expectedLogId) return;
-  throw wrongLogError(directory, expectedLogId, found?.id ?? null, found?.lostData);
+  if (expectedLogId === null || found === expectedLogId) return;
+  throw wrongLogError(directory, expectedLogId, found, found !== null && hasRepairMarker);
 }
 
 /** The marker must be removed durably before the next write, which moves the end of the log. */

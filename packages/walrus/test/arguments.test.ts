@@ -42,7 +42,7 @@ test.each<[string, () => unknown]>([
   ],
   ["options must be an object", async () => (await open()).cursor("a", "c", wrong("at-most-once"))],
   ["directory must be a path", () => inspectWalrus(wrong({ directory: "/log" }))],
-  ["options.dryRun is unknown", () => repairWalrus("/log", wrong({ dryRun: true }))],
+  ["options.force is unknown", () => repairWalrus("/log", wrong({ force: true }))],
   [
     "options.fileSystem is unknown",
     () => verifyWalrus("/log", wrong({ fileSystem: new CrashDisk() })),

@@ -240,14 +240,15 @@ test("never treats a flip in an unclosed log as a torn write", {
 function parseEntries(description: string): Map<string, string> {
   const entries = new Map<string, string>();
   for (const line of description.split("\n")) {
-    const [, topic = "", first = "", rest = ""] = /^(\S+) (\d+): ?(.*)$/.exec(line) ?? [];
+    const [, topic = "", first = "", rest = ""] =
+      /^(\S+?)(?:\.salvaged-\d+)? (\d+): ?(.*)$/.exec(line) ?? [];
     for (const [at, entry] of rest.split(" ").entries())
       if (entry !== "") entries.set(`${topic} ${Number(first) + at}`, entry);
   }
   return entries;
 }
 
-test("repairs any bit flip, drops only affected prefixes and keeps a backup", {
+test("repairs any bit flip, drops only affected entries and keeps a backup", {
   timeout: 120_000,
 }, async () => {
   const counts = { untouched: 0, whole: 0, less: 0 };
@@ -277,7 +278,7 @@ test("repairs any bit flip, drops only affected prefixes and keeps a backup", {
     else counts.less++;
     if (
       missing.length > 0 &&
-      ((report.lostBytes === 0 && report.lost.length === 0) || report.newLogId === null)
+      ((report.otherLosses.length === 0 && report.lost.length === 0) || report.newLogId === null)
     )
       expect.fail(`${what}: the loss is not reported`);
     // One commit has entries of two topics.

@@ -103,7 +103,7 @@ describe("corruption of truncated entries", () => {
 describe("corruption of live entries", () => {
   it.each([
     {
-      name: "drops only them and the earlier entries of their topic",
+      name: "drops only them, and moves the earlier entries of their topic",
       fill: 20,
       length: 200,
       raft: upTo(21, 60),
@@ -129,11 +129,12 @@ describe("corruption of live entries", () => {
     const report = await repairWalrus("/log", {}, { fileSystem: disk });
     const isRaft = fill === 20;
     expect(report.lost).toEqual([
-      isRaft ? { topic: "raft", first: 10, next: 21 } : { topic: "idle", first: 1, next: 3 },
+      isRaft ? { topic: "raft", first: 20, next: 21 } : { topic: "idle", first: 2, next: 3 },
     ]);
     expect(report.newLogId).not.toBeNull();
     const log = await open(disk, { verifyOnOpen: "all" });
     expect(await readContents(log)).toEqual({ raft, idle });
+    expect(report.moved).toMatchObject([isRaft ? { first: 10, next: 20 } : { first: 1, next: 2 }]);
     expect(log.bounds("idle").next).toBe(3);
     await log.close();
   });
@@ -157,7 +158,7 @@ describe("corruption of live entries", () => {
 });
 
 describe("corruption in the last segment", () => {
-  it("loses a prefix of one topic and nothing of the other nine", async () => {
+  it("loses one entry of one topic and nothing of the other nine", async () => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
     const topics = Array.from({ length: 10 }, (_, at) => `t${at}`);
@@ -173,7 +174,7 @@ describe("corruption in the last segment", () => {
     const files = disk.files();
     const corrupted = flip(files, segment(1), findPayload(files, segment(1), 9, 50));
     const report = await repairWalrus("/log", {}, { fileSystem: corrupted });
-    expect(report.lost).toEqual([{ topic: "t0", first: 1, next: 3 }]);
+    expect(report.lost).toEqual([{ topic: "t0", first: 2, next: 3 }]);
     const again = await openWalrus(
       { directory: "/log", verifyOnOpen: "all" },
       { fileSystem: corrupted },

@@ -3,7 +3,6 @@ import { openWalrus } from "../src/index.js";
 import { repairWalrus } from "../src/tools/index.js";
 import { closedLog, segment } from "./support/closed-log.js";
 import { CrashDisk } from "./support/crash-disk.js";
-import { repairWithCrashes } from "./support/repair-with-crashes.js";
 
 const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 
@@ -67,24 +66,6 @@ describe("a repair of a closed log", () => {
         expect(await readContents(fileSystem)).toEqual(kept);
       },
     );
-
-    it("loses the same entries wherever a crash interrupts it", { timeout: 60_000 }, async () => {
-      const files = await replacedLog("never");
-      spoil(files);
-      corruptLastSegment(files);
-      const { report: whole, states } = await repairWithCrashes(new CrashDisk(files), 17, 2, 3);
-      expect(states.length).toBeGreaterThan(30);
-      for (const state of states) {
-        const again = await repairWalrus("/log", {}, { fileSystem: state });
-        // It may also report a commit that the first repair was writing.
-        if (again.changed)
-          expect(again).toMatchObject({
-            lost: whole.lost,
-            otherLosses: expect.arrayContaining([...whole.otherLosses]),
-          });
-        expect(await readContents(state)).toEqual(kept);
-      }
-    });
   });
 
   it("restores replaced entries when the last segment is missing", async () => {
@@ -130,10 +111,8 @@ it("reports a lost torn write but keeps the log ID, as recovery would", async ()
   const head = files.get(segment(2)) as Uint8Array;
   head[30] = (head[30] as number) ^ 1;
   const report = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-  expect(report).toMatchObject({ changed: true, lostBytes: 472, newLogId: null });
-  expect(report.otherLosses).toEqual([
-    expect.stringContaining("Any other records in the 472 unreadable bytes"),
-  ]);
+  expect(report).toMatchObject({ changed: true, newLogId: null });
+  expect(report.otherLosses).toEqual([expect.stringContaining("A torn write of 472 bytes")]);
 });
 
 it.each<[string, (files: Map<string, Uint8Array>) => unknown]>([

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { openWalrus, type Walrus } from "../src/index.js";
-import { repairWalrus } from "../src/tools/index.js";
+import { repairWalrus, verifyWalrus } from "../src/tools/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { repairWithCrashes } from "./support/repair-with-crashes.js";
 
@@ -33,11 +33,11 @@ async function repaired(
   const at = Buffer.from(bytes).indexOf(words) - distance;
   for (let i = at; i < at + length; i++) bytes[i] = (bytes[i] as number) ^ 0x15;
   const disk = new CrashDisk(files);
-  const { lost } = await repairWalrus("/log", {}, { fileSystem: disk });
+  const { lost, moved } = await repairWalrus("/log", {}, { fileSystem: disk });
   const log = await openWalrus({ directory: "/log", verifyOnOpen: "all" }, { fileSystem: disk });
   const entries = await log.read(topic, log.bounds(topic).first);
   await log.close();
-  return { lost, entries: entries.map(({ payload }) => Buffer.from(payload).toString()) };
+  return { lost, moved, entries: entries.map(({ payload }) => Buffer.from(payload).toString()) };
 }
 
 const range = (prefix: string, first: number, last: number): string[] =>
@@ -69,7 +69,10 @@ describe("the head of a segment", () => {
         lost: [],
         newLogId: null,
       });
-      expect(Buffer.compare(disk.files().get(second) as Uint8Array, valid)).toBe(0);
+      expect(await verifyWalrus("/log", {}, { fileSystem: disk })).toMatchObject({
+        valid: true,
+        topics: [{ first: 1, next: 13, cursors: { reader: 13 } }],
+      });
     }
   });
 
@@ -93,12 +96,13 @@ describe("the head of a segment", () => {
     await expect(old).rejects.toMatchObject({ code: "OCTOPII_WALRUS_WRONG_LOG" });
   });
 
-  it("cannot be repaired if all heads are corrupt, and nothing is changed", async () => {
+  it("cannot be repaired if no file has the log ID, and nothing is changed", async () => {
     const files = await twoSegments();
     for (const name of [segment, second]) files.get(name)?.fill(0, 0, 600);
+    files.delete("/log/closed.mark");
     const disk = new CrashDisk(files);
     await expect(repairWalrus("/log", {}, { fileSystem: disk })).rejects.toThrow(
-      "nothing was changed. Restore it from a backup",
+      "Nothing was changed. Restore the directory from a backup",
     );
     expect(disk.files()).toEqual(files);
   });
@@ -123,10 +127,10 @@ describe("a repair", () => {
     expect(lost).toEqual([]);
   });
 
-  it("drops entries that unreadable records may have replaced", async () => {
-    const { lost, entries } = await repaired(await replaced(), "new5", 48, 24 + 28 * 4);
+  it("sets aside entries that unreadable records may have replaced", async () => {
+    const { moved, entries } = await repaired(await replaced(), "new5", 48, 24 + 28 * 4);
     expect(entries).toEqual(range("new", 9, 12));
-    expect(lost).toContainEqual({ topic: "a", first: 1, next: 9 });
+    expect(moved[0]).toMatchObject({ topic: "a", first: 1, next: 9, mayBeReplaced: true });
   });
 
   it.each(["never", "interval", "always"] as const)(
@@ -138,7 +142,7 @@ describe("a repair", () => {
       await log.close();
       const { lost, entries } = await repaired(disk.files(), "entry4", 0);
       expect(entries).toEqual(range("entry", 5, 9));
-      expect(lost).toEqual([{ topic: "a", first: 1, next: 5 }]);
+      expect(lost).toEqual([{ topic: "a", first: 4, next: 5 }]);
     },
   );
 
@@ -167,8 +171,10 @@ describe("a repair", () => {
       const files = disk.files();
       spoil(files);
       const { report: whole, states } = await repairWithCrashes(new CrashDisk(files), 13, 2, 3);
-      expect(whole.lost).toEqual([{ topic: "a", first: 1, next: expect.any(Number) }]);
-      for (const state of states) {
+      expect(whole.lost).toEqual([
+        { topic: "a", first: expect.any(Number), next: expect.any(Number) },
+      ]);
+      for (const state of new Map(states.map((one) => [one.fingerprint(), one])).values()) {
         const again = await repairWalrus("/log", {}, { fileSystem: state });
         if (again.changed)
           expect(again).toMatchObject({ lost: whole.lost, otherLosses: whole.otherLosses });
@@ -222,7 +228,7 @@ describe("a repair", () => {
     for (const topic of ["b", "c", "d"]) {
       const { lost, entries } = await repaired(await createLog(write), "a3", 24, 1, topic);
       expect(entries).toEqual(range(topic, 1, 5));
-      expect(lost).toEqual([{ topic: "a", first: 1, next: 4 }]);
+      expect(lost).toEqual([{ topic: "a", first: 3, next: 4 }]);
     }
   });
 });

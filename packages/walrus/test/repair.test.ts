@@ -1,446 +1,261 @@
-import { describe, expect, it } from "vitest";
+import { lstat, mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { openWalrus } from "../src/index.js";
-import {
-  containsWalrus,
-  type RepairReport,
-  repairWalrus,
-  verifyWalrus,
-} from "../src/tools/index.js";
+import { containsWalrus, type RepairOptions, repairWalrus } from "../src/tools/index.js";
 import { closedLog, listSegments, segment } from "./support/closed-log.js";
-import { CrashDisk, seededRandom } from "./support/crash-disk.js";
+import { CrashDisk } from "./support/crash-disk.js";
 import { repairWithCrashes } from "./support/repair-with-crashes.js";
 
+type Files = Map<string, Uint8Array>;
+
+const open = (fileSystem: CrashDisk) =>
+  openWalrus({ directory: "/log", segmentBytes: 4096, verifyOnOpen: "all" }, { fileSystem });
+const repair = (fileSystem: CrashDisk, options: RepairOptions = {}) =>
+  repairWalrus("/log", options, { fileSystem });
+const range = (first: number, next: number): number[] =>
+  Array.from({ length: next - first }, (_, at) => first + at);
+
+function flip(files: Files, path: string, at: number): Files {
+  const bytes = files.get(path) as Uint8Array;
+  return new Map(files).set(path, bytes.with(at, (bytes.at(at) as number) ^ 1));
+}
+
+/** Returns the indexes of the readable entries of each topic. */
+async function readIndexes(disk: CrashDisk): Promise<Record<string, number[]>> {
+  const log = await open(disk);
+  const topics: Record<string, number[]> = {};
+  for (const topic of log.topics())
+    topics[topic] = (await log.read(topic, log.bounds(topic).first)).map(({ index }) => index);
+  await log.close();
+  return topics;
+}
+
+/** A log of sixty entries, eight to a segment, of which the tenth is corrupt. */
+const corruptLog = async (): Promise<Files> => flip(await closedLog(), segment(2), 1000);
+const salvaged = { "a.salvaged-1": range(1, 10), a: range(11, 61) };
+
 describe("a repair", () => {
-  it("reports the segments missing from the end of a closed log", async () => {
-    const files = await closedLog();
-    const count = listSegments(files).length;
-    files.delete(segment(count));
-    files.delete(segment(count - 1));
+  it("keeps the entries on both sides of the damage, and the old files", async () => {
+    const files = await corruptLog();
     const disk = new CrashDisk(files);
-    const verified = await verifyWalrus("/log", {}, { fileSystem: disk });
-    expect(verified.problem?.message).toContain(`${segment(count)} is missing`);
-    const report = await repairWalrus("/log", {}, { fileSystem: disk });
-    expect(report.otherLosses).toEqual([
-      `Everything in ${segment(count).slice(5)}, and all before it back to ${segment(count - 1).slice(5)}, which are missing; the log ended there when it was closed.`,
-    ]);
-    const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
-    expect(log.bounds("a").next).toBeLessThan(61);
-    await log.close();
+    const preview = await repair(disk, { dryRun: true });
+    expect(disk.fingerprint()).toBe(new CrashDisk(files).fingerprint());
+    expect(preview).toMatchObject({
+      changed: true,
+      problem: expect.stringMatching(/^\/log\/0+2\.wal, offset \d+: [^.]+\.$/),
+      lost: [{ topic: "a", first: 10, next: 11 }],
+      moved: [{ topic: "a", first: 1, next: 10, movedTo: "a.salvaged-1", mayBeReplaced: false }],
+    });
+    expect(await repair(disk)).toEqual({
+      ...preview,
+      backup: "/log/repair-backup-1",
+      newLogId: expect.any(String),
+    });
+    expect(await readIndexes(disk)).toEqual(salvaged);
+    expect(await repair(disk)).toMatchObject({ changed: false, backup: null });
+    for (const [path, bytes] of files)
+      expect(disk.files().get(path.replace("/log", "/log/repair-backup-1"))).toEqual(bytes);
   });
 
-  it("reports the bytes missing from the last segment of a closed log", async () => {
+  it.each(["closed", "not closed"])(
+    "loses only the entry that a flipped bit is in, if the log was %s",
+    { timeout: 120_000 },
+    async (state) => {
+      const original = new CrashDisk();
+      const log = await open(original);
+      const getPayload = (index: number) => Buffer.alloc(index === 3 ? 3700 : 12, 100 + index);
+      for (const index of range(1, 7)) await log.append("a", getPayload(index));
+      await log.close();
+      const files = original.files();
+      if (state === "not closed") files.delete("/log/closed.mark");
+      expect(listSegments(files).length).toBeGreaterThan(1);
+      for (const [path, bytes] of files) {
+        for (const at of bytes.keys()) {
+          // Skip the inside of the long payload.
+          if (bytes[at - 1] === 103 && bytes[at + 1] === 103) continue;
+          const hit = range(1, 7).filter((index) => {
+            const start = Buffer.from(bytes).lastIndexOf(getPayload(index));
+            return start > 0 && at >= start - 24 && at < start + getPayload(index).length;
+          });
+          const disk = new CrashDisk(flip(files, path, at));
+          const { lost, otherLosses, newLogId } = await repair(disk);
+          const where = `${path} at ${at}`;
+          const kept = Object.values(await readIndexes(disk)).flat();
+          expect(kept, where).toEqual(range(1, 7).filter((index) => !hit.includes(index)));
+          // No later record reveals the index of the last entry.
+          expect(
+            lost.flatMap(({ first, next }) => range(first, next)),
+            where,
+          ).toEqual(hit.filter((index) => index < 6));
+          if (hit.length > 0)
+            expect([otherLosses.length, typeof newLogId], where).toEqual([1, "string"]);
+        }
+      }
+    },
+  );
+
+  describe.each(["missing", "empty", "from another log"])("with a segment that is %s", (how) => {
+    it.each([
+      [1, { a: range(9, 61) }, [{ first: 1, next: 9 }]],
+      [3, { "a.salvaged-1": range(1, 17), a: range(25, 61) }, [{ first: 17, next: 25 }]],
+      [8, { a: range(1, 57) }, []],
+    ])("keeps all segments but number %i", async (number, topics, lost) => {
+      const files = await closedLog();
+      const foreign = (await closedLog()).get(segment(number)) as Uint8Array;
+      files.set(segment(number), how === "empty" ? new Uint8Array(0) : foreign);
+      if (how === "missing") files.delete(segment(number));
+      const disk = new CrashDisk(files);
+      const report = await repair(disk);
+      expect(report).toMatchObject({ lost, newLogId: expect.any(String) });
+      if (number > 1) expect(report.otherLosses.join()).toContain(segment(number).slice(5));
+      expect(await readIndexes(disk)).toEqual(topics);
+    });
+  });
+
+  it.each([0, 63, 100])(
+    "reports a last segment of %i bytes in a log that was not closed",
+    async (size) => {
+      const files = await closedLog();
+      files
+        .set(segment(8), (files.get(segment(8)) as Uint8Array).slice(0, size))
+        .delete("/log/closed.mark");
+      expect(await repair(new CrashDisk(files))).toMatchObject({
+        otherLosses: [expect.stringContaining(segment(8).slice(5))],
+        newLogId: expect.any(String),
+      });
+    },
+  );
+
+  it("loses nothing to a foreign segment past the end", async () => {
     const files = await closedLog(1024 * 1024);
-    const whole = files.get(segment(1)) as Uint8Array;
-    files.set(segment(1), whole.slice(0, whole.length - 4_720));
-    const report = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-    expect(report.otherLosses).toEqual([
-      `Everything in the last 4720 bytes of ${segment(1).slice(5)}, which are missing.`,
-    ]);
+    const disk = new CrashDisk(
+      files.set(segment(2), (await closedLog()).get(segment(2)) as Uint8Array),
+    );
+    expect(await repair(disk)).toMatchObject({ changed: true, otherLosses: [], newLogId: null });
+    expect(await readIndexes(disk)).toEqual({ a: range(1, 61) });
   });
 
-  it.each([0, 63])("reports an unknown loss for a last segment of only %i bytes", async (left) => {
-    const files = await closedLog();
-    const last = listSegments(files).at(-1) as string;
-    files.set(last, (files.get(last) as Uint8Array).slice(0, left));
+  it("loses nothing to a corrupt byte in the only header, even without a marker", async () => {
+    const files = await closedLog(1024 * 1024);
     files.delete("/log/closed.mark");
-    const report = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-    expect(report.otherLosses).toEqual([
-      `Everything in ${last.slice(5)}, of which only ${left} bytes were left.`,
-    ]);
+    for (const at of range(0, 112)) {
+      const disk = new CrashDisk(flip(files, segment(1), at));
+      expect(await repair(disk)).toMatchObject({ changed: true, lost: [], newLogId: null });
+      expect(await readIndexes(disk)).toEqual({ a: range(1, 61) });
+    }
   });
 
   it("fails when only the clean shutdown marker is left", async () => {
     const files = new Map([...(await closedLog())].filter(([name]) => name.endsWith(".mark")));
-    const rejection = repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-    await expect(rejection).rejects.toThrow(
-      / is missing: the log ended in it when it was closed\. Nothing was changed\. Restore/,
+    await expect(repair(new CrashDisk(files))).rejects.toThrow(
+      /is missing: .* Nothing was changed\. Restore/,
     );
   });
 
-  it("lists each problem once, without claiming that nothing was changed", async () => {
-    const files = await closedLog();
-    const bad = files.get(segment(2)) as Uint8Array;
-    bad[1000] = (bad[1000] as number) ^ 1;
-    const report = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-    expect(report.problems.join()).not.toContain("Nothing was changed");
-    expect(new Set(report.problems).size).toBe(report.problems.length);
-    expect(report.problems[0]).toMatch(/^\/log\/0+2\.wal, offset \d+: /);
-  });
-
-  it("reports every loss after resuming from a crash", { timeout: 60_000 }, async () => {
-    const files = await closedLog(16_384);
-    const bad = files.get(segment(2)) as Uint8Array;
-    bad[1000] = (bad[1000] as number) ^ 1;
-    files.delete("/log/closed.mark");
-    const { report: whole, states } = await repairWithCrashes(new CrashDisk(files), 3);
-    expect(whole.lost).toEqual([{ topic: "a", first: 1, next: 37 }]);
-    expect(states.length).toBeGreaterThan(50);
-    for (const state of states) {
-      const disk = new CrashDisk(state.files());
-      const second = await repairWalrus("/log", {}, { fileSystem: disk });
-      // After a crash at the very last step, nothing is left to repair and only the journal has the
-      // report.
-      const journal = disk.files().get("/log/repair-backup-1/repair.json") ?? new Uint8Array();
-      const reported = second.changed
-        ? second
-        : (JSON.parse(new TextDecoder().decode(journal)) as RepairReport);
-      expect(reported.lost).toEqual(whole.lost);
-      expect(reported.lostBytes).toBeGreaterThanOrEqual(whole.lostBytes);
-      const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
-      expect(log.bounds("a")).toEqual({ first: whole.lost[0]?.next, next: 61 });
-      await log.close();
-      // The loss is reported once. A valid log is then left alone.
-      expect(await repairWalrus("/log", {}, { fileSystem: disk })).toMatchObject({
-        changed: false,
-        lost: [],
-        otherLosses: [],
-      });
-    }
-  });
-
-  it("backs up entries appended since an interrupted repair", {
-    timeout: 60_000,
-  }, async () => {
-    const files = await closedLog(16_384);
-    const spoil = (all: Map<string, Uint8Array>, number: number): void => {
-      const bad = all.get(segment(number)) as Uint8Array;
-      bad[1000] = (bad[1000] as number) ^ 1;
-    };
-    spoil(files, 2);
-    files.delete("/log/closed.mark");
-    const corrupt = new CrashDisk(files);
-    const states: CrashDisk[] = [];
-    const random = seededRandom(5);
-    corrupt.onIo = async (operation) => {
-      if (operation !== "read" && random() < 0.3) states.push(...corrupt.crashes(random, 1, 1));
-    };
-    await repairWalrus("/log", {}, { fileSystem: corrupt });
-    let changedFiles = 0;
-    for (const state of states) {
-      const disk = new CrashDisk(state.files());
-      const log = await openWalrus(
-        { directory: "/log", segmentBytes: 65_536 },
-        { fileSystem: disk },
-      ).catch(() => null);
-      if (log === null) continue;
-      for (let i = 0; i < 30; i++) await log.append("a", new Uint8Array(400).fill(1));
-      await log.close();
-      const before = disk.files();
-      spoil(before, 2);
-      const again = new CrashDisk(before);
-      const report = await repairWalrus("/log", {}, { fileSystem: again });
-      const after = again.files();
-      for (const [name, bytes] of before) {
-        const isSame = (path: string): boolean =>
-          Buffer.compare(after.get(path) ?? new Uint8Array(0), bytes) === 0;
-        if (name.includes("repair-backup") || isSame(name)) continue;
-        changedFiles++;
-        expect(isSame(name.replace("/log/", `${report.backup}/`)), name).toBe(true);
-      }
-    }
-    expect(changedFiles).toBeGreaterThan(10);
-  });
-
-  it.each([1, 2, 3, 4, 5])(
-    "loses nothing extra when interrupted at removal %i of the merged segments",
-    async (removal) => {
-      const files = await closedLog();
-      files.delete(segment(2));
-      const whole = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-      const disk = new CrashDisk(files);
-      let removals = 0;
-      disk.fault = (operation, path) =>
-        operation === "rename" && /backup-1\/\d+\.wal$/.test(path) && ++removals === removal
-          ? new Error("gone")
-          : null;
-      await expect(repairWalrus("/log", {}, { fileSystem: disk })).rejects.toMatchObject({
-        code: "OCTOPII_WALRUS_IO_FAILED",
-      });
-      disk.fault = null;
-      expect((await repairWalrus("/log", {}, { fileSystem: disk })).lost).toEqual(whole.lost);
-      const log = await openWalrus(
-        { directory: "/log", verifyOnOpen: "all" },
-        { fileSystem: disk },
-      );
-      expect(log.bounds("a")).toEqual({ first: whole.lost[0]?.next, next: 61 });
+  it.each([3, 5])(
+    "lets cursors skip neither old nor new entries if entry %i is lost",
+    async (index) => {
+      const original = new CrashDisk();
+      const before = await open(original);
+      for (const one of range(1, 6)) await before.append("a", Buffer.from(`entry ${one}`));
+      await before.cursor("a", "slow").seek(2);
+      await before.cursor("a", "fast").seek(6);
+      await before.close();
+      const at = Buffer.from(original.files().get(segment(1)) ?? []).indexOf(`entry ${index}`);
+      const disk = new CrashDisk(flip(original.files(), segment(1), at));
+      await repair(disk);
+      const log = await open(disk);
+      await log.append("a", Buffer.from("new"));
+      const consume = async (name: string) =>
+        (await Promise.all(log.topics().map((topic) => log.cursor(topic, name).consume())))
+          .flat()
+          .map(({ payload }) => Buffer.from(payload).toString());
+      expect(await consume("fast")).toEqual(["new"]);
+      expect(await consume("slow")).toEqual([
+        ...range(2, 6)
+          .filter((one) => one !== index)
+          .map((one) => `entry ${one}`),
+        "new",
+      ]);
       await log.close();
     },
   );
 
-  const flip = (files: Map<string, Uint8Array>, name: string, at: number): void => {
-    const bytes = files.get(name) as Uint8Array;
-    bytes[at] = (bytes[at] as number) ^ 1;
-  };
-
-  /** A log that has repeatedly rewritten the entries of an idle topic. */
-  async function movedLog(): Promise<Map<string, Uint8Array>> {
-    const disk = new CrashDisk();
-    const log = await openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: disk });
-    for (let i = 0; i < 2; i++) await log.append("idle", new Uint8Array(10).fill(9));
-    for (let i = 1; i <= 200; i++) {
-      await log.append("busy", new Uint8Array(300));
-      if (i > 15) await log.truncateFront("busy", i - 15);
-    }
-    await log.close();
-    expect(log.status().firstSegment).toBeGreaterThan(4);
-    return disk.files();
-  }
-
-  it("keeps valid entries before the corruption when their rewritten copies follow it", async () => {
-    const files = await movedLog();
-    const names = listSegments(files);
-    let dropped = 0;
-    for (const name of names) {
-      const bytes = Buffer.from(files.get(name) as Uint8Array);
-      // Align the offsets so that one hits the last rewritten entry.
-      const moved = bytes.lastIndexOf(Buffer.alloc(10, 9));
-      for (let at = moved < 0 ? 70 : moved % 150; at < bytes.length; at += 150) {
-        const disk = new CrashDisk(files);
-        const corrupt = disk.files();
-        flip(corrupt, name, at);
-        const corrupted = new CrashDisk(corrupt);
-        const report = await repairWalrus("/log", {}, { fileSystem: corrupted }).catch(() => null);
-        // The repair may fail only if the head of the only segment is corrupt.
-        if (report === null) expect([names.length, at < 300]).toEqual([1, true]);
-        if (report === null) continue;
-        const log = await openWalrus(
-          { directory: "/log", segmentBytes: 4096, verifyOnOpen: "all" },
-          { fileSystem: corrupted },
-        );
-        for (const topic of ["idle", "busy"]) {
-          const { first, next } = log.bounds(topic);
-          expect((await log.read(topic, first)).length).toBe(next - first);
-          const lost = report.lost.filter((one) => one.topic === topic);
-          if (first > (topic === "idle" ? 1 : 185))
-            expect(lost).toContainEqual({ topic, first: expect.any(Number), next: first });
-        }
-        if (log.count("idle") === 0) dropped++;
-        expect(await log.append("idle", new Uint8Array(1))).toBe(3);
-        await log.close();
-      }
-    }
-    expect(dropped).toBeGreaterThan(0);
-  });
-
-  it("resumes dropping missing entries after a crash", async () => {
-    const files = await movedLog();
-    const findIdleEntry = (name: string): number =>
-      Buffer.from(files.get(name) as Uint8Array).lastIndexOf(Buffer.alloc(10, 9));
-    const newest = listSegments(files).findLast((name) => findIdleEntry(name) > 0) as string;
-    expect(newest).not.toBe(listSegments(files).at(-1));
-    flip(files, newest, findIdleEntry(newest));
-    const { report, states } = await repairWithCrashes(new CrashDisk(files), 7);
-    expect(report.lost).toContainEqual({ topic: "idle", first: 1, next: 3 });
-    const lengths = new Set<number>();
-    for (const disk of states) {
-      const second = await repairWalrus("/log", {}, { fileSystem: disk });
-      if (second.changed) expect(second.lost).toEqual(report.lost);
-      if (!second.changed) expect(disk.files().has("/log/repaired.mark")).toBe(true);
-      const log = await openWalrus(
-        { directory: "/log", segmentBytes: 4096, verifyOnOpen: "all" },
-        { fileSystem: disk },
-      );
-      lengths.add(log.count("busy"));
-      expect(log.bounds("idle")).toEqual({ first: 3, next: 3 });
-      await log.close();
-    }
-    expect(lengths.size).toBe(1);
-  });
-
-  it.each([
-    [
-      "has lost its head",
-      (files: Map<string, Uint8Array>) => files.get(segment(1))?.fill(0, 0, 600),
-    ],
-    ["is missing", (files: Map<string, Uint8Array>) => files.delete(segment(1))],
-  ])("keeps the other segments when the first one %s", async (_, spoil) => {
-    const files = await closedLog();
-    spoil(files);
-    const disk = new CrashDisk(files);
-    const { lost } = await repairWalrus("/log", {}, { fileSystem: disk });
-    const log = await openWalrus({ directory: "/log", verifyOnOpen: "all" }, { fileSystem: disk });
-    const { first, next } = log.bounds("a");
-    expect(next).toBe(61);
-    expect(first).toBeLessThan(20);
-    expect(lost).toEqual([{ topic: "a", first: 1, next: first }]);
-    expect(await log.read("a", first)).toHaveLength(61 - first);
-    await log.close();
-  });
-
-  it("changes nothing when nothing can be salvaged", async () => {
-    const files = await closedLog(1024 * 1024);
-    files.get(segment(1))?.fill(0, 0, 600);
-    const disk = new CrashDisk(files);
-    await expect(repairWalrus("/log", {}, { fileSystem: disk })).rejects.toThrow(
-      "nothing was changed. Restore it from a backup",
-    );
-    expect(disk.files()).toEqual(files);
-  });
-
-  it.each([
-    ["the only file", 1, 1024 * 1024, 112],
-    ["one of several files", 2, 4096, 64],
-  ])(
-    "rebuilds the head of %s after any single corrupt byte",
-    { timeout: 60_000 },
-    async (_, number, segmentBytes, length) => {
-      const files = await closedLog(segmentBytes);
-      for (let at = 0; at < length; at++) {
-        const disk = new CrashDisk(files);
-        const corrupted = disk.files();
-        flip(corrupted, segment(number), at);
-        const fileSystem = new CrashDisk(corrupted);
-        expect(await repairWalrus("/log", {}, { fileSystem })).toMatchObject({
-          changed: true,
-          lost: [],
-          newLogId: null,
-        });
-        expect(
-          Buffer.compare(
-            fileSystem.files().get(segment(number)) as Uint8Array,
-            files.get(segment(number)) as Uint8Array,
-          ),
-        ).toBe(0);
-      }
-    },
-  );
-
-  it("reports lost cursor positions", async () => {
-    const disk = new CrashDisk();
-    const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
-    for (let i = 0; i < 9; i++) await log.append("a", new Uint8Array(9));
-    await log.cursor("a", "old").seek(2);
-    for (const name of ["old", "new", "last"]) await log.cursor("a", name).peek();
-    const positions = [
-      log.cursor("a", "old").seek(3),
-      log.cursor("a", "new").seek(4),
-      log.cursor("a", "last").seek(5),
-    ];
-    await Promise.all(positions);
-    await log.close();
-    const files = disk.files();
-    flip(files, segment(1), (files.get(segment(1))?.length ?? 0) - 1);
-    // With a valid marker, all but the last position would be salvaged.
-    flip(files, "/log/closed.mark", 40);
-    const { otherLosses } = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-    expect(otherLosses).toEqual([
-      'Cursor "old" in topic "a" was at 3 and is back at 2.',
-      'Cursor "new" in topic "a" was at 4 and is no longer stored.',
-      expect.stringMatching(/^Any other records in the \d+ unreadable bytes at offset/),
-    ]);
-  });
-
-  it("keeps cursor positions stored after the corruption", async () => {
-    const disk = new CrashDisk();
-    const log = await openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: disk });
-    for (let i = 0; i < 30; i++) await log.append("a", new Uint8Array(400));
-    await log.cursor("a", "old", { mode: "at-most-once" }).consume({ maxEntries: 3 });
-    await log.append("a", new Uint8Array(400).fill(7));
-    await log.cursor("a", "old", { mode: "at-most-once" }).consume({ maxEntries: 3 });
-    await log.cursor("a", "new", { mode: "at-most-once" }).consume({ maxEntries: 9 });
-    await log.close();
-    const files = disk.files();
-    const last = listSegments(files).at(-1) as string;
-    flip(files, last, Buffer.from(files.get(last) as Uint8Array).indexOf(Buffer.alloc(99, 7)));
-    const fileSystem = new CrashDisk(files);
-    const { otherLosses } = await repairWalrus("/log", {}, { fileSystem });
-    expect(otherLosses).toEqual([
-      expect.stringMatching(
-        /^Any other records in the 424 unreadable bytes at offset \d+ of 0+\d\.wal\.$/,
-      ),
-    ]);
-    const again = await openWalrus({ directory: "/log" }, { fileSystem });
-    expect(again.bounds("a")).toEqual({ first: 1, next: 31 });
-    expect(Object.fromEntries(again.cursors("a"))).toEqual({ old: 7, new: 10 });
-    await again.close();
-  });
-
-  it.each([
-    ["at the end", false],
-    ["before others", true],
-  ])("reports the known and possible losses of a corrupt write %s", async (_, isFollowed) => {
-    const disk = new CrashDisk();
-    const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
-    await log.append("a", new Uint8Array(10));
+  it("drops the entries that a segment's index shows to be replaced", async () => {
+    const original = new CrashDisk();
+    const log = await open(original);
+    for (const _ of range(1, 5)) await log.append("a", Buffer.from("old"));
+    await log.append("idle", Buffer.from("kept"));
     await log.appendBatch([
-      { topic: "a", append: [new Uint8Array(10)] },
-      { topic: "b", append: [new Uint8Array(99).fill(7), new Uint8Array(10)] },
+      { topic: "a", truncateBack: 3 },
+      { topic: "a", append: [Buffer.from("new3"), Buffer.from("new4")] },
     ]);
-    if (isFollowed) await log.append("c", new Uint8Array(10));
+    await log.append("a", new Uint8Array(4000));
     await log.close();
-    const files = disk.files();
-    flip(
-      files,
-      segment(1),
-      Buffer.from(files.get(segment(1)) as Uint8Array).indexOf(Buffer.alloc(99, 7)),
-    );
-    // A valid marker would prove that the write was complete.
-    flip(files, "/log/closed.mark", 40);
-    const { lost, otherLosses } = await repairWalrus(
-      "/log",
-      {},
-      { fileSystem: new CrashDisk(files) },
-    );
-    expect(lost).toEqual([
-      isFollowed ? { topic: "b", first: 1, next: 2 } : { topic: "a", first: 2, next: 3 },
-    ]);
-    expect(otherLosses).toEqual([
-      expect.stringMatching(
-        /^Any other records in the \d+ unreadable bytes at offset \d+ of 0+1\.wal\./,
-      ),
-    ]);
-  });
-
-  it("reports the torn tail that it truncates while dropping missing entries", async () => {
-    const files = await closedLog();
-    files.delete(segment(1));
-    const last = listSegments(files).at(-1) as string;
-    const bytes = files.get(last) as Uint8Array;
-    flip(files, last, bytes.length - 1);
-    flip(files, "/log/closed.mark", 40);
-    const { lostBytes, otherLosses } = await repairWalrus(
-      "/log",
-      {},
-      { fileSystem: new CrashDisk(files) },
-    );
-    expect(otherLosses).toEqual([
-      expect.stringMatching(/^Any other records in the 472 unreadable bytes at offset/),
-    ]);
-    expect(lostBytes).toBe(472);
-  });
-
-  it.each(["closed", "not closed"])(
-    "drops only the foreign segment of a log that was %s",
-    async (state) => {
-      const files = await closedLog();
-      if (state === "not closed") files.delete("/log/closed.mark");
-      const before = await openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk(files) });
-      const { logId } = before.status();
-      files.set(segment(1), (await closedLog()).get(segment(1)) as Uint8Array);
-      const disk = new CrashDisk(files);
-      const report = await repairWalrus("/log", {}, { fileSystem: disk });
-      expect(report.lost).toEqual([{ topic: "a", first: 1, next: 9 }]);
-      const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
-      expect(log.bounds("a")).toEqual({ first: 9, next: 61 });
-      expect(log.status().logId).toBe(report.newLogId);
-      expect(report.newLogId).not.toBe(logId);
-    },
-  );
-
-  it("trusts the marker's log ID and loses nothing to a foreign segment past the end", async () => {
-    const files = await closedLog(1024 * 1024);
-    files.set(segment(2), (await closedLog()).get(segment(2)) as Uint8Array);
+    const files = original.files();
+    const at = Buffer.from(files.get(segment(1)) ?? []).indexOf("new3");
+    files.get(segment(1))?.fill(0, at - 48, at + 32);
     const disk = new CrashDisk(files);
-    const report = await repairWalrus("/log", {}, { fileSystem: disk });
-    expect(report).toMatchObject({
-      changed: true,
-      lost: [],
-      lostBytes: 0,
-      otherLosses: [],
-      newLogId: null,
-    });
-    const log = await openWalrus({ directory: "/log", verifyOnOpen: "all" }, { fileSystem: disk });
-    expect(log.bounds("a")).toEqual({ first: 1, next: 61 });
+    await repair(disk);
+    expect(await readIndexes(disk)).toEqual({ "a.salvaged-1": [1, 2], a: [5], idle: [1] });
+  });
+
+  it("never leaves an empty or partial log, wherever a crash occurs", {
+    timeout: 120_000,
+  }, async () => {
+    const { report, states } = await repairWithCrashes(new CrashDisk(await corruptLog()), 3);
+    const outcomes = new Set<unknown>();
+    for (const disk of new Map(states.map((one) => [one.fingerprint(), one])).values()) {
+      expect(await containsWalrus("/log", { fileSystem: disk })).toBe(true);
+      const outcome = await readIndexes(disk).catch(({ code }) => String(code));
+      outcomes.add(typeof outcome === "string" ? outcome : "opened");
+      if (typeof outcome === "string")
+        expect(await repair(disk)).toEqual({ ...report, newLogId: expect.any(String) });
+      expect(await readIndexes(disk)).toEqual(salvaged);
+      // Eight segments, the marker and the report.
+      expect(await disk.readDirectory("/log/repair-backup-1")).toHaveLength(10);
+    }
+    expect([...outcomes]).toEqual([
+      "OCTOPII_WALRUS_CORRUPT",
+      "OCTOPII_WALRUS_REPAIR_INTERRUPTED",
+      "opened",
+    ]);
+  });
+
+  it("frees its space and keeps the old log if the disk fills up at any write", async () => {
+    const files = await corruptLog();
+    const disk = new CrashDisk(files);
+    let room = 0;
+    for (; ; room++) {
+      let writes = 0;
+      const full = Object.assign(new Error("full"), { code: "ENOSPC" });
+      disk.fault = (operation) => (operation === "write" && writes++ >= room ? full : null);
+      const result = await repair(disk).catch((error: Error) => error);
+      if (!(result instanceof Error)) break;
+      expect(result.message).toContain("Free disk space");
+      const left = disk.files();
+      left.delete("/log/repair-backup-1/report.json");
+      expect(new CrashDisk(left).fingerprint()).toBe(new CrashDisk(files).fingerprint());
+    }
+    expect(room).toBeGreaterThan(20);
+    disk.fault = null;
+    expect(await readIndexes(disk)).toEqual(salvaged);
+  });
+
+  it("keeps a linked directory in place, and rejects a log that is in use", async () => {
+    const root = await mkdtemp(`${tmpdir()}/octopii-repair-`);
+    onTestFinished(() => rm(root, { recursive: true }));
+    const directory = `${root}/log`;
+    await mkdir(`${root}/volume`);
+    await symlink(`${root}/volume`, directory, "junction");
+    for (const [path, bytes] of await corruptLog()) await writeFile(root + path, bytes);
+    const writer = await openWalrus({ directory });
+    await expect(repairWalrus(directory)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_LOCKED" });
+    await writer.close();
+    expect(await repairWalrus(directory)).toMatchObject({ changed: true });
+    expect((await lstat(directory)).isSymbolicLink()).toBe(true);
+    expect(await repairWalrus(`${root}/volume`)).toMatchObject({ changed: false });
   });
 
   it("can be preceded by containsWalrus to detect a directory without a log", async () => {

@@ -71,4 +71,15 @@ export const coreRecoveryMutants: readonly Mutant[] = [
     ],
     tests: ["storage/quarantine"],
   },
+  {
+    name: "ignore the snapshot when salvaging a log",
+    file: "packages/core/src/server/backup/node-salvage.ts",
+    patches: [
+      {
+        find: "salvageGroup(log, await this.#findSnapshot(source),",
+        replace: "salvageGroup(log, null,",
+      },
+    ],
+    tests: ["server/recover-from-snapshot"],
+  },
 ];

@@ -174,4 +174,16 @@ export const walrusMutants: readonly Mutant[] = [
     ],
     profile: "swarm",
   },
+  {
+    name: "open a log during an unfinished repair",
+    file: "packages/walrus/src/open-walrus.ts",
+    patches: [{ find: "checkNoPendingRepair(files);", replace: "" }],
+    tests: ["repair.test"],
+  },
+  {
+    name: "keep the log ID after a lossy repair",
+    file: "packages/walrus/src/tools/repair/read-damaged-log.ts",
+    patches: [{ find: "isIntact ? this.#logId : null", replace: "this.#logId" }],
+    tests: ["repair-log-id"],
+  },
 ];

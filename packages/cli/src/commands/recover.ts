@@ -13,6 +13,9 @@ and new IDs. Restart all clients that had open sessions, because the cluster may
 confuse their sessions with new ones. With discovery, the other replicas keep
 their IDs: stop all of them, and empty their directories before any starts.
 
+A corrupt or quarantined log is repaired: the node keeps its entries up to the
+first gap that its snapshot does not cover.
+
 Entries stored only on the lost disks are gone. Never start another member of
 the old cluster with its old directory: a majority of them would form a second
 cluster.
@@ -51,9 +54,18 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
       io.stdout.write(
         options.json
           ? `${JSON.stringify({ cluster, node: id, ...log, recovered })}\n`
-          : `${describeLog(id, log)}\n${nextSteps}\n`,
+          : `${describeLog(id, log)}\n${describeSalvage(log)}${nextSteps}\n`,
       );
     });
+}
+
+function describeSalvage({ lastIndex, salvage }: Omit<RecoveryInfo, "nodeId">): string {
+  if (salvage === undefined) return "";
+  const { source, lastWrittenIndex, otherLosses } = salvage;
+  const entries =
+    lastWrittenIndex > lastIndex ? [`entries ${lastIndex + 1} to ${lastWrittenIndex}`] : [];
+  const losses = [...entries, ...otherLosses].map((loss) => `lost: ${loss}\n`);
+  return `The entries are salvaged from ${source}.\n${losses.join("")}`;
 }
 
 function describeLog(

@@ -44,6 +44,7 @@ const progressBytes = 256 * 1024 * 1024;
 interface Call {
   readonly directory: string;
   readonly json: boolean;
+  readonly dryRun: boolean;
   readonly io: Io;
 }
 
@@ -53,7 +54,7 @@ const subcommands = [
   { name: "verify", description: "Read and check every byte", action: verify },
   {
     name: "repair",
-    description: "Repair a corrupt log, back up changed files and report losses",
+    description: "Copy the intact entries into a new log and report losses",
     action: repair,
   },
   { name: "tail", description: "Print records as they are written, until Ctrl-C", action: tail },
@@ -68,13 +69,19 @@ export function addWalCommand(program: Command, context: CommandContext): void {
     .option("--json", "print JSON; for dump and tail, one object per line")
     .addHelpText("after", help);
   for (const { name, description, action } of subcommands) {
-    wal
-      .command(name)
+    const command = wal.command(name);
+    if (name === "repair") command.option("--dry-run", "report the losses and change nothing");
+    command
       .description(description)
       .argument("<dir>", "directory of the log", parsePath)
-      .action(async (directory: string) => {
+      .action(async (directory: string, { dryRun = false }: { dryRun?: boolean }) => {
         try {
-          context.exitCode = await action({ directory, json: wal.opts().json === true, io });
+          context.exitCode = await action({
+            directory,
+            json: wal.opts().json === true,
+            dryRun,
+            io,
+          });
         } catch (error) {
           // A corrupt log normally gives exit code 2 (invalid input). These commands exist to find
           // corruption, so they report it with 1.
@@ -182,21 +189,26 @@ async function verify({ directory, json, io }: Call): Promise<number> {
   return report.valid ? 0 : 1;
 }
 
-async function repair({ directory, json, io }: Call): Promise<number> {
+async function repair({ directory, json, dryRun, io }: Call): Promise<number> {
   validateDirectoryOwner(directory);
   if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
-  const report = await repairWalrus(directory, { onProgress: createProgressPrinter(io) });
+  const report = await repairWalrus(directory, { dryRun, onProgress: createProgressPrinter(io) });
   if (json) {
     io.stdout.write(`${JSON.stringify(report)}\n`);
     return 0;
   }
   if (!report.changed) io.stdout.write("The log is intact; nothing was changed.\n");
-  for (const problem of report.problems) io.stdout.write(`found: ${problem}\n`);
-  for (const action of report.actions) io.stdout.write(`done: ${action}\n`);
+  if (report.problem !== null) io.stdout.write(`found: ${report.problem}\n`);
   for (const { topic, first, next } of report.lost)
     io.stdout.write(`lost: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)}\n`);
   for (const loss of report.otherLosses) io.stdout.write(`lost: ${loss}\n`);
-  if (report.lostBytes > 0) io.stdout.write(`lost: ${report.lostBytes} bytes in total\n`);
+  for (const { topic, first, next, movedTo, mayBeReplaced } of report.moved) {
+    const caution = mayBeReplaced ? "; lost records may have replaced some of them" : "";
+    io.stdout.write(
+      `moved: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)} to topic ${JSON.stringify(movedTo)}${caution}\n`,
+    );
+  }
+  if (dryRun && report.changed) io.stdout.write("This was a dry run; nothing was changed.\n");
   if (report.newLogId !== null)
     io.stdout.write(
       `The log has a new ID, ${report.newLogId}, because data may have been lost. If it belongs to a cluster member, that node quarantines it at its next start, and the leader repairs the node. Without a quorum of other voters, see "octopii recover".\n`,

@@ -5,7 +5,7 @@ import {
   type World,
 } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
-import { repairWalrus } from "@octopii/walrus/tools";
+import { type DumpedRecord, dumpWalrus, repairWalrus } from "@octopii/walrus/tools";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
   inspectNode,
@@ -33,6 +33,9 @@ const readOnlyOperations = new Set([
 ]);
 const isLog = (path: string): boolean => path.endsWith(".wal");
 const isSnapshot = (path: string): boolean => path.startsWith("/data/snapshots/");
+
+/** Returns the new content of a file, or null to delete it. */
+type FileChange = (path: string, content: Uint8Array) => Uint8Array | null;
 
 /** A stopped single-node cluster and its disk. */
 class SingleNode {
@@ -77,19 +80,32 @@ class SingleNode {
     this.process = this.process.restart();
   }
 
-  /** Modifies each file with `change`, or deletes it on null, then repairs the log. */
-  async corruptAndRepair(
-    change: (path: string, content: Uint8Array) => Uint8Array | null,
-  ): Promise<DiskImage> {
+  async repair(): Promise<void> {
+    await this.world.runUntilSettled(repairWalrus("/data/log", {}, this.process));
+    this.restart();
+  }
+
+  /** Starts and stops a damaged node, which must quarantine its files and not elect itself. */
+  start(): Promise<void> {
+    return this.run(async (node) => {
+      await this.world.runFor(2_000);
+      expect(node.status()).toMatchObject({ isRecovering: true, role: "follower" });
+    });
+  }
+
+  async corruptAndRepair(change: FileChange): Promise<DiskImage> {
+    this.corrupt(change);
+    await this.repair();
+    return this.process.disk.durableImage();
+  }
+
+  corrupt(change: FileChange): void {
     const files = [...this.process.disk.durableImage()].map(
       ([path, content]) => [path, change(path, content.slice())] as const,
     );
     this.process.disk.restore(
       new Map(files.filter((file): file is [string, Uint8Array] => file[1] !== null)),
     );
-    await this.world.runUntilSettled(repairWalrus("/data/log", {}, this.process));
-    this.restart();
-    return this.process.disk.durableImage();
   }
 
   inspect(): Promise<RecoveryInfo> {
@@ -156,42 +172,126 @@ describe("recovery from a repaired log and a snapshot", () => {
     expect(await single.readKeys()).toEqual(range(2, 31));
   });
 
-  it("discards the log entries if a gap separates them from the snapshot", async () => {
+  it("keeps the entries between the snapshot and a later gap", async () => {
     const single = await createCompactedNode(424);
     await single.corruptAndRepair(corruptEntry(25));
     const found = await single.inspect();
-    expect(found).toMatchObject({ lastIndex: 20, lastTerm: 1, commitIndex: 31 });
+    expect(found).toMatchObject({ lastIndex: 24, lastTerm: 1, commitIndex: 31 });
     expect(await single.recover()).toEqual(found);
     await single.run((node) => single.write(node, 101, 130));
-    expect(await single.readKeys()).toEqual([...range(2, 20), ...range(101, 130)]);
+    expect(await single.readKeys()).toEqual([...range(2, 24), ...range(101, 130)]);
   });
 
-  it("succeeds on a retry after an I/O error at any step", async () => {
-    const single = await createCompactedNode(425);
-    const before = await single.corruptAndRepair(corruptEntry(25));
-    let failures = 0;
-    const reasons = new Set<string>();
-    for (let skipped = 0; ; skipped++) {
-      single.process.disk.restore(before);
-      let changes = 0;
-      single.process.disk.faults.hook = (operation) =>
-        !readOnlyOperations.has(operation) && changes++ >= skipped ? "EIO" : null;
-      const first = await single.recover().catch((error: unknown) => error);
-      single.process.disk.faults.hook = null;
-      if (!(first instanceof Error)) break;
-      const hasFailedTwice = changes > skipped + 1;
-      if (hasFailedTwice)
-        reasons.add(first.message.startsWith("Could not close the log") ? "closing" : "recovering");
-      failures++;
-      single.process.crash();
-      single.process = single.process.restart();
-      await single.recover();
-      expect(await single.readKeys()).toEqual(range(2, 20));
+  it.each(["repair", "start"] as const)(
+    "succeeds on a retry after a crash at any step that follows a %s",
+    { timeout: 120_000 },
+    async (step) => {
+      const single = await createCompactedNode(425);
+      single.corrupt(corruptEntry(25));
+      await single[step]();
+      const before = single.process.disk.durableImage();
+      let failures = 0;
+      const reasons = new Set<string>();
+      for (let skipped = 0; ; skipped++) {
+        single.process.disk.restore(before);
+        let changes = 0;
+        single.process.disk.faults.hook = (operation) =>
+          !readOnlyOperations.has(operation) && changes++ >= skipped ? "EIO" : null;
+        const first = await single.recover().catch((error: unknown) => error);
+        single.process.disk.faults.hook = null;
+        if (!(first instanceof Error)) break;
+        const hasFailedTwice = changes > skipped + 1;
+        if (hasFailedTwice)
+          reasons.add(
+            first.message.startsWith("Could not close the log") ? "closing" : "recovering",
+          );
+        failures++;
+        single.process.crash();
+        single.process = single.process.restart();
+        await single.recover();
+        expect(await single.readKeys()).toEqual(range(2, 24));
+      }
+      expect(failures).toBeGreaterThan(20);
+      // The original error is reported, even though closing the log then fails too.
+      expect([...reasons]).toEqual(["recovering"]);
+      expect(await single.readKeys()).toEqual(range(2, 24));
+    },
+  );
+});
+
+describe("recovery from a damaged log", () => {
+  const orders = [
+    [],
+    ["repair"],
+    ["repair", "repair"],
+    ["start"],
+    ["start", "start", "repair"],
+    ["repair", "start"],
+    ["inspect", "start"],
+  ] as const;
+
+  it.each(orders.map((steps) => [steps]))(
+    "keeps the same entries after the steps %j",
+    async (steps) => {
+      for (const [damaged, lastIndex] of [
+        [17, 31],
+        [25, 24],
+      ] as const) {
+        const single = await createCompactedNode(426);
+        single.corrupt(corruptEntry(damaged));
+        for (const step of steps) await single[step]();
+        const found = await single.inspect();
+        expect(found).toMatchObject({ lastIndex, salvage: { lastWrittenIndex: 31 } });
+        expect(await single.recover()).toEqual(found);
+        await single.recover();
+        expect(await single.readKeys()).toEqual(range(2, lastIndex));
+      }
+    },
+  );
+
+  it("keeps every usable entry and the term, wherever a bit flips", {
+    timeout: 120_000,
+  }, async () => {
+    const single = new SingleNode(createSimulation({ seed: 427 }), 0);
+    await single.run(async (node) => {
+      await single.write(node, 2, 3);
+      await single.world.runUntilSettled(node.snapshot());
+    });
+    // Entries 4 and 7 start the terms 2 and 3.
+    await single.run((node) => single.write(node, 5, 6));
+    await single.run((node) => single.write(node, 8, 9));
+    const image = single.process.disk.durableImage();
+    const [path, content] = [...image].find(([name]) => isLog(name)) as [string, Uint8Array];
+    const records: DumpedRecord[] = [];
+    await single.world.runUntilSettled(
+      dumpWalrus("/data/log", (record) => records.push(record), {}, single.process),
+    );
+    const needed = records.filter(
+      ({ topic, type, index }) => topic.endsWith("entries") && type === "append" && index > 3,
+    );
+    expect(needed).toHaveLength(6);
+    // The step is shorter than any header or record.
+    for (let at = 0; at < content.length; at += 19) {
+      single.process.disk.restore(
+        new Map(image).set(path, content.with(at, (content[at] ?? 0) ^ 1)),
+      );
+      const hit = needed.find(({ offset, bytes: size }) => at >= offset && at < offset + 24 + size);
+      const lastIndex = (hit?.index ?? 10) - 1;
+      if (at % 2 === 1) await single.repair();
+      expect(await single.recover(), `at ${at}`).toMatchObject({ lastIndex });
+      expect(await single.inspect(), `at ${at}`).toMatchObject({ lastTerm: 4 });
+      expect(await single.readKeys()).toEqual([2, 3, 5, 6, 8, 9].filter((key) => key <= lastIndex));
     }
-    expect(failures).toBeGreaterThan(20);
-    // The original error is reported, even though closing the log then fails too.
-    expect([...reasons]).toEqual(["recovering"]);
-    expect(await single.readKeys()).toEqual(range(2, 20));
+  });
+
+  it("keeps the entries before a zeroed region that held several of them", async () => {
+    const single = await createCompactedNode(428);
+    single.corrupt((path, content) => {
+      const find = (key: string): number => Buffer.from(content).indexOf(key);
+      return isLog(path) ? content.fill(0, find("<25>"), find("<28>")) : content;
+    });
+    await single.recover();
+    expect(await single.readKeys()).toEqual(range(2, 24));
   });
 });
 

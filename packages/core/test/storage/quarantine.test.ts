@@ -195,9 +195,6 @@ describe("a member with damaged files", () => {
       await world.runUntilSettled(recoverCluster(node, dependencies));
     };
     cluster.crash(1);
-    await expect(recover()).rejects.toThrow("damaged files of this node are in /data/quarantine/1");
-    cluster.crash(1);
-    cluster.tamper(1, restoreQuarantinedLog);
     await recover();
     cluster.crash(1);
     await cluster.start(1);

@@ -15,6 +15,7 @@ export { Peers } from "../network/peers/peers.js";
 export { SnapshotTransfers } from "../network/snapshot-transfers.js";
 export { raftProtocol, TransportPeerNetwork } from "../network/transport-peer-network.js";
 export { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
+export { type SalvagedGroup, type SalvagedLog, salvageGroup } from "../storage/salvage-group.js";
 export {
   checksumBytes,
   chunkOverheadBytes,
@@ -23,4 +24,4 @@ export {
 } from "../storage/snapshot-format.js";
 export { readSnapshotChunks, readSnapshotHeader } from "../storage/snapshot-reader.js";
 export { maxUnsyncedBytes } from "../storage/snapshot-writer.js";
-export { type LogOutline, WalLogStorage } from "../storage/wal-log-storage.js";
+export { type LogOutline, type LogStorageWal, WalLogStorage } from "../storage/wal-log-storage.js";

@@ -10,9 +10,9 @@ import type { Entry, EntryKind, HardState } from "../types.js";
  */
 const formatVersion = 1;
 const entryHeaderBytes = 10;
-const hardStateBytes = 25;
-const joinedHardStateBytes = 33;
-const baseBytes = 17;
+export const hardStateBytes = 25;
+export const joinedHardStateBytes = 33;
+export const baseBytes = 17;
 /** The array index is the value stored on disk, so only append to this list. */
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 

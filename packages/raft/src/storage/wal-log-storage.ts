@@ -33,6 +33,11 @@ const safeWalOptions = [
   ["maxDiskBytes", null],
 ] as const;
 
+/** The part of a WAL that {@link WalLogStorage} uses. */
+export interface LogStorageWal extends Pick<WriteAheadLog, "appendBatch" | "bounds" | "read"> {
+  readonly config: Pick<WriteAheadLog["config"], "sync" | "retention" | "maxDiskBytes">;
+}
+
 /** The indexes of a log that is being loaded. */
 export interface LogOutline extends Pick<StoredLog, "compactedIndex" | "lastIndex"> {
   /** Returns the term of an index in `[compactedIndex, lastIndex]`. */
@@ -68,14 +73,14 @@ export interface LoadObserver {
  * or was not written by Raft.
  */
 export class WalLogStorage implements LogStorage {
-  readonly #wal: WriteAheadLog;
+  readonly #wal: LogStorageWal;
   readonly #observer: LoadObserver;
 
   /**
    * @param wal - The caller opens and closes it, and checks that no repair has lost data from it.
    * @throws {RangeError} if the options of `wal` let it lose or reorder acknowledged writes.
    */
-  constructor(wal: WriteAheadLog, observer: LoadObserver = {}) {
+  constructor(wal: LogStorageWal, observer: LoadObserver = {}) {
     for (const [name, safe] of safeWalOptions)
       if (wal.config[name] !== safe)
         throw new RangeError(
@@ -252,10 +257,10 @@ async function findTermRuns(
 }
 
 /** Whether the group has ever stored a hard state in this WAL. */
-export function hasHardState(wal: WriteAheadLog, group: GroupId): boolean {
+export function hasHardState(wal: LogStorageWal, group: GroupId): boolean {
   return wal.bounds(hardStateTopic(group)).next > 1;
 }
 
-const entryTopic = (group: GroupId): string => `raft/${group}/entries`;
-const hardStateTopic = (group: GroupId): string => `raft/${group}/hard-state`;
-const baseTopic = (group: GroupId): string => `raft/${group}/base`;
+export const entryTopic = (group: GroupId): string => `raft/${group}/entries`;
+export const hardStateTopic = (group: GroupId): string => `raft/${group}/hard-state`;
+export const baseTopic = (group: GroupId): string => `raft/${group}/base`;

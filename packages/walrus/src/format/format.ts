@@ -16,9 +16,6 @@ export const shutdownMarkerMagic: Uint8Array = new TextEncoder().encode("OCTOCLS
 export const frameMagic = 0x52464c57;
 export const frameMagicFirstByte = 0x57;
 
-/** The first eight bytes of the repair marker. */
-export const repairMagic: Uint8Array = new TextEncoder().encode("OCTOREPD");
-
 export const segmentHeaderBytes = 64;
 export const markerBytes = 64;
 export const frameHeaderBytes = 48;
@@ -105,13 +102,21 @@ export const repairMarkerName = "repaired.mark";
 /** Appended to a file's name until it is complete and durable. */
 export const temporarySuffix = ".tmp";
 
-/** Whether `name` is a temporary file of the log, which a crash may leave incomplete. */
+/** Appended to the names of the files that a repair writes, until they replace the old ones. */
+export const stagedSuffix = ".new";
+
+/** The name of the file that exists while a repair replaces the old files by the new ones. */
+export const pendingRepairName = "repair.pending";
+
+/** Whether `name` is that of a segment or a marker. */
+export function isLogFileName(name: string): boolean {
+  return name === shutdownMarkerName || name === repairMarkerName || segmentNumber(name) !== null;
+}
+
+/** Whether `name` is a temporary or staged file of the log, which a crash may leave incomplete. */
 export function isTemporaryName(name: string): boolean {
-  if (!name.endsWith(temporarySuffix)) return false;
-  const final = name.slice(0, -temporarySuffix.length);
-  return (
-    final === shutdownMarkerName || final === repairMarkerName || segmentNumber(final) !== null
-  );
+  const final = name.replace(/(\.new)?(\.tmp)?$/, "");
+  return final !== name && isLogFileName(final);
 }
 
 /** The path of segment `number` in a log's directory. */

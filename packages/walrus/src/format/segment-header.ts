@@ -11,8 +11,8 @@ import type { Hasher } from "./hasher.js";
  * that readers can distinguish corruption from a newer format.
  */
 
-const checksumAt = 56;
-const logIdAt = 24;
+export const checksumAt = 56;
+export const logIdAt = 24;
 const previousAt = 40;
 
 /** A decoded segment header. */

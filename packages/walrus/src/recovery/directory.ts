@@ -3,6 +3,7 @@ import type { FileLock, FileSystem } from "@octopii/interfaces";
 import { ioError, isWalrusError, WalrusError } from "../errors.js";
 import {
   isTemporaryName,
+  pendingRepairName,
   repairMarkerName,
   segmentNumber,
   segmentPath,
@@ -19,6 +20,8 @@ interface DirectoryContents {
   readonly hasShutdownMarker: boolean;
   /** Whether the repair marker exists. */
   readonly hasRepairMarker: boolean;
+  /** Whether a repair has started to replace the files, and has not finished. */
+  readonly hasPendingRepair: boolean;
 }
 
 /** Classifies the file names in a directory. Ignores unrelated files. */
@@ -29,6 +32,7 @@ function classifyFiles(names: readonly string[]): DirectoryContents {
     temporaries: names.filter(isTemporaryName),
     hasShutdownMarker: names.includes(shutdownMarkerName),
     hasRepairMarker: names.includes(repairMarkerName),
+    hasPendingRepair: names.includes(pendingRepairName),
   };
 }
 
@@ -49,7 +53,7 @@ export async function removeTemporaries({
   const { segments, temporaries } = contents;
   for (const name of temporaries) {
     const final = name.slice(0, -temporarySuffix.length);
-    if (segmentNumber(final) === (segments[0] ?? 0) - 1) {
+    if (name.endsWith(temporarySuffix) && segmentNumber(final) === (segments[0] ?? 0) - 1) {
       await fileSystem.rename(`${directory}/${name}`, `${directory}/${final}`);
       await fileSystem.rename(`${directory}/${final}`, `${directory}/${name}`);
     }
@@ -78,11 +82,12 @@ async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {
   }
 }
 
-/** Whether the directory has a segment or a clean shutdown marker. False if it does not exist. */
+/** Whether the directory has a log or any part of one. False if it does not exist. */
 export async function hasLogFiles(fileSystem: FileSystem, directory: string): Promise<boolean> {
   try {
     return (await fileSystem.readDirectory(directory)).some(
-      (name) => segmentNumber(name) !== null || name === shutdownMarkerName,
+      (name) =>
+        segmentNumber(name) !== null || name === shutdownMarkerName || name === pendingRepairName,
     );
   } catch (error) {
     if (getErrorCode(error) === "ENOENT") return false;
@@ -155,6 +160,17 @@ export interface LogDirectory {
   readonly hasher: Hasher;
   readonly contents: DirectoryContents;
   readonly path: (segment: number) => string;
+}
+
+/**
+ * Rejects a directory in which a repair is replacing the files, because it could look like an empty
+ * or a shorter log.
+ * @throws {WalrusError} `OCTOPII_WALRUS_REPAIR_INTERRUPTED`
+ */
+export function checkNoPendingRepair({ directory, contents }: LogDirectory): void {
+  if (!contents.hasPendingRepair) return;
+  const message = `A repair of the log in ${directory} has not finished. Finish it with repairWalrus() or "octopii wal repair".`;
+  throw new WalrusError("OCTOPII_WALRUS_REPAIR_INTERRUPTED", message, { details: { directory } });
 }
 
 /** Lists a log's directory. Rejects with the system error. */

@@ -74,14 +74,14 @@ export class TopicIndex {
     return expected === this.#next ? null : expected;
   }
 
-  /** The lowest index from which all entries up to the end are in some segment. */
-  get completeFrom(): number {
-    let from = this.#next;
-    for (const run of this.#runs.toReversed()) {
-      if (run.next !== from) return from;
-      from = run.first;
-    }
-    return from;
+  /** Raises the next index to at least `index`, which leaves a gap. Only for a repair. */
+  skipTo(index: number): void {
+    this.#next = Math.max(this.#next, index);
+  }
+
+  /** Removes the location of an entry, which leaves a gap. Only for a repair. */
+  forget(index: number): void {
+    this.#remove(index, index + 1);
   }
 
   /**

@@ -1,8 +1,7 @@
-import { aPath, checkArgument, checkDependencies } from "@octopii/common";
+import { aPath, checkArgument, checkDependencies, toHex } from "@octopii/common";
 import { withFile } from "../files.js";
 import { formatVersion } from "../format/format.js";
 import type { LogDirectory } from "../recovery/directory.js";
-import { readLogIdentity } from "../recovery/log-identity.js";
 import { recover } from "../recovery/recovery.js";
 import { readHeader, readSegmentMetadata } from "../recovery/segment-metadata.js";
 import { readWithRetry, type ToolDependencies } from "./log-directory.js";
@@ -51,7 +50,6 @@ async function summarizeLog(files: LogDirectory): Promise<LogSummary | null> {
   const { directory, fileSystem, hasher, contents, path } = files;
   const log = await recover(files);
   if (log === null) return null;
-  const { id } = await readLogIdentity(files, log.logId);
   const segments: SegmentSummary[] = [];
   for (const number of contents.segments) {
     const sealed = number !== log.end.segment;
@@ -71,7 +69,7 @@ async function summarizeLog(files: LogDirectory): Promise<LogSummary | null> {
   return {
     directory,
     formatVersion,
-    logId: id,
+    logId: toHex(log.logId),
     clean,
     tornBytes,
     bytes,

@@ -3,7 +3,7 @@ import type { FileSystem, Logger } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
 import { asWalrusError, WalrusError } from "../errors.js";
 import type { LogDirectory } from "../recovery/directory.js";
-import { readLogDirectory } from "../recovery/directory.js";
+import { checkNoPendingRepair, readLogDirectory } from "../recovery/directory.js";
 import { readShutdownMarker } from "../recovery/recovery.js";
 
 /** Injected dependencies of the tools. The defaults are the real file system and no logging. */
@@ -29,7 +29,7 @@ export async function containsWalrus(
   checkArgument("containsWalrus()", "directory", directory, aPath);
   checkDependencies("containsWalrus()", dependencies);
   const { contents } = await listLog(directory, dependencies);
-  return contents.hasShutdownMarker || contents.segments.length > 0;
+  return contents.hasShutdownMarker || contents.hasPendingRepair || contents.segments.length > 0;
 }
 
 /**
@@ -75,6 +75,7 @@ export async function readWithRetry<T>(
   let left = attempts;
   for (;;) {
     const log = await listLog(directory, dependencies);
+    checkNoPendingRepair(log);
     const closedAt = await readMarkerChecksum(log);
     const triesAgain = async (): Promise<boolean> =>
       (madeProgress() || --left > 0) && hasLostFiles(log, closedAt, dependencies);

@@ -1,3 +1,4 @@
+import { toHex } from "@octopii/common";
 import {
   corruptionError,
   isWalrusError,
@@ -10,7 +11,6 @@ import type { CleanShutdownMarker } from "../format/marker.js";
 import { segmentSeed } from "../format/segment-header.js";
 import type { LogDirectory } from "../recovery/directory.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
-import { readLogIdentity } from "../recovery/log-identity.js";
 import {
   addSealed,
   checkComplete,
@@ -31,8 +31,8 @@ import { LogState } from "../state/log-state.js";
 import type { Corruption } from "../types.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { buildSeal } from "../write/seal.js";
+import { checkLiveEntries } from "./check-live-entries.js";
 import type { Progress } from "./log-directory.js";
-import { findUnreadable, type UnreadableEntry } from "./unreadable.js";
 
 /** Callbacks for a replay. */
 export interface ReplayWatcher {
@@ -46,25 +46,13 @@ export interface ReplayWatcher {
 /** The result of replaying a log as far as it is readable. */
 export interface Replay {
   readonly state: LogState;
-  /** The ID in the segment headers, or null. */
-  readonly logId: Uint8Array | null;
-  /** The log's public ID. Null if it is unreadable. */
+  /** The log's ID. Null if it is unreadable. */
   readonly id: string | null;
-  /** The end of the valid prefix, excluding a final seal. Null if there is no valid prefix. */
-  readonly end: LogEnd | null;
   readonly tornBytes: number;
-  readonly marker: CleanShutdownMarker | null;
   /** The error that stopped the replay or failed the final checks. Null if the log is valid. */
   readonly problem: WalrusError | null;
   /** Corruption in dead data, at most one location per segment. Empty if `problem` is set. */
   readonly deadCorruption: readonly Corruption[];
-  /** The last corrupt live entry of each topic. */
-  readonly unreadable: readonly UnreadableEntry[];
-  /**
-   * Whether the replay reached the end, apart from corrupt frames in sealed segments. Any `problem`
-   * is then about missing or unreadable data.
-   */
-  readonly isComplete: boolean;
   readonly frames: number;
   readonly records: number;
   readonly bytes: number;
@@ -84,11 +72,9 @@ export class Replayer {
   #before: { logId: Uint8Array; seal: bigint } | null = null;
   #end: LogEnd | null = null;
   #tornBytes = 0;
-  #isWhole = false;
   readonly #sealedSegments: SegmentMetadata[] = [];
   /** The skipped corrupt segments, each with its first problem. */
   readonly #corruption = new Map<number, Corruption>();
-  #unreadable: readonly UnreadableEntry[] = [];
   /**
    * Whether the current segment has a checksum failure, as opposed to valid but inconsistent
    * records.
@@ -113,25 +99,12 @@ export class Replayer {
       problem = requireCorruption(error);
     }
 
-    const logId = this.#before?.logId ?? null;
-    let id: string | null = null;
-    try {
-      if (logId !== null) ({ id } = await readLogIdentity(this.#log, logId));
-    } catch (error) {
-      const corruption = requireCorruption(error);
-      problem ??= corruption;
-    }
     return {
       state: this.#state,
-      logId,
-      id,
-      end: this.#end,
+      id: this.#before && toHex(this.#before.logId),
       tornBytes: this.#tornBytes,
-      marker: this.#marker,
       problem,
       deadCorruption: problem === null ? [...this.#corruption.values()] : [],
-      unreadable: this.#unreadable,
-      isComplete: this.#isWhole,
       frames: this.#frames,
       records: this.#count,
       bytes: this.#bytes,
@@ -170,7 +143,6 @@ export class Replayer {
       }
     }
     if (gap !== null) throw gap;
-    this.#isWhole = true;
     if (markerProblem !== null) throw markerProblem;
     if (this.#end === null) return;
     await this.#checkCorrupt();
@@ -212,14 +184,12 @@ export class Replayer {
   /** Throws if a skipped segment has a corrupt live entry. */
   async #checkCorrupt(): Promise<void> {
     if (this.#corruption.size === 0 || this.#before === null) return;
-    this.#unreadable = await findUnreadable(
+    await checkLiveEntries(
       this.#log,
       this.#state,
       this.#before.logId,
       new Set(this.#corruption.keys()),
     );
-    const [first] = this.#unreadable;
-    if (first !== undefined) throw first.error;
   }
 
   async #getTotalSize(numbers: readonly number[]): Promise<number> {

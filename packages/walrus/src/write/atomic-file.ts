@@ -48,18 +48,6 @@ export function writeCleanShutdownMarker(
   ]);
 }
 
-/** Like {@link writeFileAtomically}, for a repair, which may find a temporary file in its way. */
-export async function replaceFile(
-  fileSystem: FileSystem,
-  directory: string,
-  name: string,
-  bytes: Uint8Array,
-): Promise<void> {
-  const path = `${directory}/${name}`;
-  await removeIfExists(fileSystem, path + temporarySuffix);
-  await writeFileAtomically(fileSystem, new DirectorySyncer(fileSystem, directory), path, [bytes]);
-}
-
 /**
  * Serializes the fsyncs of a log's directory. A failed fsync may mark concurrent changes as clean,
  * so a later one could succeed without writing them. After one failure, all later calls therefore

@@ -1,13 +1,9 @@
-import { adaptLogger, checkDependencies, getErrorMessage, noopLogger } from "@octopii/common";
-import {
-  type GroupRecoveryInfo,
-  type GroupStorage,
-  inspectGroup,
-  recoverGroup,
-} from "@octopii/raft";
+import { adaptLogger, checkDependencies, noopLogger } from "@octopii/common";
+import { type GroupRecoveryInfo, inspectGroup, recoverGroup } from "@octopii/raft";
 import { WalLogStorage } from "@octopii/raft/adapters";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import type { Walrus } from "@octopii/walrus";
+import { isWalrusError, type Walrus } from "@octopii/walrus";
+import { repairWalrus } from "@octopii/walrus/tools";
 import { loadCertificates } from "../../network/certificates/certificate-files.js";
 import type { DataDirectory } from "../../storage/directory/data-directory.js";
 import { CoreError } from "../../types/errors.js";
@@ -15,12 +11,12 @@ import type { NodeOptions } from "../../types/node-options.js";
 import {
   createDataDirectory,
   createSnapshotStorage,
-  isDamage,
   openLog,
   type StorageContext,
 } from "../disk/open-storage.js";
 import type { NodeDependencies } from "../options/dependencies.js";
 import { resolveNodeOptions } from "../options/resolve-options.js";
+import { NodeSalvage, type SalvageInfo } from "./node-salvage.js";
 
 /**
  * The log that {@link recoverCluster} would keep from a stopped node. Among several surviving
@@ -37,6 +33,8 @@ export interface RecoveryInfo {
    * this index may also have been committed.
    */
   readonly commitIndex: number;
+  /** Present if the log is corrupt, lost data in a repair, or was quarantined. */
+  readonly salvage?: SalvageInfo;
 }
 
 /** The dependencies of the functions that work on the files of a stopped node. */
@@ -54,7 +52,7 @@ export function inspectNode(
   options: NodeOptions,
   provided: StorageDependencies = {},
 ): Promise<RecoveryInfo> {
-  return withSurvivor(options, provided, () => undefined);
+  return recoverNode(options, provided, { dryRun: true });
 }
 
 /**
@@ -62,6 +60,9 @@ export function inspectNode(
  * member. The node keeps everything its log and snapshots still contain. Start it as usual
  * afterwards, and add other nodes with new IDs and empty directories. With `discovery`, the other
  * replicas keep their IDs: stop all of them, and empty their directories before they start again.
+ *
+ * A corrupt or quarantined log is repaired. The node keeps the entries up to the first gap that its
+ * snapshot does not cover. The damaged files stay in the quarantine or in `log/repair-backup-N`.
  *
  * This breaks Raft's guarantees:
  * - Entries stored only on the lost disks are gone, even if they were acknowledged, and
@@ -74,22 +75,16 @@ export function inspectNode(
  * The errors below leave the data unchanged. After any other failure, call this function again.
  * @returns The log that was kept.
  * @throws {CoreError} `CONFIGURATION_INVALID`, `DATA_DIRECTORY_MISMATCH`, or `LOG_MISSING` if the
- *   node never had a log or its files are quarantined.
+ *   node never had a log or its quarantined files are unusable.
  * @throws {RaftError} `STORAGE_INCONSISTENT` if the remaining data is unusable or a snapshot is
  *   corrupt.
- * @throws {WalrusError} if the log is corrupt or locked by a running node.
+ * @throws {WalrusError} if the log is locked by a running node.
  */
 export function recoverCluster(
   options: NodeOptions,
   provided: StorageDependencies = {},
 ): Promise<RecoveryInfo> {
-  return withSurvivor(options, provided, async ({ id, directory, wal, groupStorage, found }) => {
-    // Change the cluster ID first. After a crash here the node matches no cluster, and another call
-    // completes the recovery.
-    await directory.startNewCluster();
-    await directory.record(wal.status().logId);
-    await recoverGroup(groupStorage, id, found);
-  });
+  return recoverNode(options, provided, { dryRun: false });
 }
 
 /** Fills in the defaults. */
@@ -105,18 +100,10 @@ export function resolveStorageDependencies(
   };
 }
 
-interface Survivor {
-  readonly id: number;
-  readonly directory: DataDirectory;
-  readonly wal: Walrus;
-  readonly groupStorage: GroupStorage;
-  readonly found: GroupRecoveryInfo;
-}
-
-async function withSurvivor(
+async function recoverNode(
   options: NodeOptions,
   provided: StorageDependencies,
-  use: (survivor: Survivor) => Promise<void> | undefined,
+  { dryRun }: { dryRun: boolean },
 ): Promise<RecoveryInfo> {
   checkDependencies("Recovery", provided);
   const config = resolveNodeOptions(options, true);
@@ -134,25 +121,66 @@ async function withSurvivor(
     const message = `${config.directory} contains no log to recover from. Use another surviving node, or bootstrap a new cluster with empty directories.`;
     throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
   }
-  const wal = await openLog({ config, dependencies }, directory, { allowDataLoss: true });
-  let info: RecoveryInfo;
+  const context = { config, dependencies };
+  const describe = ({ lastTerm, lastIndex, commitIndex }: GroupRecoveryInfo): RecoveryInfo => ({
+    nodeId: config.id,
+    lastTerm,
+    lastIndex,
+    commitIndex,
+  });
+  const intact = await openIntactLog(context, directory, dryRun);
+  if (intact !== null) return describe(await recoverFromLog(context, directory, intact, dryRun));
+  const files = new NodeSalvage(context, directory);
+  const { found, salvage } = await files.findBest();
+  if (dryRun) return { ...describe(found), salvage };
+  await files.restore(salvage.source);
+  const wal = await openLog(context, directory, { allowDataLoss: true });
+  return { ...describe(await recoverFromLog(context, directory, wal, false)), salvage };
+}
+
+/** Returns null if the log is corrupt or lost data, or if a quarantined one may have more. */
+async function openIntactLog(
+  context: StorageContext,
+  directory: DataDirectory,
+  dryRun: boolean,
+): Promise<Walrus | null> {
+  const hasQuarantine = (await directory.quarantine.listUnrepaired()).length > 0;
   try {
-    const groupStorage = {
-      storage: new WalLogStorage(wal),
-      snapshots: createSnapshotStorage({ config, dependencies }),
-    };
-    const found = await inspectGroup(groupStorage);
-    await use({ id: config.id, directory, wal, groupStorage, found });
-    const { lastTerm, lastIndex, commitIndex } = found;
-    info = { nodeId: config.id, lastTerm, lastIndex, commitIndex };
+    const wal = await openLog(context, directory, { allowDataLoss: true });
+    if (wal.status().logId === directory.expectedLogId && !hasQuarantine) return wal;
+    await wal.close();
+  } catch (error) {
+    const { fileSystem } = context.dependencies;
+    if (isWalrusError(error, "OCTOPII_WALRUS_REPAIR_INTERRUPTED") && !dryRun)
+      await repairWalrus(directory.logPath, {}, { fileSystem });
+    else if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
+  }
+  return null;
+}
+
+/** Inspects the log, makes the node the only member unless `dryRun`, and closes `wal`. */
+async function recoverFromLog(
+  context: StorageContext,
+  directory: DataDirectory,
+  wal: Walrus,
+  dryRun: boolean,
+): Promise<GroupRecoveryInfo> {
+  let found: GroupRecoveryInfo;
+  try {
+    const stores = { storage: new WalLogStorage(wal), snapshots: createSnapshotStorage(context) };
+    found = await inspectGroup(stores);
+    if (!dryRun) {
+      // Change the cluster ID first. After a crash here the node matches no cluster, and another
+      // call completes the recovery.
+      await directory.startNewCluster();
+      await directory.record(wal.status().logId);
+      await recoverGroup(stores, context.config.id, found);
+    }
   } catch (error) {
     // Report the original error, not a failure to close.
     await wal.close().catch(() => undefined);
-    const [folder] = await directory.quarantine.listUnrepaired();
-    if (folder === undefined || !isDamage(error)) throw error;
-    const message = `${getErrorMessage(error)} The damaged files of this node are in ${folder}. If no other node has the data, replace the log and snapshots directories in ${config.directory} with copies of those in that folder, run "octopii wal repair" if the log is corrupt, and run the recovery again.`;
-    throw new CoreError("OCTOPII_CORE_LOG_MISSING", message, { cause: error });
+    throw error;
   }
   await wal.close();
-  return info;
+  return found;
 }

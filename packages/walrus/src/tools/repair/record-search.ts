@@ -1,13 +1,13 @@
 import { toDataView } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
-import { readBytes } from "../files.js";
+import { readBytes } from "../../files.js";
 import {
   firstFooterType,
   maxTopicRecordBytes,
   RecordType,
   recordHeaderBytes,
-} from "../format/format.js";
-import type { Hasher } from "../format/hasher.js";
+} from "../../format/format.js";
+import type { Hasher } from "../../format/hasher.js";
 import {
   decodeCursorRecord,
   decodeTopicRecord,
@@ -17,21 +17,21 @@ import {
   recordTopic,
   recordType,
   verifyRecord,
-} from "../format/record-codec.js";
-import type { ScanWindow } from "../recovery/scan-window.js";
-import type { FrameRecords } from "../write/frame-records.js";
+} from "../../format/record-codec.js";
+import type { ScanWindow } from "../../recovery/scan-window.js";
+import type { FrameRecords } from "../../write/frame-records.js";
 
-/** The part of a corrupt segment to read. */
-export interface CorruptPart {
+/** A segment that may be corrupt. */
+export interface CorruptSegment {
   readonly path: string;
   readonly file: File;
   readonly size: number;
   readonly seed: bigint;
   readonly hasher: Hasher;
-  /** The offset of the first frame to read. */
-  readonly from: number;
-  /** The offset up to which the segment is known to have been durable. */
-  readonly durable: number;
+  /** Whether the previous segment was read to its end, so that the checkpoint adds nothing. */
+  readonly followsSeal: boolean;
+  /** Whether it is the last segment of a log that was not closed. */
+  readonly mayBeTorn: boolean;
 }
 
 /**
@@ -48,7 +48,7 @@ const minSearchBytes = 64 * 1024 * 1024;
  * or the search budget runs out.
  */
 export async function findRecord(
-  part: CorruptPart,
+  part: CorruptSegment,
   window: ScanWindow,
   from: number,
   limit: number,
@@ -69,7 +69,7 @@ export async function findRecord(
  * past `limit`.
  */
 export async function readRecordEnd(
-  { file, path }: CorruptPart,
+  { file, path }: CorruptSegment,
   at: number,
   limit: number,
 ): Promise<number | null> {
@@ -84,7 +84,7 @@ export async function readRecordEnd(
  * they end.
  */
 export async function readRecords(
-  part: CorruptPart,
+  part: CorruptSegment,
   from: number,
   limit: number,
   records: FrameRecords,
@@ -117,7 +117,7 @@ function isLikely(view: DataView, at: number, room: number): boolean {
 
 /** Reads the record at `at`. Returns null unless it has a valid checksum and decodes. */
 async function readValidRecord(
-  { file, path, seed, hasher }: CorruptPart,
+  { file, path, seed, hasher }: CorruptSegment,
   at: number,
   limit: number,
 ): Promise<Uint8Array | null> {

@@ -1,0 +1,32 @@
+import { expect, it } from "vitest";
+import { type SalvagedLog, salvageGroup } from "../../src/adapters/index.js";
+import { encodeEntry } from "../../src/storage/entry-record.js";
+
+/** A log without a hard state, whose entries 1 and 2, and 3 and 4, are in separate ranges. */
+const createSplitLog = (terms: readonly number[]): SalvagedLog => ({
+  topics: [
+    { name: "raft/0/entries", first: 3, next: 5, cursors: {} },
+    { name: "raft/0/entries.salvaged-1", first: 1, next: 3, cursors: {} },
+  ],
+  read: async (_, index) => {
+    const entry = {
+      index,
+      term: terms[index - 1] ?? 0,
+      kind: "noop",
+      data: new Uint8Array(0),
+    } as const;
+    return [{ index, payload: Buffer.concat(encodeEntry(entry)) }];
+  },
+});
+
+it.each([
+  ["joins ranges that meet within a term", [1, 2, 2, 5], 4],
+  ["does not join a range to one that may have been replaced", [1, 1, 2, 5], 2],
+])("%s, and keeps the highest term", async (_, terms, lastIndex) => {
+  const { storage } = await salvageGroup(createSplitLog(terms), null);
+  expect(await storage.load(0)).toMatchObject({
+    compactedIndex: 0,
+    lastIndex,
+    hardState: { currentTerm: 5 },
+  });
+});

@@ -1,0 +1,34 @@
+import { segmentSeed } from "../format/segment-header.js";
+import { IndexCache } from "../read/index-cache.js";
+import { LogReader } from "../read/log-reader.js";
+import { SegmentFiles } from "../read/segment-files.js";
+import type { LogDirectory } from "../recovery/directory.js";
+import type { LogState } from "../state/log-state.js";
+
+const batchEntries = 1024;
+const indexCacheBytes = 16 * 1024 * 1024;
+
+/** Reads the live entries of the given segments and rejects if one is corrupt. */
+export async function checkLiveEntries(
+  { fileSystem, directory, hasher }: LogDirectory,
+  state: LogState,
+  logId: Uint8Array,
+  segments: ReadonlySet<number>,
+): Promise<void> {
+  const files = new SegmentFiles(fileSystem, directory);
+  const seed = (segment: number): bigint => segmentSeed(logId, segment, hasher);
+  const index = new IndexCache(files, hasher, seed, indexCacheBytes);
+  const reader = new LogReader(state, files, index, hasher, seed);
+  try {
+    for (const { name, runs } of state.topics()) {
+      for (const { first, next } of runs.filter(({ table }) => segments.has(table.segment))) {
+        for (let from = first; from < next; ) {
+          const maxEntries = Math.min(batchEntries, next - from);
+          from += (await reader.read(name, from, { maxEntries })).length;
+        }
+      }
+    }
+  } finally {
+    await files.close();
+  }
+}

@@ -1,0 +1,194 @@
+import { nullIfCorrupt } from "../../errors.js";
+import { withFile } from "../../files.js";
+import { isSame } from "../../format/bytes.js";
+import { segmentName } from "../../format/format.js";
+import type { CleanShutdownMarker } from "../../format/marker.js";
+import { type SegmentHeader, segmentSeed } from "../../format/segment-header.js";
+import { IndexCache } from "../../read/index-cache.js";
+import { LogReader } from "../../read/log-reader.js";
+import type { SegmentFiles } from "../../read/segment-files.js";
+import type { LogDirectory } from "../../recovery/directory.js";
+import { readShutdownMarker } from "../../recovery/recovery.js";
+import { readHeader, readSegmentMetadata } from "../../recovery/segment-metadata.js";
+import { EntryTable } from "../../state/entry-table.js";
+import { findLogId } from "./find-log-id.js";
+import { readCorruptSegment, type SegmentEnd, type Unread } from "./read-corrupt-segment.js";
+import { replacingRecords, Salvage } from "./salvage.js";
+import type { LogContents, RepairReport } from "./types.js";
+
+const indexCacheBytes = 16 * 1024 * 1024;
+const minSegmentBytes = 4096;
+const defaultReadEntries = 1024;
+
+/** What remains of a log. */
+interface DamagedLog extends Pick<RepairReport, "lost" | "moved" | "otherLosses"> {
+  readonly contents: LogContents;
+  /** The log's ID if every durable record was read, otherwise null. */
+  readonly intactLogId: Uint8Array | null;
+  /** The size of the largest segment, as an estimate of the log's `segmentBytes` option. */
+  readonly segmentBytes: number;
+}
+
+/** Reads every valid record of a log. Its entries are readable until `files` is closed. */
+export async function readDamagedLog(log: LogDirectory, files: SegmentFiles): Promise<DamagedLog> {
+  const { fileSystem, contents, path, hasher } = log;
+  const marker = contents.hasShutdownMarker
+    ? await readShutdownMarker(log).catch(nullIfCorrupt)
+    : null;
+  const headers = new Map<number, SegmentHeader | null>();
+  let segmentBytes = minSegmentBytes;
+  for (const number of contents.segments) {
+    await withFile(fileSystem, path(number), async (file, size) => {
+      headers.set(
+        number,
+        await readHeader(path(number), file, size, number, hasher).catch(nullIfCorrupt),
+      );
+      segmentBytes = Math.max(segmentBytes, size);
+    });
+  }
+  const ids = [...headers.values()].flatMap((header) => (header === null ? [] : [header.logId]));
+  const logId = await findLogId(log, ids, marker?.logId);
+  const scan = new DamageScan(log, files, logId);
+  for (const [number, header] of headers) {
+    // A segment of another log counts as missing.
+    if (header === null || isSame(header.logId, logId)) await scan.readSegment(number, header);
+  }
+  return { ...scan.finish(marker), segmentBytes };
+}
+
+/** Feeds the segments of one log to a {@link Salvage}, and records what is unreadable. */
+class DamageScan {
+  readonly #log: LogDirectory;
+  readonly #files: SegmentFiles;
+  readonly #logId: Uint8Array;
+  readonly #index: IndexCache;
+  readonly #salvage = new Salvage();
+  readonly #losses: string[] = [];
+  #previous: (SegmentEnd & { readonly number: number }) | null = null;
+  readonly #getSeed = (segment: number): bigint =>
+    segmentSeed(this.#logId, segment, this.#log.hasher);
+
+  constructor(log: LogDirectory, files: SegmentFiles, logId: Uint8Array) {
+    this.#log = log;
+    this.#files = files;
+    this.#logId = logId;
+    this.#index = new IndexCache(files, log.hasher, this.#getSeed, indexCacheBytes);
+  }
+
+  async readSegment(number: number, header: SegmentHeader | null): Promise<void> {
+    const { fileSystem, hasher, contents } = this.#log;
+    const path = this.#log.path(number);
+    const part = {
+      path,
+      hasher,
+      seed: this.#getSeed(number),
+      followsSeal: this.#checkFollows(number, header),
+      mayBeTorn: !contents.hasShutdownMarker && number === contents.segments.at(-1),
+    };
+    const sealed = await this.#readIndex(number).catch(nullIfCorrupt);
+    const regions: Unread[] = [];
+    const skip = (region: Unread): void => {
+      const { at, next, records } = region;
+      if (records === 0) return;
+      regions.push(region);
+      this.#losses.push(
+        `Any other records in the ${next - at} unreadable bytes at offset ${at} of ${segmentName(number)}.`,
+      );
+      if (sealed === null) this.#salvage.skipUnreadable(records);
+    };
+    const end = await withFile(fileSystem, path, (file, size) =>
+      readCorruptSegment(
+        { ...part, file, size },
+        (records) => this.#salvage.apply(records, number),
+        skip,
+      ),
+    );
+    this.#previous = { ...end, number };
+    if (regions.reduce((sum, { records }) => sum + records, 0) < replacingRecords) return;
+    // The index shows exactly which entries the regions held. Drop their replaced versions.
+    for (const { topic, first, locations } of sealed ?? []) {
+      for (let entry = 0; entry * 2 < locations.length; entry++) {
+        const offset = locations[entry * 2] ?? 0;
+        if (regions.some(({ at, next }) => offset >= at && offset < next))
+          this.#salvage.markLost(topic, first + entry);
+      }
+    }
+  }
+
+  finish(marker: CleanShutdownMarker | null): Omit<DamagedLog, "segmentBytes"> {
+    const { number = 0, checksum = null, tornBytes = 0, isSealed } = this.#previous ?? {};
+    const last = marker?.segment ?? this.#log.contents.segments.at(-1) ?? 1;
+    // A closed log never ends with a seal, which is evidence even if its marker is corrupt.
+    const isCut =
+      marker === null ? isSealed && this.#log.contents.hasShutdownMarker : checksum !== marker.last;
+    if (number < last) this.#reportMissing(number + 1, last);
+    else if (checksum === null || isCut) this.#reportEnd(number);
+    const { topics, lost, moved } = this.#salvage.finish();
+    const isIntact =
+      this.#losses.length + lost.length === 0 && !this.#salvage.hasInferredTruncation;
+    if (tornBytes > 0)
+      this.#losses.push(`A torn write of ${tornBytes} bytes at the end of ${segmentName(number)}.`);
+    const reader = new LogReader(
+      this.#salvage.state,
+      this.#files,
+      this.#index,
+      this.#log.hasher,
+      this.#getSeed,
+    );
+    const read: LogContents["read"] = async (name, from, options) => {
+      const topic = topics.get(name);
+      if (topic === undefined || from < topic.first || from >= topic.next) return [];
+      const maxEntries = Math.min(options?.maxEntries ?? defaultReadEntries, topic.next - from);
+      return reader.read(topic.source, from, { ...options, maxEntries });
+    };
+    return {
+      contents: { topics: [...topics.values()], read },
+      intactLogId: isIntact ? this.#logId : null,
+      lost,
+      moved,
+      otherLosses: this.#losses,
+    };
+  }
+
+  /** Whether a segment directly follows the seal of the last one read. Reports a gap otherwise. */
+  #checkFollows(number: number, header: SegmentHeader | null): boolean {
+    if (this.#previous === null) return false;
+    const { number: before, isSealed, checksum } = this.#previous;
+    const isChained = header === null || checksum === null || header.previous === checksum;
+    const isNext = number === before + 1;
+    if (isNext && isSealed && isChained) return true;
+    if (isNext || !isSealed) this.#reportEnd(before);
+    if (!isNext) this.#reportMissing(before + 1, number - 1);
+    this.#salvage.skipUnreadable(Number.POSITIVE_INFINITY);
+    return false;
+  }
+
+  #reportEnd(segment: number): void {
+    this.#losses.push(`Any records after the last readable one in ${segmentName(segment)}.`);
+  }
+
+  #reportMissing(first: number, last: number): void {
+    const files = first === last ? "file" : `files ${segmentName(first)} to`;
+    this.#losses.push(`Everything in the missing ${files} ${segmentName(last)}.`);
+  }
+
+  /** Reads the entry locations in a segment's seal. Rejects with `CORRUPT` if it is invalid. */
+  async #readIndex(number: number) {
+    const { fileSystem, path, hasher } = this.#log;
+    const { runs } = await withFile(fileSystem, path(number), (file, size) =>
+      readSegmentMetadata(path(number), file, size, number, hasher),
+    );
+    const located = [];
+    this.#files.hold(number);
+    try {
+      for (const { topic, first, count, recordAt } of runs) {
+        const table = new EntryTable(number, first, count, null);
+        table.recordAt = recordAt;
+        located.push({ topic, first, locations: await this.#index.locations(table) });
+      }
+    } finally {
+      this.#files.release(number);
+    }
+    return located;
+  }
+}

@@ -1,0 +1,124 @@
+import {
+  aFunction,
+  aPath,
+  boolean,
+  checkArgument,
+  checkDependencies,
+  checkOptions,
+  toHex,
+} from "@octopii/common";
+import type { FileLock } from "@octopii/interfaces";
+import { systemRandom } from "@octopii/system";
+import { asWalrusError, type WalrusError } from "../../errors.js";
+import { logIdBytes } from "../../format/format.js";
+import { SegmentFiles } from "../../read/segment-files.js";
+import { checkNoPendingRepair, lockLog } from "../../recovery/directory.js";
+import { listLog } from "../log-directory.js";
+import { Replayer } from "../replay.js";
+import { readDamagedLog } from "./read-damaged-log.js";
+import { replaceLog, resumeReplacement } from "./replace-log.js";
+import type { RepairDependencies, RepairOptions, RepairReport } from "./types.js";
+
+const optionRules = { dryRun: boolean, source: aPath, select: aFunction, onProgress: aFunction };
+
+const unchanged: RepairReport = {
+  changed: false,
+  problem: null,
+  lost: [],
+  moved: [],
+  otherLosses: [],
+  backup: null,
+  newLogId: null,
+};
+
+/**
+ * Repairs a corrupt log by copying every intact entry into a new log, which needs as much free
+ * space. The old files move to `repair-backup-N` in the directory. A valid log is left unchanged.
+ *
+ * A topic cannot have gaps, so it keeps the entries after its last gap. Each earlier range moves to
+ * a new topic, `NAME.salvaged-N`. A log whose end is missing reverts to that point, so entries that
+ * were truncated or replaced later reappear.
+ *
+ * If data may be lost, the log gets a new ID, so opening it with the old `expectedLogId` fails.
+ * After a crash or an error, call this function again. Run it as the user who owns the log.
+ * @throws {WalrusError} `OCTOPII_WALRUS_LOCKED` if the log is in use, `OCTOPII_WALRUS_CORRUPT` if
+ *   nothing can be salvaged, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`, or
+ *   `OCTOPII_WALRUS_REPAIR_INTERRUPTED` from a dry run
+ */
+export async function repairWalrus(
+  directory: string,
+  options: RepairOptions = {},
+  dependencies: RepairDependencies = {},
+): Promise<RepairReport> {
+  checkArgument("repairWalrus()", "directory", directory, aPath);
+  checkOptions("repairWalrus()", options, optionRules);
+  checkDependencies("repairWalrus()", dependencies);
+  const { fileSystem } = await listLog(directory, dependencies);
+  const lock = await lockLog(fileSystem, directory);
+  try {
+    return await repairLocked(directory, options, dependencies, lock);
+  } finally {
+    await lock.release();
+  }
+}
+
+async function repairLocked(
+  directory: string,
+  options: RepairOptions,
+  dependencies: RepairDependencies,
+  lock: FileLock,
+): Promise<RepairReport> {
+  const { dryRun = false, source = directory, select } = options;
+  const isForced = source !== directory || select !== undefined;
+  const modify = (change: () => Promise<RepairReport>): Promise<RepairReport> =>
+    lock
+      .confirm()
+      .then(change)
+      .catch((error: unknown) => {
+        throw asWalrusError(error, "repair the log in", directory);
+      });
+  const target = await listLog(directory, dependencies);
+  if (target.contents.hasPendingRepair && !dryRun) {
+    const resumed = await modify(() => resumeReplacement(target));
+    if (!isForced) return resumed;
+  }
+  const log = await listLog(source, dependencies);
+  checkNoPendingRepair(log);
+  const { problem, id } = await new Replayer(log, options).run();
+  if (problem === null && !isForced) return unchanged;
+  const files = new SegmentFiles(log.fileSystem, source);
+  try {
+    const {
+      contents: salvaged,
+      intactLogId,
+      segmentBytes,
+      ...losses
+    } = await readDamagedLog(log, files);
+    const isUnreadable = intactLogId === null && salvaged.topics.length === 0;
+    if (problem !== null && isUnreadable && select === undefined) throw problem;
+    const contents = (await select?.(salvaged)) ?? salvaged;
+    const report = {
+      ...unchanged,
+      ...losses,
+      changed: true,
+      problem: problem && describeProblem(problem),
+    };
+    if (dryRun) return report;
+    const keepsId = intactLogId !== null && !isForced;
+    // A seeded generator may repeat its sequence, and the ID must differ from the old one.
+    const random = (dependencies.random ?? systemRandom).fork(`repair ${id}`);
+    const logId = keepsId ? intactLogId : random.bytes(logIdBytes);
+    const lostData = !keepsId || log.contents.hasRepairMarker;
+    const newLogId = keepsId ? null : toHex(logId);
+    return await modify(() =>
+      replaceLog(target, { contents, logId, lostData, segmentBytes }, { ...report, newLogId }),
+    );
+  } finally {
+    await files.close();
+  }
+}
+
+/** Omits the error's "Nothing was changed" advice, which does not apply to a repair. */
+function describeProblem({ details }: WalrusError): string {
+  return `${details?.file}, offset ${details?.offset}: ${details?.problem}.`;
+}

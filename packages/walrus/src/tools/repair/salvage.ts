@@ -1,0 +1,206 @@
+import { RecordType } from "../../format/format.js";
+import type { CursorRecord, TopicDeclaration } from "../../format/record-codec.js";
+import { LogState } from "../../state/log-state.js";
+import type { TopicIndex } from "../../state/topic-index.js";
+import type { IndexRange } from "../../types.js";
+import type { FrameRecords } from "../../write/frame-records.js";
+import type { TopicSummary } from "../verify.js";
+import type { LostEntries, MovedEntries } from "./types.js";
+
+interface SalvagedTopic {
+  readonly topic: TopicIndex;
+  name: string;
+  /** How many unreadable records may have changed the topic since its end was last known. */
+  unread: number;
+  /**
+   * Ascending indexes. Unreadable records may have replaced the entries below each, so the entries
+   * on its two sides must not be joined.
+   */
+  splits: number[];
+  /** The entries that were rewritten after the last unreadable region, which confirms them. */
+  readonly rewritten: Set<number>;
+}
+
+/** The topics of the new log. */
+interface Layout {
+  /** By name. `source` is the topic of {@link Salvage.state} that has the entries. */
+  readonly topics: Map<string, TopicSummary & { readonly source: string }>;
+  readonly lost: LostEntries[];
+  readonly moved: MovedEntries[];
+}
+
+/**
+ * Replacing an entry takes two records, a truncation and an append. A single missing record is
+ * evident from the records after it.
+ */
+export const replacingRecords = 2;
+
+/** Leaves room for a suffix in a name of 255 bytes, at four bytes per character. */
+const maxStemCharacters = 56;
+
+/** Applies the readable records of a log, including all truncations, to topics that allow gaps. */
+export class Salvage {
+  /** Its topics are named by their IDs, because the record with the real name may be unreadable. */
+  readonly state: LogState = new LogState();
+  /** Whether a record implied a back truncation that was not read. */
+  hasInferredTruncation = false;
+  readonly #topics: SalvagedTopic[] = [];
+  #unread = 0;
+
+  /**
+   * Accounts for an unreadable region that held at most `records` records. It counts only once a
+   * record follows it. Otherwise the log reverts to the state before it.
+   */
+  skipUnreadable(records: number): void {
+    this.#unread += records;
+  }
+
+  /** Applies records from `segment`. */
+  apply(records: FrameRecords, segment: number): void {
+    if (this.#unread > 0 && records.count > 0) {
+      for (const salvaged of this.#topics) {
+        salvaged.unread += this.#unread;
+        salvaged.rewritten.clear();
+      }
+      this.#unread = 0;
+    }
+    let declared = 0;
+    let cursors = 0;
+    for (let at = 0; at < records.count; at++) {
+      const type = records.types[at];
+      if (type === RecordType.topic) this.#declare(records.declarations[declared++]);
+      else if (type === RecordType.cursor || type === RecordType.dropCursor)
+        this.#setCursor(type, records.cursors[cursors++]);
+      else at += this.#change(records, at, segment);
+    }
+  }
+
+  /** Records that the current version of an entry is unreadable. */
+  markLost(id: number, index: number): void {
+    this.#getTopic(id).topic.forget(index);
+  }
+
+  /** Gives each topic the entries after its last gap, and each earlier range a new topic. */
+  finish(): Layout {
+    const layout: Layout = { topics: new Map(), lost: [], moved: [] };
+    const names = new Set(this.#topics.map(({ name }) => name));
+    for (const salvaged of this.#topics) {
+      const { topic, name } = salvaged;
+      const splits = getFinalSplits(salvaged);
+      const ranges = findRanges(topic, splits);
+      const cursors = Object.fromEntries(topic.cursors);
+      for (const [at, range] of ranges.entries()) {
+        const expected = ranges[at - 1]?.next ?? topic.first;
+        if (range.first > expected)
+          layout.lost.push({ topic: name, first: expected, next: range.first });
+        const movedTo = at === ranges.length - 1 ? name : reserveName(names, name, at + 1);
+        layout.topics.set(movedTo, { name: movedTo, ...range, cursors, source: topic.name });
+        const mayBeReplaced = range.first < (splits.at(-1) ?? 0);
+        if (movedTo !== name) layout.moved.push({ topic: name, ...range, movedTo, mayBeReplaced });
+      }
+    }
+    return layout;
+  }
+
+  /** Applies the record at `at`, and returns how many further records were applied with it. */
+  #change(records: FrameRecords, at: number, segment: number): number {
+    const salvaged = this.#getTopic(records.topics[at] ?? 0);
+    const { topic } = salvaged;
+    const index = records.indexes[at] ?? 0;
+    switch (records.types[at]) {
+      case RecordType.append:
+        this.hasInferredTruncation ||= index < topic.next;
+        setNextIndex(salvaged, index);
+        return Math.max(0, topic.appendAll(records, at, segment) - 1);
+      case RecordType.move:
+        if (index < topic.first) return 0;
+        topic.skipTo(index + 1);
+        topic.move(index, segment, records.offsets[at] ?? 0, records.lengths[at] ?? 0);
+        if (salvaged.unread > 0 || salvaged.splits.length > 0) salvaged.rewritten.add(index);
+        return 0;
+      case RecordType.truncateBack:
+        setNextIndex(salvaged, index);
+        return 0;
+      case RecordType.truncateFront:
+        if (index > topic.first) topic.truncateFront(index);
+        return 0;
+      default:
+        return 0;
+    }
+  }
+
+  /** Applies a new topic, or one listed in a checkpoint. */
+  #declare(declaration: TopicDeclaration | undefined): void {
+    if (declaration === undefined) return;
+    const { id, name, first, next } = declaration;
+    const salvaged = this.#getTopic(id);
+    salvaged.name = name;
+    if (first > salvaged.topic.first) salvaged.topic.truncateFront(first);
+    this.hasInferredTruncation ||= next < salvaged.topic.next;
+    setNextIndex(salvaged, next);
+  }
+
+  #setCursor(type: number, cursor: CursorRecord | undefined): void {
+    if (cursor === undefined) return;
+    const { topic } = this.#getTopic(cursor.topic);
+    if (type === RecordType.dropCursor) topic.cursors.delete(cursor.name);
+    else topic.cursors.set(cursor.name, topic.clamp(cursor.position));
+  }
+
+  #getTopic(id: number): SalvagedTopic {
+    // IDs are contiguous, so also create any topics whose declarations were corrupt.
+    for (let next = this.#topics.length + 1; next <= id; next++) {
+      const name = `(topic ${next})`;
+      this.state.declare({ id: next, name, first: 1, next: 1 });
+      const topic = this.state.topic(name) as TopicIndex;
+      this.#topics.push({ topic, name, unread: 0, splits: [], rewritten: new Set() });
+    }
+    return this.#topics[id - 1] as SalvagedTopic;
+  }
+}
+
+/** Makes `index` the topic's next index. */
+function setNextIndex(salvaged: SalvagedTopic, index: number): void {
+  const { topic } = salvaged;
+  if (index < topic.next) {
+    topic.truncateBack(Math.max(index, topic.first));
+    salvaged.splits = salvaged.splits.map((split) => Math.min(split, index));
+  }
+  topic.skipTo(index);
+  if (salvaged.unread >= replacingRecords) salvaged.splits.push(index);
+  salvaged.unread = 0;
+}
+
+/** Returns the splits at the end of the log, lowered past the entries that a rewrite confirmed. */
+function getFinalSplits({ topic, unread, splits, rewritten }: SalvagedTopic): number[] {
+  let last = unread < replacingRecords ? (splits.at(-1) ?? 0) : topic.next;
+  while (rewritten.has(last - 1)) last--;
+  return [...splits.filter((split) => split < last), last];
+}
+
+/** Returns the ranges of readable entries. The last one ends with the topic, and may be empty. */
+function findRanges(topic: TopicIndex, splits: readonly number[]): IndexRange[] {
+  const ranges: { first: number; next: number }[] = [];
+  for (const run of [...topic.runs, { first: topic.next, next: topic.next }]) {
+    const inside = new Set(splits.filter((split) => split > run.first && split < run.next));
+    let { first } = run;
+    for (const next of [...inside, run.next]) {
+      const last = ranges.at(-1);
+      if (last?.next === first && !splits.includes(first)) last.next = next;
+      else ranges.push({ first, next });
+      first = next;
+    }
+  }
+  return ranges;
+}
+
+/** Adds an unused name for a range of `topic` to `names`, and returns it. */
+function reserveName(names: Set<string>, topic: string, from: number): string {
+  const stem = [...topic].slice(0, maxStemCharacters).join("");
+  for (let number = from; ; number++) {
+    const name = `${stem}.salvaged-${number}`;
+    if (names.has(name)) continue;
+    names.add(name);
+    return name;
+  }
+}
