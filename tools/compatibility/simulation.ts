@@ -27,6 +27,7 @@ export function spawn(
     name,
     cluster: "test",
     nodeId,
+    serialNumber: `1${nodeId ?? 0}`,
     ...(nodeId === null && { role: "admin" as const }),
   };
   const process = world.process(name, { identity });

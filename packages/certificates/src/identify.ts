@@ -96,7 +96,7 @@ export interface IdentifyByNameOptions {
 
 /**
  * Creates a transport's `identify` function for certificates that come from your own authority and
- * name no cluster.
+ * name no cluster. Its peers have no role, so a node grants them nothing.
  *
  * The peer's name is the first accepted DNS name or URI in its certificate. The common name is
  * ignored (RFC 9525). The returned function never throws: it rejects a certificate that it cannot
@@ -114,7 +114,9 @@ export function identifyByName(options: IdentifyByNameOptions = {}): Identify {
   return identifyLeaf((info) => {
     const own = [...info.dnsNames, ...info.uris];
     const name = own.find((one) => names === null || names.has(one));
-    if (name !== undefined) return { accepted: true, peer: { name, cluster: null, nodeId: null } };
+    const { serialNumber } = info;
+    if (name !== undefined)
+      return { accepted: true, peer: { name, cluster: null, nodeId: null, serialNumber } };
     const reason =
       own.length === 0
         ? "has no DNS name or URI"

@@ -14,7 +14,10 @@ const node = der(
   await issueNodeCertificate(authority, { cluster: "reef", nodeId: 7, name: "alpha" }),
 );
 const client = der(await issueClientCertificate(authority, { cluster: "reef", name: "dashboard" }));
-const known = (name: string) => ({ accepted: true, peer: { name, cluster: null, nodeId: null } });
+const known = (name: string) => ({
+  accepted: true,
+  peer: { name, cluster: null, nodeId: null, serialNumber: expect.stringMatching(/^[0-9A-F]+$/) },
+});
 
 it("identifies a peer by a DNS name or URI in its certificate", () => {
   expect(identifyByName()([node])).toEqual(known("node.octopii.internal"));

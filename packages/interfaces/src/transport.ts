@@ -15,13 +15,13 @@ export interface PeerIdentity {
   /** The peer's node ID, or null for a client. */
   readonly nodeId: NodeId | null;
   /**
-   * A client's role. Default: `read-write`. A node has none, because its rights depend on the
-   * cluster's membership.
+   * A client's role. A node denies every operation to a client without one. A node has none,
+   * because its rights depend on the cluster's membership.
    */
   readonly role?: ClientRole;
   /**
    * The certificate's serial number: upper-case hexadecimal, in whole bytes, without leading zero
-   * bytes. A peer without one cannot be revoked.
+   * bytes. Once a cluster has revoked any certificate, it rejects every peer without one.
    */
   readonly serialNumber?: string;
 }

@@ -1,5 +1,6 @@
 import { addLengthPrefix, concatBytes, readU32 } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
+import { parseSerialNumber } from "../protocol/serial-number.js";
 import type { ChunkReader } from "../storage/snapshots/chunk-reader.js";
 
 /**
@@ -24,9 +25,14 @@ export class RevokedCertificates {
     return [...this.#applied].sort();
   }
 
-  /** Whether this node must not serve `peer`. */
+  /**
+   * Whether this node must not serve `peer`. A peer without a valid serial number could hold any of
+   * the revoked certificates (invariant: absence grants nothing).
+   */
   rejects({ serialNumber }: PeerIdentity): boolean {
-    return serialNumber !== undefined && this.#rejected.has(serialNumber);
+    if (this.#rejected.size === 0) return false;
+    const parsed = parseSerialNumber(serialNumber);
+    return parsed === null || this.#rejected.has(parsed);
   }
 
   /**

@@ -131,7 +131,7 @@ describe("runOnLeader", () => {
         };
       },
     });
-    const identity = { name: "ada", cluster: "test", nodeId: null };
+    const identity = { name: "ada", cluster: "test", nodeId: null, role: "read-write" as const };
     const { transport, clock, scheduler, random } = cluster.world.process("ada", { identity });
     const addresses = [`n${cluster.follower().id}:7000`];
     const client = createClient({ addresses }, { transport, clock, scheduler, random });

@@ -177,7 +177,7 @@ describe("a node's shipping lane", () => {
     };
     const { world, run, node } = await start(3, { onOffer });
     const { transport, clock, scheduler, random, fileSystem } = world.process("visitor", {
-      identity: { name: "visitor", cluster: "test", nodeId: null },
+      identity: { name: "visitor", cluster: "test", nodeId: null, role: "read-write" },
     });
     const lane = createShippingLane({ clock, scheduler, random, fileSystem });
     const connection = await run(transport.connect("n1:7000"));

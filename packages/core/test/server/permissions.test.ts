@@ -35,7 +35,7 @@ import { getOutcome } from "../support/promises.js";
 
 const address = (id: number): string => `n${id}:7000`;
 const asNode = (id: number): PeerIdentity => createIdentity(id).identity;
-const asClient = (role?: string): PeerIdentity =>
+const asClient = (role = "read-write"): PeerIdentity =>
   ({ name: "ada", cluster: "test", nodeId: null, role }) as PeerIdentity;
 const denial = (role: string, operation: string) => ({
   code: "OCTOPII_PERMISSION_DENIED",
@@ -113,7 +113,9 @@ it.each([
   ["a voter", asNode(3), everything.filter((name) => name !== "backup")],
   ["a learner", asNode(4), writes],
   ["a read-write client", asClient("read-write"), writes],
-  ["a client without a role", asClient(), writes],
+  ["a client without a role", { name: "ada", cluster: "test", nodeId: null }, []],
+  ["a peer with only a name", { name: "ada" } as PeerIdentity, []],
+  ["a client that claims the role of a node", asClient("member"), []],
   ["a read-only client", asClient("read-only"), reads],
   ["a node that is not a member", asNode(6), ["status", "service"]],
   ["an admin of another cluster", { ...asClient("admin"), cluster: "other" }, ["service"]],

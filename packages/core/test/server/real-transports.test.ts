@@ -118,12 +118,18 @@ describe.each(["quic", "tcp"] satisfies Kind[])("identity on %s", (transport) =>
       onConnection: (connection) => accepted.push(connection),
     });
     const connection = await open(await client("ada"), identifyServer).connect(address);
-    expect(connection.peer).toEqual({ name: "node.octopii.internal", cluster: null, nodeId: null });
+    expect(connection.peer).toEqual({
+      name: "node.octopii.internal",
+      cluster: null,
+      nodeId: null,
+      serialNumber: expect.any(String),
+    });
     await vi.waitUntil(() => accepted.length === 1, { timeout: 10_000 });
     expect(accepted[0]?.peer).toEqual({
       name: "octopii://reef/client/ada",
       cluster: null,
       nodeId: null,
+      serialNumber: expect.any(String),
     });
     const rejected = open(await client("eve"), identifyServer).connect(address);
     await expect(rejected).rejects.toMatchObject({

@@ -1,7 +1,7 @@
 import { noopLogger } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { asNode, createCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { asNode, createCluster, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { encodeRevoke } from "../../src/protocol/envelope.js";
@@ -282,5 +282,37 @@ describe("the audit log", () => {
     }
     await run(node(leader).backup(new WritableStream()));
     expect(take()).toMatchObject([{ operation: "backup", caller: "(local)" }]);
+  });
+});
+
+describe("a peer without a serial number", () => {
+  const { serialNumber: _, ...anonymous } = admin;
+
+  it("is rejected from the first revocation on, also on an open connection", async () => {
+    const { run, createHost, connect, node, leader } = await start();
+    const open = await run(createHost(anonymous).transport.connect(address(leader)));
+    await run(node(leader).revokeCertificate("0ADA"));
+    expect((await run(open.closed)).reason).toContain("must report peer.serialNumber");
+    expect(() => node(leader).checkPermission(anonymous, "query")).toThrow("no serial number");
+    for (const peer of [
+      anonymous,
+      { ...ada, serialNumber: "0a:da" },
+      { ...ada, serialNumber: "?" },
+    ])
+      await expect(run(connect(peer).status(address(leader)))).rejects.toMatchObject(rejected);
+  });
+
+  it("cannot lock itself out", async () => {
+    const { run, connect } = await start();
+    await expect(run(connect(anonymous).revokeCertificate("0ADA"))).rejects.toMatchObject(
+      changeRejected("no serial number"),
+    );
+  });
+
+  it("prevents a revocation if it is a voter", async () => {
+    const { run, leader } = await startCluster(keyValueStore);
+    await expect(run(leader().revokeCertificate("0ADA"))).rejects.toMatchObject(
+      changeRejected("no serial number"),
+    );
   });
 });

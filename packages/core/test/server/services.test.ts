@@ -133,7 +133,7 @@ describe("application methods on a node's port", () => {
 describe("built-in methods", () => {
   it("never passes a reserved name to an application handler", async () => {
     const { world, client, warnings } = await start(5);
-    const member = await client("member", { cluster: "test", nodeId: null });
+    const member = await client("member", { cluster: "test", nodeId: null, role: "read-write" });
     const status = await world.runUntilSettled(
       member.client.call(bytesMethod("octopii.status"), bytes("")),
     );
@@ -189,7 +189,11 @@ describe("built-in methods", () => {
       ["operator", null],
       ["visitor", "OCTOPII_RPC_PERMISSION_DENIED"],
     ] as const) {
-      const { client: caller } = await client(name, { cluster: "test", nodeId: null });
+      const { client: caller } = await client(name, {
+        cluster: "test",
+        nodeId: null,
+        role: "read-write",
+      });
       const response = await world.runUntilSettled(
         getOutcome(caller.call(bytesMethod("octopii.status"), bytes(""))),
       );

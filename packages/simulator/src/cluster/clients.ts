@@ -128,7 +128,7 @@ export class Clients<Input, Output> {
   /** Creates a client on its own machine, with the addresses of all members. */
   connect(name: string, random: SeededRandom): Client | Endpoint {
     const process = this.#deps.world.process(name, {
-      identity: { name, cluster: "simulated", nodeId: null },
+      identity: { name, cluster: "simulated", nodeId: null, role: "read-write" },
     });
     const remote = this.#connectFrom(process, random);
     this.#remotes.push(remote);

@@ -34,7 +34,7 @@ export class WorkerProcesses {
     for (let number = 1; number <= count; number++) {
       const name = `w${number}`;
       const process = world.process(name, {
-        identity: { name, cluster: "simulated", nodeId: null },
+        identity: { name, cluster: "simulated", nodeId: null, role: "read-write" },
       });
       this.#run(process, world.random.fork(`worker ${number}`));
     }

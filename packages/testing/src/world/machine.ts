@@ -12,7 +12,7 @@ import type { MachineClock } from "./machine-clock.js";
 
 /** Options of a machine and of all processes that run on it. */
 export interface ProcessOptions {
-  /** The identity that peers see. Default: the machine name, with no cluster and no node ID. */
+  /** The identity that peers see. Default: a `read-write` client with the machine's name. */
   readonly identity?: PeerIdentity;
   /** Accepts or rejects a peer. Default: accepts every peer. */
   readonly identify?: Identify;

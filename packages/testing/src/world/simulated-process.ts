@@ -96,7 +96,7 @@ export class SimulatedProcess {
       ...transport,
       ...limits,
       host: this.name,
-      identity: identity ?? { name: this.name, cluster: null, nodeId: null },
+      identity: identity ?? { name: this.name, cluster: null, nodeId: null, role: "read-write" },
       ...(identify === undefined ? {} : { identify }),
     });
   }

@@ -18,7 +18,7 @@ type Limits = CallOptions & { readonly timeoutMs: number };
 export function serveSerialNumbers({ rpc, managedTransport }: RunningNode): void {
   rpc.router.handle(serialNumbersMethod, (_request, { peer }) => ({
     own: managedTransport?.serialNumber ?? null,
-    caller: peer.serialNumber ?? null,
+    caller: parseSerialNumber(peer.serialNumber),
   }));
 }
 
@@ -39,7 +39,7 @@ export async function revokeOnLeader(
     new CoreError("OCTOPII_CORE_CHANGE_REJECTED", `Cannot revoke ${serialNumber}: ${why}.`);
   if (raft.status().role !== "leader")
     throw new CoreError("OCTOPII_UNAVAILABLE", "No leader is known to revoke a certificate.");
-  if (caller?.nodeId === null && caller.serialNumber === serialNumber)
+  if (caller?.nodeId === null && parseSerialNumber(caller.serialNumber) === serialNumber)
     throw reject("it is the caller's own certificate. Use another admin certificate");
   // Applies the revocations of earlier leaders.
   await raft.readIndex(limits);
@@ -61,6 +61,16 @@ export async function revokeOnLeader(
   // A voter that did not respond may only be slow.
   if (!hasQuorum() && patientMs > timeoutMs)
     inUse = await fetchSerialNumbers(leader, { ...limits, timeoutMs: patientMs - timeoutMs });
+  // After a revocation, peers without a serial number are rejected. The leader may learn its own
+  // only from another voter, so it can be unknown if it is the only one.
+  const serialNumbers = [
+    ...(inUse.size > 1 ? inUse.values() : []),
+    ...(caller ? [parseSerialNumber(caller.serialNumber)] : []),
+  ];
+  if (serialNumbers.includes(null))
+    throw reject(
+      "the caller or a voter has no serial number, and would be locked out. Make the transport report peer.serialNumber",
+    );
   if (revoked.list().length + revoked.proposed.size >= maxRevokedCertificates)
     throw reject(`${maxRevokedCertificates} certificates are revoked. Move to a new CA instead`);
   if (!hasQuorum()) {
@@ -96,7 +106,7 @@ async function fetchSerialNumbers(
       undefined,
       limits,
     );
-    found.set(id, known.own ?? peers.connectionTo(id)?.peer.serialNumber ?? null);
+    found.set(id, known.own ?? parseSerialNumber(peers.connectionTo(id)?.peer.serialNumber));
     found.set(ownId, found.get(ownId) ?? known.caller);
   };
   await Promise.allSettled([...others].map(probe));

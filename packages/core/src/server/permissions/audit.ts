@@ -28,10 +28,10 @@ export function audit(
   logger.warn(fields, `Administrative operation ${result}`);
 }
 
-function describeCaller({ name, nodeId, role = "read-write", serialNumber }: PeerIdentity): object {
+function describeCaller({ name, nodeId, role, serialNumber }: PeerIdentity): object {
   return {
     caller: name,
-    ...(nodeId === null ? { role } : { role: "node", callerId: nodeId }),
+    ...(nodeId === null ? { role: role ?? "none" } : { role: "node", callerId: nodeId }),
     ...(serialNumber !== undefined && { serialNumber }),
   };
 }

@@ -10,9 +10,23 @@ import type { Authorize, NodeOperation } from "../../types/operation.js";
 
 /**
  * A node's role depends on the membership, and a `member` is a voter. A `foreign` peer belongs to
- * another cluster.
+ * another cluster. A client without a valid role has `none`, which no operation permits
+ * (invariant: absence grants nothing).
  */
-type Role = ClientRole | "member" | "learner" | "non-member" | "removed" | "revoked" | "foreign";
+type Role =
+  | ClientRole
+  | "member"
+  | "learner"
+  | "non-member"
+  | "removed"
+  | "revoked"
+  | "foreign"
+  | "none";
+
+const aClientRole = oneOf("admin", "read-write", "read-only");
+
+const missingSerialNumber =
+  "the cluster has revoked certificates, so the transport must report peer.serialNumber";
 
 /**
  * The operations that `authorize` does not see:
@@ -104,7 +118,7 @@ export class Permissions {
    * `UNAVAILABLE` until the node has loaded its revocations.
    */
   findDenial(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
-    if (this.group === null && peer.serialNumber !== undefined)
+    if (this.group === null)
       return new CoreError("OCTOPII_UNAVAILABLE", "The node is starting. Retry shortly.");
     const roles = permittedRoles[operation];
     const isOpenToLearner = targetsSelf || roles.includes("learner");
@@ -160,10 +174,12 @@ export class Permissions {
   }
 
   #getRole(peer: PeerIdentity): Role {
-    const { cluster, nodeId, role = "read-write" } = peer;
+    const { cluster, nodeId, role = "none" } = peer;
+    const isNode = typeof nodeId === "number";
+    if (!isNode && !aClientRole.accepts(role)) return "none";
     if (this.group?.stateMachine.revoked.rejects(peer)) return "revoked";
     if (cluster !== null && cluster !== this.#cluster) return "foreign";
-    return nodeId === null ? role : this.getNodeRole(nodeId);
+    return isNode ? this.getNodeRole(nodeId) : role;
   }
 
   #mayReturn({ nodeId }: PeerIdentity, operation: AnyOperation): boolean {
@@ -191,7 +207,15 @@ export class Permissions {
   }
 }
 
-function getRemedy({ nodeId, cluster }: PeerIdentity, role: Role, operation: AnyOperation): string {
+function getRemedy(
+  { nodeId, cluster, serialNumber }: PeerIdentity,
+  role: Role,
+  operation: AnyOperation,
+): string {
+  if (role === "none")
+    return "Use a certificate with a role, and a transport that reports it in peer.role.";
+  if (role === "revoked" && !serialNumber)
+    return `It has no serial number: ${missingSerialNumber}.`;
   if (role === "revoked") return 'Issue a new certificate with "octopii certs issue".';
   if (role === "foreign")
     return `Its certificate is for cluster ${cluster}. Use one of this cluster.`;
@@ -240,7 +264,6 @@ class RevocationGate {
 
   /** Tracks the connection and returns true, or closes it and returns false. */
   admit(connection: Connection): boolean {
-    if (connection.peer.serialNumber === undefined) return true;
     if (this.#revoked?.rejects(connection.peer)) {
       this.#close(connection, revokedCode);
       return false;
@@ -264,9 +287,14 @@ class RevocationGate {
     if (!this.#logged.has(serialNumber))
       this.#logger.warn(
         { peer: name, serialNumber, remoteAddress: connection.remoteAddress },
-        "Closed the connection of a revoked certificate",
+        serialNumber
+          ? "Closed the connection of a revoked certificate"
+          : "Closed the connection of a peer without a serial number",
       );
     this.#logged.add(serialNumber);
-    connection.close(code, `certificate ${serialNumber} is revoked`);
+    connection.close(
+      code,
+      serialNumber ? `certificate ${serialNumber} is revoked` : missingSerialNumber,
+    );
   }
 }
