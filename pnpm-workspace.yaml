@@ -24,6 +24,7 @@ catalog:
   "@types/express-session": 1.19.0
   "@types/node": 20.19.43
   "@types/pg": 8.23.1
+  "@types/ws": 8.18.2
   "@vitest/coverage-v8": 4.1.12
   bullmq: 6.9.0
   cbor-x: 1.6.9
@@ -70,6 +71,7 @@ catalog:
   valibot: 1.6.0
   vitepress: 1.6.4
   vitest: 4.1.12
+  ws: 8.23.4
   xxhash-wasm: 1.1.0
   yaml: 2.9.1
   zod: 4.6.7

@@ -1,15 +1,42 @@
 /** Runs the transport conformance suite: `pnpm conformance`. */
 import { type AddressInfo, createServer } from "node:net";
 import { after, test } from "node:test";
+import {
+  createAuthority,
+  issueClientCertificate,
+  issueNodeCertificate,
+  readCertificate,
+} from "@octopii/certificates";
+import { createTransport } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import {
   createRelayedTransport,
+  type PeerRequest,
   rejectionReason,
   testTransport,
 } from "@octopii/testing/transport-conformance";
-import { createInsecureTransport } from "./insecure-transport.js";
+import webSocket from "./web-socket.js";
 
-const identity = (nodeId: number) => ({ name: `node-${nodeId}`, cluster: "demo", nodeId });
+const cluster = "demo";
+const authority = await createAuthority({ cluster });
+const forger = await createAuthority({ cluster });
+const identity = (nodeId: number) => ({ name: `node-${nodeId}`, cluster, nodeId });
+
+/** Issues a certificate, and creates the transport under test with it. */
+async function createPeer({ name, nodeId, role, isForged }: PeerRequest, options = {}) {
+  const issuer = isForged ? forger : authority;
+  const issued = await (nodeId === null
+    ? issueClientCertificate(issuer, { cluster, name, role })
+    : issueNodeCertificate(issuer, { cluster, name, nodeId }));
+  const authorities = authority.certificate + (isForged ? forger.certificate : "");
+  const credentials = { ...issued, authorities };
+  return {
+    transport: createTransport({ ...options, credentials, transport: webSocket }),
+    serialNumber: readCertificate(issued.certificate).serialNumber,
+    listenAddress: "127.0.0.1:0",
+  };
+}
+
 const scheduler: Scheduler = {
   setTimer: (delayMs, callback) => {
     const timer = setTimeout(callback, delayMs);
@@ -24,22 +51,19 @@ await new Promise<void>((resolve) => void mute.listen(0, "127.0.0.1", resolve));
 after(() => void mute.close());
 
 const cases = testTransport(
-  "insecure",
+  "WebSocket",
   async ({ idleTimeoutMs }) => {
     const timeouts = idleTimeoutMs === null ? {} : { idleTimeoutMs };
-    const server = createInsecureTransport({ identity: identity(1), ...timeouts });
+    const { transport: server } = await createPeer(identity(1), timeouts);
     const fixture = {
       server,
-      client: createInsecureTransport({ identity: identity(2), ...timeouts }),
+      client: (await createPeer(identity(2), timeouts)).transport,
       listenAddress: "127.0.0.1:0",
       unreachableAddress: `127.0.0.1:${(mute.address() as AddressInfo).port}`,
-      rejectingPeer: {
-        transport: createInsecureTransport({
-          identity: identity(3),
-          insecureIdentify: () => ({ accepted: false, reason: rejectionReason }),
-        }),
-        listenAddress: "127.0.0.1:0",
-      },
+      rejectingPeer: await createPeer(identity(3), {
+        identify: () => ({ accepted: false, reason: rejectionReason }),
+      }),
+      createPeer,
       serverIdentity: identity(1),
       clientIdentity: identity(2),
     };

@@ -1,24 +1,38 @@
-/** Runs a three-node cluster in this process on the custom transport. */
+/** Runs a three-node cluster in this process over WebSockets. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { createNode, isCoreError, keyValueClient, keyValueStore } from "@octopii/core";
-import { createInsecureTransport } from "./insecure-transport.js";
+import webSocket from "./web-socket.js";
 
 const cluster = "demo";
 const basePort = Number(process.env.BASE_PORT ?? 7500);
 const members = [1, 2, 3].map((id) => ({ id, address: `127.0.0.1:${basePort + id}` }));
 const directory = mkdtempSync(join(tmpdir(), "octopii-custom-transport-"));
 
-const nodes = members.map(({ id }) => {
-  const transport = createInsecureTransport({
-    identity: { name: `node-${id}`, cluster, nodeId: id },
-  });
-  return createNode(
-    { cluster, id, directory: join(directory, `${id}`), members },
-    { stateMachine: keyValueStore(), transport },
-  );
-});
+const authority = await createAuthority({ cluster });
+const nodes = await Promise.all(
+  members.map(async ({ id }) => {
+    const issued = await issueNodeCertificate(authority, {
+      cluster,
+      nodeId: id,
+      name: `node-${id}`,
+    });
+    const credentials = { ...issued, authorities: authority.certificate };
+    return createNode(
+      {
+        cluster,
+        id,
+        directory: join(directory, `${id}`),
+        members,
+        credentials,
+        transport: webSocket,
+      },
+      { stateMachine: keyValueStore() },
+    );
+  }),
+);
 await Promise.all(nodes.map((node) => node.start()));
 
 // A write may have to wait for an election. The default timeout is 10 s.

@@ -126,3 +126,12 @@ export const systemRules: Readonly<
 };
 
 export const anArray: Rule = rule("an array", Array.isArray);
+
+/** Accepts a `DuplexTransport`. */
+export const aDuplexTransport: Rule = withMethods("a custom transport", "dial", "listen");
+
+/** Accepts the `transport` option of a node or a client. */
+export const aTransportChoice: Rule = rule(
+  `one of auto, quic, tcp, or ${aDuplexTransport.expected}`,
+  (value) => ["auto", "quic", "tcp"].includes(value as string) || aDuplexTransport.accepts(value),
+);

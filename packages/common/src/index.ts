@@ -9,6 +9,7 @@ export {
 export {
   aClock,
   aConnection,
+  aDuplexTransport,
   aFunction,
   aNumber,
   anArray,
@@ -18,6 +19,7 @@ export {
   aSignal,
   aStream,
   aString,
+  aTransportChoice,
   aUint8Array,
   checkArgument,
   checkDependencies,

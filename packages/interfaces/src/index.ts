@@ -4,6 +4,13 @@
  * @packageDocumentation
  */
 export type {
+  DuplexDialOptions,
+  DuplexListener,
+  DuplexListenOptions,
+  DuplexTransport,
+  NodeDuplex,
+} from "./duplex-transport.js";
+export type {
   CodedError,
   CodedErrorClass,
   CodedErrorGuard,

@@ -221,13 +221,13 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
   /** Wraps the system error from binding a socket. */
   protected createBindError(host: string, port: number, cause: unknown): Error {
     const address = formatAddress(host, port);
-    const { code } = cause as NodeJS.ErrnoException;
+    const { code, syscall } = Object(cause) as NodeJS.ErrnoException;
     const options = { cause, details: { address } };
     if (code === "EADDRINUSE") {
       const message = `${address} is in use by another socket. Stop the process that owns it, or listen on another port (0 picks a free one).`;
       return new TransportError("OCTOPII_TRANSPORT_ADDRESS_IN_USE", message, options);
     }
-    const message = `Cannot bind to ${address}: ${String(code)}. Check that the address belongs to this machine and that the process has permission to use it.`;
+    const message = `Cannot bind to ${address}: ${syscall ? code : describeCause(cause)}. Check that the address belongs to this machine and that the process has permission to use it.`;
     return new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message, options);
   }
 }

@@ -1,9 +1,9 @@
-import type { TransportDependencies } from "@octopii/interfaces";
+import type { DuplexTransport, TransportDependencies } from "@octopii/interfaces";
 
-/** Replaceable dependencies of the TCP transport, for tests and simulations. */
+/** Replaceable dependencies of the TCP transport. */
 export interface TcpTransportDependencies extends TransportDependencies {
-  /** Default: `node:net` and `node:tls`. */
-  readonly sockets?: TlsSockets;
+  /** Carries the TLS connections in place of TCP. `resolveHost` is then unused. Default: none. */
+  readonly duplex?: DuplexTransport;
 }
 
 /** The settings of a {@link TlsContext}. Certificates and the key are PEM text. */

@@ -3,18 +3,7 @@
  *
  * @packageDocumentation
  */
-// For custom sockets, for example in a simulation.
-export type {
-  TcpTransportDependencies,
-  TlsContext,
-  TlsDial,
-  TlsFailure,
-  TlsListen,
-  TlsServer,
-  TlsSettings,
-  TlsSocket,
-  TlsSockets,
-} from "./dependencies.js";
+export type { TcpTransportDependencies } from "./dependencies.js";
 export {
   type TcpTransportConfig,
   type TcpTransportOptions,

@@ -1,10 +1,17 @@
-import { anything, checkDependencies, formatAddress, TransportError } from "@octopii/common";
+import {
+  aDuplexTransport,
+  anything,
+  checkDependencies,
+  formatAddress,
+  TransportError,
+} from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
   Listener,
   ListenOptions,
   ResolvedHost,
+  ResolveHost,
   RotatingTransport,
   TlsCredentials,
 } from "@octopii/interfaces";
@@ -51,10 +58,18 @@ export function createTcpTransport(
 ): RotatingTransport {
   checkDependencies("createTcpTransport()", dependencies, {
     resolveHost: anything,
-    sockets: anything,
+    duplex: aDuplexTransport,
   });
-  return new TcpTransport(resolveTcpTransportOptions(options), dependencies);
+  const { duplex } = dependencies;
+  return new TcpTransport(
+    resolveTcpTransportOptions(options),
+    duplex ? { ...dependencies, resolveHost: keepHost } : dependencies,
+    new NodeTlsSockets(duplex),
+  );
 }
+
+/** The host names of a custom transport may be known only to it, or to its proxy. */
+const keepHost: ResolveHost = async (host) => [{ host, family: 4 }];
 
 /** One listener and the connections that it accepted. */
 interface ListenerState {
@@ -65,7 +80,8 @@ interface ListenerState {
   onConnection: ((connection: Connection) => void) | null;
 }
 
-class TcpTransport
+/** The session logic, on real or simulated sockets. */
+export class TcpTransport
   extends BaseTransport<TcpTransportConfig, TcpConnection>
   implements RotatingTransport, TcpConnectionOwner
 {
@@ -80,10 +96,14 @@ class TcpTransport
   #tlsContext: TlsContext | null = null;
   #onIdle: (() => void) | null = null;
 
-  constructor(config: TcpTransportConfig, dependencies: TcpTransportDependencies) {
+  constructor(
+    config: TcpTransportConfig,
+    dependencies: TcpTransportDependencies,
+    sockets: TlsSockets,
+  ) {
     super({ network: "TCP", config }, dependencies);
     this.rejections = new RejectionLog(this.context.clock, this.context.logger);
-    this.#sockets = dependencies.sockets ?? new NodeTlsSockets();
+    this.#sockets = sockets;
   }
 
   async listen(options: ListenOptions): Promise<Listener> {

@@ -6,10 +6,12 @@ import {
   testTransportArguments,
 } from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
+import { preparePeers } from "../../transport-common/test/support/peer-factory.js";
 import { createTcpTransport } from "../src/index.js";
 import { createCluster, getNodeOptions, steadyTime } from "./support.js";
 
 const cluster = await createCluster("contract");
+const createPeerFactory = await preparePeers(cluster);
 const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, nodeId: id });
 /** Limits that the cases exceed, so that they detect credit that is never renewed. */
 const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024 };
@@ -49,6 +51,7 @@ const cases = testTransport(
         }),
         listenAddress: "127.0.0.1:0",
       },
+      createPeer: createPeerFactory((own) => createTcpTransport(own, steadyTime)),
       serverIdentity: identity(1),
       clientIdentity: identity(2),
     };

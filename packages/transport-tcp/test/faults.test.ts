@@ -3,7 +3,8 @@ import { createManualTime, createRandom } from "@octopii/testing";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
 import type { TlsServer, TlsSocket, TlsSockets } from "../src/dependencies.js";
-import { createTcpTransport } from "../src/tcp-transport.js";
+import { resolveTcpTransportOptions } from "../src/options.js";
+import { TcpTransport } from "../src/tcp-transport.js";
 import { encodeHello } from "../src/wire/frame.js";
 import { collectingLogger, createCluster, getNodeOptions } from "./support.js";
 
@@ -48,9 +49,10 @@ describe("an internal error", () => {
       accepted: true as const,
       peer: { name: "node-2", cluster: null, nodeId: 2 },
     });
-    const transport = createTcpTransport(
-      { ...options, identify },
-      { ...time, random: createRandom(1), sockets, logger },
+    const transport = new TcpTransport(
+      resolveTcpTransportOptions({ ...options, identify }),
+      { ...time, random: createRandom(1), logger },
+      sockets,
     );
     const dialed = transport.connect("10.0.0.2:7001");
     await microtasks();
@@ -87,11 +89,11 @@ describe("closing a transport while a listener is being opened", () => {
           opened = resolve;
         }),
     };
-    const transport = createTcpTransport(options, {
-      ...createManualTime(),
-      random: createRandom(1),
+    const transport = new TcpTransport(
+      resolveTcpTransportOptions(options),
+      { ...createManualTime(), random: createRandom(1) },
       sockets,
-    });
+    );
     const listening = transport
       .listen({ address: "127.0.0.1:0", onConnection: () => undefined })
       .catch((error: unknown) => error);

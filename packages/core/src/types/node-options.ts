@@ -1,6 +1,11 @@
 import type { CertificateFiles } from "@octopii/certificates";
 import { parseAddress } from "@octopii/common";
-import type { NodeId, TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
+import type {
+  DuplexTransport,
+  NodeId,
+  TlsCredentials,
+  TlsTransportOptions,
+} from "@octopii/interfaces";
 import type { RaftNodeOptions } from "@octopii/raft";
 import type { ShippingLaneOptions } from "@octopii/shipping-lane";
 import type { BackupSchedule } from "./backup.js";
@@ -136,10 +141,10 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
    */
   readonly credentials?: TlsCredentials;
   /**
-   * The protocols to listen on and dial. Any two nodes need one in common. Ignored if a transport
-   * is passed in. Default: `auto`.
+   * The protocols to listen on and dial, or a custom transport. Any two nodes need one in common.
+   * Ignored if the dependencies have a `transport`. Default: `auto`.
    */
-  readonly transport?: TransportName;
+  readonly transport?: TransportName | DuplexTransport;
   /**
    * Settings for the transport, such as `idleTimeoutMs`. `start()` rejects an unknown or invalid
    * one with `CONFIGURATION_INVALID`. Not allowed if a transport is passed in.

@@ -8,11 +8,13 @@ import {
   testTransportArguments,
 } from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
+import { preparePeers } from "../../../transport-common/test/support/peer-factory.js";
 import { steadyTime } from "../../../transport-common/test/support/stalls.js";
 import { createTransport } from "../../src/index.js";
-import { createDual, issue, loadMissingEngine } from "../support/dual.js";
+import { authority, createDual, issue, loadMissingEngine } from "../support/dual.js";
 
 const [node, client] = await Promise.all([issue(1), issue("ada")]);
+const createPeerFactory = await preparePeers({ name: "reef", authority });
 const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024 };
 const rejectAll = () => ({ accepted: false as const, reason: rejectionReason });
 
@@ -46,6 +48,7 @@ describe.each(["QUIC", "TCP"])("the transport contract if %s wins", (winner) => 
           transport: createDual({ credentials: node, identify: rejectAll }, listening),
           listenAddress: "127.0.0.1:0",
         },
+        createPeer: createPeerFactory((own) => createDual(own, listening)),
         serverIdentity: { name: "n1", cluster: "reef", nodeId: 1 },
         clientIdentity: { name: "ada", cluster: "reef", nodeId: null, role: "read-write" as const },
       };

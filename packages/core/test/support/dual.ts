@@ -17,7 +17,7 @@ import {
 } from "../../src/network/transport/dual-transport.js";
 
 const cluster = "reef";
-const authority: IssuedCertificate = await createAuthority({ cluster });
+export const authority: IssuedCertificate = await createAuthority({ cluster });
 
 /** Issues credentials for a node ID or a client name. */
 export async function issue(subject: number | string): Promise<TlsCredentials> {

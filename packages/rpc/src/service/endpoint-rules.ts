@@ -1,4 +1,5 @@
 import {
+  aDuplexTransport,
   aFunction,
   anObject,
   aPath,
@@ -20,7 +21,11 @@ const sharedRules = {
   dev: boolean,
   transport: rule(
     '"tcp", "quic" or a transport object',
-    (value) => value === "tcp" || value === "quic" || aTransport.accepts(value),
+    (value) =>
+      value === "tcp" ||
+      value === "quic" ||
+      aTransport.accepts(value) ||
+      aDuplexTransport.accepts(value),
   ),
   serverName: aString,
   logger: systemRules.logger,
@@ -28,7 +33,7 @@ const sharedRules = {
   limits: anObject,
 };
 const aDirectory = rule("a directory (or set dev: true for development)", aPath.accepts);
-const unused = rule("omitted when transport is an object", (value) => !value);
+const unused = rule("omitted when transport is an object with connect()", (value) => !value);
 
 /** Checks the options of `serve()` or `connect()`, which differ only in the keys of `own`. */
 export function checkEndpointOptions(
@@ -38,7 +43,7 @@ export function checkEndpointOptions(
 ): void {
   checkArgument(call, "options", options, anObject);
   checkOptions(call, options, { ...own, ...sharedRules });
-  if (typeof options.transport === "object") {
+  if (aTransport.accepts(options.transport)) {
     for (const key of ["certificates", "dev", "serverName"] as const)
       checkArgument(call, `options.${key}`, options[key], unused);
   } else if (!options.dev) {

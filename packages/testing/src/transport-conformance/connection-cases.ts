@@ -12,7 +12,7 @@ export const connectionCases: CaseTable = {
       [client, harness.fixture.serverIdentity],
       [server, harness.fixture.clientIdentity],
     ] as const) {
-      // Serial numbers are random, so a fixture may omit them.
+      // Serial numbers are random, so a fixture may omit them here. Other cases require them.
       const { serialNumber } = peer;
       assert.deepEqual({ ...peer }, { ...(serialNumber && { serialNumber }), ...expected });
     }

@@ -7,10 +7,11 @@ import type {
   Listener,
   OpenStreamOptions,
   StreamClose,
+  Transport,
   TransportErrorCode,
 } from "@octopii/interfaces";
 import { watchUnhandledRejections } from "../adapters/unhandled-rejections.js";
-import type { TransportFixture, TransportSuiteConfig } from "./options.js";
+import type { PeerRequest, TransportFixture, TransportSuiteConfig } from "./options.js";
 import { StreamProbe } from "./stream-probe.js";
 
 /** A queue that a callback fills and a test awaits, one item at a time. */
@@ -67,6 +68,7 @@ export class Harness {
   readonly config: TransportSuiteConfig;
   /** The connections that the server has accepted. */
   readonly accepted: Inbox<Connection> = new Inbox<Connection>();
+  readonly #peers: Transport[] = [];
   readonly #rejections: unknown[] = [];
   readonly #stopWatching: () => void;
 
@@ -143,6 +145,13 @@ export class Harness {
     return this.withTimeout(server.listen({ address: listenAddress, onConnection }), "listen");
   }
 
+  /** Creates a peer that is closed with the harness. */
+  async createPeer(request: PeerRequest): ReturnType<TransportFixture["createPeer"]> {
+    const peer = await this.fixture.createPeer(request);
+    this.#peers.push(peer.transport);
+    return peer;
+  }
+
   /** Dials the address that never responds. */
   connectToUnreachable(options?: ConnectOptions): Promise<Connection> {
     return this.fixture.client.connect(this.fixture.unreachableAddress, options);
@@ -182,7 +191,9 @@ export class Harness {
     const { client, server, rejectingPeer, dispose } = this.fixture;
     try {
       await this.withTimeout(
-        Promise.all([client.close(), server.close(), rejectingPeer.transport.close()]),
+        Promise.all(
+          [client, server, rejectingPeer.transport, ...this.#peers].map((one) => one.close()),
+        ),
         "close() of the transports",
       );
       await this.sleep(1);

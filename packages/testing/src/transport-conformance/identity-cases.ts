@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { IdentityRejection } from "@octopii/interfaces";
+import type { IdentityRejection, PeerIdentity } from "@octopii/interfaces";
 import type { CaseTable, Harness } from "./harness.js";
 import { unanswered, withCode } from "./harness.js";
-import { rejectionReason } from "./options.js";
+import { type PeerRequest, rejectionReason } from "./options.js";
 
 /** Returns the error of a connection attempt. Fails the case if the attempt succeeds. */
 async function captureError(
@@ -25,8 +25,48 @@ async function captureError(
 const getRejection = (error: unknown): IdentityRejection | undefined =>
   (error as { details?: { rejection?: IdentityRejection } }).details?.rejection;
 
-/** Cases for identity rejection. */
+const node = { name: "node-7", nodeId: 7 };
+
+/** Connects a new peer to the fixture, and checks the identity that the fixture's side sees. */
+async function checkPeer(harness: Harness, request: PeerRequest, isDialer: boolean): Promise<void> {
+  const { transport, serialNumber, listenAddress } = await harness.createPeer(request);
+  const { client, serverIdentity } = harness.fixture;
+  const { address } = await (isDialer
+    ? harness.listen()
+    : transport.listen({ address: listenAddress, onConnection: harness.accepted.put }));
+  const dial = (isDialer ? transport : client).connect(address);
+  if (request.isForged) {
+    await captureError(harness, dial);
+    await harness.sleep();
+    return assert.equal(
+      harness.accepted.size,
+      0,
+      "onConnection was called despite a forged identity",
+    );
+  }
+  const ends = await harness.withTimeout(Promise.all([dial, harness.accepted.next()]), "connect");
+  const expected: PeerIdentity = { ...request, cluster: serverIdentity.cluster, serialNumber };
+  assert.deepEqual({ ...ends[isDialer ? 1 : 0].peer }, expected);
+  assert.match(serialNumber, /^(?!00)([0-9A-F]{2})+$/);
+}
+
+/** Cases for the identities on which permissions and revocation rely, and for their rejection. */
 export const identityCases: CaseTable = {
+  async "reports the role and serial number of each client"(harness) {
+    // The name repeats, so that an identity that is cached by name is detected.
+    for (const role of ["admin", "read-write", "read-only"] as const)
+      await checkPeer(harness, { name: "ada", nodeId: null, role }, true);
+  },
+
+  async "reports the ID and serial number of a node, whichever side dials"(harness) {
+    for (const isDialer of [true, false]) await checkPeer(harness, node, isDialer);
+  },
+
+  async "rejects a forged identity, whichever side dials"(harness) {
+    for (const isDialer of [true, false])
+      await checkPeer(harness, { ...node, isForged: true }, isDialer);
+  },
+
   async "sets details.rejection when the dialer rejects the listener"(harness) {
     const listener = await harness.listen();
     const rejection = getRejection(

@@ -21,6 +21,7 @@ import { streamCases } from "./stream-cases.js";
 
 export { createRelayedTransport, type RelayedTransport } from "../adapters/relayed-transport.js";
 export {
+  type PeerRequest,
   rejectionReason,
   type TransportFactory,
   type TransportFixture,

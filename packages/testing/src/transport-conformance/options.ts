@@ -1,10 +1,27 @@
 import { aNumber, systemRules } from "@octopii/common";
-import type { OptionTable, PeerIdentity, Scheduler, Transport } from "@octopii/interfaces";
+import type {
+  ClientRole,
+  NodeId,
+  OptionTable,
+  PeerIdentity,
+  Scheduler,
+  Transport,
+} from "@octopii/interfaces";
 
 /**
  * The reason that the `identify` function of {@link TransportFixture.rejectingPeer} must return.
  */
 export const rejectionReason: string = "this peer rejects all identities";
+
+/** A node or a client of the server's cluster, for {@link TransportFixture.createPeer}. */
+export type PeerRequest = {
+  readonly name: string;
+  /** Its certificate must come from an authority that `server` and `client` do not trust. */
+  readonly isForged?: boolean;
+} & (
+  | { readonly nodeId: NodeId; readonly role?: never }
+  | { readonly nodeId: null; readonly role: ClientRole }
+);
 
 /** The transports of one case. `server` and `client` must trust each other. */
 export interface TransportFixture {
@@ -19,6 +36,13 @@ export interface TransportFixture {
    * address with port 0 for it to listen on.
    */
   readonly rejectingPeer: { readonly transport: Transport; readonly listenAddress: string };
+  /**
+   * Issues a new certificate, and returns a transport that presents it and trusts `server` and
+   * `client`, the certificate's serial number, and an address with port 0. The suite closes it.
+   */
+  readonly createPeer: (
+    request: PeerRequest,
+  ) => Promise<{ transport: Transport; serialNumber: string; listenAddress: string }>;
   /** The identity that `client` should see. */
   readonly serverIdentity: PeerIdentity;
   /** The identity that `server` should see. */

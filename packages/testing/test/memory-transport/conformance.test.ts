@@ -1,5 +1,4 @@
 import type { PeerIdentity } from "@octopii/interfaces";
-
 import { describe, test } from "vitest";
 import { createMemoryNetwork, createMemoryTransport } from "../../src/index.js";
 import {
@@ -8,6 +7,7 @@ import {
   type TransportRequirements,
   testTransport,
 } from "../../src/transport-conformance/index.js";
+import { createPeerFactory, identify } from "./peer-factory.js";
 import { realClock, realScheduler } from "./real-time.js";
 
 const serverIdentity: PeerIdentity = { name: "server", cluster: "test", nodeId: 1 };
@@ -20,11 +20,13 @@ async function fixture({ idleTimeoutMs }: TransportRequirements): Promise<Transp
     server: createMemoryTransport(network, {
       host: "server",
       identity: serverIdentity,
+      identify,
       ...idleOptions,
     }),
     client: createMemoryTransport(network, {
       host: "client",
       identity: clientIdentity,
+      identify,
       ...idleOptions,
     }),
     listenAddress: "server:0",
@@ -39,6 +41,9 @@ async function fixture({ idleTimeoutMs }: TransportRequirements): Promise<Transp
     },
     serverIdentity,
     clientIdentity,
+    createPeer: createPeerFactory("test", (host, identity) =>
+      createMemoryTransport(network, { host, identity }),
+    ),
     cut: () => network.cut(),
   };
 }

@@ -5,6 +5,7 @@ import {
   type TransportRequirements,
   testTransport,
 } from "../../src/transport-conformance/index.js";
+import { createPeerFactory, identify } from "./peer-factory.js";
 
 const serverIdentity = { name: "server", cluster: "simulated", nodeId: 1 };
 const clientIdentity = { name: "client", cluster: "simulated", nodeId: 2 };
@@ -17,10 +18,12 @@ function suite(world: World, waitMs: number) {
   const factory = async ({ idleTimeoutMs }: TransportRequirements) => ({
     server: world.process("server", {
       identity: serverIdentity,
+      identify,
       transport: idleOptions(idleTimeoutMs),
     }).transport,
     client: world.process("client", {
       identity: clientIdentity,
+      identify,
       transport: idleOptions(idleTimeoutMs),
     }).transport,
     listenAddress: "server:0",
@@ -33,6 +36,10 @@ function suite(world: World, waitMs: number) {
     },
     serverIdentity,
     clientIdentity,
+    createPeer: createPeerFactory(
+      "simulated",
+      (host, identity) => world.process(host, { identity }).transport,
+    ),
     cut: () => world.network.partition(["server"], ["client"]),
   });
   return testTransport("simulated", factory, {

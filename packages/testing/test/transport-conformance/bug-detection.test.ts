@@ -6,8 +6,9 @@ import {
   type TransportRequirements,
   testTransport,
 } from "../../src/transport-conformance/index.js";
+import { createPeerFactory, identify } from "../memory-transport/peer-factory.js";
 
-const identity = (name: string) => ({ name, cluster: null, nodeId: null });
+const identity = (name: string) => ({ name, cluster: "test", nodeId: null });
 
 /** A bug to inject into a correct transport. */
 interface Bug {
@@ -15,6 +16,8 @@ interface Bug {
   readonly breakConnection?: (connection: Connection) => void;
   /** Replaces the reason of an identity rejection. */
   readonly otherReason?: string;
+  /** The side that accepts forged identities. */
+  readonly trustsAll?: "server" | "client";
   /** Makes `connect()` ignore `timeoutMs`. */
   readonly ignoresTimeout?: true;
 }
@@ -84,14 +87,20 @@ async function failures(bug: Bug, only?: readonly string[]): Promise<string[]> {
   const failed: string[] = [];
   const make = (seed: number) => {
     const world = createSimulation({ seed });
+    const create = (name: string, idleTimeoutMs: number | null) => {
+      const options = {
+        identity: identity(name),
+        transport: idleOptions(idleTimeoutMs),
+        ...(bug.trustsAll !== name && { identify }),
+      };
+      return createBuggyTransport(world.process(name, options).transport, bug);
+    };
     const factory = async ({ idleTimeoutMs }: TransportRequirements) => ({
-      server: createBuggyTransport(
-        world.process("server", { transport: idleOptions(idleTimeoutMs) }).transport,
-        bug,
-      ),
-      client: createBuggyTransport(
-        world.process("client", { transport: idleOptions(idleTimeoutMs) }).transport,
-        bug,
+      server: create("server", idleTimeoutMs),
+      client: create("client", idleTimeoutMs),
+      createPeer: createPeerFactory(
+        "test",
+        (host, own) => world.process(host, { identity: own }).transport,
       ),
       listenAddress: "server:0",
       unreachableAddress: "unreachable:1",
@@ -140,7 +149,33 @@ async function ignoreUnhandledRejections<T>(body: () => Promise<T>): Promise<T> 
   }
 }
 
+/** Replaces fields of every peer's identity. The value `undefined` removes a field. */
+const misreport = (fields: object): Bug => ({
+  breakConnection(connection) {
+    const value = JSON.parse(JSON.stringify({ ...connection.peer, ...fields }));
+    Object.defineProperty(connection, "peer", { value });
+  },
+});
+const clientCase = "reports the role and serial number of each client";
+const nodeCase = "reports the ID and serial number of a node, whichever side dials";
+const forgeryCase = "rejects a forged identity, whichever side dials";
+
 const bugs: Readonly<Record<string, { readonly bug: Bug; readonly detectedBy: string }>> = {
+  "the role is omitted": { bug: misreport({ role: undefined }), detectedBy: clientCase },
+  "the role is constant": { bug: misreport({ role: "admin" }), detectedBy: clientCase },
+  "the cluster is omitted": { bug: misreport({ cluster: null }), detectedBy: clientCase },
+  "a client's serial number is omitted": {
+    bug: misreport({ serialNumber: undefined }),
+    detectedBy: clientCase,
+  },
+  "a node's serial number is omitted": {
+    bug: misreport({ serialNumber: undefined }),
+    detectedBy: nodeCase,
+  },
+  "the serial number is constant": { bug: misreport({ serialNumber: "A1" }), detectedBy: nodeCase },
+  "the node ID is omitted": { bug: misreport({ nodeId: null }), detectedBy: nodeCase },
+  "the listener verifies nothing": { bug: { trustsAll: "server" }, detectedBy: forgeryCase },
+  "the dialer verifies nothing": { bug: { trustsAll: "client" }, detectedBy: forgeryCase },
   "write never returns false": {
     bug: {
       breakStream: (stream) => {

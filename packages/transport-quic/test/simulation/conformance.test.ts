@@ -6,6 +6,7 @@ import {
   testTransport,
 } from "@octopii/testing/transport-conformance";
 import { describe, expect, it } from "vitest";
+import { preparePeers } from "../../../transport-common/test/support/peer-factory.js";
 import { createQuicTransport, type QuicTransportOptions } from "../../src/index.js";
 import { createCluster, getNodeOptions } from "../support.js";
 import { fakeEngine } from "./fake-engine.js";
@@ -13,6 +14,7 @@ import { simulatedSockets } from "./simulated-sockets.js";
 
 const cluster = await createCluster("simulated");
 const options = await Promise.all([1, 2, 3].map((id) => getNodeOptions(cluster, id)));
+const createPeerFactory = await preparePeers(cluster, "forged");
 const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, nodeId: id });
 /** Limits that the cases exceed, so that they detect credit that is never renewed. */
 const limits = {
@@ -55,6 +57,7 @@ function suite(world: World, waitMs: number) {
       transport: make("rejecting", 3, { identify: rejectAll }),
       listenAddress: "rejecting:0",
     },
+    createPeer: createPeerFactory((own) => make("peer", 3, own), "peer"),
     serverIdentity: identity(1),
     clientIdentity: identity(2),
     cut: () => world.network.partition(["server"], ["client"]),

@@ -5,7 +5,6 @@
  * option to limit the chain. A crafted RSA certificate takes about 9 ms. TLS reads a plain socket
  * in native code, out of our reach, so it is given a JavaScript stream instead.
  */
-import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 
 /** The most bytes that a peer may send in its handshake. Ten RSA-4096 certificates fit. */
@@ -13,14 +12,17 @@ const maxHandshakeBytes = 16 * 1024;
 /** After handshakes have run for this long, they pause for as long as they ran. */
 const sliceMs = 10;
 
+/** A TCP socket, or the `DuplexSocket` of a custom transport. */
+export type RawSocket = Duplex & { readonly bytesRead: number };
+
 /** An accepted connection as TLS sees it. Until `open()`, its input waits for the queue. */
 export class QueuedSocket extends Duplex {
-  readonly tcp: Socket;
+  readonly tcp: RawSocket;
   readonly #enqueue: () => void;
   #remainingBytes = maxHandshakeBytes;
   #isOpen = false;
 
-  constructor(tcp: Socket, queue: HandshakeQueue) {
+  constructor(tcp: RawSocket, queue: HandshakeQueue) {
     super();
     this.tcp = tcp;
     this.#enqueue = () => queue.add(this);

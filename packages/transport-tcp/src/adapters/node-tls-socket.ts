@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { markAsUntransferable } from "node:worker_threads";
 import { formatAddress } from "@octopii/common";
@@ -27,14 +28,14 @@ export class NodeTlsSocket implements TlsSocket {
   onData: ((bytes: Uint8Array) => void) | null = null;
   onClose: ((failure: TlsFailure | null) => void) | null = null;
   readonly #options: SocketOptions;
-  #tcp: Socket;
+  #tcp: Duplex;
   #tls: TLSSocket | null = null;
   #writes = 0;
   #needsDrain = false;
   #failure: TlsFailure | null = null;
 
   /** @param socket - the TCP socket of an accepted connection, or the TLS socket of a dial. */
-  constructor(socket: Socket, options: SocketOptions) {
+  constructor(socket: Duplex, options: SocketOptions) {
     this.#options = options;
     this.#tcp = socket;
     this.remoteAddress = options.remoteAddress;
@@ -170,7 +171,7 @@ function describeFailure(error: Error): TlsFailure {
       ? `TLS alert ${name.toLowerCase().replaceAll("_", " ")}`
       : code === "ECONNRESET"
         ? "the connection was reset"
-        : error.message;
+        : error.message || String(code);
   return {
     isIdentityRejected: identityAlert.test(code),
     code,

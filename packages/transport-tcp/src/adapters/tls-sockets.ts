@@ -1,5 +1,6 @@
+import { once } from "node:events";
 import { appendFileSync, closeSync, openSync } from "node:fs";
-import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { type AddressInfo, createServer } from "node:net";
 import {
   connect,
   createSecureContext,
@@ -7,7 +8,8 @@ import {
   type SecureContext,
   type Server as TlsServerSocket,
 } from "node:tls";
-import { formatAddress } from "@octopii/common";
+import { checkArgument, formatAddress, rule } from "@octopii/common";
+import type { DuplexListener, DuplexTransport } from "@octopii/interfaces";
 import type {
   TlsContext,
   TlsDial,
@@ -17,7 +19,8 @@ import type {
   TlsSocket,
   TlsSockets,
 } from "../dependencies.js";
-import { HandshakeQueue, QueuedSocket } from "./handshake-queue.js";
+import { DuplexSocket } from "./duplex-socket.js";
+import { HandshakeQueue, QueuedSocket, type RawSocket } from "./handshake-queue.js";
 import { getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
 
 /**
@@ -60,23 +63,32 @@ function openKeyLog(file: string): (line: Buffer) => void {
   };
 }
 
-function toNodeContext(context: TlsContext): NodeTlsContext {
-  if (context instanceof NodeTlsContext) return context;
-  throw new TypeError(
-    "This TLS context belongs to another TlsSockets implementation. Create it with createContext() of these sockets.",
-  );
-}
+const aListener = rule("an object with host, port and close()", (value) => {
+  const { host, port, close } = Object(value);
+  return typeof host === "string" && Number.isInteger(port) && typeof close === "function";
+});
 
-/** The sockets of one transport, based on `node:net` and `node:tls`. */
+/** The sockets of one transport: `node:tls` over TCP, or over the streams of a custom transport. */
 export class NodeTlsSockets implements TlsSockets {
+  readonly #custom: DuplexTransport | undefined;
+
+  constructor(custom: DuplexTransport | undefined) {
+    this.#custom = custom;
+  }
+
   createContext(settings: TlsSettings): TlsContext {
     return new NodeTlsContext(settings);
   }
 
   connect({ host, port, context }: TlsDial): TlsSocket {
-    const { settings, secure, logKey } = toNodeContext(context);
+    const { settings, secure, logKey } = context as NodeTlsContext;
     const { serverName, applicationProtocol } = settings;
+    const address = formatAddress(host, port);
+    const custom = this.#custom;
+    const stream =
+      custom && new DuplexSocket((signal) => custom.dial({ address, host, port, signal }));
     const tls = connect({
+      socket: stream,
       host,
       port,
       secureContext: secure,
@@ -89,75 +101,73 @@ export class NodeTlsSockets implements TlsSockets {
       checkServerIdentity: () => undefined,
     });
     tls.setNoDelay(true);
+    tls.on("close", () => stream?.destroy());
     if (logKey !== null) tls.on("keylog", logKey);
-    const socket = new NodeTlsSocket(tls, {
-      remoteAddress: formatAddress(host, port),
-      applicationProtocol,
-    });
+    const socket = new NodeTlsSocket(tls, { remoteAddress: address, applicationProtocol });
     tls.on("secureConnect", () => socket.completeHandshake(tls));
     return socket;
   }
 
-  listen(listen: TlsListen): Promise<TlsServer> {
-    const server = createServer({ noDelay: true });
-    return new Promise((resolve, reject) => {
-      server.once("error", reject);
-      const { host, port } = listen;
-      // Workers of node:cluster may share a fixed port, but port 0 must select a free one.
-      server.listen({ host, port, backlog, exclusive: port === 0 }, () => {
-        server.removeListener("error", reject);
-        // An error such as EMFILE loses one connection. The listener keeps running.
-        server.on("error", () => undefined);
-        resolve(new NodeTlsServer(server, listen));
-      });
-    });
+  async listen(listen: TlsListen): Promise<TlsServer> {
+    const { host, port } = listen;
+    const acceptor = new TlsAcceptor(listen);
+    const accept = (stream: unknown, remoteAddress?: string): void =>
+      acceptor.accept(new DuplexSocket(() => stream), remoteAddress || "unknown");
+    const listener = await (this.#custom
+      ? this.#custom.listen({ host, port, accept })
+      : listenOnTcp(listen, acceptor));
+    checkArgument("A custom transport", "listener", listener, aListener);
+    const close = async (): Promise<void> => {
+      await listener.close();
+      // A server of Node.js frees its port by the next turn.
+      await new Promise(setImmediate);
+    };
+    let closing: Promise<void> | undefined;
+    return { host: listener.host, port: listener.port, close: () => (closing ??= close()) };
   }
 }
 
+async function listenOnTcp(
+  { host, port }: TlsListen,
+  acceptor: TlsAcceptor,
+): Promise<DuplexListener> {
+  const server = createServer({ noDelay: true }, (tcp) =>
+    acceptor.accept(tcp, getRemoteAddress(tcp)),
+  );
+  // Workers of node:cluster may share a fixed port, but port 0 must select a free one.
+  await once(server.listen({ host, port, backlog, exclusive: port === 0 }), "listening");
+  // An error such as EMFILE loses one connection. The listener keeps running.
+  server.on("error", () => undefined);
+  const bound = server.address() as AddressInfo;
+  // The callback of `close` would wait for all open connections.
+  return { host: bound.address, port: bound.port, close: () => void server.close() };
+}
+
 /**
- * A listener. It passes each TCP connection to `onSocket` first, and starts TLS only if the
- * connection was not destroyed there.
+ * Passes each connection of a listener to `onSocket` first, and starts TLS only if the connection
+ * was not destroyed there.
  */
-class NodeTlsServer implements TlsServer {
-  readonly host: string;
-  readonly port: number;
-  readonly #server: Server;
+class TlsAcceptor {
   readonly #listen: TlsListen;
   readonly #handshakes = new HandshakeQueue();
   /** The connection that each stream passed to TLS belongs to. */
   readonly #sockets = new WeakMap<QueuedSocket, NodeTlsSocket>();
   #tls: TlsServerSocket;
   #context: NodeTlsContext;
-  #closing: Promise<void> | null = null;
 
-  constructor(server: Server, listen: TlsListen) {
-    const { address, port } = server.address() as AddressInfo;
-    this.host = address;
-    this.port = port;
-    this.#server = server;
+  constructor(listen: TlsListen) {
     this.#listen = listen;
-    this.#context = toNodeContext(listen.context());
+    this.#context = listen.context() as NodeTlsContext;
     this.#tls = this.#createTls(this.#context);
-    server.on("connection", (socket) => this.#accept(socket));
   }
 
-  close(): Promise<void> {
-    this.#closing ??= new Promise((resolve) => {
-      // Resolves once the port is free. The callback of `close` would wait for all open
-      // connections.
-      this.#server.close();
-      setImmediate(resolve);
-    });
-    return this.#closing;
-  }
-
-  #accept(tcp: Socket): void {
-    const context = toNodeContext(this.#listen.context());
+  /** @param remoteAddress - Empty if the socket is already closed. */
+  accept(tcp: RawSocket, remoteAddress: string): void {
+    const context = this.#listen.context() as NodeTlsContext;
     if (context !== this.#context) {
       this.#context = context;
       this.#tls = this.#createTls(context);
     }
-    const remoteAddress = getRemoteAddress(tcp);
     const { applicationProtocol } = context.settings;
     const socket = new NodeTlsSocket(tcp, { remoteAddress, applicationProtocol });
     if (remoteAddress === "") tcp.destroy();

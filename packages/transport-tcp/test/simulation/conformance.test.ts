@@ -6,12 +6,15 @@ import {
   testTransport,
 } from "@octopii/testing/transport-conformance";
 import { describe, expect, it } from "vitest";
-import { createTcpTransport, type TcpTransportOptions } from "../../src/index.js";
+import { preparePeers } from "../../../transport-common/test/support/peer-factory.js";
+import { resolveTcpTransportOptions, type TcpTransportOptions } from "../../src/options.js";
+import { TcpTransport } from "../../src/tcp-transport.js";
 import { createCluster, getNodeOptions } from "../support.js";
 import { type Conditions, SimulatedTls } from "./simulated-tls.js";
 
 const cluster = await createCluster("simulated");
 const options = await Promise.all([1, 2, 3].map((id) => getNodeOptions(cluster, id)));
+const createPeerFactory = await preparePeers(cluster, "forged");
 const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, nodeId: id });
 /** Limits that the cases exceed, so that they detect credit that is never renewed. */
 const limits = {
@@ -29,9 +32,10 @@ function suite(world: World, network: Conditions, waitMs: number) {
     const common = options[id - 1];
     if (common === undefined) throw new Error(`node ${id} has no certificate`);
     const sockets = tls.at({ clock, scheduler }, name);
-    return createTcpTransport(
-      { ...common, ...limits, ...own },
-      { clock, scheduler, random, sockets, resolveHost: async (host) => [{ host, family: 4 }] },
+    return new TcpTransport(
+      resolveTcpTransportOptions({ ...common, ...limits, ...own }),
+      { clock, scheduler, random, resolveHost: async (host) => [{ host, family: 4 }] },
+      sockets,
     );
   };
   const idleOptions = (idleTimeoutMs: number | null) =>
@@ -45,6 +49,7 @@ function suite(world: World, network: Conditions, waitMs: number) {
       transport: make("rejecting", 3, { identify: rejectAll }),
       listenAddress: "rejecting:0",
     },
+    createPeer: createPeerFactory((own) => make("peer", 3, own), "peer"),
     serverIdentity: identity(1),
     clientIdentity: identity(2),
     cut: () => tls.cut(),

@@ -1,4 +1,3 @@
-import type { Socket } from "node:net";
 import { afterEach, expect, it, vi } from "vitest";
 import { HandshakeQueue, type QueuedSocket } from "../../src/adapters/handshake-queue.js";
 
@@ -19,7 +18,7 @@ it("runs the shortest handshake first, and pauses for as long as a slow one took
       order.push(bytesRead);
       nowMs += costMs;
     };
-    queue.add({ tcp: { bytesRead } as Socket, advance } as QueuedSocket);
+    queue.add({ tcp: { bytesRead }, advance } as QueuedSocket);
   }
   await new Promise(setImmediate);
   expect(order).toEqual([1_500, 15_000]);
@@ -36,7 +35,7 @@ it("finishes a handshake while shorter ones keep arriving", async () => {
   const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
   const queue = new HandshakeQueue();
   const add = (bytesRead: number, advance: () => void): void =>
-    queue.add({ tcp: { bytesRead } as Socket, advance } as QueuedSocket);
+    queue.add({ tcp: { bytesRead }, advance } as QueuedSocket);
   let finishedAtMs = Number.POSITIVE_INFINITY;
   const flood = (): void => {
     if (++nowMs < 200) add(300, flood);

@@ -1,6 +1,13 @@
 import { identifyForCluster, readCertificate } from "@octopii/certificates";
-import { anObject, anything, checkArgument, checkDependencies, oneOf } from "@octopii/common";
+import {
+  anObject,
+  anything,
+  aTransportChoice,
+  checkArgument,
+  checkDependencies,
+} from "@octopii/common";
 import type {
+  DuplexTransport,
   Identify,
   RotatingTransport,
   TlsCredentials,
@@ -25,8 +32,8 @@ import { DualTransport } from "./dual-transport.js";
 /** Options of {@link createTransport}. With `auto`, each applies to the transports that have it. */
 export interface CreateTransportOptions
   extends Omit<QuicTransportOptions & TcpTransportOptions, "identify"> {
-  /** Default: `auto`. */
-  readonly transport?: TransportName;
+  /** A custom transport takes the options of `tcp`. Default: `auto`. */
+  readonly transport?: TransportName | DuplexTransport;
   /** Accepts or rejects each peer. Default: accepts the cluster that issued `credentials`. */
   readonly identify?: Identify;
 }
@@ -52,8 +59,10 @@ export function createTransport(
     identify = identifyOwnCluster(options.credentials),
     ...rest
   } = options;
-  checkArgument("createTransport()", "options.transport", transport, oneOf("auto", "quic", "tcp"));
+  checkArgument("createTransport()", "options.transport", transport, aTransportChoice);
   const all = { ...rest, identify };
+  if (typeof transport !== "string")
+    return createTcpTransport(all, { ...dependencies, duplex: transport });
   if (transport === "quic") return createQuicTransport(all, dependencies);
   if (transport === "tcp") return createTcpTransport(all, dependencies);
   const quicOptions = omitForeign(all, quicTransportDefaults, tcpTransportDefaults);

@@ -115,8 +115,9 @@ function createDefaultTransport(
   } catch (error) {
     const invalid = (error as { details?: { problems?: string[] } }).details?.problems;
     if (invalid === undefined) throw error;
+    const name = typeof config.transport === "string" ? config.transport : "custom";
     throw configurationError(
-      invalid.map((problem) => `transportOptions.${problem} (transport "${config.transport}")`),
+      invalid.map((problem) => `transportOptions.${problem} (transport "${name}")`),
       error,
     );
   }

@@ -1,6 +1,6 @@
 /** The only file of this package that uses other components, all of which are optional peers. */
 import { describeCause, noopLogger } from "@octopii/common";
-import type { Logger, Transport } from "@octopii/interfaces";
+import type { DuplexTransport, Logger, Transport } from "@octopii/interfaces";
 import { admitLogLine } from "@octopii/system";
 import { RpcError } from "../../errors.js";
 
@@ -9,7 +9,7 @@ export interface TransportOptions {
   /**
    * A directory with `ca.crt`, `tls.crt` and `tls.key`, or with the files of `octopii certs` for
    * one identity. Renewed files are loaded within seconds. Required unless `dev` is true or
-   * `transport` is an object.
+   * `transport` is a full `Transport`.
    */
   readonly certificates?: string;
   /**
@@ -17,8 +17,11 @@ export interface TransportOptions {
    * otherwise in `~/.octopii/dev-certificates`. Default: false.
    */
   readonly dev?: boolean;
-  /** A transport object has its own certificates, and `close()` closes it. Default: `tcp`. */
-  readonly transport?: "tcp" | "quic" | Transport;
+  /**
+   * A `DuplexTransport` is secured like `tcp`, and needs the same packages. A full `Transport` has
+   * its own certificates, and `close()` closes it. Default: `tcp`.
+   */
+  readonly transport?: "tcp" | "quic" | DuplexTransport | Transport;
   /**
    * The DNS name that a server's certificate must contain. Default: `node.octopii.internal`, the
    * name that `octopii certs` issues.
@@ -39,11 +42,11 @@ export const errorLogger: Logger = {
 /** Returns the transport that the options describe. */
 export async function loadTransport(options: TransportOptions): Promise<Transport> {
   const { transport = "tcp", certificates, dev, serverName, logger = errorLogger } = options;
-  if (typeof transport !== "string") return transport;
+  if (typeof transport !== "string" && "connect" in transport) return transport;
   // esbuild tolerates a missing package only if `.catch()` directly follows its import.
   const files = await import("@octopii/certificates").catch(rejectMissing("certificates"));
   const create =
-    transport === "tcp"
+    transport !== "quic"
       ? (await import("@octopii/transport-tcp").catch(rejectMissing("transport-tcp")))
           .createTcpTransport
       : (await import("@octopii/transport-quic").catch(rejectMissing("transport-quic")))
@@ -54,7 +57,11 @@ export async function loadTransport(options: TransportOptions): Promise<Transpor
   const { cluster } = files.readCertificate(credentials.certificate);
   const identify =
     cluster === null ? files.identifyByName() : files.identifyForCluster({ cluster });
-  const created = create({ credentials, identify, ...(serverName && { serverName }) }, { logger });
+  const dependencies = { logger, ...(typeof transport !== "string" && { duplex: transport }) };
+  const created = create(
+    { credentials, identify, ...(serverName && { serverName }) },
+    dependencies,
+  );
   if (dev || certificates === undefined) return created;
   return files.withCertificateReload(created, { certificates, credentials, logger });
 }

@@ -4,6 +4,7 @@ import {
   anObject,
   aPath,
   arrayOf,
+  aTransportChoice,
   between,
   boolean,
   checkArgument,
@@ -13,7 +14,6 @@ import {
   getErrorMessage,
   integer,
   maxTimerMs,
-  oneOf,
   parseAddress,
   type Rules,
   rule,
@@ -29,7 +29,13 @@ import {
   type TransportName,
   toCallerError,
 } from "@octopii/core/client";
-import type { Clock, Scheduler, TlsCredentials, Transport } from "@octopii/interfaces";
+import type {
+  Clock,
+  DuplexTransport,
+  Scheduler,
+  TlsCredentials,
+  Transport,
+} from "@octopii/interfaces";
 import { isRpcError, type Method } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { AdminClient } from "../../definition/admin.js";
@@ -87,8 +93,8 @@ export interface ConnectOptions extends ClientOptions, CertificateOptions {
   readonly release?: number;
   /** The client's certificate, its private key and the authorities that it trusts. */
   readonly credentials?: TlsCredentials;
-  /** The protocols to dial. Default: `auto`, which prefers QUIC and falls back to TCP. */
-  readonly transport?: TransportName;
+  /** The protocols to dial, or a custom transport. Default: `auto`, which prefers QUIC to TCP. */
+  readonly transport?: TransportName | DuplexTransport;
   /** Whether this client's workers store the error's stack with a dead letter. Default: true. */
   readonly recordStacks?: boolean;
 }
@@ -116,7 +122,7 @@ const optionRules: Rules<ConnectOptions> = {
   dev: boolean,
   recordStacks: boolean,
   credentials: anObject,
-  transport: oneOf("auto", "quic", "tcp"),
+  transport: aTransportChoice,
 };
 const aDirectory = rule("a directory (or set dev: true for a single local node)", aPath.accepts);
 const aTransport = withMethods("a transport", "connect", "close");

@@ -1,0 +1,47 @@
+import {
+  createAuthority,
+  identifyForCluster,
+  issueClientCertificate,
+  issueNodeCertificate,
+  readCertificate,
+} from "@octopii/certificates";
+import type { TlsTransportOptions, Transport } from "@octopii/interfaces";
+import type { TransportFixture } from "../../../testing/src/transport-conformance/index.js";
+import type { Cluster } from "./cluster.js";
+
+type CreatePeerFactory = (
+  create: (options: TlsTransportOptions) => Transport,
+  host?: string,
+) => TransportFixture["createPeer"];
+
+/**
+ * Issues the certificates for the conformance suite's `createPeer` in advance, because a simulation
+ * cannot wait for real work.
+ * @param forgedCluster - Differs from the cluster's name if simulated TLS verifies no signatures.
+ */
+export async function preparePeers(
+  { name: cluster, authority }: Pick<Cluster, "name" | "authority">,
+  forgedCluster: string = cluster,
+): Promise<CreatePeerFactory> {
+  const forger = await createAuthority({ cluster: forgedCluster });
+  const node = { cluster, name: "node-7", nodeId: 7 };
+  const client = { cluster, name: "ada" };
+  const all = {
+    node: await issueNodeCertificate(authority, node),
+    forged: await issueNodeCertificate(forger, { ...node, cluster: forgedCluster }),
+    admin: await issueClientCertificate(authority, { ...client, role: "admin" }),
+    "read-write": await issueClientCertificate(authority, { ...client, role: "read-write" }),
+    "read-only": await issueClientCertificate(authority, { ...client, role: "read-only" }),
+  };
+  const authorities = authority.certificate + forger.certificate;
+  const identify = identifyForCluster({ cluster });
+  return (create, host = "127.0.0.1") =>
+    async ({ role, isForged }) => {
+      const issued = all[isForged ? "forged" : (role ?? "node")];
+      return {
+        transport: create({ credentials: { ...issued, authorities }, identify }),
+        serialNumber: readCertificate(issued.certificate).serialNumber,
+        listenAddress: `${host}:0`,
+      };
+    };
+}
