@@ -10,6 +10,7 @@ import { type Command, Option } from "commander";
 import { parseHttpAddress } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
 import { readNodeConfig } from "../config/node-config.js";
+import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
 import { type NodeMessage, supervisedVariable } from "../dev/node-process.js";
 import { describeError } from "../errors.js";
 import { addEtcdOptions, type EtcdFlags, loadEtcd } from "../etcd.js";
@@ -29,9 +30,9 @@ The configuration requires "cluster", "id", "directory", "members" (a list of
 tls.key, or with authority.pem, node-ID.pem and node-ID.key. The paths
 "certificate", "privateKey" and "authorities" can name the files instead. Paths
 are relative to the configuration. It may also set "listenAddress",
-"transport" ("auto", "quic" or "tcp"), "transportOptions" and any other node
-option. When the certificate files change, the node loads them without a
-restart.
+"transport" ("auto", "quic", "tcp" or "./MODULE.js"), "transportOptions" and any
+other node option. When the certificate files change, the node loads them
+without a restart.
 
 Each field that the file omits is read from a variable, so the file is optional:
 "maxClients" is OCTOPII_MAX_CLIENTS, and "members" is written as
@@ -62,6 +63,7 @@ type StopReason = { readonly by: "request" } | { readonly by: "failure"; readonl
 
 interface NodeCommandOptions extends EtcdFlags {
   readonly config?: string;
+  readonly transport?: TransportChoice;
   readonly http?: string;
   readonly httpHosts?: string;
   readonly inbox?: string;
@@ -98,6 +100,7 @@ export function addNodeCommand(program: Command, context: CommandContext): void 
         .default("info")
         .env("OCTOPII_LOG_LEVEL"),
     )
+    .addOption(createTransportOption())
     .option("--json", "log one JSON object per line (env: OCTOPII_LOG_JSON=true)")
     .addHelpText("after", help)
     .action(async (options: NodeCommandOptions) => {
@@ -119,7 +122,7 @@ async function runNode(
   io: Io,
 ): Promise<number> {
   const isJson = json ?? readBoolean(io, "OCTOPII_LOG_JSON");
-  const options = readNodeConfig(configPath);
+  const options = readNodeConfig(configPath, flags.transport);
   validateDirectoryOwner(options.directory, { mayCreate: true });
   const etcd = await loadEtcd(flags);
   const logger = createNodeLogger(io, level, isJson);

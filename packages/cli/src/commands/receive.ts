@@ -3,6 +3,7 @@ import { createShippingLane } from "@octopii/shipping-lane";
 import { type Command, Option } from "commander";
 import { integerParser } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";
+import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
 import { CliError, describeError } from "../errors.js";
 import { Interruption } from "../interruption.js";
 import { listenAt, openTransport } from "../lane/endpoint.js";
@@ -37,6 +38,7 @@ input.`;
 const disconnectTimeoutMs = 2_000;
 
 interface ReceiveOptions {
+  readonly transport?: TransportChoice;
   readonly config: string;
   readonly listen: string;
   readonly directory: string;
@@ -57,6 +59,7 @@ export function addReceiveCommand(program: Command, { io }: CommandContext): voi
     .option("--replace", "overwrite existing files instead of rejecting the transfer")
     .option("--max-bytes <n>", "reject larger files (default: 64 GiB)", integerParser(0))
     .option("--count <n>", "exit after receiving this many files", integerParser(1))
+    .addOption(createTransportOption())
     .option("--json", "print a JSON object per event instead of each file's SHA-256 and path")
     .addOption(
       new Option("--stdout", "write one transfer to stdout, then exit").conflicts([
@@ -74,7 +77,7 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   const { config, listen, directory, stdout = false, json = false } = options;
   const { count = stdout ? 1 : Number.POSITIVE_INFINITY } = options;
   const inbox = { replace: options.replace ?? false, maxBytes: options.maxBytes ?? null };
-  const transport = openTransport(config, { mustListen: true });
+  const transport = openTransport(config, options.transport, { mustListen: true });
   const lane = createShippingLane();
   const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const line = new ProgressLine(io);

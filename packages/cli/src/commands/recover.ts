@@ -39,7 +39,8 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
     .option("--json", "print the result as JSON")
     .addHelpText("after", help)
     .action(async (options: { config?: string; yes?: true; json?: true }) => {
-      const node = readNodeConfig(options.config);
+      // This command opens no connection, so it does not load a custom transport.
+      const node = readNodeConfig(options.config, "auto");
       validateDirectoryOwner(node.directory);
       const { cluster, discovery } = node;
       const recovered = options.yes === true;

@@ -32,7 +32,8 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
     .option("--json", "print the result as JSON")
     .addHelpText("after", help)
     .action(async (file: string, options: { config?: string; json?: true }) => {
-      const node = readNodeConfig(options.config);
+      // This command opens no connection, so it does not load a custom transport.
+      const node = readNodeConfig(options.config, "auto");
       validateDirectoryOwner(node.directory);
       const info = await restoreBackup(file, node);
       const text = `Restored the ${describeBackup(info)} into ${node.directory}. Restore the other initial members from the same file, then start all of them.`;

@@ -11,6 +11,7 @@ import { integerParser } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
 import { defaultClientConfigPath } from "../config/client-config.js";
 import { describeFileError } from "../config/config-file.js";
+import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
 import { CliError, describeError } from "../errors.js";
 import { Interruption } from "../interruption.js";
 import { connectTo, openTransport } from "../lane/endpoint.js";
@@ -40,6 +41,7 @@ interface SendOptions {
   readonly to: string;
   readonly name?: string;
   readonly maxBytesPerSecond?: number;
+  readonly transport?: TransportChoice;
   readonly config: string;
   readonly json?: true;
 }
@@ -56,6 +58,7 @@ export function addSendCommand(program: Command, context: CommandContext): void 
       "configuration with the sender's credentials",
       defaultClientConfigPath,
     )
+    .addOption(createTransportOption())
     .option("--json", "print a JSON object per file instead of its SHA-256 and name")
     .addHelpText("after", help)
     .action(async (files: string[], options: SendOptions) => {
@@ -70,11 +73,11 @@ export function addSendCommand(program: Command, context: CommandContext): void 
 /** @returns The exit code. */
 async function send(
   files: readonly string[],
-  { to, name, config, json, maxBytesPerSecond = 0 }: SendOptions,
+  { to, name, config, transport: override, json, maxBytesPerSecond = 0 }: SendOptions,
   io: Io,
 ): Promise<0 | 1> {
   for (const file of files) if (file !== "-") assertRegularFile(file);
-  const transport = openTransport(config);
+  const transport = openTransport(config, override);
   const lane = createShippingLane({}, { maxBytesPerSecond });
   const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const { signal } = interruption;

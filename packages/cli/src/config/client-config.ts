@@ -24,6 +24,7 @@ import { usageError } from "../command.js";
 import type { CoordinationClient } from "../coordination-client.js";
 import { readCredentials } from "./certificate-config.js";
 import { ConfigFile, describeFileError, formatValue } from "./config-file.js";
+import { createTransportOption, type TransportChoice } from "./select-transport.js";
 import {
   createConfiguredTransport,
   readTransportConfig,
@@ -59,6 +60,7 @@ export function addClientOptions(command: Command): Command {
     .default(defaultClientConfigPath);
   return command
     .addOption(config)
+    .addOption(createTransportOption())
     .option("--dev", `connect to the development node of startNode() at ${devAddress}`)
     .option("--addresses <list>", "the nodes, as host:port,host:port", (list) =>
       list.split(",").map(parseNodeAddress),
@@ -68,6 +70,7 @@ export function addClientOptions(command: Command): Command {
 
 interface ClientFlags {
   readonly config: string;
+  readonly transport?: TransportChoice;
   readonly dev?: true;
   readonly addresses?: string[];
   readonly certificates?: string;
@@ -80,13 +83,13 @@ interface ClientFlags {
  */
 export async function loadClientConfig(command: Command): Promise<ClientConfig> {
   const flags = command.optsWithGlobals<ClientFlags>();
-  const { config, addresses, certificates } = flags;
+  const { config, addresses, certificates, transport } = flags;
   const source = command.getOptionValueSourceWithGlobals("config");
   const isUnspecified = source === "default" && !flags.dev && certificates === undefined;
   const store = isUnspecified && !existsSync(config) ? findDevStore() : undefined;
   const dev = flags.dev || store !== undefined;
   if (!dev && certificates === undefined)
-    return { ...readClientConfig(config), ...(addresses && { addresses }) };
+    return { ...readClientConfig(config, transport), ...(addresses && { addresses }) };
   if (source === "cli")
     throw usageError("--config cannot be combined with --dev or --certificates");
   if (!dev && addresses === undefined) throw usageError("--certificates requires --addresses");
@@ -97,7 +100,13 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
   const { cluster } = readCertificate(credentials.certificate);
   if (cluster === null) throw usageError(`The certificate in ${certificates} names no cluster`);
   const identity = { credentials, ...(files && { certificates: files }) };
-  return { cluster, addresses: addresses ?? [devAddress], ...identity, ...(store && { store }) };
+  return {
+    cluster,
+    addresses: addresses ?? [devAddress],
+    ...identity,
+    ...(store && { store }),
+    ...(transport && { transport }),
+  };
 }
 
 /** Returns the name of the store, if exactly one development node keeps its data in `.octopii`. */
@@ -129,7 +138,7 @@ const idleTimeoutMs = 5_000;
  * `connectTimeoutMs`.
  * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
-export function readClientConfig(path: string): ClientConfig {
+export function readClientConfig(path: string, override?: TransportChoice): ClientConfig {
   const known = [
     "cluster",
     "addresses",
@@ -153,7 +162,7 @@ export function readClientConfig(path: string): ClientConfig {
     file.problems.push(
       `addresses must be a list of host:port, but it is ${formatValue(addresses)}`,
     );
-  const transport = readTransportConfig(file);
+  const transport = readTransportConfig(file, override);
   const connectTimeoutMs = file.get("connectTimeoutMs");
   if (
     connectTimeoutMs !== undefined &&

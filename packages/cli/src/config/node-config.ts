@@ -12,6 +12,7 @@ import { usageError } from "../command.js";
 import { suggest } from "../suggest.js";
 import { readCertificatesOption } from "./certificate-config.js";
 import { ConfigFile, createConfigError } from "./config-file.js";
+import { selectTransport, type TransportChoice } from "./select-transport.js";
 
 const paths = ["directory", "certificates", "certificate", "privateKey", "authorities"];
 /** All fields allowed in a node configuration. */
@@ -22,9 +23,10 @@ export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...paths
 /**
  * Reads the configuration of `octopii node` from a file. Options that the file omits come from the
  * `OCTOPII_*` variables. Changes nothing on disk.
+ * @param transport - Overrides the configuration, whose transport module is then not loaded.
  * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
-export function readNodeConfig(path: string | undefined): NodeOptions {
+export function readNodeConfig(path: string | undefined, transport?: TransportChoice): NodeOptions {
   const file = openNodeConfig(path);
   const plain = Object.fromEntries(
     file.names
@@ -34,6 +36,9 @@ export function readNodeConfig(path: string | undefined): NodeOptions {
   if (file.get("credentials") !== undefined) file.problems.push('unknown option "credentials"');
   const options = {
     ...plain,
+    transport:
+      transport ??
+      (plain.transport && selectTransport(file, process.env.OCTOPII_TRANSPORT?.trim())),
     directory: file.filePath("directory"),
     backup: resolveDirectory(dirname(file.path), plain.backup),
     certificates: readCertificatesOption(file),

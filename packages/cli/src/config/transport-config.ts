@@ -1,12 +1,13 @@
 import { OptionValidator } from "@octopii/common";
-import { createTransport, type TransportName, type TransportOptions } from "@octopii/core";
+import { createTransport, type TransportOptions } from "@octopii/core";
 import type { RotatingTransport, TlsTransportOptions } from "@octopii/interfaces";
-import { type ConfigFile, formatValue } from "./config-file.js";
+import type { ConfigFile } from "./config-file.js";
+import { selectTransport, type TransportChoice } from "./select-transport.js";
 
 /** The fields of a configuration that select and tune the transport. */
 export interface TransportConfig {
   /** Default: `auto`. */
-  readonly transport?: TransportName;
+  readonly transport?: TransportChoice;
   readonly transportOptions?: TransportOptions;
 }
 
@@ -19,15 +20,14 @@ const placeholders: TlsTransportOptions = {
   identify: () => ({ accepted: false, reason: "not in use" }),
 };
 
-/** Reads `transport` and `transportOptions`, and records their problems in `file`. */
-export function readTransportConfig(file: ConfigFile): TransportConfig {
-  const transport = file.get("transport") ?? "auto";
-  if (transport !== "auto" && transport !== "quic" && transport !== "tcp") {
-    file.problems.push(
-      `transport must be "auto", "quic" or "tcp", but it is ${formatValue(transport)}`,
-    );
-    return {};
-  }
+/**
+ * Reads `transport` and `transportOptions`, and records their problems in `file`.
+ * @param transport - The value of `--transport`, which overrides the file.
+ */
+export function readTransportConfig(
+  file: ConfigFile,
+  transport: TransportChoice = selectTransport(file),
+): TransportConfig {
   const transportOptions = file.get("transportOptions") as TransportOptions | undefined;
   if (transportOptions === undefined) return { transport };
   const { credentials, identify, transport: _, ...allowed } = { ...transportOptions };
@@ -42,7 +42,7 @@ export function readTransportConfig(file: ConfigFile): TransportConfig {
         () => createConfiguredTransport({ transport, transportOptions }, placeholders),
         (name) => `transportOptions.${name}`,
       );
-    validator.throwIfInvalid(transport);
+    validator.throwIfInvalid("transport");
   } catch (error) {
     file.problems.push(...(error as { details: { problems: string[] } }).details.problems);
   }

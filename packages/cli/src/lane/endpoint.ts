@@ -4,23 +4,26 @@ import type { Connection, Listener, Transport } from "@octopii/interfaces";
 import { readCredentials } from "../config/certificate-config.js";
 import { openClientConfig, readClusterName } from "../config/client-config.js";
 import { nodeConfigFields } from "../config/node-config.js";
+import type { TransportChoice } from "../config/select-transport.js";
 import { createConfiguredTransport, readTransportConfig } from "../config/transport-config.js";
 import { CliError } from "../errors.js";
 
 /**
  * Creates a transport from the cluster name, certificates and transport fields of a node or client
  * configuration. Ignores the other fields.
+ * @param override - The value of `--transport`.
  * @param mustListen - Requires a node certificate, because peers reject a client certificate on a
  *   listener.
  * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
 export function openTransport(
   path: string,
+  override: TransportChoice | undefined,
   { mustListen = false }: { readonly mustListen?: boolean } = {},
 ): Transport {
   const file = openClientConfig(path, [...nodeConfigFields, "addresses", "connectTimeoutMs"]);
   const cluster = readClusterName(file);
-  const transport = readTransportConfig(file);
+  const transport = readTransportConfig(file, override);
   const { certificates, credentials } = readCredentials(file);
   if (
     mustListen &&
