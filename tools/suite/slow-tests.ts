@@ -75,6 +75,7 @@ export const slowTests: readonly string[] = [
   "packages/transport-quic/test/abuse",
   "packages/transport-quic/test/loss",
   "packages/transport-quic/test/namespaces/",
+  "packages/transport-tcp/test/duplex",
   "packages/transport-tcp/test/simulation/conformance",
   "packages/walrus/test/back-pressure.property",
   "packages/walrus/test/checkpoint-overhead",

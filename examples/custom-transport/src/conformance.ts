@@ -21,6 +21,8 @@ const cluster = "demo";
 const authority = await createAuthority({ cluster });
 const forger = await createAuthority({ cluster });
 const identity = (nodeId: number) => ({ name: `node-${nodeId}`, cluster, nodeId });
+// Low limits let the suite exceed them quickly.
+const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024 };
 
 /** Issues a certificate, and creates the transport under test with it. */
 async function createPeer({ name, nodeId, role, isForged }: PeerRequest, options = {}) {
@@ -31,7 +33,7 @@ async function createPeer({ name, nodeId, role, isForged }: PeerRequest, options
   const authorities = authority.certificate + (isForged ? forger.certificate : "");
   const credentials = { ...issued, authorities };
   return {
-    transport: createTransport({ ...options, credentials, transport: webSocket }),
+    transport: createTransport({ ...limits, ...options, credentials, transport: webSocket }),
     serialNumber: readCertificate(issued.certificate).serialNumber,
     listenAddress: "127.0.0.1:0",
   };
@@ -72,6 +74,6 @@ const cases = testTransport(
     const { transport, cut, dispose } = createRelayedTransport(server);
     return { ...fixture, server: transport, cut, dispose };
   },
-  { scheduler },
+  { scheduler, streamTotal: 1_250, connectionBytes: 8 * 1024 * 1024 },
 );
 for (const { name, run } of cases) void test(name, run);

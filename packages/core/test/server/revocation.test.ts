@@ -156,7 +156,7 @@ describe("revokeCertificate", () => {
     const { run, connect, node, leader, follower } = await start();
     await run(node(leader).revokeCertificate("AD"));
     const request = { type: "transfer", id: leader } as const;
-    const member = connect({ name: "n", cluster: "test", nodeId: follower }, [leader]);
+    const member = connect({ ...asNode(follower), serialNumber: `0${follower}` }, [leader]);
     await expect(
       run(member.call(adminMethod, request, { metadata: encodeForwarded(admin) })),
     ).rejects.toMatchObject({
