@@ -44,9 +44,12 @@ async function checkPeer(harness: Harness, request: PeerRequest, isDialer: boole
       "onConnection was called despite a forged identity",
     );
   }
-  const ends = await harness.withTimeout(Promise.all([dial, harness.accepted.next()]), "connect");
+  const dialed = await harness.withTimeout(dial, "connect");
+  // The `auto` transport may deliver a node's connection only with its first stream.
+  dialed.openStream("conformance/1");
+  const accepted = await harness.withTimeout(harness.accepted.next(), "onConnection");
   const expected: PeerIdentity = { ...request, cluster: serverIdentity.cluster, serialNumber };
-  assert.deepEqual({ ...ends[isDialer ? 1 : 0].peer }, expected);
+  assert.deepEqual({ ...(isDialer ? accepted : dialed).peer }, expected);
   assert.match(serialNumber, /^(?!00)([0-9A-F]{2})+$/);
 }
 
