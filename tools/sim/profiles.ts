@@ -21,6 +21,8 @@ interface ServiceProfile extends Profile {
   readonly summary: string;
   /** `keyValue` is the key-value state machine of core. The others are stores. */
   readonly service: "keyValue" | "bank" | "locks" | "crashes" | "tables" | "jobs";
+  /** Makes the key-value state machine asynchronous. */
+  readonly isAsync?: boolean;
 }
 
 const everything: ServiceProfile = {
@@ -40,6 +42,12 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     name: "nightly",
     summary: "like swarm; 1,000+ seeds must reach every coverage mark",
     operations: [100, 500],
+  },
+  "async-machine": {
+    ...everything,
+    name: "async-machine",
+    summary: "like swarm; the state machine awaits and has transactions",
+    isAsync: true,
   },
   steady: {
     ...everything,

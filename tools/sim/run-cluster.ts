@@ -6,6 +6,7 @@ import type {
   ClusterRunResult,
 } from "../../packages/simulator/src/run/options.js";
 import { getProfile } from "./profiles.js";
+import { createAsyncMachine } from "./workloads/async-machine.js";
 import { bankService } from "./workloads/bank-service.js";
 import { crashService } from "./workloads/crash-service.js";
 import { jobService } from "./workloads/job-service.js";
@@ -36,6 +37,9 @@ export function createPlan({ seed, profile = "swarm", plan }: ClusterRunOptions)
  */
 export async function runCluster(options: ClusterRunOptions): Promise<ClusterRunResult> {
   const plan = createPlan(options);
-  const { service } = getProfile(options.profile ?? "swarm");
-  return runService<unknown, unknown>(options, plan, services[service](plan));
+  const { service, isAsync } = getProfile(options.profile ?? "swarm");
+  return runService<unknown, unknown>(options, plan, {
+    ...services[service](plan),
+    ...(isAsync && { source: createAsyncMachine }),
+  });
 }

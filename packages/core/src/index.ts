@@ -88,6 +88,9 @@ export {
   isRejection,
   Rejection,
   type Restorable,
+  type SnapshotSource,
+  type SnapshotView,
+  type StateBatch,
   type StateMachine,
   type StatePersistence,
 } from "./types/state-machine.js";

@@ -147,23 +147,27 @@ export interface StateMachine<Result> {
    * without counting any of the batch as applied, so nothing is lost.
    * @param commands - must not be modified. `data` may be a view of a whole network frame, so copy
    *   small parts that you keep.
+   * @param onProgress - call it during a slow batch, so that it is not reported as stalled.
    */
-  apply(commands: readonly Entry[]): readonly Result[] | Promise<readonly Result[]>;
+  apply(
+    commands: readonly Entry[],
+    onProgress?: () => void,
+  ): readonly Result[] | Promise<readonly Result[]>;
   /**
    * Receives the membership entries of a batch, in order, after `apply`. Use it to record the
    * context of a change, such as an address. A throw stops the node, as in `apply`.
    */
   membershipApplied?(entries: readonly Entry[]): void;
   /**
-   * Returns the state as of this call, which happens between two calls of `apply`. The result is
-   * read while later commands are applied, so copy the state or use immutable data. Without this
-   * method the log is never compacted.
+   * Captures the state. It is called between two calls of `apply`, and nothing is applied or
+   * restored until the capture ends. Without this method the log is never compacted.
    *
-   * An async generator works: its first chunk is requested immediately, so it can copy the state
-   * before its first `await` or `yield`. The node either reads to the end or calls the iterator's
-   * `return`.
+   * If it returns chunks, the capture ends when the last one has been read, so a generator may read
+   * the live state. If it returns a {@link SnapshotView}, the capture ends at once. The node either
+   * reads to the end or calls the iterator's `return`.
+   * @param signal - aborts when the snapshot has ended or failed. Commands are then applied again.
    */
-  snapshot?(): AsyncIterable<Uint8Array>;
+  snapshot?(signal?: AbortSignal): SnapshotSource | Promise<SnapshotSource>;
   /**
    * Replaces the whole state with a snapshot. Chunk boundaries may differ from those written. A
    * restore that consumes no chunk for `stallTimeouts` is reported as stalled.
@@ -180,6 +184,17 @@ export interface StateMachine<Result> {
    * before the newest snapshot, it restores that snapshot as usual.
    */
   resume?(): ResumePoint | null;
+}
+
+/** The chunks of the live state, or a view of a captured one. */
+export type SnapshotSource = AsyncIterable<Uint8Array> | SnapshotView;
+
+/** A captured state that later calls of `apply` and `restore` do not change. */
+export interface SnapshotView {
+  /** Read in the background, while commands are applied. */
+  readonly chunks: AsyncIterable<Uint8Array>;
+  /** Called once, after success or failure. After a failure, a read may still be pending. */
+  release?(): void | Promise<void>;
 }
 
 /** The position in the log that a persisted state matches. */

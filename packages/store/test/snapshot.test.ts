@@ -32,7 +32,7 @@ describe("snapshots", () => {
     async (size) => {
       const [source, target] = [createMachine(3_000), createMachine(3_001)];
       const expected = dump(source.machine.rows);
-      const chunks = source.machine.snapshot();
+      const chunks = source.machine.snapshot().chunks;
       source.machine.rows.write(encodeKey("t", 2_999), undefined);
       await target.machine.restore(split(await collect(chunks), size));
       expect(dump(target.machine.rows)).toEqual(expected);
@@ -53,14 +53,14 @@ describe("snapshots", () => {
       if (bytes === 7) expect(dump(machine.rows)).toHaveLength(1);
       // The manual log's turns run only on demand.
       const turns = setInterval(turn, 1);
-      await target.restore(machine.snapshot()).finally(() => clearInterval(turns));
+      await target.restore(machine.snapshot().chunks).finally(() => clearInterval(turns));
       expect(target.head).toEqual({ ...machine.head, requests: [bytes, 5] });
       expect([machine.digest(), target.digest()]).toEqual([digest, digest]);
     }
   });
 
   it("leave the rows unchanged if the stream is truncated", async () => {
-    const bytes = await collect(createMachine(5).machine.snapshot());
+    const bytes = await collect(createMachine(5).machine.snapshot().chunks);
     const { machine } = createMachine(2);
     await expect(machine.restore(split(bytes.subarray(0, -1), 50))).rejects.toThrow(
       "middle of a row",

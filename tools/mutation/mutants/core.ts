@@ -98,7 +98,7 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/core/src/replication/replicated-state-machine.ts",
     patches: [
       {
-        find: "await this.#results.restore(reader);",
+        find: "await this.#applier.hashes.restore(reader);",
         replace: "await new ResultHashes().restore(reader);",
       },
     ],

@@ -202,7 +202,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "halt at an entry that hits a damaged row",
-    file: "packages/core/src/replication/replicated-state-machine.ts",
+    file: "packages/core/src/replication/command-applier.ts",
     patches: [
       { find: "if (signal.aborted) return { damage", replace: "if (false) return { damage" },
     ],

@@ -4,6 +4,7 @@ import { runCluster } from "../run-cluster.js";
 const plan = { operations: 60, meanMsBetweenFaults: 200 };
 
 it.each([
+  ["async-machine", ["starts from a snapshot", "commands resent"]],
   [
     "store",
     ["timer fired", "job retried", "engine reopened", "migration step", "call during a rollback"],

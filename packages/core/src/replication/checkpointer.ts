@@ -128,7 +128,8 @@ export class Checkpointer {
 
   /** Call before a batch is applied. Returns a promise if the batch must wait for the disk. */
   beforeApply(commands: readonly Entry[]): Promise<void> | null {
-    const running = this.#pendingBytes >= maxPendingBytes ? this.#persisting : null;
+    const mustWait = !this.#persistence.concurrent || this.#pendingBytes >= maxPendingBytes;
+    const running = mustWait ? this.#persisting : null;
     if (running !== null) return running.then(() => this.beforeApply(commands) ?? undefined);
     this.#isApplying = true;
     for (const { data } of commands) this.#pendingBytes += data.length;

@@ -1,5 +1,7 @@
+import { isIterable } from "@octopii/common";
+import type { SnapshotSource as RaftSnapshotSource } from "@octopii/raft";
 import { findBytesError } from "../types/errors.js";
-import type { StateMachine } from "../types/state-machine.js";
+import type { SnapshotSource, SnapshotView, StateMachine } from "../types/state-machine.js";
 
 /**
  * Calls a state machine's `restore()`, and rejects if it reports success without having restored.
@@ -45,10 +47,16 @@ export async function captureInitialState(
   if (machine.snapshot === undefined || machine.restore === undefined) return null;
   const kept: Uint8Array[] = [];
   let size = 0;
-  for await (const chunk of concatChunks([], machine.snapshot())) {
-    size += chunk.length;
-    if (size > maxBytes) return null;
-    kept.push(new Uint8Array(chunk));
+  const source = await machine.snapshot();
+  const view = isView(source) ? source : { chunks: source };
+  try {
+    for await (const chunk of concatChunks([], view.chunks)) {
+      size += chunk.length;
+      if (size > maxBytes) return null;
+      kept.push(new Uint8Array(chunk));
+    }
+  } finally {
+    await view.release?.();
   }
   async function* chunks(): AsyncGenerator<Uint8Array, void, void> {
     for (const chunk of kept) yield chunk.slice();
@@ -56,10 +64,38 @@ export async function captureInitialState(
   return async () => machine.restore?.(chunks());
 }
 
+const isView = (source: SnapshotSource): source is SnapshotView =>
+  !isIterable(source) && describeInvalidChunks(source?.chunks) === null;
+
 /**
- * Yields `head`, then `rest`. Starts `rest` immediately: a generator would otherwise run only after
- * the head had been read, and capture a later state.
- * @param rest - The return value of a state machine's `snapshot()`.
+ * Converts the result of a state machine's `snapshot()` to the one that Raft expects.
+ * @param head - Core's own state, which comes first.
+ * @param persisted - The snapshot stays incomplete, and the log uncompacted, until it resolves.
+ * @param damaged - Fails a read of the live state, which a repair is about to replace.
+ */
+export function toRaftSnapshot(
+  head: readonly Uint8Array[],
+  source: SnapshotSource,
+  persisted: Promise<void> | undefined,
+  damaged: AbortSignal,
+): RaftSnapshotSource {
+  // A failure surfaces after the last chunk. It must not be an unhandled rejection before that.
+  persisted?.catch(() => undefined);
+  async function* read(chunks: SnapshotView["chunks"]): AsyncGenerator<Uint8Array, void, void> {
+    yield* concatChunks(head, chunks);
+    await persisted;
+  }
+  if (isView(source)) return { chunks: read(source.chunks), release: () => source.release?.() };
+  // An array may hold the state's own buffers. Copying them is faster than waiting for the disk.
+  if (Array.isArray(source) && source.every((chunk) => chunk instanceof Uint8Array))
+    return { chunks: read(source.map((chunk) => new Uint8Array(chunk))) };
+  return readUntilAborted(read(source), damaged);
+}
+
+/**
+ * Yields `head`, then `rest`. Starts `rest` immediately, because `return` does not clean up a
+ * generator or a stream that has not started.
+ * @param rest - The chunks of a state machine's `snapshot()`.
  * @throws {TypeError} if `rest` is not an iterable of chunks. The generator throws at the first
  *   chunk that is not a Uint8Array, so an invalid snapshot is never completed.
  */
@@ -69,9 +105,8 @@ export function concatChunks(
 ): AsyncGenerator<Uint8Array, void, void> {
   const invalid = describeInvalidChunks(rest);
   if (invalid !== null) {
-    if (rest instanceof Promise) rest.catch(() => undefined);
     throw new TypeError(
-      `snapshot() must return an iterable or async iterable of Uint8Array chunks, but it returned ${invalid}. Return [bytes], or use a generator.`,
+      `snapshot() must return an iterable or async iterable of Uint8Array chunks, but it returned ${invalid}. Return [bytes], a generator, or a view with such chunks.`,
     );
   }
   const iterator =
@@ -87,8 +122,7 @@ function describeInvalidChunks(value: unknown): string | null {
   if (value === null || value === undefined) return String(value);
   if (typeof value !== "object") return `a ${typeof value}`;
   if (ArrayBuffer.isView(value)) return `a single ${value.constructor.name}`;
-  if (Symbol.asyncIterator in value || Symbol.iterator in value) return null;
-  return value instanceof Promise ? "a Promise" : "an object that is not iterable";
+  return isIterable(value) ? null : "an object that is not iterable";
 }
 
 async function* yieldChunks(
@@ -110,19 +144,6 @@ async function* yieldChunks(
   }
 }
 
-/** Keeps a snapshot incomplete, and so the log uncompacted, until the state is durable too. */
-export function endAfter(
-  chunks: AsyncIterable<Uint8Array>,
-  persisted: Promise<void>,
-): AsyncIterable<Uint8Array> {
-  // A failure surfaces after the last chunk. It must not be an unhandled rejection before that.
-  persisted.catch(() => undefined);
-  return (async function* (): AsyncGenerator<Uint8Array, void, void> {
-    yield* chunks;
-    await persisted;
-  })();
-}
-
 /** Yields `chunks`, and throws as soon as `signal` has aborted. */
 export async function* readUntilAborted(
   chunks: AsyncIterable<Uint8Array>,
@@ -132,4 +153,5 @@ export async function* readUntilAborted(
     signal.throwIfAborted();
     yield chunk;
   }
+  signal.throwIfAborted();
 }

@@ -221,7 +221,7 @@ export class RaftGroup {
     try {
       await this.raft.close();
     } finally {
-      await this.stateMachine.damage.preempt(async () => undefined);
+      await this.stateMachine.close();
       await this.#checkpointer?.close(this.raft.stoppedBy === null);
     }
   }

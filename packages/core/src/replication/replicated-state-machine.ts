@@ -1,31 +1,32 @@
-import type { Entry, Index, StateMachine as RaftStateMachine } from "@octopii/raft";
-import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
+import { andThen } from "@octopii/common";
+import type { Entry, Index, StateMachine as RaftStateMachine, SnapshotSource } from "@octopii/raft";
+import { decodeEnvelope } from "../protocol/envelope.js";
 import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
 import { CoreError, findBytesError } from "../types/errors.js";
 import {
   type EmbeddedStateMachine,
   type Halt,
   haltedError,
-  isRejection,
   type Restorable,
 } from "../types/state-machine.js";
 import { AddressBook } from "./address-book.js";
 import type { ApplyResult } from "./apply-result.js";
 import type { Checkpointer } from "./checkpointer.js";
+import { type ApplyWork, CommandApplier, emptyResult, plainView } from "./command-applier.js";
 import { Damage, type DamageObserver, damagedError } from "./damage.js";
-import { DigestSamples, describeForStatus } from "./divergence/digest-samples.js";
 import type { ReplicaHashes } from "./divergence/divergence-detector.js";
 import { ResultHashes } from "./divergence/result-hashes.js";
 import type { History } from "./history.js";
+import type { MachineLock } from "./machine-lock.js";
 import {
   captureInitialState,
   concatChunks,
-  endAfter,
   readUntilAborted,
   restoreMachine,
+  toRaftSnapshot,
 } from "./machine-snapshots.js";
 import { RevokedCertificates } from "./revoked-certificates.js";
-import { type CachedResult, SessionTable } from "./session-table.js";
+import { SessionTable } from "./session-table.js";
 import { SkippedEntries } from "./skipped-entries.js";
 
 /** Receives state changes of a {@link ReplicatedStateMachine}. */
@@ -42,24 +43,10 @@ export interface StateMachineObserver extends DamageObserver {
  * restart.
  */
 const maxInitialStateBytes = 1024 * 1024;
-const nothing = new Uint8Array(0);
-const skippedResult = {
-  rejection: "The command was skipped by an operator because no replica could apply it.",
-};
 
 /**
- * Converts a Buffer to a plain Uint8Array view. A proposed Buffer stays a Buffer only on the
- * leader, and some transports deliver Buffers. Its `toString` and `slice` behave differently, so
- * replicas that called them would diverge.
- */
-const plainView = (bytes: Uint8Array): Uint8Array =>
-  bytes.constructor === Uint8Array
-    ? bytes
-    : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-
-/**
- * Adapts the application's state machine to Raft. It turns rejections into results, deduplicates
- * session commands, and replicates the sessions and member addresses along with the state.
+ * Adapts the application's state machine to Raft. It replicates the sessions and member addresses
+ * along with the state.
  *
  * If the state machine throws anything but a rejection, the replica halts at that entry. It stays
  * in the group and ignores later entries until a skip entry names the failing one. The throw may
@@ -71,24 +58,20 @@ const plainView = (bytes: Uint8Array): Uint8Array =>
  * replayed them.
  */
 export class ReplicatedStateMachine {
-  readonly revoked: RevokedCertificates = new RevokedCertificates();
+  readonly revoked: RevokedCertificates;
+  readonly lock: MachineLock;
   readonly damage: Damage;
   readonly #machine: EmbeddedStateMachine;
   readonly #addressBook: AddressBook;
   readonly #history: History;
   readonly #events: StateMachineObserver;
-  readonly #sessions = new SessionTable();
-  readonly #skipped = new SkippedEntries();
-  readonly #results = new ResultHashes();
-  readonly #digests: DigestSamples;
+  readonly #applier: CommandApplier;
   readonly #checkpointer: Checkpointer | null;
   /** Resets the state machine to its initial state; null if only a restart can do that. */
   #reset: (() => void | Promise<void>) | null = null;
-  #halt: Halt | null = null;
   /** True while the state is being replaced. Queries must not see a partial state. */
   #isRestoring = false;
-  /** The last command that Raft has passed. Raft's applied index advances only after a batch. */
-  #receivedIndex: Index = 0;
+  #isClosed = false;
 
   constructor(
     machine: EmbeddedStateMachine,
@@ -102,14 +85,18 @@ export class ReplicatedStateMachine {
     this.#addressBook = addressBook;
     this.#history = history;
     this.#events = events;
-    this.#digests = new DigestSamples(machine);
     this.damage = new Damage(events);
+    this.#applier = new CommandApplier(machine, this.damage, (halt, error) =>
+      events.halted(halt, error),
+    );
+    this.revoked = this.#applier.revoked;
+    this.lock = this.#applier.lock;
     machine.integrity?.onDamage((description) => this.damage.report(description));
   }
 
   /** Where the state machine halted; null while it is applying entries. */
   get halt(): Halt | null {
-    return this.#halt;
+    return this.#applier.halt;
   }
 
   get #isWhole(): boolean {
@@ -119,18 +106,18 @@ export class ReplicatedStateMachine {
   /** @throws {CoreError} `UNAVAILABLE` if the state is damaged, or `HALTED`. */
   expectWorking(): void {
     if (this.damage.description !== null) throw damagedError(this.damage.description, "failed");
-    if (this.#halt !== null) throw haltedError(this.#halt, "failed");
+    if (this.halt !== null) throw haltedError(this.halt, "failed");
   }
 
   hasSkipped(index: Index): boolean {
-    return this.#skipped.has(index);
+    return this.#applier.skipped.has(index);
   }
 
   /** Returns the hashes to compare with other replicas; null while the state is being replaced. */
   getHashes(): ReplicaHashes | null {
     if (!this.#isWhole) return null;
-    const skips = this.#skipped.checksum;
-    return { skips, results: this.#results.list(), digests: this.#digests.list() };
+    const { skipped, hashes, digests } = this.#applier;
+    return { skips: skipped.checksum, results: hashes.list(), digests: digests.list() };
   }
 
   /**
@@ -138,9 +125,12 @@ export class ReplicatedStateMachine {
    * @returns Why the last call to `digest()` failed, or null.
    */
   sampleDigest(): string | null {
-    if (this.#isWhole && this.#halt === null)
-      this.#digests.startRound(this.#results.count, this.#results.index);
-    return this.#digests.failure;
+    const { digests, hashes, halt, isInTransaction } = this.#applier;
+    if (!this.#isWhole || halt !== null) return digests.failure;
+    digests.startRound(hashes.count);
+    // In an idle cluster, all replicas sample the same state here.
+    if (!this.lock.isWriting && !isInTransaction) digests.sample(hashes.count, hashes.index);
+    return digests.failure;
   }
 
   /** Resets the state machine. Call it before anything is restored or applied. */
@@ -163,7 +153,7 @@ export class ReplicatedStateMachine {
 
   /** Encodes the state that this class replicates; null if the state machine has halted. */
   encodeOwnState(): Uint8Array[] | null {
-    return this.#halt === null ? this.#encodeOwnState() : null;
+    return this.halt === null ? this.#encodeOwnState() : null;
   }
 
   /**
@@ -171,29 +161,46 @@ export class ReplicatedStateMachine {
    * entry.
    */
   expectSkipped(index: Index): void {
-    this.#skipped.decide(index);
+    this.#applier.skipped.decide(index);
   }
 
-  /** @throws {CoreError} `HALTED`, or `UNAVAILABLE` while the state is being restored. */
-  query(request: Uint8Array): Uint8Array {
+  /** Waits until no repair or query is running, and rejects later queries. Stop Raft first. */
+  async close(): Promise<void> {
+    await this.damage.preempt(async () => undefined);
+    this.#isClosed = true;
+    await this.lock.drain();
+  }
+
+  /**
+   * Runs a query. The caller must hold {@link lock} as a reader.
+   * @throws {CoreError} `HALTED`, or `UNAVAILABLE` if the state is being restored or is closed.
+   */
+  query(request: Uint8Array): Uint8Array | Promise<Uint8Array> {
+    if (this.#isClosed || this.#applier.isInTransaction)
+      throw new CoreError("OCTOPII_UNAVAILABLE", "This node is stopping. Use another node.");
     if (this.#isRestoring)
       throw new CoreError(
         "OCTOPII_UNAVAILABLE",
         "This node is restoring its state. Retry shortly.",
       );
     this.expectWorking();
-    const result = this.#machine.query(plainView(request));
-    const invalid = findBytesError("The return value of query()", result);
-    if (invalid !== null) throw invalid;
-    return result;
+    return andThen(this.#machine.query(plainView(request)), (result) => {
+      const invalid = findBytesError("The return value of query()", result);
+      if (invalid !== null) throw invalid;
+      return result;
+    });
   }
 
   /** Returns the state machine interface that `@octopii/raft` drives. */
   forRaft(): RaftStateMachine<ApplyResult> {
     const machine: RaftStateMachine<ApplyResult> = {
-      apply: (commands) =>
-        this.#checkpointer?.beforeApply(commands)?.then(() => this.#apply(commands, 0, [])) ??
-        this.#apply(commands, 0, []),
+      apply: (commands, onProgress) => {
+        const work: ApplyWork = { commands, results: [], onProgress };
+        return (
+          this.#checkpointer?.beforeApply(commands)?.then(() => this.#apply(work)) ??
+          this.#apply(work)
+        );
+      },
       onApplied: (index, term) => this.#checkpointer?.afterApply(index, term),
       membershipApplied: (entries) => {
         for (const { index } of entries) this.#checkpointer?.addControlIndex(index);
@@ -203,108 +210,30 @@ export class ReplicatedStateMachine {
     if (this.#machine.snapshot === undefined || this.#machine.restore === undefined) return machine;
     return {
       ...machine,
-      snapshot: () => this.#snapshot(this.#machine as Restorable),
+      snapshot: (signal) => this.#snapshot(this.#machine as Restorable, signal),
       restore: (chunks) => this.damage.preempt(() => this.#install(chunks)),
     };
   }
 
-  #apply(
-    commands: readonly Entry[],
-    from: number,
-    results: ApplyResult[],
-  ): ApplyResult[] | Promise<ApplyResult[]> {
-    for (let i = from; i < commands.length; i++) {
-      const room = this.damage.pause ?? this.#backPressure();
-      if (room !== null) return room.then(() => this.#apply(commands, i, results));
-      const entry = commands[i] as Entry;
-      const envelope = decodeEnvelope(entry.data);
-      this.#receivedIndex = entry.index;
-      if (envelope.kind === "skip") this.#checkpointer?.addControlIndex(entry.index);
-      // A skip entry can only refer to an earlier entry.
-      if (
-        envelope.kind === "skip" &&
-        envelope.index < entry.index &&
-        !this.#skipped.has(envelope.index)
-      ) {
-        return this.damage
-          .preempt(() => this.#skipEntry(envelope.index, entry.index))
-          .then(() => this.#apply(commands, i + 1, [...results, { result: nothing }]));
-      }
-      const damage = this.damage.description;
-      const isControl = envelope.kind === "skip" || envelope.kind === "revoke";
-      if (damage !== null && !isControl) results.push({ damage });
-      else if (this.#halt !== null && !isControl) results.push({ halted: this.#halt });
-      else results.push(this.#applyOne(entry, envelope));
+  #apply(work: ApplyWork): ApplyResult[] | Promise<ApplyResult[]> {
+    while (work.results.length < work.commands.length) {
+      const pending = this.damage.pause ?? this.#applyNext(work);
+      if (pending !== undefined) return pending.then(() => this.#apply(work));
     }
-    return results;
+    return work.results;
   }
 
-  #backPressure(): Promise<void> | null {
-    return this.#machine.backPressure?.() ?? null;
-  }
-
-  #applyOne(entry: Entry, envelope: Envelope): ApplyResult {
-    const { signal } = this.damage;
-    try {
-      return this.#applyEnvelope(entry, envelope);
-    } catch (error) {
-      // The fault is this node's, not the entry's.
-      if (signal.aborted) return { damage: this.damage.description as string };
-      const reason = `${describeForStatus(error)}. Every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
-      this.#halt = { index: entry.index, term: entry.term, reason, needsRestart: false };
-      this.#events.halted(this.#halt, error);
-      return { halted: this.#halt };
-    }
-  }
-
-  #applyEnvelope(entry: Entry, envelope: Envelope): ApplyResult {
-    switch (envelope.kind) {
-      case "plain":
-        return this.#applyCommand(entry, envelope.command);
-      case "command": {
-        const outcome = this.#sessions.apply(envelope, () =>
-          this.#applyCommand(entry, envelope.command),
-        );
-        return typeof outcome === "string" ? { sessionError: outcome } : outcome;
-      }
-      case "open":
-        this.#sessions.open(envelope.base + entry.index);
-        return { result: new TextEncoder().encode(String(envelope.base + entry.index)) };
-      case "close":
-        this.#sessions.close(envelope.session);
-        return { result: nothing };
-      case "skip":
-        return { result: nothing };
-      case "revoke":
-        this.revoked.apply([envelope.serialNumber]);
-        return { result: nothing };
-      case "malformed":
-        return {
-          rejection: `The command has a malformed envelope: ${envelope.problem}.`,
-        };
-    }
-  }
-
-  #applyCommand(entry: Entry, command: Uint8Array): CachedResult {
-    const outcome = this.#callApply(entry, command);
-    this.#results.add(entry.index, outcome);
-    this.#digests.sampleIfDue(this.#results.count, entry.index);
-    return outcome;
-  }
-
-  #callApply({ index, term }: Entry, command: Uint8Array): CachedResult {
-    if (this.#skipped.trySkip(index)) return skippedResult;
-    try {
-      const result = this.#machine.apply(plainView(command), { index, term });
-      // Check here, so that the mistake shows on the first command and not when the bytes are first
-      // needed.
-      const invalid = findBytesError("The return value of apply()", result);
-      if (invalid !== null) throw invalid;
-      return { result };
-    } catch (error) {
-      if (isRejection(error)) return { rejection: error.message };
-      throw error;
-    }
+  /** Applies the next batch, or the skip entry that comes before it. */
+  #applyNext(work: ApplyWork): void | Promise<void> {
+    const { data, index } = work.commands[work.results.length] as Entry;
+    const envelope = decodeEnvelope(data);
+    if (envelope.kind !== "skip") return this.#applier.applyBatch(work);
+    this.#applier.receivedIndex = index;
+    this.#checkpointer?.addControlIndex(index);
+    work.results.push(emptyResult);
+    // A skip entry can only refer to an earlier entry.
+    if (envelope.index < index && !this.hasSkipped(envelope.index))
+      return this.damage.preempt(() => this.#skipEntry(envelope.index, index));
   }
 
   /**
@@ -312,13 +241,13 @@ export class ReplicatedStateMachine {
    * @throws if the snapshot or the log cannot be read, or the state cannot be written.
    */
   repair(): Promise<void> {
-    const getEnd = (): Index => Math.max(this.#receivedIndex, this.#history.appliedIndex);
+    const getEnd = (): Index => Math.max(this.#applier.receivedIndex, this.#history.appliedIndex);
     return this.damage.runIfIdle(() => this.#rebuild(Infinity, getEnd, () => this.damage.clear()));
   }
 
   /** Rebuilds the state without the entry at `index`, as the skip entry at `decidedAt` orders. */
   async #skipEntry(index: Index, decidedAt: Index): Promise<void> {
-    this.#skipped.decide(index);
+    this.#applier.skipped.decide(index);
     this.#isRestoring = true;
     try {
       await this.#rebuild(index, () => decidedAt - 1);
@@ -333,7 +262,7 @@ export class ReplicatedStateMachine {
    */
   async #rebuild(index: Index, getEnd: () => Index, onDone?: () => void): Promise<void> {
     const { signal } = this.damage;
-    const wasHalted = this.#halt !== null;
+    const wasHalted = this.halt !== null;
     try {
       for (let start = -1, applied = -1; applied !== getEnd(); ) {
         const end = getEnd();
@@ -350,7 +279,7 @@ export class ReplicatedStateMachine {
         if (from > getEnd()) return;
         if (from === start)
           throw new Error(`Cannot rebuild the state: entry ${from + 1} is missing from the log.`);
-        this.#halt = null;
+        this.#applier.halt = null;
         start = applied = from;
       }
       signal.throwIfAborted();
@@ -359,13 +288,13 @@ export class ReplicatedStateMachine {
       throw error;
     }
     onDone?.();
-    if (wasHalted && this.#halt === null) this.#events.resumed();
+    if (wasHalted && this.halt === null) this.#events.resumed();
   }
 
   #awaitRestart(index: Index): void {
     const reason =
       "the cluster has skipped this entry, but the state machine cannot roll back. Restart this node.";
-    this.#halt = { index, term: this.#halt?.term ?? 0, reason, needsRestart: true };
+    this.#applier.halt = { index, term: this.halt?.term ?? 0, reason, needsRestart: true };
   }
 
   /**
@@ -373,6 +302,7 @@ export class ReplicatedStateMachine {
    * @returns The last index in the restored state; null if only a restart can roll back.
    */
   async #rollBackBefore(index: Index, signal: AbortSignal): Promise<Index | null> {
+    await this.lock.drain();
     if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
     const { snapshotIndex } = this.#history;
     if (snapshotIndex >= index) {
@@ -386,10 +316,10 @@ export class ReplicatedStateMachine {
       return snapshotIndex;
     }
     if (this.#reset === null) return null;
-    this.#sessions.clear();
-    this.#skipped.restart();
-    this.#results.clear();
-    this.#digests.restart(0);
+    this.#applier.sessions.clear();
+    this.#applier.skipped.restart();
+    this.#applier.hashes.clear();
+    this.#applier.digests.restart(0);
     await this.#reset();
     return 0;
   }
@@ -402,13 +332,10 @@ export class ReplicatedStateMachine {
     for (let next = from; next <= to; ) {
       const entries = await this.#history.read(next, to);
       if (entries.length === 0) return false;
-      for (const entry of entries) {
-        for (let room = this.#backPressure(); room !== null; room = this.#backPressure())
-          await room;
-        signal.throwIfAborted();
-        if (entry.kind === "command" && this.#halt === null)
-          this.#applyOne(entry, decodeEnvelope(entry.data));
-      }
+      const commands = entries.filter(({ kind }) => kind === "command");
+      const work: ApplyWork = { commands, results: [], replay: signal };
+      while (work.results.length < commands.length) await this.#applier.applyBatch(work);
+      signal.throwIfAborted();
       next += entries.length;
       // Empties the state machine's write buffer.
       if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
@@ -416,18 +343,30 @@ export class ReplicatedStateMachine {
     return true;
   }
 
-  #snapshot(machine: Restorable): AsyncIterable<Uint8Array> {
+  /** Raft applies nothing until the capture has ended, or `signal` has aborted. */
+  #snapshot(machine: Restorable, signal?: AbortSignal): SnapshotSource | Promise<SnapshotSource> {
     this.expectWorking();
-    const chunks = concatChunks(this.#encodeOwnState(), machine.snapshot());
-    return this.#checkpointer === null ? chunks : endAfter(chunks, this.#checkpointer.flush());
+    const damaged = this.damage.signal;
+    const head = this.#encodeOwnState();
+    const flushed = machine.persistence?.concurrent ? undefined : this.#checkpointer?.flush();
+    const captured = andThen(flushed, () => {
+      signal?.throwIfAborted();
+      damaged.throwIfAborted();
+      return machine.snapshot();
+    });
+    return andThen(captured, (source) => {
+      // A repair does not wait for Raft, so it may have changed the state during the capture.
+      const persisted = damaged.aborted ? Promise.reject(damaged.reason) : flushed;
+      return toRaftSnapshot(head, source, persisted ?? this.#checkpointer?.flush(), damaged);
+    });
   }
 
   #encodeOwnState(): Uint8Array[] {
     return [
       this.#addressBook.encode(),
-      this.#skipped.encode(),
-      ...this.#sessions.encode(),
-      this.#results.encode(),
+      this.#applier.skipped.encode(),
+      ...this.#applier.sessions.encode(),
+      this.#applier.hashes.encode(),
       this.revoked.encode(),
     ];
   }
@@ -435,13 +374,14 @@ export class ReplicatedStateMachine {
   /** Replaces the state with a snapshot, loaded at startup or sent by the leader. */
   async #install(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     this.#isRestoring = true;
+    await this.lock.drain();
     if (this.#checkpointer !== null) await this.#checkpointer.invalidate();
     await this.#restore(chunks, this.#addressBook);
     this.#isRestoring = false;
     this.#checkpointer?.expectApplied();
     this.damage.clear();
-    const wasHalted = this.#halt !== null;
-    this.#halt = null;
+    const wasHalted = this.halt !== null;
+    this.#applier.halt = null;
     this.#events.addressesChanged();
     if (wasHalted) this.#events.resumed();
   }
@@ -459,11 +399,11 @@ export class ReplicatedStateMachine {
 
   async #restoreOwnState(reader: ChunkReader, addressBook: AddressBook): Promise<void> {
     await addressBook.restore(reader);
-    await this.#skipped.restore(reader);
-    await this.#sessions.restore(reader);
-    await this.#results.restore(reader);
+    await this.#applier.skipped.restore(reader);
+    await this.#applier.sessions.restore(reader);
+    await this.#applier.hashes.restore(reader);
     await this.revoked.restore(reader);
-    this.#digests.restart(this.#results.count);
+    this.#applier.digests.restart(this.#applier.hashes.count);
   }
 }
 

@@ -62,9 +62,12 @@ export class SessionTable {
 
   /**
    * Applies a command, or returns its cached result if it was applied before.
-   * @param apply - Called at most once.
+   * @param apply - Called at most once. The table must not be used while its promise is pending.
    */
-  apply(command: SessionCommand, apply: () => CachedResult): CachedResult | SessionError {
+  apply<Outcome extends CachedResult | Promise<CachedResult>>(
+    command: SessionCommand,
+    apply: () => Outcome,
+  ): Outcome | CachedResult | SessionError {
     const session = this.#sessions.get(command.session);
     if (session === undefined) return "expired";
     this.#sessions.delete(session.id);
@@ -75,6 +78,12 @@ export class SessionTable {
     if (command.sequence < session.lowestPendingSequence) return "evicted";
     if (!hasRoom(session, command.sequence)) return "limitExceeded";
     const outcome = apply();
+    if (outcome instanceof Promise)
+      return outcome.then((late) => this.#keep(session, command, late)) as Outcome;
+    return this.#keep(session, command, outcome);
+  }
+
+  #keep(session: Session, command: SessionCommand, outcome: CachedResult): CachedResult {
     // Keep a copy, because the caller may modify its result.
     const kept = copyResult(outcome);
     session.results.set(command.sequence, kept);

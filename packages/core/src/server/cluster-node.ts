@@ -198,15 +198,15 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const invalid = findBytesError("The query", request) ?? this.#findAddresseeError(options);
     if (invalid !== null) throw invalid;
     const wasAccepted = this.#isAccepting;
+    const retry = this.#createRetryContext(options);
     const attempt = async (limits: AttemptLimits): Promise<Uint8Array> => {
       const running = this.#expectRunning(wasAccepted);
       await catchUpForQuery(running, consistency, limits, remote);
       const waiting = consistency === "stale" ? undefined : running.timekeeper.waitUntilCurrent();
       if (waiting !== undefined) await waiting;
-      const run = (): Uint8Array => running.group.stateMachine.query(request);
-      return remote === undefined ? run() : this.#queries.run(run, remote);
+      return this.#queries.query(running.group.stateMachine, request, retry, remote);
     };
-    return this.#createRetryContext(options).run(attempt, undefined, this.#pending);
+    return retry.run(attempt, undefined, this.#pending);
   }
 
   status(): NodeStatus {

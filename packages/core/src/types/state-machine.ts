@@ -10,8 +10,12 @@ export interface ApplyContext {
 
 /**
  * The application state that the cluster replicates. Every replica applies the same commands in the
- * same order and must reach the same state, so `apply` must be deterministic: no clocks, randomness
- * or I/O.
+ * same order and must reach the same state, so `apply` must be deterministic: no clocks, no
+ * randomness, and no I/O except to its own storage.
+ *
+ * `apply` and `query` may return promises. Commands still run one at a time, and no other method
+ * runs during a command, except `getDataBytes` and `mayGrow`. A promise that never settles blocks
+ * later commands and `close()`; the node then emits `stalled` and gives up its leadership.
  */
 export interface StateMachine {
   /**
@@ -34,13 +38,9 @@ export interface StateMachine {
    * @throws {Rejection} to reject the command. The state must be unchanged. The caller receives the
    *   rejection, and later commands are applied as usual.
    */
-  apply(command: Uint8Array, context: ApplyContext): Uint8Array;
-  /**
-   * Lets a state machine that feeds something slower pause applying. Called before each command:
-   * return null to continue, or a promise to be called again when it resolves. Meanwhile the node
-   * still votes and replicates, and `close()` waits. A throw or a rejected promise stops the node.
-   */
-  backPressure?(): Promise<void> | null;
+  apply(command: Uint8Array, context: ApplyContext): Uint8Array | Promise<Uint8Array>;
+  /** Lets consecutive commands share one transaction. Cannot be combined with `persistence`. */
+  readonly batch?: StateBatch;
   /**
    * Returns the size of the data in bytes, which `maxDataBytes` limits. With that option it is
    * called for every proposal, so maintain it incrementally. An estimate is enough.
@@ -52,8 +52,11 @@ export interface StateMachine {
    * It must not modify the state, and the command may be malformed. Default: every command may.
    */
   mayGrow?(command: Uint8Array): boolean;
-  /** Runs a read-only query. The request is never a Buffer. */
-  query(request: Uint8Array): Uint8Array;
+  /**
+   * Runs a read-only query. The request is never a Buffer. Up to 64 asynchronous queries run at
+   * once, also during `snapshot` and `persist`. Commands wait for them.
+   */
+  query(request: Uint8Array): Uint8Array | Promise<Uint8Array>;
   /**
    * Returns a short summary of the state, such as a checksum. Replicas compare it after the same
    * commands, which detects a divergence that the results of `apply` do not show.
@@ -64,17 +67,20 @@ export interface StateMachine {
    */
   digest?(): Uint8Array | string;
   /**
-   * Returns the current state in chunks of any size. The chunks are read while later commands are
-   * applied and must not reflect them: copy the mutable parts, or use immutable data. A generator
-   * runs synchronously up to its first `yield`, so it must make its copy before that.
+   * Captures the state, in chunks of any size. Nothing is applied from this call until the capture
+   * ends, so the snapshot is exactly the state at its index. The capture ends:
+   * - for an array or a {@link SnapshotView}, when it is returned or its promise resolves;
+   * - for a generator or a stream, when its last chunk has been read. It may read the live state.
    *
-   * Return `[bytes]` for a single chunk. Anything but an iterable of Uint8Arrays is a `TypeError`:
+   * The snapshot fails if the promise or a chunk takes longer than `tuning.snapshotStallMs`.
+   *
+   * Return `[bytes]` for a single chunk. A value or a chunk of another type is a `TypeError`:
    * it fails `start()` for the initial state, and otherwise fails the snapshot and keeps the log.
    *
    * `snapshot` and `restore` enable log compaction and let a lagging member catch up. Without them
    * the log grows without limit, and every start replays all of it.
    */
-  snapshot?(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  snapshot?(): SnapshotSource | Promise<SnapshotSource>;
   /**
    * Replaces the state with the output of {@link StateMachine.snapshot}. Chunk boundaries are not
    * preserved. The promise must resolve only after the state is complete. If it rejects, or if a
@@ -92,6 +98,36 @@ export interface StateMachine {
    * and replaying the log. Requires `reset`, which is then not called at a start that resumes.
    */
   readonly persistence?: StatePersistence;
+}
+
+/** The chunks of the live state, or a view of a captured one. */
+export type SnapshotSource = Iterable<Uint8Array> | AsyncIterable<Uint8Array> | SnapshotView;
+
+/**
+ * A captured state that later calls of `apply`, `restore` and `reset` do not change, such as a
+ * copy, an immutable tree or a read transaction.
+ */
+export interface SnapshotView {
+  /** Read in the background, while commands are applied. */
+  readonly chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  /** Called once, after success or failure. After a failure, a read may still be pending. */
+  release?(): void | Promise<void>;
+}
+
+/**
+ * The transaction around a batch of commands. No query, digest or snapshot starts while it is open.
+ * Replicas form different batches, so a command must see the writes of the earlier ones, and no
+ * result may depend on the boundaries. Each method may return a promise. An error stops the node.
+ */
+export interface StateBatch {
+  begin(): unknown;
+  /** Callers receive their results after it. It needs no fsync, because the log is durable. */
+  commit(): unknown;
+  /**
+   * Replaces `commit` if a command halts the replica. All callers in the batch then get `HALTED`,
+   * with an unknown outcome. A `Rejection` does not roll the batch back.
+   */
+  rollback(): unknown;
 }
 
 /** The state machine of `createEmbeddedNode`. */
@@ -118,10 +154,16 @@ export interface StateIntegrity {
 }
 
 /**
- * The storage of a state machine that keeps its state on disk. `apply` writes to a buffer that
- * `apply`, `query` and `snapshot` can read, and `persist` commits that buffer in the background.
+ * The storage of a state machine that keeps its state on disk. `apply` writes to a buffer, such as
+ * an open transaction, that `apply` and `query` can read. Only `persist` commits that buffer.
  */
 export interface StatePersistence {
+  /**
+   * By default, commands wait for `persist`, and the node persists before it calls `snapshot`. Set
+   * this to true to avoid both waits. `snapshot` must then include the buffer, and `persist` must
+   * take the buffer before its first `await`, because later commands belong to the next call.
+   */
+  readonly concurrent?: boolean;
   /**
    * Opens the storage. Called at startup before any other method, and again after `close` if the
    * node quarantines its log. A rejection fails `start()`.
@@ -132,8 +174,7 @@ export interface StatePersistence {
   open(directory: string, logger?: Logger): Promise<Uint8Array | null>;
   /**
    * Commits the writes buffered before this call together with `checkpoint`, atomically and
-   * durably. Take the buffer before the first `await`: later commands are applied while the promise
-   * is pending, and belong to the next call. Calls never overlap. A rejection stops the node.
+   * durably. Calls never overlap. A rejection stops the node.
    *
    * The node persists an empty checkpoint before it calls `restore` or `reset` on a checkpointed
    * state. Those may therefore write to disk directly, in several steps.

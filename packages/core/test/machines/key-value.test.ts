@@ -86,7 +86,7 @@ describe("key-value store", () => {
     for (const one of keys) expect(await kv.put(one, new TextEncoder().encode(one))).toBe(false);
     expect(await kv.keys()).toEqual(keys);
     const other = keyValueStore();
-    const chunks = store.snapshot?.() ?? [];
+    const { chunks } = store.snapshot();
     await other.restore?.(
       (async function* () {
         yield* chunks;
@@ -203,7 +203,7 @@ it("has a digest that depends only on the contents", async () => {
   const swapped = await build(["a", "2"], ["b", "1"]);
   expect(swapped.digest?.()).not.toBe(store.digest?.());
   async function* chunks(): AsyncGenerator<Uint8Array> {
-    yield* store.snapshot();
+    yield* store.snapshot().chunks;
   }
   await swapped.restore(chunks());
   expect(swapped.digest?.()).toBe(store.digest?.());

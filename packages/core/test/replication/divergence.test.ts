@@ -9,11 +9,10 @@ import {
   type Node,
   type NodeOptions,
   Rejection,
-  type Restorable,
   recoverCluster,
   type StateMachine,
 } from "../../src/index.js";
-import { counter } from "../support/counter.js";
+import { type Counter, counter } from "../support/counter.js";
 import { bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
 
@@ -21,7 +20,7 @@ const detectionMs = 3_000;
 const compacting = { trailingEntries: 0 };
 
 /** A counter that passes each command through `translate` first. */
-function createCounter(translate: (command: string) => string): Restorable {
+function createCounter(translate: (command: string) => string): Counter {
   const inner = counter();
   return {
     ...inner,
@@ -29,8 +28,8 @@ function createCounter(translate: (command: string) => string): Restorable {
   };
 }
 
-const createOldVersion = (): Restorable => counter();
-const createNewVersion = (): Restorable =>
+const createOldVersion = (): Counter => counter();
+const createNewVersion = (): Counter =>
   createCounter((command) => (command === "new" ? "4" : command));
 
 /** A counter whose results are empty. It adds `bias` for the command "0". */
@@ -290,9 +289,11 @@ describe("replicas that agree", () => {
     // The replica reports its hashes for several rounds before it reaches the skip entry.
     let calls = 0;
     const wait = new Promise<void>((resolve) => world.scheduler().setTimer(5_000, resolve));
-    const backPressure = () => (++calls === 3 ? wait : null);
-    await restart(cluster, id, { ...createFragile(true), backPressure });
+    const fragile = createFragile(true);
+    const commit = () => (fragile.digest?.() === "14" && ++calls === 1 ? wait : null);
+    await restart(cluster, id, { ...fragile, batch: { begin() {}, commit, rollback() {} } });
     await world.runUntilSettled(wait);
+    expect(calls).toBeGreaterThan(0);
     await expectNoAlarmEvents(cluster);
     expect(
       text(await world.runUntilSettled((cluster.nodes[id - 1] as Node).query(bytes("")))),

@@ -47,6 +47,7 @@ class Disk {
         this.rows = [];
       },
       persistence: {
+        concurrent: true,
         open: async () => {
           rows = [...this.rows];
           return this.checkpoint;

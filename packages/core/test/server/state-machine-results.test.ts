@@ -21,8 +21,8 @@ describe.each<[string, () => unknown, RegExp]>([
   ["an empty Buffer", () => Buffer.alloc(0), /returned a single Buffer/],
   ["an empty string", () => "", /returned a string/],
   ["nothing", () => undefined, /returned undefined/],
-  ["a promise", async () => [bytes("state")], /returned a Promise/],
-  ["a rejected promise", () => Promise.reject(new Error("late")), /returned a Promise/],
+  ["a promise of bytes", async () => bytes("state"), /returned a single Uint8Array/],
+  ["a rejected promise", () => Promise.reject(new Error("late")), /late/],
   ["an object", () => ({ count: 1 }), /not iterable/],
   ["an invalid later chunk", () => [bytes("a"), "b"], /Each chunk of snapshot\(\) .* got string/],
   [
@@ -56,7 +56,7 @@ describe.each<[string, () => unknown, RegExp]>([
 it.each<[string, unknown]>([
   ["undefined", undefined],
   ["string", "text"],
-  ["a Promise", Promise.resolve(bytes("later"))],
+  ["number", Promise.resolve(1)],
 ])("rejects a query if query() returns %s", async (type, result) => {
   const { world, leader } = await startCluster(() => ({
     apply: (command) => command,
@@ -69,7 +69,8 @@ it.each<[string, unknown]>([
 
 it.each<[string, () => unknown, string]>([
   ["returns nothing", () => undefined, "got undefined"],
-  ["returns a rejected promise", () => Promise.reject(new Error("late")), "got a Promise"],
+  ["returns a rejected promise", () => Promise.reject(new Error("late")), "late"],
+  ["resolves with nothing", async () => undefined, "got undefined"],
   [
     "throws an object that has no string form",
     () => {

@@ -1,9 +1,17 @@
-import { type CallOptions, Rejection, type Replicated, type Restorable } from "../../src/index.js";
+import {
+  type ApplyContext,
+  type CallOptions,
+  Rejection,
+  type Replicated,
+  type Restorable,
+} from "../../src/index.js";
 import { bytes, text } from "./nodes.js";
 
 /** A replicated integer. */
 export interface Counter extends Restorable {
   readonly value: number;
+  apply(command: Uint8Array, context: ApplyContext): Uint8Array;
+  query(request: Uint8Array): Uint8Array;
 }
 
 const name = "counter";

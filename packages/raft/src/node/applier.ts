@@ -1,3 +1,4 @@
+import { isThenable } from "@octopii/common";
 import type { ApplyRange } from "../core/input-output.js";
 import type { LogStorage, StateMachine } from "../interfaces.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
@@ -13,7 +14,7 @@ export interface ApplierEvents<Result> {
   /** @param results - one for each of the commands among `entries`, in order. */
   applied(entries: readonly Entry[], results: readonly Result[]): void;
   /** Part of a long range or a restore is done. */
-  progressed(): void;
+  readonly progressed: () => void;
   /**
    * A whole range is applied.
    * @param configurations - its membership entries.
@@ -105,6 +106,16 @@ export class Applier<Result> {
     if (!this.#stopped) this.#events.finished(range, configurations);
   }
 
+  /** Delays applying and restoring until the returned function is called. */
+  pause(): () => void {
+    let resume = (): void => undefined;
+    const resumed = new Promise<void>((resolve) => {
+      resume = resolve;
+    });
+    this.#run(() => resumed);
+    return resume;
+  }
+
   /** Stops reading the current range, because a snapshot is about to replace the log. */
   supersede(): void {
     this.#superseded = true;
@@ -181,8 +192,11 @@ export class Applier<Result> {
 
   #applyTo(entries: readonly Entry[], commands: readonly Entry[]): void | Promise<void> {
     // Pass a copy, because the array belongs to the log.
-    const pending = commands.length === 0 ? [] : this.#stateMachine.apply(commands.slice());
-    if (!isPromise(pending)) return this.#applied(entries, commands, pending);
+    const pending =
+      commands.length === 0
+        ? []
+        : this.#stateMachine.apply(commands.slice(), this.#events.progressed);
+    if (!isThenable(pending)) return this.#applied(entries, commands, pending);
     return pending.then((results) => this.#applied(entries, commands, results));
   }
 
@@ -211,7 +225,3 @@ export class Applier<Result> {
 const changesMembership = ({ kind }: Entry): boolean =>
   kind === "configuration" || kind === "bootstrap";
 const isCommand = (entry: Entry): boolean => entry.kind === "command";
-
-function isPromise<T>(value: T | Promise<T>): value is Promise<T> {
-  return typeof (value as Promise<T> | undefined)?.then === "function";
-}

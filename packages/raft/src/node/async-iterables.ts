@@ -46,8 +46,8 @@ export async function* yieldPeriodically(
 }
 
 /**
- * Starts `source` immediately, running it up to its first `await` or `yield`. An async generator
- * would otherwise wait for the first read and see a later state.
+ * Starts `source` immediately, because `return` does not clean up a generator or a stream that has
+ * not started.
  */
 export function eagerIterator(
   source: AsyncIterable<Uint8Array>,

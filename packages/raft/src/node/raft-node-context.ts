@@ -110,8 +110,8 @@ export class RaftNodeContext<Result> {
         this.dependencies.logger?.warn({ error }, "Failed to persist the commit index on close");
       },
     );
-    await this.#applier.stop();
-    await this.#snapshots?.stop();
+    // Both stop together, because the applier may be waiting for a snapshot.
+    await Promise.all([this.#applier.stop(), this.#snapshots?.stop()]);
     await stored;
   }
 
@@ -225,6 +225,7 @@ export class RaftNodeContext<Result> {
       this.config,
       lastIndex,
       {
+        pauseApplying: () => this.#applier.pause(),
         taken: (snapshot, compactTo) => {
           this.inbox.snapshot = snapshot;
           // Older snapshots can be removed even if no entries can.

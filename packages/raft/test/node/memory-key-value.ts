@@ -1,3 +1,4 @@
+import type { SnapshotSource } from "../../src/index.js";
 import type { StateMachine } from "../../src/interfaces.js";
 import type { Entry } from "../../src/types.js";
 
@@ -24,7 +25,7 @@ export function encodeKeyValueCommand({ key, value }: KeyValueCommand): Uint8Arr
 export interface MemoryKeyValue extends StateMachine<string | null> {
   get(key: string): string | null;
   apply(commands: readonly Entry[]): readonly (string | null)[];
-  snapshot(): AsyncIterable<Uint8Array>;
+  snapshot(): SnapshotSource;
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
@@ -48,8 +49,8 @@ class KeyValue implements MemoryKeyValue {
   }
 
   /** Copies the state now. A generator's body would not run until the first read. */
-  snapshot(): AsyncIterable<Uint8Array> {
-    return encodeLines([...this.#values]);
+  snapshot(): SnapshotSource {
+    return { chunks: encodeLines([...this.#values]) };
   }
 
   /** Chunks may split a line anywhere, even within a character. */

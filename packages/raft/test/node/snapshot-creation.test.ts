@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { RaftNodeOptions, SnapshotStorage } from "../../src/index.js";
+import type { RaftNodeOptions, SnapshotStorage, SnapshotView } from "../../src/index.js";
 import { catchError, createRecordingLogger, Group, type Member, set } from "./group.js";
 import { createMemoryKeyValue } from "./memory-key-value.js";
 
@@ -145,12 +145,13 @@ describe("automatic snapshots", () => {
     let most = 0;
     const read = member.machine.snapshot;
     member.machine.snapshot = () => {
-      const chunks = read.call(member.machine);
-      return (async function* () {
+      const chunks = (read.call(member.machine) as SnapshotView).chunks;
+      const counted = (async function* () {
         most = Math.max(most, ++reading);
         yield* chunks;
         reading--;
       })();
+      return { chunks: counted };
     };
     for (let at = 0; at < 300; at++)
       await group.waitFor(member.node.propose(set(`more ${at % 40}`)));

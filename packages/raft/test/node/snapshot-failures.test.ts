@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { RaftNodeOptions, SnapshotStorage } from "../../src/index.js";
+import type { RaftNodeOptions, SnapshotStorage, SnapshotView } from "../../src/index.js";
 import { catchError, drain, Group, type Member, set } from "./group.js";
 
 /** Opens a single voter with 20 keys. Automatic snapshots are off unless `options` enables them. */
@@ -83,7 +83,7 @@ describe("a snapshot that fails", () => {
     for (const fault of ["create", "write", "commit"] as const) {
       const { group, member } = await openSingleVoter();
       let held = 0;
-      const chunks = member.machine.snapshot();
+      const { chunks } = member.machine.snapshot() as SnapshotView;
       member.machine.snapshot = () => {
         held++;
         const iterator = chunks[Symbol.asyncIterator]();

@@ -16,6 +16,7 @@ function counter(): StateMachine<number> & { count: number } {
       return commands.map(() => ++this.count);
     },
     async *snapshot() {
+      yield new Uint8Array();
       yield Uint8Array.of(this.count);
     },
     async restore(chunks) {
@@ -24,7 +25,7 @@ function counter(): StateMachine<number> & { count: number } {
   };
 }
 
-it("captures an async generator snapshot at the call, however late it is read", async () => {
+it("applies nothing until a generator has read the live state", async () => {
   const time = createManualTime();
   const { clock, scheduler } = time;
   let storage = createMemoryLogStorage();

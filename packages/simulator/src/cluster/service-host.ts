@@ -7,6 +7,7 @@ import type {
   Replicated,
   StateMachine,
 } from "@octopii/core";
+import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom } from "@octopii/testing";
 import type { Calls } from "./calls.js";
 
@@ -45,7 +46,7 @@ export interface ServiceHost {
 }
 
 /** A state machine factory for core's nodes, or a service that creates its own nodes. */
-export type NodeSource = (() => StateMachine) | ServiceHost;
+export type NodeSource = ((scheduler: Scheduler) => StateMachine) | ServiceHost;
 
 /** Whether `target` belongs to a {@link ServiceHost}. */
 export const isEndpoint = (target: Replicated | Endpoint): target is Endpoint => "track" in target;

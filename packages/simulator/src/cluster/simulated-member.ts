@@ -14,7 +14,7 @@ import type { Index, Message } from "@octopii/raft";
 import type { IncomingOffer } from "@octopii/shipping-lane";
 import { isStoreError } from "@octopii/store";
 import type { DiskOptions, SeededRandom, SimulatedProcess, World } from "@octopii/testing";
-import { withApply } from "../service/guarded-machine.js";
+import { watchCall, withApply } from "../service/guarded-machine.js";
 import type { HostedNode, NodeSource } from "./service-host.js";
 
 const clusterName = "simulated";
@@ -331,16 +331,12 @@ export class SimulatedMember {
    */
   #observeApply(machine: StateMachine): StateMachine {
     return withApply(machine, (command, context) => {
-      let isDiscarded = false;
-      try {
-        return machine.apply(command, context);
-      } catch (error) {
-        // The entry hit a damaged row, so the node discards what it wrote.
-        isDiscarded = isStoreError(error, "OCTOPII_UNAVAILABLE");
-        throw error;
-      } finally {
-        if (!isDiscarded) this.#observer.applied(this.id, command, context.index);
-      }
+      const report = (): void => this.#observer.applied(this.id, command, context.index);
+      const reportUnlessDiscarded = (error: unknown): void => {
+        // If the entry hit a damaged row, the node discards what it wrote.
+        if (!isStoreError(error, "OCTOPII_UNAVAILABLE")) report();
+      };
+      return watchCall(() => machine.apply(command, context), report, reportUnlessDiscarded);
     });
   }
 
@@ -414,7 +410,8 @@ export class SimulatedMember {
       );
       return { node: service.cluster, service };
     }
-    const node = createNode(options, { ...dependencies, stateMachine: observe(this.#source()) });
+    const stateMachine = observe(this.#source(dependencies.scheduler));
+    const node = createNode(options, { ...dependencies, stateMachine });
     return { node, service: node };
   }
 }

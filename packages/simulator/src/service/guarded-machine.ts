@@ -1,4 +1,5 @@
-import { isRejection, type StateMachine } from "@octopii/core";
+import { andThen, isIterable, isThenable } from "@octopii/common";
+import { isRejection, type SnapshotSource, type StateMachine } from "@octopii/core";
 import type { EmbeddedStateMachine } from "@octopii/core/embedding";
 import { quoteBytes } from "../oracles/command-ledger.js";
 
@@ -14,13 +15,14 @@ export interface MachineObserver {
 }
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+type Response = Uint8Array | Promise<Uint8Array>;
+type Capture = SnapshotSource | Promise<SnapshotSource>;
 
 const methods = [
   "query",
   "digest",
   "getDataBytes",
   "mayGrow",
-  "backPressure",
   "snapshot",
   "restore",
   "reset",
@@ -49,6 +51,7 @@ export function withApply(
   return {
     ...wrapMethods(machine, (_name, call) => call()),
     persistence: machine.persistence,
+    batch: machine.batch,
     integrity: machine.integrity,
     apply,
   } as EmbeddedStateMachine;
@@ -60,18 +63,46 @@ export function withApply(
  */
 export function guardStateMachine(machine: StateMachine, observer: MachineObserver): StateMachine {
   const guard = new Guard(observer);
-  const { snapshot, restore } = machine;
+  const { snapshot, restore, batch } = machine;
   return {
     ...wrapMethods(machine, (name, call) => guard.call(name, call)),
     apply: (command, context) =>
       guard.apply(context.index, quoteBytes(command), () => machine.apply(command, context)),
-    query: (request) => guard.call("query", () => asBytes(machine.query(request))),
-
+    query: (request) => guard.call("query", () => andThen(machine.query(request), asBytes)),
+    ...(batch && {
+      batch: {
+        begin: () => guard.call("batch.begin", () => batch.begin()),
+        commit: () => guard.call("batch.commit", () => batch.commit()),
+        rollback: () => guard.call("batch.rollback", () => batch.rollback()),
+      },
+    }),
     ...(snapshot && { snapshot: () => guard.snapshot(() => snapshot.call(machine)) }),
     ...(restore && {
       restore: (chunks) => guard.restore(chunks, (watched) => restore.call(machine, watched)),
     }),
   };
+}
+
+/** Calls `work`, and reports its result or error as soon as it has one. */
+export function watchCall<Result>(
+  work: () => Result | Promise<Result>,
+  onResult: (result: Result) => void,
+  onError: (error: unknown) => void,
+): Result | Promise<Result> {
+  const fail = (error: unknown): never => {
+    onError(error);
+    throw error;
+  };
+  let result: Result | Promise<Result>;
+  try {
+    result = work();
+  } catch (error) {
+    return fail(error);
+  }
+  return andThen(isThenable(result) ? Promise.resolve(result).catch(fail) : result, (value) => {
+    onResult(value);
+    return value;
+  });
 }
 
 class Guard {
@@ -87,35 +118,41 @@ class Guard {
       if (result instanceof Promise) void this.#follow(method, result);
       return result;
     } catch (error) {
-      const isResponse = isRejection(error) && (method === "apply" || method === "query");
-      if (!isResponse) this.#observer.threw(method, error);
+      this.#report(method, error);
       throw error;
     }
   }
 
-  apply(index: number, command: string, work: () => Uint8Array): Uint8Array {
-    try {
-      const result = this.call("apply", () => asBytes(work()));
-      this.#observer.applied(index, command, quoteBytes(result), false);
-      return result;
-    } catch (error) {
-      if (isRejection(error))
-        this.#observer.applied(index, command, `a rejection (${error.message})`, true);
-      throw error;
-    }
+  #report(method: string, error: unknown): void {
+    const isResponse = isRejection(error) && (method === "apply" || method === "query");
+    if (!isResponse) this.#observer.threw(method, error);
   }
 
-  /**
-   * Pulls each chunk exactly when the node does, because the first must capture the state at that
-   * moment.
-   */
-  snapshot(take: () => Chunks): AsyncIterable<Uint8Array> {
-    const iterator = this.call("snapshot", () => {
-      const chunks = take();
-      return Symbol.asyncIterator in chunks
-        ? chunks[Symbol.asyncIterator]()
-        : chunks[Symbol.iterator]();
-    });
+  apply(index: number, command: string, work: () => Response): Response {
+    return watchCall(
+      () => this.call("apply", () => andThen(work(), asBytes)),
+      (result) => this.#observer.applied(index, command, quoteBytes(result), false),
+      (error) => {
+        if (isRejection(error))
+          this.#observer.applied(index, command, `a rejection (${error.message})`, true);
+      },
+    );
+  }
+
+  /** Keeps the shape of the result, which decides for how long the node delays commands. */
+  snapshot(take: () => Capture): Capture {
+    const guard = (source: SnapshotSource): SnapshotSource => {
+      if (Array.isArray(source)) return source.map(asBytes);
+      if (isIterable(source)) return this.#guardChunks(source);
+      const release = () => this.call("release", () => source.release?.());
+      return { chunks: this.#guardChunks(source.chunks), release };
+    };
+    return this.call("snapshot", () => andThen(take(), guard));
+  }
+
+  #guardChunks(chunks: Chunks): AsyncIterable<Uint8Array> {
+    const iterator =
+      Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
     const next = async (): Promise<IteratorResult<Uint8Array>> => {
       const step = await iterator.next();
       if (step.done !== true) asBytes(step.value);
@@ -169,7 +206,7 @@ class Guard {
   async #follow(method: string, promise: Promise<unknown>): Promise<void> {
     const call = { method };
     this.#observer.busy(call, true);
-    await promise.catch((error: unknown) => this.#observer.threw(method, error));
+    await promise.catch((error: unknown) => this.#report(method, error));
     this.#observer.busy(call, false);
   }
 }
@@ -178,9 +215,7 @@ class Guard {
  * Splits each chunk into up to three. A node splits snapshots at arbitrary 256 KiB boundaries,
  * which a small test state would never reach.
  */
-async function* splitChunks(
-  chunks: AsyncIterable<Uint8Array>,
-): AsyncGenerator<Uint8Array, void, void> {
+export async function* splitChunks(chunks: Chunks): AsyncGenerator<Uint8Array, void, void> {
   for await (const chunk of chunks) {
     const middle = 1 + (chunk.length >> 1);
     yield* [chunk.subarray(0, 1), chunk.subarray(1, middle), chunk.subarray(middle)].filter(

@@ -93,6 +93,8 @@ describe("state machine checks without a model", () => {
           yield await Promise.resolve(account.query());
         },
         reset: async () => undefined,
+        apply: async (command) => account.apply(await Promise.resolve(command)),
+        query: async () => account.query(),
       }),
       { comparesSnapshots: true },
     );
@@ -102,6 +104,8 @@ describe("state machine checks without a model", () => {
 
   it.each<[string, Overrides]>([
     ["apply", () => ({ apply: oops })],
+    ["apply", () => ({ apply: async () => oops() })],
+    ["batch.commit", () => ({ batch: { begin() {}, commit: oops, rollback() {} } })],
     ["query", () => ({ query: oops })],
     ["restore", () => ({ restore: async () => oops() })],
     ["reset", () => ({ reset: async () => oops() })],

@@ -1,7 +1,12 @@
 import { concatBytes, hashBytes, hashText, readU32, writeU32 } from "@octopii/common";
 import { BTreeEx } from "sorted-btree/extended/index.js";
 import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
-import { Rejection, type Restorable } from "../../types/state-machine.js";
+import {
+  type ApplyContext,
+  Rejection,
+  type Restorable,
+  type SnapshotView,
+} from "../../types/state-machine.js";
 import {
   decodeKeyValueRequest,
   encodeFound,
@@ -23,6 +28,9 @@ const snapshotChunkBytes = 256 * 1024;
 
 /** An in-memory store with string keys and byte values. Use it through {@link keyValueClient}. */
 export interface KeyValueStore extends Restorable {
+  apply(command: Uint8Array, context: ApplyContext): Uint8Array;
+  query(request: Uint8Array): Uint8Array;
+  readonly snapshot: () => SnapshotView;
   /** The number of keys on this replica. */
   readonly size: number;
   /**
@@ -81,7 +89,7 @@ export function keyValueStore(): KeyValueStore {
       );
     },
     // Values are never modified in place, so a copy-on-write clone captures the state in O(1).
-    snapshot: () => snapshotChunks(values.clone().entries()),
+    snapshot: () => ({ chunks: snapshotChunks(values.clone().entries()) }),
     async restore(chunks) {
       values.clear();
       checksum = 0;

@@ -31,21 +31,18 @@ export class DigestSamples {
     return this.#samples;
   }
 
-  /** Called after each command. */
-  sampleIfDue(count: number, index: Index): void {
-    if (count % this.#stride !== 0) return;
+  /** Called after each command. Returns whether to {@link sample} before the next one. */
+  isDueAfter(count: number): boolean {
+    if (count % this.#stride !== 0) return false;
     this.#stride *= 2;
-    this.#sample(count, index);
+    return this.#machine.digest !== undefined;
   }
 
-  /**
-   * Samples the current state, which is the one that all replicas reach when the cluster is idle.
-   */
-  startRound(count: number, index: Index): void {
+  /** Adapts the distance between samples to the command rate of the last round. */
+  startRound(count: number): void {
     const commands = count - this.#countAtRoundStart;
     this.#stride = 2 ** Math.floor(Math.log2(Math.max(1, commands / 2)));
     this.#countAtRoundStart = count;
-    this.#sample(count, index);
   }
 
   /** Called when the state is replaced by the one after `count` commands. */
@@ -54,7 +51,8 @@ export class DigestSamples {
     this.#countAtRoundStart = count;
   }
 
-  #sample(count: number, index: Index): void {
+  /** Calls `digest()`. The state must be the one after `count` commands. */
+  sample(count: number, index: Index): void {
     if (this.#machine.digest === undefined) return;
     if (this.#samples.at(-1)?.[0] === count) this.#samples.pop();
     try {

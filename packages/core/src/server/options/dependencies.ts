@@ -179,7 +179,7 @@ export function validateDependencies(
   const machine: Partial<EmbeddedStateMachine> | undefined = dependencies?.stateMachine;
   if (typeof machine?.apply !== "function" || typeof machine.query !== "function") {
     throw configurationError([
-      "the second argument must have a stateMachine with apply() and query() methods",
+      "the second argument must have a stateMachine with apply() and query() methods, such as the result of a definition's create()",
     ]);
   }
   const problems = validateStateMachine(machine);
@@ -216,14 +216,19 @@ export function validateDependencies(
 }
 
 function validateStateMachine(machine: Partial<EmbeddedStateMachine>): string[] {
-  const problems = (
-    ["digest", "snapshot", "restore", "reset", "backPressure", "getDataBytes", "mayGrow"] as const
-  )
+  const problems = (["digest", "snapshot", "restore", "reset", "getDataBytes", "mayGrow"] as const)
     .filter((method) => machine[method] !== undefined && typeof machine[method] !== "function")
     .map((method) => `stateMachine.${method} must be a function, got ${typeof machine[method]}`);
   if ((machine.snapshot === undefined) !== (machine.restore === undefined))
     problems.push("stateMachine must have both snapshot() and restore(), or neither");
-  const { persistence, integrity } = machine;
+  const { persistence, integrity, batch } = machine;
+  const steps = [batch?.begin, batch?.commit, batch?.rollback];
+  if (batch !== undefined && steps.some((method) => typeof method !== "function"))
+    problems.push("stateMachine.batch needs begin(), commit() and rollback()");
+  if (batch !== undefined && persistence !== undefined)
+    problems.push(
+      "stateMachine cannot have both batch and persistence, because a restart would repeat the commands committed after the checkpoint; commit only in persist()",
+    );
   const checks = [integrity?.onDamage, integrity?.scrub, machine.restore];
   if (integrity !== undefined && checks.some((method) => typeof method !== "function"))
     problems.push(

@@ -1,7 +1,9 @@
-import type { Clock, Scheduler } from "@octopii/interfaces";
+import { andThen, orAborted } from "@octopii/common";
+import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 import type { RpcContext } from "@octopii/rpc";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import { readIndexForClient } from "../../replication/read-index.js";
+import type { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
 import type { Consistency } from "../../types/call-options.js";
 import { CoreError } from "../../types/errors.js";
 import type { StartedNode } from "./forwarder.js";
@@ -26,6 +28,8 @@ export async function catchUpForQuery(
   return readIndexForClient(raft, left);
 }
 
+type Response = Uint8Array | Promise<Uint8Array>;
+
 /** How long queries may run before they yield to the event loop. Far below a heartbeat interval. */
 const sliceMs = 10;
 
@@ -47,10 +51,46 @@ export class QueryRunner {
   }
 
   /**
+   * Runs a query between two batches of commands.
+   * @param remote - The call, if the query came from another process.
+   * @throws {CoreError} `TIMEOUT` if an asynchronous state machine exceeds the call's deadline.
+   */
+  query(
+    machine: ReplicatedStateMachine,
+    request: Uint8Array,
+    call: { readonly limits: AttemptLimits },
+    remote: RpcContext | undefined,
+  ): Response {
+    const { lock } = machine;
+    const query = (): Response => machine.query(request);
+    const read = (task: () => Response): Response => {
+      const response = lock.read(task);
+      if (!(response instanceof Promise)) return response;
+      return this.#waitFor(response, call.limits).finally(() => lock.cancel(task));
+    };
+    if (remote === undefined) return read(query);
+    // The lock also releases many queries at once, so the budget is checked after waiting for it.
+    return lock.canRead ? this.run(() => read(query), remote) : read(() => this.run(query, remote));
+  }
+
+  #waitFor(response: Promise<Uint8Array>, limits: AttemptLimits): Promise<Uint8Array> {
+    const message = "The query timed out in the state machine. Look for a slow query() or apply().";
+    const { signal, timeoutMs } = limits;
+    let timer: Timer;
+    const limited = new Promise<Uint8Array>((resolve, reject) => {
+      const expire = (): void =>
+        reject(new CoreError("OCTOPII_TIMEOUT", message, { outcome: "failed" }));
+      timer = this.#scheduler.setTimer(timeoutMs, expire);
+      response.then(resolve, reject);
+    });
+    return (signal ? orAborted(limited, signal) : limited).finally(() => timer.cancel());
+  }
+
+  /**
    * Runs `query` now, or in a later turn if the slice is used up.
    * @throws {CoreError} `BUSY`, without running it, if the memory budget is used up.
    */
-  run(query: () => Uint8Array, context: RpcContext): Uint8Array | Promise<Uint8Array> {
+  run(query: () => Response, context: RpcContext): Response {
     if (this.#spentMs < sliceMs) return this.#runNow(query, context);
     return new Promise((resolve, reject) => {
       this.#waiting.push(() => {
@@ -64,7 +104,7 @@ export class QueryRunner {
     });
   }
 
-  #runNow(query: () => Uint8Array, context: RpcContext): Uint8Array {
+  #runNow(query: () => Response, context: RpcContext): Response {
     if (!context.hasMemory())
       throw new CoreError(
         "OCTOPII_BUSY",
@@ -72,9 +112,10 @@ export class QueryRunner {
       );
     const startedAt = this.#clock.now();
     try {
-      const response = query();
-      context.reserveMemory(response.length);
-      return response;
+      return andThen(query(), (response) => {
+        context.reserveMemory(response.length);
+        return response;
+      });
     } finally {
       this.#spentMs += this.#clock.now() - startedAt;
       if (this.#spentMs >= sliceMs) this.#scheduler.nextTurn(() => this.#resume());

@@ -74,6 +74,7 @@ export class SnapshotContext {
    * `stop` waits for that.
    */
   async create(metadata: SnapshotMetadata, signal: AbortSignal): Promise<SnapshotWriter> {
+    signal.throwIfAborted();
     const created = this.dependencies.storage.create(this.dependencies.group, metadata);
     try {
       return await orAborted(created, signal);

@@ -1,21 +1,23 @@
-import { describeCause, orAborted } from "@octopii/common";
+import { describeCause, isIterable, isThenable, orAborted } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "../../configuration/index.js";
 import type { SnapshotReport } from "../../core/input-output.js";
-import type { SnapshotWriter } from "../../interfaces.js";
+import type { SnapshotSource, SnapshotView, SnapshotWriter } from "../../interfaces.js";
 import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
 import type { TraceEvent } from "../../trace.js";
 import { type Entry, entryMemoryBytes, type Index, type SnapshotMetadata } from "../../types.js";
-import { eagerIterator, untilAborted } from "../async-iterables.js";
+import { eagerIterator, untilAborted, yieldPeriodically } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import type { RaftNodeConfig } from "../node-options.js";
 import { RetainedLog } from "./retained-log.js";
-import { SnapshotContext, type SnapshotDependencies } from "./snapshot-context.js";
+import { SnapshotContext, type SnapshotDependencies, type Watchdog } from "./snapshot-context.js";
 import { SnapshotReceiver } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
 
 /** Callbacks of {@link Snapshots}. */
 export interface SnapshotEvents {
+  /** Keeps the state unchanged until the returned function is called. */
+  pauseApplying(): () => void;
   /** A local snapshot is stored. Entries up to `compactTo` may be compacted. */
   taken(snapshot: SnapshotMetadata, compactTo: Index): void;
   reported(report: SnapshotReport): void;
@@ -31,7 +33,7 @@ export interface SnapshotEvents {
 
 /**
  * Takes snapshots when a threshold is reached, sends them to followers and stores incoming ones.
- * All three are throttled streams that run in the background and never block proposals.
+ * All three are streams that run in the background. Only the capture of the state delays commands.
  */
 export class Snapshots {
   readonly receiver: SnapshotReceiver;
@@ -124,18 +126,19 @@ export class Snapshots {
   /** Starts the state machine's snapshot before the first `await`. */
   async #takeNow(metadata: SnapshotMetadata): Promise<SnapshotMetadata> {
     const watchdog = this.#context.watchdog();
+    let resume = (): void => undefined;
     try {
-      const snapshot = this.#context.dependencies.stateMachine.snapshot?.();
-      if (snapshot === undefined) throw new Error("The state machine has no `snapshot` method.");
-      const source = eagerIterator(snapshot);
-      const { signal } = watchdog;
-      const chunks = this.#context.throttle().limit(untilAborted(source, signal), signal);
-      const writer = await this.#context.create(metadata, signal).catch(async (error: unknown) => {
-        // Close the unread iterator, which may hold resources.
-        await this.#context.waitWithTimeout(source.return());
-        throw error;
-      });
-      await this.#fill(writer, watchdog.watch(chunks), signal);
+      const result = this.#context.dependencies.stateMachine.snapshot?.(watchdog.signal);
+      if (result === undefined) throw new Error("The state machine has no `snapshot` method.");
+      if (isThenable(result) || isIterable(result)) resume = this.#events.pauseApplying();
+      let stored: Promise<void> | undefined;
+      const store = (source: SnapshotSource): void => {
+        stored = this.#context.track(this.#store(source, metadata, watchdog, resume));
+      };
+      // A source that arrives after an abort is also passed on, so that it is released.
+      if (isThenable(result)) await orAborted(result.then(store), watchdog.signal);
+      else store(result);
+      await stored;
     } catch (error) {
       throw snapshotFailed(
         `${describeCause(error)}. Fix the cause; the log grows until a snapshot succeeds`,
@@ -143,8 +146,49 @@ export class Snapshots {
       );
     } finally {
       watchdog.end();
+      resume();
     }
     return this.#taken(metadata);
+  }
+
+  /**
+   * Writes `source` to storage, and always releases it.
+   * @param onCaptured - called as soon as the state may change again.
+   */
+  async #store(
+    source: SnapshotSource,
+    metadata: SnapshotMetadata,
+    watchdog: Watchdog,
+    onCaptured: () => void,
+  ): Promise<void> {
+    const context = this.#context;
+    const { signal } = watchdog;
+    const isLive = isIterable(source);
+    try {
+      const iterator = eagerIterator(isLive ? source : source.chunks);
+      if (!isLive) onCaptured();
+      const read = untilAborted(iterator, signal);
+      // Commands wait while the live state is read, so that is not throttled.
+      const chunks = isLive
+        ? copyChunks(yieldPeriodically(read, context.dependencies), onCaptured)
+        : context.throttle().limit(read, signal);
+      const writer = await context.create(metadata, signal).catch(async (error: unknown) => {
+        // Close the unread iterator, which may hold resources.
+        await context.waitWithTimeout(iterator.return());
+        throw error;
+      });
+      await this.#fill(writer, watchdog.watch(chunks), signal);
+    } finally {
+      if (!isLive) await context.waitWithTimeout(this.#release(source));
+    }
+  }
+
+  async #release(view: SnapshotView): Promise<void> {
+    try {
+      await view.release?.();
+    } catch (error) {
+      this.#context.dependencies.logger?.error({ error }, "Failed to release a snapshot view");
+    }
   }
 
   #taken(metadata: SnapshotMetadata): SnapshotMetadata {
@@ -238,4 +282,13 @@ export class Snapshots {
       await this.#context.waitWithTimeout(writer.abort());
     }
   }
+}
+
+/** A chunk may be the state's own memory, and storage may still hold it when commands resume. */
+async function* copyChunks(
+  chunks: AsyncIterable<Uint8Array>,
+  onEnd: () => void,
+): AsyncGenerator<Uint8Array, void, void> {
+  for await (const chunk of chunks) yield new Uint8Array(chunk);
+  onEnd();
 }

@@ -48,7 +48,7 @@ export interface Engine extends EngineReader {
   /**
    * Present if the engine keeps its rows on disk. `put` and `delete` then write to a buffer, which
    * `persist` commits. The rows can be read from `persistence.open()` until `persistence.close()`
-   * or the engine's own `close()`.
+   * or the engine's own `close()`. It must meet the conditions of `StatePersistence.concurrent`.
    */
   readonly persistence?: StatePersistence;
 }

@@ -10,7 +10,11 @@ import {
 } from "../encoding/rows.js";
 import type { RowsSnapshot } from "./checked-rows.js";
 
-// A snapshot is all rows in key order.
+/** A snapshot is all rows in key order. */
+export interface StoreSnapshot {
+  readonly chunks: AsyncIterable<Uint8Array>;
+  release(): void;
+}
 
 /** How much of a snapshot is processed per event-loop turn: a few thousand small rows. */
 const chunkBytes = 64 * 1024;
@@ -18,35 +22,25 @@ const chunkBytes = 64 * 1024;
 const nextTurn = (scheduler: Scheduler): Promise<void> =>
   new Promise((resolve) => scheduler.nextTurn(resolve));
 
-/** Streams a view, and releases it when the stream ends or is abandoned. */
-export function writeSnapshot(view: RowsSnapshot, scheduler: Scheduler): AsyncIterable<Uint8Array> {
-  let state: "new" | "started" | "released" = "new";
-  const finish = async (): Promise<IteratorResult<Uint8Array>> => {
-    if (state !== "released") view.release();
-    state = "released";
-    return { done: true, value: undefined };
-  };
-  // The iterator is written by hand because the view must always be released. A generator's
-  // `finally` does not run if the consumer calls `return()` before the first `next()`.
-  const next = async (): Promise<IteratorResult<Uint8Array>> => {
-    if (state === "started") await nextTurn(scheduler);
-    if (state === "released") return finish();
-    state = "started";
-    let rows: Write[];
-    try {
-      rows = view.read(chunkBytes).map(([key, value]) => ({ key, value }));
-    } catch (error) {
-      await finish();
-      throw error;
+/** Streams a view, one chunk per event-loop turn, until it is released. */
+export function writeSnapshot(view: RowsSnapshot, scheduler: Scheduler): StoreSnapshot {
+  let isReleased = false;
+  async function* readChunks(): AsyncGenerator<Uint8Array, void, void> {
+    while (!isReleased) {
+      const rows: Write[] = view.read(chunkBytes).map(([key, value]) => ({ key, value }));
+      if (rows.length === 0) return;
+      const chunk = new Uint8Array(rows.reduce((sum, row) => sum + measureRow(row), 0));
+      const buffer = asBuffer(chunk);
+      rows.reduce((at, row) => writeRow(buffer, at, row), 0);
+      yield chunk;
+      await nextTurn(scheduler);
     }
-    if (rows.length === 0) return finish();
-    const size = rows.reduce((sum, row) => sum + measureRow(row), 0);
-    const value = new Uint8Array(size);
-    const buffer = asBuffer(value);
-    rows.reduce((at, row) => writeRow(buffer, at, row), 0);
-    return { done: false, value };
+  }
+  const release = (): void => {
+    isReleased = true;
+    view.release();
   };
-  return { [Symbol.asyncIterator]: () => ({ next, return: finish }) };
+  return { chunks: readChunks(), release };
 }
 
 /** Parses a snapshot into small batches of rows, whatever the sizes of its chunks. */

@@ -9,7 +9,7 @@ import { type Catalog, catalogKey, decodeCatalog } from "./catalog.js";
 import { CheckedRows, hashRow } from "./checked-rows.js";
 import { measureChange } from "./data-size.js";
 import { decodeEntry, type RequestSummary, type StoreEntry } from "./entry.js";
-import { readSnapshot, writeSnapshot } from "./snapshot.js";
+import { readSnapshot, type StoreSnapshot, writeSnapshot } from "./snapshot.js";
 
 /**
  * The store's metadata as of the last applied entry. Because it changes with every entry, it is
@@ -96,6 +96,7 @@ export class StoreMachine implements EmbeddedStateMachine {
     const { persistence } = engine;
     if (persistence === undefined) return;
     this.persistence = {
+      concurrent: true,
       open: async (directory, logger) =>
         this.#verifyCheckpoint(await persistence.open(directory, logger), logger),
       persist: (checkpoint) =>
@@ -172,7 +173,7 @@ export class StoreMachine implements EmbeddedStateMachine {
     return `${head.id}/${head.revision}/${(rows.sum + unsaved) | 0}`;
   }
 
-  snapshot(): AsyncIterable<Uint8Array> {
+  snapshot(): StoreSnapshot {
     this.#saveHead();
     return writeSnapshot(this.rows.snapshot(), this.#scheduler);
   }

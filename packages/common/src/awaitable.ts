@@ -1,0 +1,17 @@
+/** Whether `value` is a promise, including one of another realm or library. */
+export function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | null | undefined)?.then === "function";
+}
+
+/** Passes `value` to `next` once it is available. Allocates no promise if it already is. */
+export function andThen<Value, Result>(
+  value: Value | PromiseLike<Value>,
+  next: (value: Value) => Result | Promise<Result>,
+): Result | Promise<Result> {
+  return isThenable(value) ? Promise.resolve(value).then(next) : next(value);
+}
+
+/** Whether `for await` accepts `value`. */
+export function isIterable(value: unknown): value is Iterable<unknown> | AsyncIterable<unknown> {
+  return Symbol.asyncIterator in Object(value) || Symbol.iterator in Object(value);
+}

@@ -1,0 +1,206 @@
+import { andThen, isThenable } from "@octopii/common";
+import type { Entry, Index } from "@octopii/raft";
+import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
+import { findBytesError } from "../types/errors.js";
+import { type Halt, isRejection, type StateMachine } from "../types/state-machine.js";
+import type { ApplyResult } from "./apply-result.js";
+import type { Damage } from "./damage.js";
+import { DigestSamples, describeForStatus } from "./divergence/digest-samples.js";
+import { ResultHashes } from "./divergence/result-hashes.js";
+import { MachineLock } from "./machine-lock.js";
+import { RevokedCertificates } from "./revoked-certificates.js";
+import { type CachedResult, SessionTable } from "./session-table.js";
+import { SkippedEntries } from "./skipped-entries.js";
+
+/** A batch of asynchronous commands ends after this many, so that waiting queries can run. */
+const maxAsyncBatchCommands = 256;
+/** The result of an entry that the state machine does not see. */
+export const emptyResult: ApplyResult = { result: new Uint8Array(0) };
+const skippedResult = {
+  rejection: "The command was skipped by an operator because no replica could apply it.",
+};
+
+/**
+ * Converts a Buffer to a plain Uint8Array view. A proposed Buffer stays a Buffer only on the
+ * leader, and some transports deliver Buffers. Its `toString` and `slice` behave differently, so
+ * replicas that called them would diverge.
+ */
+export const plainView = (bytes: Uint8Array): Uint8Array =>
+  bytes.constructor === Uint8Array
+    ? bytes
+    : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/** Commands to apply. The first one without a result is next. */
+export interface ApplyWork {
+  readonly commands: readonly Entry[];
+  readonly results: ApplyResult[];
+  /** Set while the log is replayed to rebuild the state. Aborts if that state is damaged too. */
+  readonly replay?: AbortSignal;
+  /** Called after each asynchronous command. */
+  readonly onProgress?: (() => void) | undefined;
+}
+
+/**
+ * Passes commands to the state machine, one at a time and in batches. It turns rejections into
+ * results, deduplicates session commands, and halts at any other error. Its methods return a
+ * promise only if there is something to wait for.
+ */
+export class CommandApplier {
+  readonly lock: MachineLock = new MachineLock();
+  readonly revoked: RevokedCertificates = new RevokedCertificates();
+  readonly sessions: SessionTable = new SessionTable();
+  readonly skipped: SkippedEntries = new SkippedEntries();
+  readonly hashes: ResultHashes = new ResultHashes();
+  readonly digests: DigestSamples;
+  halt: Halt | null = null;
+  /** The last command that Raft has passed. Raft's applied index advances only after all of them. */
+  receivedIndex: Index = 0;
+  /** Stays true if the transaction fails to begin or end, which stops the node. */
+  isInTransaction = false;
+  readonly #machine: StateMachine;
+  readonly #damage: Damage;
+  readonly #onHalt: (halt: Halt, error: unknown) => void;
+  /** Ends the batch, because a digest must see the state after this command, and committed. */
+  #isDigestDue = false;
+
+  constructor(machine: StateMachine, damage: Damage, onHalt: (halt: Halt, error: unknown) => void) {
+    this.#machine = machine;
+    this.#damage = damage;
+    this.#onHalt = onHalt;
+    this.digests = new DigestSamples(machine);
+  }
+
+  /** Applies some of the remaining commands. Stops before a skip entry, except in a replay. */
+  applyBatch(work: ApplyWork): void | Promise<void> {
+    return this.lock.write(() => andThen(this.#applyInTransaction(work), () => this.#sample(work)));
+  }
+
+  #applyInTransaction(work: ApplyWork): void | Promise<void> {
+    const { batch } = this.#machine;
+    if (batch === undefined || this.#findFailure(work) !== null) return this.#applyEach(work);
+    const start = work.results.length;
+    this.isInTransaction = true;
+    const applied = andThen(batch.begin(), () => this.#applyEach(work));
+    const ended = andThen(applied, () => {
+      const failure = this.#findFailure(work);
+      if (failure === null) return batch.commit();
+      work.results.fill(failure, start);
+      return batch.rollback();
+    });
+    return andThen(ended, () => {
+      this.isInTransaction = false;
+    });
+  }
+
+  #sample(work: ApplyWork): void {
+    if (this.#isDigestDue && this.#findFailure(work) === null)
+      this.digests.sample(this.hashes.count, this.hashes.index);
+    this.#isDigestDue = false;
+  }
+
+  /** Returns the result that commands get while none can be applied; otherwise null. */
+  #findFailure({ replay }: ApplyWork): ApplyResult | null {
+    const damage = this.#damage.description;
+    if (damage !== null && replay?.aborted !== false) return { damage };
+    return this.halt === null ? null : { halted: this.halt };
+  }
+
+  #applyEach(work: ApplyWork, awaitsLeft = maxAsyncBatchCommands): void | Promise<void> {
+    const { commands, results } = work;
+    while (results.length < commands.length && awaitsLeft > 0 && !this.#isDigestDue) {
+      const entry = commands[results.length] as Entry;
+      const envelope = decodeEnvelope(entry.data);
+      if (work.replay === undefined) {
+        if (envelope.kind === "skip") return;
+        this.receivedIndex = entry.index;
+      }
+      const failure = envelope.kind === "revoke" ? null : this.#findFailure(work);
+      const result = failure ?? this.#applyOne(entry, envelope);
+      if (result instanceof Promise)
+        return result.then((settled) => {
+          results.push(settled);
+          work.onProgress?.();
+          return this.#applyEach(work, awaitsLeft - 1);
+        });
+      results.push(result);
+    }
+  }
+
+  #applyOne(entry: Entry, envelope: Envelope): ApplyResult | Promise<ApplyResult> {
+    const { signal } = this.#damage;
+    try {
+      const result = this.#applyEnvelope(entry, envelope);
+      if (!(result instanceof Promise)) return result;
+      return result.catch((error: unknown) => this.#haltAt(entry, error, signal));
+    } catch (error) {
+      return this.#haltAt(entry, error, signal);
+    }
+  }
+
+  /** @param signal - Aborted if the command found the state damaged. */
+  #haltAt({ index, term }: Entry, error: unknown, signal: AbortSignal): ApplyResult {
+    // The fault is this node's, not the entry's.
+    if (signal.aborted) return { damage: this.#damage.description as string };
+    const reason = `${describeForStatus(error)}. Every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
+    this.halt = { index, term, reason, needsRestart: false };
+    this.#onHalt(this.halt, error);
+    return { halted: this.halt };
+  }
+
+  #applyEnvelope(entry: Entry, envelope: Envelope): ApplyResult | Promise<ApplyResult> {
+    switch (envelope.kind) {
+      case "plain":
+        return this.#applyCommand(entry, envelope.command);
+      case "command": {
+        const outcome = this.sessions.apply(envelope, () =>
+          this.#applyCommand(entry, envelope.command),
+        );
+        return typeof outcome === "string" ? { sessionError: outcome } : outcome;
+      }
+      case "open":
+        this.sessions.open(envelope.base + entry.index);
+        return { result: new TextEncoder().encode(String(envelope.base + entry.index)) };
+      case "close":
+        this.sessions.close(envelope.session);
+        return emptyResult;
+      case "skip":
+        return emptyResult;
+      case "revoke":
+        this.revoked.apply([envelope.serialNumber]);
+        return emptyResult;
+      case "malformed":
+        return { rejection: `The command has a malformed envelope: ${envelope.problem}.` };
+    }
+  }
+
+  #applyCommand({ index, term }: Entry, command: Uint8Array): CachedResult | Promise<CachedResult> {
+    if (this.skipped.trySkip(index)) return this.#record(index, skippedResult);
+    try {
+      const result = this.#machine.apply(plainView(command), { index, term });
+      if (!isThenable(result)) return this.#record(index, toResult(result));
+      return Promise.resolve(result)
+        .then(toResult, toRejection)
+        .then((outcome) => this.#record(index, outcome));
+    } catch (error) {
+      return this.#record(index, toRejection(error));
+    }
+  }
+
+  #record(index: Index, outcome: CachedResult): CachedResult {
+    this.hashes.add(index, outcome);
+    this.#isDigestDue = this.digests.isDueAfter(this.hashes.count);
+    return outcome;
+  }
+}
+
+/** Checks the type now, so that a mistake shows on the first command. */
+function toResult(result: Uint8Array): CachedResult {
+  const invalid = findBytesError("The return value of apply()", result);
+  if (invalid !== null) throw invalid;
+  return { result };
+}
+
+function toRejection(error: unknown): CachedResult {
+  if (isRejection(error)) return { rejection: error.message };
+  throw error;
+}

@@ -1,0 +1,46 @@
+import { sleep } from "../../../packages/common/src/index.js";
+import { keyValueStore, type StateMachine } from "../../../packages/core/src/index.js";
+import type { Scheduler } from "../../../packages/interfaces/src/index.js";
+
+/**
+ * Wraps the key-value store as a database whose calls take simulated time. Its snapshot reads the
+ * live state. A call that overlaps a transaction causes an unhandled rejection, which fails the run.
+ */
+export function createAsyncMachine(scheduler: Scheduler): StateMachine {
+  const store = keyValueStore();
+  let isInTransaction = false;
+  let calls = 0;
+  const check = (method: string, expected: boolean): void => {
+    if (isInTransaction !== expected)
+      void Promise.reject(new Error(`${method}() ran ${expected ? "outside" : "in"} a batch`));
+  };
+  const wait = async (method: string, expected: boolean): Promise<void> => {
+    check(method, expected);
+    await sleep(scheduler, calls++ % 3);
+    check(method, expected);
+  };
+  const toggle = (method: string, from: boolean) => async () => {
+    await wait(method, from);
+    isInTransaction = !from;
+  };
+  return {
+    ...store,
+    apply: (command, context) => wait("apply", true).then(() => store.apply(command, context)),
+    query: (request) => wait("query", false).then(() => store.query(request)),
+    restore: (chunks) => wait("restore", false).then(() => store.restore(chunks)),
+    batch: {
+      begin: toggle("begin", false),
+      commit: toggle("commit", true),
+      rollback: toggle("rollback", true),
+    },
+    digest() {
+      check("digest", false);
+      return store.digest?.() ?? "";
+    },
+    async *snapshot() {
+      check("snapshot", false);
+      await sleep(scheduler, 5);
+      yield* store.snapshot().chunks;
+    },
+  };
+}
