@@ -26,6 +26,12 @@ export {
 export type { KeyPage } from "./machines/key-value/key-value-codec.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";
 export {
+  defineStateMachine,
+  type StateCalls,
+  type StateHandlers,
+  type StateMachineDefinition,
+} from "./machines/typed/define-state-machine.js";
+export {
   createNetworkFaults,
   type MessageTap,
   type NetworkFaults,

@@ -14,6 +14,12 @@ export {
 } from "../machines/key-value/key-value-client.js";
 export type { KeyPage } from "../machines/key-value/key-value-codec.js";
 export {
+  defineStateMachine,
+  type StateCalls,
+  type StateHandlers,
+  type StateMachineDefinition,
+} from "../machines/typed/define-state-machine.js";
+export {
   type CreateTransportOptions,
   createTransport,
 } from "../network/transport/create-transport.js";

@@ -1,0 +1,104 @@
+import { expect, expectTypeOf, it } from "vitest";
+import {
+  asClient,
+  getAddress,
+  getSystem,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
+import { createClient, defineStateMachine, Rejection, type StateMachine } from "../../src/index.js";
+
+type Service = { name: string; ports: number[] };
+
+const registry = defineStateMachine({
+  name: "registry",
+  state: { services: new Map<string, Service>(), meta: { writes: 0n } },
+  commands: {
+    register({ services, meta }, service: Service) {
+      services.set(service.name, service);
+      meta.writes++;
+      return service;
+    },
+  },
+  queries: { find: ({ services }, name: string) => services.get(name), all: (state) => state },
+});
+
+const direct = (machine: StateMachine, index = 1) => ({
+  propose: async (command: Uint8Array) => machine.apply(command, { index, term: 1 }),
+  query: async (request: Uint8Array) => machine.query(request),
+});
+
+it("serves typed calls on nodes, clients and sessions, and restores its snapshot", async () => {
+  const { run, leader, restart, world } = await startCluster(registry.create);
+  const process = world.process("client", { identity: asClient() });
+  const client = createClient({ addresses: [getAddress(1)] }, getSystem(process));
+  const remote = registry.client(await run(client.openSession()));
+  expectTypeOf(remote.find).returns.toEqualTypeOf<Promise<Service | undefined>>();
+  expectTypeOf(remote.register).parameter(0).toEqualTypeOf<Service>();
+  expectTypeOf<keyof typeof remote>().toEqualTypeOf<"register" | "find" | "all">();
+  const web = { name: "web", ports: [80] };
+  await run(remote.register(web));
+  expect(await run(registry.client(client).find("web", { consistency: "lease" }))).toEqual(web);
+  await run(leader().snapshot());
+  const state = await run(registry.client(await restart(leader().id)).all());
+  expect(state).toEqual({ services: new Map([["web", web]]), meta: { writes: 1n } });
+});
+
+it("shares no object with callers or other replicas", async () => {
+  const client = registry.client(direct(registry.create()));
+  const input = { name: "web", ports: [80] };
+  for (const held of [input, await client.register(input), await client.find("web")])
+    held?.ports.push(1);
+  expect((await client.find("web"))?.ports).toEqual([80]);
+  expect(await registry.client(direct(registry.create())).find("web")).toBeUndefined();
+});
+
+it("rejects unknown commands and undecodable input", async () => {
+  const target = direct(registry.create());
+  const commands = { find: () => 0, constructor: () => 0 };
+  const other = defineStateMachine({
+    name: "a",
+    state: {},
+    commands,
+    queries: { register: () => 0 },
+  });
+  for (const call of Object.values(other.client(target)))
+    await expect(call()).rejects.toThrow(Rejection);
+  for (const garbage of [[], [0xff], [1], [0x81, 1]])
+    await expect(target.propose(Uint8Array.from(garbage))).rejects.toThrow(Rejection);
+});
+
+const shared = {};
+
+it.each<[string, unknown]>([
+  ["an instance of URL", new URL("file:///")],
+  ["a function", () => 0],
+  ["state.value.1.a is also stored elsewhere", [shared, new Map([["a", shared]])]],
+  ["also stored elsewhere", new Map([[shared, shared]])],
+  ["has no prototype", Object.create(null)],
+  ["holes", new Array(3)],
+  ["getter", Object.defineProperty({}, "a", { get: () => 1, enumerable: true })],
+])("refuses a state that a snapshot would change: %s", async (message, value) => {
+  const define = (initial: unknown) =>
+    defineStateMachine({
+      name: "a",
+      state: { value: initial },
+      commands: { spoil: (state) => void Object.assign(state, { value }) },
+      queries: {},
+    });
+  expect(() => define(value)).toThrow(message);
+  const { create, client } = define(new Set([{}]));
+  await expect(client(direct(create())).spoil()).rejects.toThrow(message);
+  const old = create();
+  await client(direct(old, 1_000)).spoil();
+  expect(() => old.snapshot()).toThrow(message);
+});
+
+it.each<[string, object]>([
+  ["a synchronous function", { commands: { add: async () => 0 } }],
+  ['"get" is taken', { commands: { get: () => 0 } }],
+  ["an object, array, Map or Set", { state: 0 }],
+  ["name", { name: undefined }],
+])("refuses an invalid definition: %s", (message, change) => {
+  const valid = { name: "a", state: {}, commands: {}, queries: { get: () => 0 } };
+  expect(() => defineStateMachine({ ...valid, ...change })).toThrow(message);
+});
