@@ -7,6 +7,8 @@
 export { sometimes } from "./adapters/current-run.js";
 export { type Explanation, explain } from "./explain.js";
 export * from "./linearizability/index.js";
+export type { StateMachineTestOptions } from "./machine-test/test-replica.js";
+export { testStateMachine } from "./machine-test/test-state-machine.js";
 export type { ChangeKind, FaultKind } from "./plan/kinds.js";
 export type { ClusterPlan, KeptSteps, PlanTuning } from "./plan/plan.js";
 export type { ClusterRunResult, RunFailure } from "./run/options.js";

@@ -1,0 +1,134 @@
+import { deepStrictEqual } from "node:assert";
+import { isIterable } from "@octopii/common";
+import { isRejection, type Replicated, type StateMachine } from "@octopii/core";
+import type { SeededRandom } from "@octopii/testing";
+import { splitChunks } from "../service/guarded-machine.js";
+
+/** Options of `testStateMachine`. */
+export interface StateMachineTestOptions<Machine extends StateMachine = StateMachine> {
+  /** Creates a replica. It must keep its files in `directory`, or where `persistence.open` says. */
+  create(directory: string): Machine | Promise<Machine>;
+  /** Proposes one random command to `target`. Include commands that are rejected. */
+  write(target: Replicated, random: SeededRandom): Promise<unknown>;
+  /** Returns the whole state as plain data. It is compared deeply, together with `digest()`. */
+  read(target: Replicated, machine: Machine): unknown;
+  /** Frees a replica's resources, after `persistence.close`. */
+  close?(machine: Machine): unknown;
+  /** Default: 1. */
+  readonly seed?: number;
+  /** The number of calls of `write`, at least 20. Default: 200. */
+  readonly commands?: number;
+}
+
+/** What the first replica did. `states[n]` is its state after `n` commands. */
+export interface Recording {
+  readonly commands: Uint8Array[];
+  /** The bytes of each result, or the message of the rejection. */
+  readonly outcomes: (Uint8Array | string)[];
+  readonly states: unknown[];
+}
+
+/** Calls one state machine as a node would, and compares it with a recording. */
+export class TestReplica {
+  readonly machine: StateMachine;
+  readonly directory: string;
+  /** The number of commands in the state. */
+  index = 0;
+  readonly #options: StateMachineTestOptions;
+  readonly #recording: Recording;
+
+  constructor(
+    machine: StateMachine,
+    directory: string,
+    options: StateMachineTestOptions,
+    recording: Recording,
+  ) {
+    this.machine = machine;
+    this.directory = directory;
+    this.#options = options;
+    this.#recording = recording;
+  }
+
+  /** Resumes from the stored checkpoint, or else resets. */
+  async start(): Promise<void> {
+    const checkpoint = await this.machine.persistence?.open(`${this.directory}/state`);
+    if (checkpoint?.length) this.index = Number(new TextDecoder().decode(checkpoint));
+    else await this.machine.reset?.();
+  }
+
+  async persist(checkpoint: string = String(this.index)): Promise<void> {
+    await this.machine.persistence?.persist(new TextEncoder().encode(checkpoint));
+  }
+
+  readonly query: Replicated["query"] = async (request) =>
+    this.machine.query(new Uint8Array(request));
+
+  async read(): Promise<unknown> {
+    const propose = () => Promise.reject(new Error("read() must not propose commands."));
+    const state = await this.#options.read({ propose, query: this.query }, this.machine);
+    return structuredClone({ state, digest: this.machine.digest?.() });
+  }
+
+  async expectState(): Promise<void> {
+    deepStrictEqual(await this.read(), this.#recording.states[this.index]);
+  }
+
+  /** Applies up to `count` recorded commands in one batch, and returns their outcomes. */
+  async apply(count: number): Promise<Recording["outcomes"]> {
+    const { machine } = this;
+    const outcomes: Recording["outcomes"] = [];
+    await machine.batch?.begin();
+    for (const command of this.#recording.commands.slice(this.index, this.index + count)) {
+      try {
+        const result = await machine.apply(command.slice(), { index: ++this.index, term: 1 });
+        if (!ArrayBuffer.isView(result)) throw new TypeError("apply() must return a Uint8Array.");
+        outcomes.push(result);
+      } catch (error) {
+        if (!isRejection(error)) throw error;
+        outcomes.push(error.message);
+      }
+    }
+    await machine.batch?.commit();
+    // Copying only after the batch exposes a result whose buffer a later command reuses.
+    return outcomes.map((one) => (typeof one === "string" ? one : new Uint8Array(one)));
+  }
+
+  /** Like {@link apply}, but checks the outcomes and the state. */
+  async advance(count: number): Promise<void> {
+    const expected = this.#recording.outcomes.slice(this.index, this.index + count);
+    deepStrictEqual(await this.apply(count), expected);
+    await this.expectState();
+  }
+
+  /** @param writes - How many commands to apply before each chunk of a view is read. */
+  async snapshot(writes: number): Promise<Uint8Array[]> {
+    if (!this.machine.persistence?.concurrent) await this.persist();
+    const source = (await this.machine.snapshot?.()) ?? [];
+    const view = isIterable(source) ? { chunks: source } : source;
+    const write = async (): Promise<void> => {
+      if (view !== source || writes === 0) return;
+      await this.advance(writes);
+      await this.persist();
+    };
+    const chunks: Uint8Array[] = [];
+    try {
+      await write();
+      for await (const chunk of view.chunks) {
+        if (!ArrayBuffer.isView(chunk)) throw new TypeError("A chunk must be a Uint8Array.");
+        chunks.push(new Uint8Array(chunk));
+        await write();
+      }
+    } finally {
+      await view.release?.();
+    }
+    return chunks;
+  }
+
+  /** Replaces the state with the snapshot at `index`, or resets it, and checks the result. */
+  async restore(index: number, chunks?: Uint8Array[]): Promise<void> {
+    await this.persist("");
+    this.index = index;
+    await (chunks ? this.machine.restore?.(splitChunks(chunks)) : this.machine.reset?.());
+    await this.expectState();
+  }
+}

@@ -1,0 +1,159 @@
+import { deepStrictEqual } from "node:assert";
+import { isDeepStrictEqual } from "node:util";
+import { aFunction, checkOptions, getErrorMessage, integer } from "@octopii/common";
+import { isRejection, Rejection, type StateMachine } from "@octopii/core";
+import { createRandom, type SeededRandom } from "@octopii/testing";
+import {
+  type Files,
+  readFiles,
+  watchFiles,
+  withScratchDirectory,
+} from "../adapters/scratch-directory.js";
+import { type Recording, type StateMachineTestOptions, TestReplica } from "./test-replica.js";
+
+/**
+ * Tests a state machine against its contract, without a cluster. It may use real files and timers.
+ * One replica records random commands, and others must reproduce its results and states:
+ *
+ * - `rejection`: a rejected command changes nothing.
+ * - `equal replicas`: other batch boundaries, a later time and `reset` make no difference.
+ * - `restore`: a snapshot replaces an older or newer state, whatever its chunk boundaries.
+ * - `snapshot during writes`: later commands do not change a `SnapshotView`.
+ * - `crash`: the files from before, during and after `persist` match their checkpoint. Without
+ *   `persistence`, a restart gives the initial state. A missing fsync is not detected.
+ * @returns How many commands were accepted and rejected.
+ * @throws {Error} that names the failed check and the seed, and shows the difference.
+ */
+export async function testStateMachine<Machine extends StateMachine>(
+  options: StateMachineTestOptions<Machine>,
+): Promise<{ accepted: number; rejected: number }> {
+  const methods = { create: aFunction, write: aFunction, read: aFunction, close: aFunction };
+  checkOptions("testStateMachine()", options, {
+    ...methods,
+    seed: integer(0),
+    commands: integer(20),
+  });
+  const { outcomes } = await new MachineTest(options).run();
+  const rejected = outcomes.filter((outcome) => typeof outcome === "string").length;
+  return { accepted: outcomes.length - rejected, rejected };
+}
+
+const maxBatchCommands = 8;
+
+class MachineTest {
+  readonly #options: StateMachineTestOptions;
+  readonly #random: SeededRandom;
+  readonly #recording: Recording = { commands: [], outcomes: [], states: [] };
+  /** The name of the running check. */
+  #check = "commands";
+
+  constructor(options: StateMachineTestOptions) {
+    this.#options = options;
+    this.#random = createRandom(options.seed ?? 1);
+  }
+
+  async run(): Promise<Recording> {
+    try {
+      await this.#withReplica((replica) => this.#record(replica));
+      await this.#withReplica((replica) => this.#compare(replica));
+      for (const writes of [0, maxBatchCommands])
+        await this.#withReplica((replica) => this.#checkSnapshots(replica, writes));
+      await this.#withReplica((replica) => this.#checkCrashes(replica));
+      return this.#recording;
+    } catch (cause) {
+      const message = `The check "${this.#check}" failed with seed ${this.#options.seed ?? 1}`;
+      throw new Error(`${message}: ${getErrorMessage(cause)}`, { cause });
+    }
+  }
+
+  #withReplica(use: (replica: TestReplica) => Promise<void>, files?: Files): Promise<void> {
+    return withScratchDirectory(files, async (directory) => {
+      const machine = await this.#options.create(directory);
+      const replica = new TestReplica(machine, directory, this.#options, this.#recording);
+      await replica.start();
+      try {
+        await use(replica);
+      } finally {
+        await machine.persistence?.close();
+        await this.#options.close?.(machine);
+      }
+    });
+  }
+
+  async #record(replica: TestReplica): Promise<void> {
+    const { commands, outcomes, states } = this.#recording;
+    const propose = async (command: Uint8Array): Promise<Uint8Array> => {
+      if (commands.push(new Uint8Array(command)) !== states.length)
+        throw new Error("write() must await each command, and catch only rejections.");
+      const [outcome = ""] = await replica.apply(1);
+      outcomes.push(outcome);
+      states.push(await replica.read());
+      if (typeof outcome === "string") throw new Rejection(outcome);
+      return outcome.slice();
+    };
+    states.push(await replica.read());
+    for (let left = this.#options.commands ?? 200; left > 0; left--)
+      await this.#options.write({ propose, query: replica.query }, this.#random).catch((error) => {
+        if (!isRejection(error)) throw error;
+      });
+    if (states.every((state) => isDeepStrictEqual(state, states[0])))
+      throw new Error("No command changed the result of read(), so nothing can be tested.");
+    this.#check = "rejection";
+    for (const [at, outcome] of outcomes.entries())
+      if (typeof outcome === "string") deepStrictEqual(states[at + 1], states[at]);
+  }
+
+  async #compare(replica: TestReplica): Promise<void> {
+    this.#check = "equal replicas";
+    while (this.#hasMore(replica)) await replica.advance(1 + this.#random.below(maxBatchCommands));
+    if (replica.machine.reset === undefined) return;
+    await replica.restore(0);
+    await replica.advance(Infinity);
+  }
+
+  async #checkSnapshots(source: TestReplica, writes: number): Promise<void> {
+    this.#check = writes === 0 ? "restore" : "snapshot during writes";
+    while (source.machine.snapshot !== undefined && this.#hasMore(source)) {
+      const { index } = source;
+      const chunks = await source.snapshot(writes);
+      await this.#withReplica(async (target) => {
+        // The first pass replaces the initial state, and the second one the final state.
+        for (let pass = 0; pass < 2; pass++) {
+          await target.restore(index, chunks);
+          await target.advance(Infinity);
+        }
+      });
+      await source.advance(2 * index + 1);
+    }
+  }
+
+  async #checkCrashes(replica: TestReplica): Promise<void> {
+    this.#check = "crash";
+    const { directory, machine } = replica;
+    for (let durable = 0; this.#hasMore(replica); ) {
+      await replica.advance(3 * replica.index + 2);
+      const next = machine.persistence === undefined ? 0 : replica.index;
+      const write = () => machine.persistence?.concurrent && replica.advance(maxBatchCommands);
+      const during = await watchFiles(directory, () => Promise.all([replica.persist(), write()]));
+      await this.#restart(readFiles(directory), [next]);
+      for (const files of during) await this.#restart(files, [durable, next]);
+      durable = next;
+    }
+  }
+
+  /** @param indexes - The checkpoints that `files` may hold; 0 stands for none. */
+  #restart(files: Files, indexes: number[]): Promise<void> {
+    return this.#withReplica(async (replica) => {
+      if (!indexes.includes(replica.index))
+        throw new Error(
+          `open() returned checkpoint ${replica.index}, not ${indexes.join(" or ")}.`,
+        );
+      await replica.expectState();
+      await replica.advance(maxBatchCommands);
+    }, files);
+  }
+
+  #hasMore({ index }: TestReplica): boolean {
+    return index < this.#recording.commands.length;
+  }
+}

@@ -1,0 +1,99 @@
+import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
+import { json } from "node:stream/consumers";
+import { setImmediate } from "node:timers/promises";
+import { keyValueClient, keyValueStore, Rejection, type StateMachine } from "@octopii/core";
+import { expect, it } from "vitest";
+import { testStateMachine } from "../src/index.js";
+
+const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
+
+/** Creates a persistent list that rejects zeros, with one planted bug. */
+function createList(bug: string): StateMachine {
+  let items: number[] = [];
+  let stored = { items, checkpoint: [] as number[] };
+  let path = "";
+  const save = async (change: Partial<typeof stored>): Promise<void> => {
+    stored = { ...stored, ...change };
+    await writeFile(`${path}.tmp`, JSON.stringify(stored));
+    await rename(`${path}.tmp`, path);
+  };
+  function* read(view: number[]) {
+    yield encode(view);
+  }
+  return {
+    async apply([item = 0]) {
+      if (item > 0 || bug === "changes before it rejects")
+        items.push(bug === "stores a random number" ? Math.random() : item);
+      if (item === 0) throw new Rejection("zero");
+      if (bug === "commits in apply()") await save({ items });
+      return encode(items.length);
+    },
+    query: () => encode(bug === "shows nothing" ? 0 : items),
+    snapshot: () => ({ chunks: read(bug === "returns a live view" ? items : [...items]) }),
+    async restore(chunks) {
+      items = Object.assign(bug === "merges a snapshot" ? items : [], await json(chunks));
+    },
+    reset() {
+      if (bug !== "ignores reset()") items = [];
+    },
+    persistence: {
+      concurrent: bug !== "commits in apply()",
+      async open(directory) {
+        await mkdir(directory, { recursive: true });
+        path = `${directory}/list`;
+        stored = await readFile(path, "utf8").then(JSON.parse, () => structuredClone(stored));
+        items = [...stored.items];
+        return Uint8Array.from(stored.checkpoint);
+      },
+      async persist(checkpoint) {
+        if (bug === "persists nothing") return;
+        if (bug === "takes its buffer late") await setImmediate();
+        const buffer = [...items];
+        if (bug === "persists in two steps") await save({ items: buffer });
+        await save({ items: buffer, checkpoint: [...checkpoint] });
+      },
+      async close() {},
+    },
+  };
+}
+
+const testList = (bug: string) =>
+  testStateMachine({
+    commands: 30,
+    create: () => createList(bug),
+    write: (target, random) => target.propose(Uint8Array.of(random.below(4))),
+    read: (target) => target.query(new Uint8Array()),
+  });
+
+it("passes a correct state machine, and counts its commands", async () => {
+  const { accepted, rejected } = await testList("none");
+  expect([accepted + rejected, rejected > 0]).toEqual([30, true]);
+});
+
+it.each([
+  ["shows nothing", "commands"],
+  ["changes before it rejects", "rejection"],
+  ["stores a random number", "equal replicas"],
+  ["ignores reset()", "equal replicas"],
+  ["merges a snapshot", "restore"],
+  ["returns a live view", "snapshot during writes"],
+  ["persists nothing", "crash"],
+  ["persists in two steps", "crash"],
+  ["takes its buffer late", "crash"],
+  ["commits in apply()", "crash"],
+])("fails a state machine that %s", async (bug, check) => {
+  await expect(testList(bug)).rejects.toThrow(`The check "${check}" failed with seed 1`);
+});
+
+it("passes the key-value state machine", async () => {
+  const { rejected } = await testStateMachine({
+    create: keyValueStore,
+    write(target, random) {
+      const [kv, key] = [keyValueClient(target), `${random.below(20)}`];
+      if (random.chance(1, 10)) return target.propose(random.bytes(3));
+      return random.chance(1, 3) ? kv.delete(key) : kv.put(key, random.bytes(9));
+    },
+    read: (_target, store) => store.entries(),
+  });
+  expect(rejected).toBeGreaterThan(0);
+});

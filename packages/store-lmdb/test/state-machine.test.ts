@@ -1,0 +1,34 @@
+import { expect, it } from "vitest";
+import { testStateMachine } from "../../simulator/src/machine-test/test-state-machine.js";
+import { encodeKey } from "../../store/src/data/encoding/keys.js";
+import { memoryEngine } from "../../store/src/data/engine/memory-engine.js";
+import { encodeEntry } from "../../store/src/data/machine/entry.js";
+import { headKey, StoreMachine } from "../../store/src/data/machine/store-machine.js";
+import { systemScheduler } from "../../system/src/index.js";
+import { lmdbEngine } from "../src/index.js";
+
+it.each([
+  ["memory", memoryEngine],
+  ["LMDB", lmdbEngine],
+])("keeps the state machine contract on the %s engine", async (_name, createEngine) => {
+  let revision = 0;
+  const { rejected } = await testStateMachine({
+    commands: 60,
+    create: () => new StoreMachine("test", createEngine(), systemScheduler),
+    write(target, random) {
+      if (random.chance(1, 10)) return target.propose(random.bytes(5));
+      const predecessor = revision === 0 ? "" : `${revision}`;
+      const value = random.chance(1, 4) ? undefined : random.bytes(50);
+      const writes = [{ key: encodeKey("t", random.below(20)), value }];
+      const transactions = [{ revision: ++revision, writes }];
+      return target.propose(
+        encodeEntry({ id: `${revision}`, predecessor, time: 1, requests: [0, 0], transactions }),
+      );
+    },
+    read: (_target, { rows, head }) => [
+      head,
+      [...rows.range("", "\xff", false)].filter(([key]) => key !== headKey),
+    ],
+  });
+  expect(rejected).toBeGreaterThan(0);
+});
