@@ -5,7 +5,7 @@
  */
 export const slowTests: readonly string[] = [
   "examples/cron/test/",
-  "examples/custom-state-machine/test/",
+  "examples/custom-state-machine/test/smoke",
   "examples/custom-transport/test/",
   "examples/node/test/",
   "examples/raft/test/",

@@ -13,7 +13,7 @@ process.stdout.write(stdout);
 const expected = [
   "node 1 sold seat 1 to Ada",
   "node 2 sold seat 2 to Grace",
-  "node 3 rejected: Ada has seat 1 already.",
+  "node 3 rejected: Ada has a seat already.",
   "node 1 sold seat 3 to Barbara",
   "node 2 rejected: Sold out: Linus gets no seat.",
   ...[1, 2, 3].map((id) => `node ${id} holds ["Ada","Grace","Barbara"]`),
