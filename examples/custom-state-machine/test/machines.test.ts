@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { rm } from "node:fs/promises";
 import { createClient, createTransport, Rejection } from "@octopii/core";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { testStateMachine } from "../../../packages/simulator/src/index.js";
+import { testStateMachine } from "../../../packages/simulator/src/machine-test/test-state-machine.js";
 import { createRealCluster, kill } from "../../../tools/suite/real-cluster.js";
 import { tickets } from "../src/tickets.js";
 

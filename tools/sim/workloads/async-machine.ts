@@ -4,7 +4,7 @@ import type { Scheduler } from "../../../packages/interfaces/src/index.js";
 
 /**
  * Wraps the key-value store as a database whose calls take simulated time. Its snapshot reads the
- * live state. A call that overlaps a transaction causes an unhandled rejection, which fails the run.
+ * live state. A call that overlaps a transaction fails the run with an unhandled rejection.
  */
 export function createAsyncMachine(scheduler: Scheduler): StateMachine {
   const store = keyValueStore();

@@ -53,7 +53,7 @@ export class CommandApplier {
   readonly hashes: ResultHashes = new ResultHashes();
   readonly digests: DigestSamples;
   halt: Halt | null = null;
-  /** The last command that Raft has passed. Raft's applied index advances only after all of them. */
+  /** The last command that Raft has passed. Raft's applied index may lag behind it. */
   receivedIndex: Index = 0;
   /** Stays true if the transaction fails to begin or end, which stops the node. */
   isInTransaction = false;

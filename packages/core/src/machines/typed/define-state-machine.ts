@@ -19,7 +19,7 @@ export type StateCalls<Handlers, Options> = {
     : never;
 };
 
-/** The result of {@link defineStateMachine}. It holds no state, so nodes and clients can share it. */
+/** The result of {@link defineStateMachine}. Nodes and clients can share it. */
 export interface StateMachineDefinition<Commands, Queries> {
   /** Creates a replica in the initial state, for `createNode`. Each node needs its own. */
   create(): Restorable;
