@@ -194,7 +194,7 @@ describe("digest()", () => {
       const inner = createSilentCounter(id);
       const digest = (): Uint8Array => {
         if (id === 1) calls++;
-        return inner.query(bytes(""));
+        return inner.query(bytes("")) as Uint8Array;
       };
       return { ...inner, digest };
     });
