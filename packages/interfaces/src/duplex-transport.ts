@@ -31,7 +31,7 @@ export interface DuplexDialOptions {
   readonly address: string;
   readonly host: string;
   readonly port: number;
-  /** Aborts if a pending dial times out or is canceled. A stream that arrives later is destroyed. */
+  /** Aborts if a pending dial times out or is canceled. A late stream is destroyed. */
   readonly signal: AbortSignal;
 }
 
