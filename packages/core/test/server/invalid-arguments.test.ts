@@ -46,7 +46,7 @@ describe("arguments and results of the wrong type", () => {
 
   it.each<[string, () => unknown]>([
     ["nothing", () => undefined],
-    ["a promise", async () => bytes("later")],
+    ["a promise of text", async () => "later"],
     ["text", () => "text"],
   ])("halts with an explanation if apply() returns %s", async (_what, apply) => {
     const { world, leader } = await startCluster(
