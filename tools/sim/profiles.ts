@@ -259,7 +259,7 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
   },
 };
 
-const storeProfiles = Object.values(profiles).filter(({ service }) => service !== "keyValue");
+const rotation = Object.values(profiles).filter((one) => one.service !== "keyValue" || one.isAsync);
 
 /**
  * A mix runs a store on one seed in `period`, and its key-value profile on the others. Store seeds
@@ -273,7 +273,8 @@ export const mixes: ReadonlyMap<string, { readonly keyValue: string; readonly pe
   ]);
 
 /**
- * Returns the name of the profile that a seed runs. In a mix, the store's profiles take turns.
+ * Returns the name of the profile that a seed runs. In a mix, the store's profiles and
+ * `async-machine` take turns.
  * @param name - a profile or a mix.
  * @throws {RangeError} if it is neither.
  */
@@ -281,7 +282,7 @@ export function chooseProfile(name: string, seed: number): string {
   const mix = mixes.get(name);
   if (mix === undefined) return getProfile(name).name;
   if (seed % mix.period !== 0) return mix.keyValue;
-  return (storeProfiles[(seed / mix.period) % storeProfiles.length] as ServiceProfile).name;
+  return (rotation[(seed / mix.period) % rotation.length] as ServiceProfile).name;
 }
 
 /**

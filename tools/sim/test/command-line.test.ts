@@ -67,7 +67,7 @@ it("prints the version, configuration and replay command of a failure", async ()
 it("names the profile of each seed of a mix in its replay command", async () => {
   const output = await explained([{ ...failure, seed: 0 }, failure], "--shrink", "0");
   expect(output.match(/(?<=replay: ).*/g)).toEqual([
-    "pnpm sim --seed 0 --profile store",
+    "pnpm sim --seed 0 --profile async-machine",
     "pnpm sim --seed 1 --profile swarm",
   ]);
 });
