@@ -31,8 +31,9 @@ function execute(db: DatabaseSync, statements: Record<string, string>, request: 
   }
 }
 
-/** Creates a replica. It owns `directory`, and empties it whenever it rebuilds the database. */
-export function createBank(directory: string): StateMachine & { close(): void } {
+/** Creates a replica in `parent/sqlite-bank`, which it empties whenever it rebuilds the database. */
+export function createBank(parent: string): StateMachine & { close(): void } {
+  const directory = `${parent}/sqlite-bank`;
   let db = new DatabaseSync(":memory:");
   let copies = 0;
   async function load(content: AsyncIterable<Uint8Array> | ""): Promise<void> {

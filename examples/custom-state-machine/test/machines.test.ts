@@ -1,6 +1,7 @@
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { createClient, createTransport, Rejection } from "@octopii/core";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { testStateMachine } from "../../../packages/simulator/src/machine-test/test-state-machine.js";
@@ -45,6 +46,17 @@ it("keeps the state machine contract in SQLite", async ({ skip }) => {
     close: (bank) => bank.close(),
   });
   expect(rejected).toBeGreaterThan(20);
+});
+
+it("keeps the other files in the directory that SQLite is given", async ({ skip }) => {
+  skip(lacksSqlite, reason);
+  const directory = await mkdtemp(`${tmpdir()}/octopii-bank-`);
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await writeFile(`${directory}/log`, "kept");
+  const bank = (await import("../src/sqlite-bank.js")).createBank(directory);
+  await bank.reset?.();
+  bank.close();
+  expect(await readFile(`${directory}/log`, "utf8")).toBe("kept");
 });
 
 it("keeps every deposit in SQLite through leader kills and a wiped node", {
