@@ -37,7 +37,7 @@ function logEvent(logger: Logger, event: TraceEvent): void {
         { term: event.term, part: event.part },
         event.part === "storage"
           ? "Storage stalled: this node cannot lead until a write completes; check the disk"
-          : "State machine stalled: this node cannot lead until apply() or restore() returns",
+          : "State machine stalled: this node cannot lead until apply(), snapshot() or restore() ends",
       );
     case "transfer":
       return logger.info(
