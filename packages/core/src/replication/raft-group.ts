@@ -162,7 +162,10 @@ export class RaftGroup {
   /** Proposes an encoded envelope once and resolves with the state machine's result. */
   async propose(data: Uint8Array, options: CallOptions): Promise<Uint8Array> {
     this.expectWorking();
-    return unwrapResult(await this.raft.propose(data, options));
+    const propose = (screened: Uint8Array) => this.raft.propose(screened, options);
+    // Without a leader the proposal fails, and screening each retry would slow the election.
+    if (this.raft.leaderId === 0) return unwrapResult(await propose(data));
+    return unwrapResult(await this.stateMachine.screen(data, propose));
   }
 
   /**

@@ -14,8 +14,8 @@ export interface ApplyContext {
  * randomness, and no I/O except to its own storage.
  *
  * `apply` and `query` may return promises. Commands still run one at a time, and no other method
- * runs during a command, except `getDataBytes` and `mayGrow`. A promise that never settles blocks
- * later commands and `close()`; the node then emits `stalled` and gives up its leadership.
+ * runs during a command, except `getDataBytes`, `mayGrow` and `screen`. A promise that never
+ * settles blocks later commands and `close()`; the node then emits `stalled` and steps down.
  */
 export interface StateMachine {
   /**
@@ -39,6 +39,14 @@ export interface StateMachine {
    *   rejection, and later commands are applied as usual.
    */
   apply(command: Uint8Array, context: ApplyContext): Uint8Array | Promise<Uint8Array>;
+  /**
+   * Keeps a command that would halt the replicas out of the log. The leader calls it for each
+   * proposal, including retries. It must not throw or modify the state. `simulate` and
+   * `testStateMachine` do not call it, so that they report such commands.
+   * @param pending - The earlier return values that are still being committed, in order.
+   * @returns `command`, or a short replacement that `apply` rejects.
+   */
+  screen?(command: Uint8Array, pending: ReadonlySet<Uint8Array>): Uint8Array;
   /** Lets consecutive commands share one transaction. Cannot be combined with `persistence`. */
   readonly batch?: StateBatch;
   /**

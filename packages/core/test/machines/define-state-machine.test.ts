@@ -22,8 +22,9 @@ const registry = defineStateMachine({
   queries: { find: ({ services }, name: string) => services.get(name), all: (state) => state },
 });
 
-const direct = (machine: StateMachine, index = 1) => ({
-  propose: async (command: Uint8Array) => machine.apply(command, { index, term: 1 }),
+const direct = (machine: StateMachine, screen = machine.screen) => ({
+  propose: async (command: Uint8Array) =>
+    machine.apply(screen?.(command, new Set()) ?? command, { index: 1, term: 1 }),
   query: async (request: Uint8Array) => machine.query(request),
 });
 
@@ -62,9 +63,79 @@ it("rejects unknown commands and undecodable input", async () => {
     queries: { register: () => 0 },
   });
   for (const call of Object.values(other.client(target)))
-    await expect(call()).rejects.toThrow(Rejection);
+    await expect(call()).rejects.toThrow("has no handler");
   for (const garbage of [[], [0xff], [1], [0x81, 1]])
     await expect(target.propose(Uint8Array.from(garbage))).rejects.toThrow(Rejection);
+});
+
+const queue = defineStateMachine({
+  name: "queue",
+  state: { calls: 0, items: [] as string[] },
+  commands: {
+    push(state, item: string) {
+      state.calls++;
+      if (item === "") throw new Rejection("empty");
+      state.items.push(item.trim());
+    },
+    pop: ({ items }) => (items.pop() as string).length,
+  },
+  queries: { all: (state) => state, sort: ({ items }) => items.sort() },
+});
+
+it("rejects the commands that throw, and applies those around them", async () => {
+  const { run, node, leader } = await startCluster(queue.create);
+  for (const id of [1, 2, 3, 1]) {
+    const client = queue.client(id === 2 ? await run(node(id).openSession()) : node(id));
+    const { calls } = await run(client.all());
+    const sent = Array.from({ length: 30 }, () => [
+      client.push("a"),
+      client.push(5 as never),
+      client.pop(),
+      client.pop(),
+    ]);
+    const outcomes = await run(Promise.all(sent.flat().map((call) => call.catch((e) => e.name))));
+    expect(outcomes).toEqual(sent.flatMap(() => [undefined, "Rejection", 1, "Rejection"]));
+    expect(await run(client.all())).toEqual({ calls: calls + 30, items: [] });
+    await run(client.push("kept"));
+    await run(leader().transferLeadership((leader().id % 3) + 1));
+    await run(client.all());
+    expect(await run(client.pop())).toBe(4);
+  }
+});
+
+it("fails a call that changes the state in a query or before a rejection", async () => {
+  const client = queue.client(direct(queue.create()));
+  for (const item of ["b", "a"]) await client.push(item);
+  await expect(client.push("")).rejects.toThrow("push() modified the state and then rejected");
+  await expect(client.sort()).rejects.toThrow("sort() modified the state in a query");
+  expect(await client.all()).toEqual({ calls: 2, items: ["b", "a"] });
+});
+
+it("loses nothing in a deploy and a rollback that change fields and commands", async () => {
+  const common = { name: "a", queries: { all: (state: object) => state } };
+  const drop = (state: object) => Reflect.deleteProperty(state, "gone");
+  const v1 = defineStateMachine({ ...common, state: { gone: 1, meta: {} }, commands: { drop } });
+  const v2 = defineStateMachine({
+    ...common,
+    state: { gone: 1, meta: { count: 0 }, tags: ["new"] },
+    commands: { drop, count: ({ meta }) => ++meta.count },
+  });
+  let { create } = v1;
+  const { run, node, restart } = await startCluster(() => create(), { size: 1 });
+  const client = () => v2.client(node(1));
+  const deploy = (release: Pick<typeof v1, "create">) => {
+    create = release.create;
+    return restart(1);
+  };
+  await run(client().drop());
+  await run(node(1).snapshot());
+  await expect(run(client().count())).rejects.toThrow(Rejection);
+  await deploy(v2);
+  expect(await run(client().count())).toBe(1);
+  await deploy(v1);
+  await expect(run(client().all())).rejects.toMatchObject({ code: "OCTOPII_HALTED" });
+  await deploy(v2);
+  expect(await run(client().all())).toEqual({ meta: { count: 1 }, tags: ["new"] });
 });
 
 const shared = {};
@@ -89,7 +160,8 @@ it.each<[string, unknown]>([
   const { create, client } = define(new Set([{}]));
   await expect(client(direct(create())).spoil()).rejects.toThrow(message);
   const old = create();
-  await client(direct(old, 1_000)).spoil();
+  await client(direct(old, (command) => command)).spoil();
+  await client(direct(old)).spoil();
   expect(() => old.snapshot()).toThrow(message);
 });
 

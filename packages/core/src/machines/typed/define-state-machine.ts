@@ -1,8 +1,8 @@
-import { anObject, checkArgument, checkOptions, concatBytes, rule } from "@octopii/common";
-import { cborCodec } from "@octopii/rpc";
+import { anObject, checkArgument, checkOptions, rule } from "@octopii/common";
 import type { CallOptions, QueryOptions, Replicated } from "../../types/call-options.js";
-import { isStateMachineName, Rejection, type Restorable } from "../../types/state-machine.js";
+import { isStateMachineName, type Restorable } from "../../types/state-machine.js";
 import { stateCodec } from "./state-codec.js";
+import { callCodec, createTypedReplica } from "./typed-replica.js";
 
 /** Synchronous functions by name. Each takes the state and at most one input. */
 export type StateHandlers<State> = Record<string, (state: State, input: never) => unknown>;
@@ -29,14 +29,6 @@ export interface StateMachineDefinition<Commands, Queries> {
   ): StateCalls<Commands, Options> & StateCalls<Queries, QueryOptions>;
 }
 
-/**
- * A new cluster encodes its state after each command, up to this index and size. A state that
- * cannot be encoded then shows in development, long before the first snapshot.
- */
-const maxCheckedIndex = 100;
-const maxCheckedBytes = 64 * 1024;
-
-const codec = cborCodec<unknown>();
 const aName = rule("1 to 64 letters, digits and ._-/@: characters", isStateMachineName);
 const aState = rule("an object, array, Map or Set", (value) => Object(value) === value);
 const aHandler = rule("a synchronous function", (value) => value?.constructor?.name === "Function");
@@ -45,9 +37,9 @@ const aHandler = rule("a synchronous function", (value) => value?.constructor?.n
  * Defines an in-memory state machine with typed commands, queries and snapshots.
  *
  * The state, inputs and results are plain data, as `cborCodec` of `@octopii/rpc` defines it, and
- * callers receive copies. The state must not hold one object in two places. A command that breaks
- * these rules halts a new cluster; after the first 100 entries, snapshots fail instead. A snapshot
- * encodes the whole state in one event-loop turn.
+ * callers receive copies. The state must not hold one object in two places. The first 20 calls of
+ * each handler fail if they break these rules; later, snapshots fail instead. A snapshot encodes
+ * the whole state in one event-loop turn.
  * @throws {TypeError} if the definition or its initial state is invalid.
  */
 export function defineStateMachine<
@@ -57,11 +49,12 @@ export function defineStateMachine<
 >(definition: {
   /** See `StateMachine.name`. The client passes it with each call. */
   readonly name: string;
-  /** The initial state. Each replica gets a copy. */
+  /** The initial state. A property that a later release adds also appears in a restored state. */
   readonly state: State;
   /**
    * Modify the state in place, deterministically. Types are not checked at run time, so validate
-   * the input and throw a `Rejection` before the first change. Any other error halts the replica.
+   * the input and throw a `Rejection` before the first change. The leader first tries each command
+   * on a copy of the state, and rejects it if it throws another error there.
    */
   readonly commands: Commands & StateHandlers<NoInfer<State>>;
   /** Must not modify the state. */
@@ -82,59 +75,19 @@ export function defineStateMachine<
   }
   const initial = stateCodec.encode(definition.state);
   return {
-    create: () => createReplica(name, initial, commands, queries),
+    create: () => createTypedReplica(name, initial, commands, queries),
     client(target: Replicated) {
       const bind = (handlers: object, method: keyof Replicated) =>
         Object.keys(handlers).map((key) => [
           key,
           async (input: unknown, options?: CallOptions) => {
-            const request = codec.encode([key, input]);
-            return codec.decode(await target[method](request, { ...options, stateMachine: name }));
+            const request = callCodec.encode([key, input]);
+            return callCodec.decode(
+              await target[method](request, { ...options, stateMachine: name }),
+            );
           },
         ]);
       return Object.fromEntries([...bind(commands, "propose"), ...bind(queries, "query")]);
     },
   };
-}
-
-function createReplica(
-  name: string,
-  initial: Uint8Array,
-  commands: StateHandlers<never>,
-  queries: StateHandlers<never>,
-): Restorable {
-  let state = stateCodec.decode(initial);
-  let checkedBytes = initial.length;
-  const run = (handlers: StateHandlers<never>, kind: string, request: Uint8Array): Uint8Array => {
-    const [key, input] = decodeCall(request);
-    if (!Object.hasOwn(handlers, key))
-      throw new Rejection(`"${name}" has no ${kind} ${JSON.stringify(key.slice(0, 64))}.`);
-    return codec.encode(handlers[key]?.(state as never, input as never));
-  };
-  return {
-    name,
-    apply(command, { index }) {
-      const result = run(commands, "command", command);
-      if (index <= maxCheckedIndex && checkedBytes <= maxCheckedBytes)
-        checkedBytes = stateCodec.encode(state).length;
-      return result;
-    },
-    query: (request) => run(queries, "query", request),
-    snapshot: () => ({ chunks: [stateCodec.encode(state)] }),
-    async restore(chunks) {
-      const parts: Uint8Array[] = [];
-      for await (const chunk of chunks) parts.push(chunk);
-      state = stateCodec.decode(concatBytes(parts));
-    },
-  };
-}
-
-function decodeCall(request: Uint8Array): [name: string, input: unknown] {
-  try {
-    const call = codec.decode(request);
-    if (Array.isArray(call) && typeof call[0] === "string") return [call[0], call[1]];
-  } catch {
-    // The decoder's message may differ between versions, and a rejection must not.
-  }
-  throw new Rejection("The request cannot be decoded. Send it with the definition's client().");
 }

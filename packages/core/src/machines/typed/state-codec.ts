@@ -48,3 +48,18 @@ function expectTree(value: unknown, path: unknown[], seen: Set<object>): void {
       visit(property?.value, key);
     }
 }
+
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  value !== null && value !== undefined && Object.getPrototypeOf(value) === Object.prototype;
+
+/**
+ * Adds the properties that the initial state has gained since a snapshot, as a replica that replays
+ * the whole log has them too. A property that a command has deleted stays deleted.
+ */
+export function addNewFields(state: unknown, oldInitial: unknown, initial: unknown): void {
+  if (!isRecord(state) || !isRecord(oldInitial) || !isRecord(initial)) return;
+  for (const [key, value] of Object.entries(initial)) {
+    if (Object.hasOwn(state, key)) addNewFields(state[key], oldInitial[key], value);
+    else if (!Object.hasOwn(oldInitial, key)) state[key] = value;
+  }
+}
