@@ -31,7 +31,7 @@ function execute(db: DatabaseSync, statements: Record<string, string>, request: 
   }
 }
 
-/** Creates a replica in `parent/sqlite-bank`, which it empties whenever it rebuilds the database. */
+/** Creates a replica in `parent/sqlite-bank`, which it empties to rebuild the database. */
 export function createBank(parent: string): StateMachine & { close(): void } {
   const directory = `${parent}/sqlite-bank`;
   let db = new DatabaseSync(":memory:");
