@@ -3,6 +3,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { after, test } from "node:test";
 import {
   createAuthority,
+  identifyForCluster,
   issueClientCertificate,
   issueNodeCertificate,
   readCertificate,
@@ -20,20 +21,29 @@ import webSocket from "./web-socket.js";
 const cluster = "demo";
 const authority = await createAuthority({ cluster });
 const forger = await createAuthority({ cluster });
+const neighbor = await createAuthority({ cluster: "other" });
+const identify = identifyForCluster({ cluster });
 const identity = (nodeId: number) => ({ name: `node-${nodeId}`, cluster, nodeId });
 // Low limits let the suite exceed them quickly.
 const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024 };
 
 /** Issues a certificate, and creates the transport under test with it. */
-async function createPeer({ name, nodeId, role, isForged }: PeerRequest, options = {}) {
-  const issuer = isForged ? forger : authority;
+async function createPeer({ name, nodeId, role, isForged, isForeign }: PeerRequest, options = {}) {
+  const issuer = isForged ? forger : isForeign ? neighbor : authority;
+  const subject = { cluster: isForeign ? "other" : cluster, name };
   const issued = await (nodeId === null
-    ? issueClientCertificate(issuer, { cluster, name, role })
-    : issueNodeCertificate(issuer, { cluster, name, nodeId }));
-  const authorities = authority.certificate + (isForged ? forger.certificate : "");
+    ? issueClientCertificate(issuer, { ...subject, role })
+    : issueNodeCertificate(issuer, { ...subject, nodeId }));
+  const authorities = authority.certificate + (isForged ? forger : neighbor).certificate;
   const credentials = { ...issued, authorities };
   return {
-    transport: createTransport({ ...limits, ...options, credentials, transport: webSocket }),
+    transport: createTransport({
+      ...limits,
+      identify,
+      ...options,
+      credentials,
+      transport: webSocket,
+    }),
     serialNumber: readCertificate(issued.certificate).serialNumber,
     listenAddress: "127.0.0.1:0",
   };

@@ -15,5 +15,5 @@ it("runs as its README describes", { timeout: 180_000 }, async () => {
   );
   expect(stdout).toContain("the transport passes the conformance suite and runs a cluster");
   // Checks that no case of the suite was skipped.
-  expect(Number(/^# pass (\d+)$/m.exec(stdout)?.[1])).toBeGreaterThanOrEqual(73);
+  expect(Number(/^# pass (\d+)$/m.exec(stdout)?.[1])).toBeGreaterThanOrEqual(74);
 });

@@ -70,6 +70,30 @@ export const identityCases: CaseTable = {
       await checkPeer(harness, { ...node, isForged: true }, isDialer);
   },
 
+  async "rejects a node of another cluster, or reports its cluster"(harness) {
+    const own = await harness.createPeer(node);
+    const foreign = await harness.createPeer({ ...node, isForeign: true });
+    const onConnection = harness.accepted.put;
+    for (const [dialer, { transport, listenAddress }] of [
+      [own, foreign],
+      [foreign, own],
+    ] as const) {
+      const { address } = await transport.listen({ address: listenAddress, onConnection });
+      const dial = dialer.transport.connect(address).catch((error: unknown) => {
+        if (getRejection(error) === undefined) throw error;
+        return null;
+      });
+      const dialed = await harness.withTimeout(dial, "connect");
+      if (dialed === null) continue;
+      const accepted = await harness.withTimeout(harness.accepted.next(), "onConnection");
+      const { cluster } = (dialer === own ? dialed : accepted).peer;
+      assert.ok(
+        cluster !== null && cluster !== harness.fixture.serverIdentity.cluster,
+        `A node of another cluster would count as a member, because peer.cluster is ${cluster}`,
+      );
+    }
+  },
+
   async "sets details.rejection when the dialer rejects the listener"(harness) {
     const listener = await harness.listen();
     const rejection = getRejection(

@@ -18,6 +18,11 @@ export type PeerRequest = {
   readonly name: string;
   /** Its certificate must come from an authority that `server` and `client` do not trust. */
   readonly isForged?: boolean;
+  /**
+   * Its certificate must name another cluster, whose authority every created peer trusts. Its
+   * transport must still accept the server's cluster.
+   */
+  readonly isForeign?: boolean;
 } & (
   | { readonly nodeId: NodeId; readonly role?: never }
   | { readonly nodeId: null; readonly role: ClientRole }

@@ -15,7 +15,11 @@ export function createPeerFactory(
   let count = 0;
   return async (request) => {
     const serialNumber = `A${++count}`;
-    const transport = create(`peer${count}`, { ...request, cluster, serialNumber });
+    const transport = create(`peer${count}`, {
+      ...request,
+      cluster: request.isForeign ? "other" : cluster,
+      serialNumber,
+    });
     return { transport, serialNumber, listenAddress: `peer${count}:0` };
   };
 }

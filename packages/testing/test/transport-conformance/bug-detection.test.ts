@@ -98,9 +98,8 @@ async function failures(bug: Bug, only?: readonly string[]): Promise<string[]> {
     const factory = async ({ idleTimeoutMs }: TransportRequirements) => ({
       server: create("server", idleTimeoutMs),
       client: create("client", idleTimeoutMs),
-      createPeer: createPeerFactory(
-        "test",
-        (host, own) => world.process(host, { identity: own }).transport,
+      createPeer: createPeerFactory("test", (host, own) =>
+        createBuggyTransport(world.process(host, { identity: own }).transport, bug),
       ),
       listenAddress: "server:0",
       unreachableAddress: "unreachable:1",
@@ -164,6 +163,10 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly detectedBy: st
   "the role is omitted": { bug: misreport({ role: undefined }), detectedBy: clientCase },
   "the role is constant": { bug: misreport({ role: "admin" }), detectedBy: clientCase },
   "the cluster is omitted": { bug: misreport({ cluster: null }), detectedBy: clientCase },
+  "the cluster is constant": {
+    bug: misreport({ cluster: "test" }),
+    detectedBy: "rejects a node of another cluster, or reports its cluster",
+  },
   "a client's serial number is omitted": {
     bug: misreport({ serialNumber: undefined }),
     detectedBy: clientCase,

@@ -24,20 +24,22 @@ export async function preparePeers(
   forgedCluster: string = cluster,
 ): Promise<CreatePeerFactory> {
   const forger = await createAuthority({ cluster: forgedCluster });
+  const neighbor = await createAuthority({ cluster: "other" });
   const node = { cluster, name: "node-7", nodeId: 7 };
   const client = { cluster, name: "ada" };
   const all = {
     node: await issueNodeCertificate(authority, node),
     forged: await issueNodeCertificate(forger, { ...node, cluster: forgedCluster }),
+    foreign: await issueNodeCertificate(neighbor, { ...node, cluster: "other" }),
     admin: await issueClientCertificate(authority, { ...client, role: "admin" }),
     "read-write": await issueClientCertificate(authority, { ...client, role: "read-write" }),
     "read-only": await issueClientCertificate(authority, { ...client, role: "read-only" }),
   };
-  const authorities = authority.certificate + forger.certificate;
+  const authorities = authority.certificate + forger.certificate + neighbor.certificate;
   const identify = identifyForCluster({ cluster });
   return (create, host = "127.0.0.1") =>
-    async ({ role, isForged }) => {
-      const issued = all[isForged ? "forged" : (role ?? "node")];
+    async ({ role, isForged, isForeign }) => {
+      const issued = all[isForged ? "forged" : (role ?? (isForeign ? "foreign" : "node"))];
       return {
         transport: create({ credentials: { ...issued, authorities }, identify }),
         serialNumber: readCertificate(issued.certificate).serialNumber,

@@ -1,6 +1,7 @@
 import type { Identify } from "@octopii/interfaces";
 import { createSimulation, type SimulationOptions, type World } from "@octopii/testing";
 import {
+  type PeerRequest,
   rejectionReason,
   type TransportRequirements,
   testTransport,
@@ -57,7 +58,11 @@ function suite(world: World, waitMs: number) {
       transport: make("rejecting", 3, { identify: rejectAll }),
       listenAddress: "rejecting:0",
     },
-    createPeer: createPeerFactory((own) => make("peer", 3, own), "peer"),
+    createPeer(request: PeerRequest) {
+      // Only the newest transport of a simulated host receives datagrams.
+      const host = request.isForeign ? "foreign" : "peer";
+      return createPeerFactory((own) => make(host, 3, own), host)(request);
+    },
     serverIdentity: identity(1),
     clientIdentity: identity(2),
     cut: () => world.network.partition(["server"], ["client"]),
