@@ -21,7 +21,10 @@ export interface DuplexTransport {
    * destroy the stream with an error. Use the code `ECONNREFUSED` only if nothing listens there.
    */
   dial(options: DuplexDialOptions): NodeDuplex | Promise<NodeDuplex>;
-  /** Starts listening. Must settle, and rejects with the code `EADDRINUSE` if the port is taken. */
+  /**
+   * Starts listening. Rejects with the code `EADDRINUSE` if the port is taken. Times out after
+   * 15 s, and a late listener is closed.
+   */
   listen(options: DuplexListenOptions): Promise<DuplexListener>;
 }
 
@@ -49,6 +52,6 @@ export interface DuplexListener {
   /** The bound host and port. */
   readonly host: string;
   readonly port: number;
-  /** Stops accepting. Called once. It must neither close accepted streams nor wait for them. */
+  /** Stops accepting, and leaves accepted streams open. Called once, and awaited for up to 1 s. */
   close(): void | Promise<void>;
 }

@@ -6,7 +6,7 @@ import {
   type TransportFactory,
   testTransport,
 } from "@octopii/testing/transport-conformance";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { preparePeers } from "../../transport-common/test/support/peer-factory.js";
 import { createDuplexPair, PlainDuplexTransport } from "./plain-duplex.js";
 import { createNodes, steadyTime } from "./support.js";
@@ -28,6 +28,7 @@ describe("the transport contract", () => {
         { duplex, logger: noopLogger },
       );
     const identify = () => ({ accepted: false, reason: rejectionReason });
+    let peers: ReturnType<typeof preparePeers> | undefined;
     return {
       server: await create(1),
       client: await create(2),
@@ -35,7 +36,8 @@ describe("the transport contract", () => {
       unreachableAddress: "silent:1",
       rejectingPeer: { transport: await create(3, { identify }), listenAddress: "pipe:0" },
       async createPeer(request) {
-        const createPeerFactory = await preparePeers(nodes.cluster);
+        peers ??= preparePeers(nodes.cluster);
+        const createPeerFactory = await peers;
         return createPeerFactory((own) => nodes.createTransport(own, { duplex }))(request);
       },
       serverIdentity: identity(1),
@@ -85,6 +87,13 @@ describe("a custom dial", () => {
     });
   });
 
+  it.each(["ENOENT", "ENOTFOUND"])("reports %s as an outage", async (code) => {
+    const dial = () => Promise.reject(Object.assign(new Error(code), { code }));
+    await expect((await createWith({ dial })).connect("pipe:1")).rejects.toMatchObject({
+      code: "OCTOPII_TRANSPORT_CONNECT_REFUSED",
+    });
+  });
+
   it("is aborted at the timeout, and its late stream is destroyed", async () => {
     const [late] = createDuplexPair();
     const transport = await createWith({
@@ -97,6 +106,27 @@ describe("a custom dial", () => {
 });
 
 describe("a custom listener", () => {
+  it("cannot block close()", async () => {
+    const close = vi.fn(() => new Promise<void>(() => undefined));
+    const transport = await createWith({ listen: async ({ host }) => ({ host, port: 1, close }) });
+    await transport.listen(listening);
+    await transport.close();
+    expect(close).toHaveBeenCalledOnce();
+  });
+
+  it("times out, and is closed if it starts late", async () => {
+    const late = { host: "pipe", port: 1, close: vi.fn() };
+    const transport = await createWith({
+      listen: () => new Promise((resolve) => setTimeout(resolve, 20_000, late)),
+    });
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const outcome = transport.listen(listening).catch(String);
+    await vi.advanceTimersByTimeAsync(20_000);
+    expect(await outcome).toContain("listen() timed out");
+    expect(late.close).toHaveBeenCalledOnce();
+  });
+
   it.each([
     [() => Promise.reject(new Error("no tunnel")), "no tunnel"],
     [async () => ({}), "host, port and close()"],

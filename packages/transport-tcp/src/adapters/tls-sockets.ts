@@ -29,6 +29,10 @@ import { getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
 const handshakeLimitMs = 24 * 60 * 60 * 1000;
 /** The length of the kernel's accept queue. */
 const backlog = 511;
+/** How long the `listen()` of a custom transport may take. */
+const listenTimeoutMs = 15_000;
+/** A custom listener's `close()` may wait for its streams, which are closed only after it. */
+const closeTimeoutMs = 1_000;
 
 class NodeTlsContext implements TlsContext {
   readonly settings: TlsSettings;
@@ -109,22 +113,44 @@ export class NodeTlsSockets implements TlsSockets {
   }
 
   async listen(listen: TlsListen): Promise<TlsServer> {
-    const { host, port } = listen;
     const acceptor = new TlsAcceptor(listen);
-    const accept = (stream: unknown, remoteAddress?: string): void =>
-      acceptor.accept(new DuplexSocket(() => stream), remoteAddress || "unknown");
     const listener = await (this.#custom
-      ? this.#custom.listen({ host, port, accept })
+      ? listenOnCustom(this.#custom, listen, acceptor)
       : listenOnTcp(listen, acceptor));
-    checkArgument("A custom transport", "listener", listener, aListener);
     const close = async (): Promise<void> => {
-      await listener.close();
+      await settlesWithin(listener.close(), closeTimeoutMs);
       // A server of Node.js frees its port by the next turn.
       await new Promise(setImmediate);
     };
     let closing: Promise<void> | undefined;
     return { host: listener.host, port: listener.port, close: () => (closing ??= close()) };
   }
+}
+
+/** Waits for `work`, and returns false if it times out. Rejects if `work` rejects in time. */
+function settlesWithin(work: unknown, timeoutMs: number): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, timeoutMs, false);
+    Promise.resolve(work)
+      .finally(() => clearTimeout(timer))
+      .then(() => resolve(true), reject);
+  });
+}
+
+async function listenOnCustom(
+  custom: DuplexTransport,
+  { host, port }: TlsListen,
+  acceptor: TlsAcceptor,
+): Promise<DuplexListener> {
+  const accept = (stream: unknown, remoteAddress?: string): void =>
+    acceptor.accept(new DuplexSocket(() => stream), remoteAddress || "unknown");
+  const listening = custom.listen({ host, port, accept });
+  if (!(await settlesWithin(listening, listenTimeoutMs))) {
+    listening.then((late) => late.close()).catch(() => undefined);
+    throw new Error(`the custom transport's listen() timed out after ${listenTimeoutMs} ms`);
+  }
+  checkArgument("A custom transport", "listener", await listening, aListener);
+  return listening;
 }
 
 async function listenOnTcp(

@@ -352,4 +352,7 @@ const unreachable = [
   "EACCES",
   "EPERM",
   "EINVAL",
+  // A custom transport resolves its own host names and socket paths.
+  "ENOTFOUND",
+  "ENOENT",
 ];
