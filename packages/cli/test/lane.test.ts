@@ -116,6 +116,21 @@ describe("octopii send and octopii receive", () => {
     expect(await countLeakedTimers(async () => void setTimeout(() => undefined, 1_000))).toBe(1);
   });
 
+  it("reject the file of a read-only client", async () => {
+    const where = ["--authority", path("authority"), "--out", root];
+    await octopii("certs", "issue", "--client", "reader", "--role", "read-only", ...where);
+    const { address, ended } = await receive("--directory", path("guarded"), "--count", "1");
+    const args = [path("small.txt"), "--to", address];
+    expect(await octopii("send", ...args, "--config", configure("reader", "reader"))).toMatchObject(
+      {
+        code: 1,
+        stderr: expect.stringContaining("a read-only client may not send files"),
+      },
+    );
+    expect(readdirSync(path("guarded"))).toEqual([]);
+    expect([(await send(...args)).code, await ended]).toEqual([0, 0]);
+  });
+
   it("transfer files and exit after --count files", async () => {
     const inbox = path("inbox");
     const receiver = await receive("--directory", inbox, "--count", "3");

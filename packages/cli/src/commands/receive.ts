@@ -12,8 +12,9 @@ import { formatSummary, ProgressLine } from "../lane/progress.js";
 import { toJson } from "./send.js";
 
 const help = `
-Accepts files from any holder of a certificate of the same cluster, until
-Ctrl-C. A file appears only once it is complete, verified and synced to disk.
+Accepts files from the cluster's nodes and its admin and read-write clients,
+until Ctrl-C. Unlike a node, it does not know which certificates are revoked.
+A file appears only once it is complete, verified and synced to disk.
 An interrupted transfer is kept as .octopii-lane-* and can be resumed within
 three days.
 
@@ -98,9 +99,13 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
     if (ended >= count) finish();
   };
   try {
-    lane.onOffer = stdout
+    const onOffer = stdout
       ? pipeFirstOffer(io.stdout, inbox, onEvent)
       : await openInbox(directory, inbox, onEvent);
+    lane.onOffer = (offer) =>
+      offer.peer.role === "read-only"
+        ? offer.reject("a read-only client may not send files. Use a read-write certificate.")
+        : onOffer(offer);
     const { address } = await listenAt(transport, listen, (connection) => {
       connections.add(connection.closed);
       void connection.closed.then(() => connections.delete(connection.closed));
