@@ -11,6 +11,7 @@ const stdoutDescriptor = 1;
 const exitGraceMs = 1_000;
 
 let maxBlockedMs = Number.POSITIVE_INFINITY;
+let isExitForced = false;
 let onLimit: () => void = () => undefined;
 
 /**
@@ -80,6 +81,11 @@ export function limitBlockedOutput(limitMs: number = exitGraceMs): void {
   onLimit();
 }
 
+/** Ends the process after the command and its output, even if handles are still open. */
+export function forceExitAfterCommand(): void {
+  isExitForced = true;
+}
+
 /**
  * Runs a command, and ends the process if blocked output keeps it alive for too long. Node.js waits
  * for pending writes forever.
@@ -110,7 +116,7 @@ export async function superviseOutput(
   };
   await command();
   setInterval(() => {
-    if (stdout.writableLength === 0 && stderr.writableLength > 0) process.exit();
+    if (stdout.writableLength === 0 && (isExitForced || stderr.writableLength > 0)) process.exit();
   }, exitGraceMs).unref();
 }
 

@@ -69,6 +69,13 @@ it("runs no code for a configuration that commands discover", async () => {
   await expectRefusal(writeModule(".octopii/dev"), "may not run code");
 });
 
+it("runs no code from a directory", async () => {
+  const files = writeModule("package");
+  writeFileSync(join(files.folder, "package.json"), JSON.stringify({ main: "transport.mjs" }));
+  writeFileSync(files.config, JSON.stringify({ transport: "./" }));
+  await expectRefusal(files, "is not a file");
+});
+
 for (const part of ["config", "module", "folder"] as const) {
   it(`runs no code if others can write the ${part}`, async () => {
     const files = writeModule(`writable-${part}`);

@@ -6,6 +6,7 @@ import type { TransportName } from "@octopii/core";
 import type { DuplexTransport } from "@octopii/interfaces";
 import { Option } from "commander";
 import { usageError } from "../command.js";
+import { forceExitAfterCommand } from "../output.js";
 import { type ConfigFile, formatValue } from "./config-file.js";
 
 export type TransportChoice = TransportName | DuplexTransport;
@@ -44,6 +45,8 @@ function loadTransport(value: unknown, locate: (path: string) => string): Transp
     );
   try {
     const path = locate(value);
+    // The module may keep a tunnel or a timer open, and has no method to close it.
+    forceExitAfterCommand();
     const loaded = createRequire(path)(path);
     const transport = loaded.default ?? loaded;
     if (aDuplexTransport.accepts(transport)) return transport;
@@ -62,6 +65,8 @@ function locateTrustedModule(file: ConfigFile): string {
   if (resolve(file.path).includes(normalize("/.octopii/dev/")))
     throw refuse("a configuration in .octopii/dev may not run code");
   const module = realpathSync(file.filePath("transport"));
+  // For a directory, `require` would choose a file that is not checked here.
+  if (!statSync(module).isFile()) throw refuse(`${module} is not a file`);
   const user = process.geteuid?.();
   if (user === undefined) throw refuse("the owner of a file cannot be checked on this platform");
   // The set grows to include every parent directory, in which a file could be replaced.

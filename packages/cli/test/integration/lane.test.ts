@@ -64,6 +64,30 @@ describe("octopii send", () => {
     expect(run.output.stderr).toMatch(/File received/);
   });
 
+  it("delivers over a transport module, and exits although it holds a handle", async () => {
+    writeFileSync(
+      path("tunnel.mjs"),
+      `import { once } from "node:events";
+      import { connect, createServer } from "node:net";
+      setInterval(() => {}, 1000);
+      export default {
+        dial: ({ host, port }) => connect(port, host),
+        async listen({ host, port, accept }) {
+          const server = createServer(accept).listen(port, host);
+          await once(server, "listening");
+          return { host, port, close: () => new Promise((done) => server.close(done)) };
+        },
+      };`,
+    );
+    const flags = ["--transport", path("tunnel.mjs"), "--config"];
+    const run = start(["node", ...flags, node.configure("tunnel", {}), "--inbox", path("tunnel")]);
+    await run.seen(/Node started/);
+    const sent = await octopii("send", client, "--to", `127.0.0.1:${node.port}`, ...flags, client);
+    run.child.kill("SIGTERM");
+    expect([sent.code, (await run.ended).code]).toEqual([0, 0]);
+    expect(readdirSync(path("tunnel"))).toEqual(["client.json"]);
+  });
+
   it("explains how to enable the inbox of a node that has none", async () => {
     const run = start(["node", "--config", node.configure("without-inbox", {})]);
     await run.seen(/Node started/);
