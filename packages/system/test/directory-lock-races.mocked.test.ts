@@ -100,14 +100,16 @@ vi.mock("node:fs/promises", () => {
         put(path, "");
         const writeFile = (text: string): Promise<void> =>
           box().step(() => void box().files.set(name(path), text));
-        return { writeFile, sync: async () => undefined, close: async () => undefined };
+        const ignore = async () => undefined;
+        return { writeFile, chmod: ignore, stat: ignore, sync: ignore, close: ignore };
       }),
   };
 });
 
 vi.mock("../src/file-system/owner-state.js", () => ({
   ownLocation: async () => ({ pid: self.getStore()?.pid }),
-  getOwnerState: async (_: string, { pid }: { pid: number }) =>
+  getFileId: () => "",
+  getOwnerState: async (_: string, _path: string, { pid }: { pid: number }) =>
     sandbox.current?.living.has(pid) === true ? "alive" : "dead",
 }));
 vi.mock("../src/file-system/lock-beacon.js", () => ({

@@ -21,7 +21,13 @@ import {
   probeBeaconFile,
   removeBeacon,
 } from "./lock-beacon.js";
-import { getOwnerState, type Owner, type OwnerState, ownLocation } from "./owner-state.js";
+import {
+  getFileId,
+  getOwnerState,
+  type Owner,
+  type OwnerState,
+  ownLocation,
+} from "./owner-state.js";
 import { OwnershipCheck } from "./ownership-check.js";
 
 /*
@@ -89,7 +95,7 @@ async function readClaimChain(
     const isBlank = owner === "blank";
     const state = isBlank
       ? await getBlankState(directory, path, ownNonce)
-      : await getOwnerState(directory, owner);
+      : await getOwnerState(directory, path, owner);
     // A concurrent release or takeover can make the state unknown. The error would then ask the
     // operator to remove a lock that belongs to a running process.
     if (state === "unknown" && retries > 0) return readClaimChain(directory, ownNonce, retries - 1);
@@ -147,7 +153,7 @@ async function isInUse(directory: string, name: string): Promise<boolean | null>
     return (await probeBeacon(directory, name.slice(beaconPrefix.length))) !== "free";
   const owner = await readOwner(directory, `${directory}/${name}`);
   if (owner === null || owner === "blank") return null;
-  return (await getOwnerState(directory, owner)) !== "dead";
+  return (await getOwnerState(directory, `${directory}/${name}`, owner)) !== "dead";
 }
 
 /** Returns whether the file at `path` holds the claim with `nonce`. */
@@ -237,7 +243,8 @@ async function claimDirectory(directory: string, owner: Owner): Promise<ClaimCha
 /** Removes the files of dead processes. Only the holder of a confirmed lock may call this. */
 async function removeStaleClaims(directory: string): Promise<void> {
   const names = (await readdir(directory)).filter((name) => name.startsWith("lock."));
-  for (const name of names) {
+  // Beacons go last, because they prove that the claims are stale.
+  for (const name of names.sort().reverse()) {
     if ((await isInUse(directory, name).catch(() => null)) === false)
       await unlink(`${directory}/${name}`).catch(ignoreMissing);
   }
@@ -425,7 +432,10 @@ async function readOwner(directory: string, path: string): Promise<Owner | "blan
 async function writeOwner(path: string, owner: Owner): Promise<void> {
   const file = await open(path, "wx");
   try {
-    await file.writeFile(`${JSON.stringify(owner)}\n`);
+    // Another user must be able to take over, whatever the umask. FAT has no permissions.
+    await file.chmod(0o644).catch(() => undefined);
+    const fileId = getFileId(await file.stat());
+    await file.writeFile(`${JSON.stringify({ ...owner, fileId })}\n`);
     await file.sync();
   } finally {
     await file.close();

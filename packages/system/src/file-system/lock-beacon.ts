@@ -12,7 +12,7 @@
  */
 import { once } from "node:events";
 import { closeSync, constants, existsSync, openSync } from "node:fs";
-import { chmod, lstat, mkdtemp, open, rm, stat, symlink, unlink } from "node:fs/promises";
+import { chmod, lstat, mkdtemp, open, rename, rm, stat, symlink, unlink } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { errnoCode } from "./callbacks.js";
@@ -121,7 +121,12 @@ export async function holdBeacon(directory: string, nonce: string): Promise<Beac
   const file = await openExclusively(directory, nonce).catch(ignoreUnsupported);
   if (file !== null) return file;
   await removeBeacon(directory, nonce);
-  const socket = await withShortPath(directory, nonce, listen).catch(ignoreUnsupported);
+  // Node.js removes the bound name when a thread exits. The file must outlast its owner, because
+  // only a refused connection shows another container that the owner has ended.
+  const bound = `0${nonce}`;
+  const socket = await withShortPath(directory, bound, listen).catch(ignoreUnsupported);
+  // The caller detects a missing file.
+  await rename(toPath(directory, bound), toPath(directory, nonce)).catch(() => undefined);
   // Other users need write permission to connect.
   await chmod(toPath(directory, nonce), 0o666).catch(() => undefined);
   let abstract: Server | undefined;

@@ -1,7 +1,8 @@
+import { existsSync, type Stats } from "node:fs";
 import { readFile, readlink, stat, statfs } from "node:fs/promises";
 import { hostname } from "node:os";
 import { errnoCode } from "./callbacks.js";
-import { lockFlags, probeBeacon } from "./lock-beacon.js";
+import { beaconPrefix, lockFlags, probeBeacon } from "./lock-beacon.js";
 
 /** Where a process runs. It determines which other processes can see the process's beacon. */
 interface Location {
@@ -22,6 +23,8 @@ export interface Owner extends Location {
   /** Uniquely identifies this claim. */
   readonly nonce: string;
   readonly hasBeaconFile: boolean;
+  /** The {@link getFileId} of the file that the owner wrote. */
+  readonly fileId?: string;
 }
 
 /** Whether the owner of a claim is running. */
@@ -83,12 +86,27 @@ function canSeeBeacon(own: Location, owner: Owner): boolean {
   );
 }
 
-/** Determines whether a claim's owner is running. Returns `dead` only with proof. */
-export async function getOwnerState(directory: string, owner: Owner): Promise<OwnerState> {
+/** Distinguishes a file from its copies, even from one that reuses its inode number. */
+export function getFileId({ dev, ino, birthtimeMs }: Stats): string {
+  return `${dev} ${ino} ${birthtimeMs}`;
+}
+
+/** Determines whether the owner of the claim at `path` runs. Returns `dead` only with proof. */
+export async function getOwnerState(
+  directory: string,
+  path: string,
+  owner: Owner,
+): Promise<OwnerState> {
   const beacon = await probeBeacon(directory, owner.nonce);
   if (beacon === "held") return "alive";
   const own = await ownLocation(directory);
-  if (beacon === "free" && canSeeBeacon(own, owner)) return "dead";
+  // Copies omit sockets. Beside the original claim, a missing beacon may instead have been deleted
+  // while its owner runs.
+  const isDeleted =
+    !existsSync(`${directory}/${beaconPrefix}${owner.nonce}`) &&
+    owner.fileId === (await stat(path).then(getFileId, () => null));
+  const hasBeaconFile = owner.hasBeaconFile && !isDeleted;
+  if (beacon === "free" && canSeeBeacon(own, { ...owner, hasBeaconFile })) return "dead";
   // Other platforms have no boot ID, so on a network file system only the pid remains. On Linux a
   // pid proves nothing, because containers can share a host name.
   const isSameHost =
