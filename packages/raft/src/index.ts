@@ -70,6 +70,12 @@ export {
   type RaftServerOptions,
   startRaftServer,
 } from "./server/raft-server.js";
+export {
+  type RaftRecoveryDependencies,
+  type RaftRecoveryOptions,
+  recoverRaftServer,
+} from "./server/recover-raft-server.js";
+export type { RaftRecoveryInfo, SalvagedLog } from "./storage/salvage-group.js";
 export type { TraceEvent } from "./trace.js";
 export type {
   Entry,

@@ -73,11 +73,11 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "ignore the snapshot when salvaging a log",
-    file: "packages/core/src/server/backup/node-salvage.ts",
+    file: "packages/raft/src/storage/salvage-group.ts",
     patches: [
       {
-        find: "salvageGroup(log, await this.#findSnapshot(source),",
-        replace: "salvageGroup(log, null,",
+        find: "const resumeAt = (snapshot?.index ?? 0) + 1;",
+        replace: "const resumeAt = 1;",
       },
     ],
     tests: ["server/recover-from-snapshot"],

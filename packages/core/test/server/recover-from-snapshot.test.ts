@@ -295,6 +295,43 @@ describe("recovery from a damaged log", () => {
   });
 });
 
+describe("recovery with both a log and a quarantined one", () => {
+  /** The quarantined log is usable up to entry 24, and the node's own up to `lastIndex`. */
+  async function createWithBoth(lastIndex: number): Promise<SingleNode> {
+    const single = await createCompactedNode(429);
+    const intact = [...single.process.disk.durableImage()];
+    single.corrupt(corruptEntry(25));
+    await single.start();
+    const own = intact
+      .filter(([path]) => isSnapshot(path) || path.startsWith("/data/log/"))
+      .map(
+        ([path, content]) => [path, corruptEntry(lastIndex + 1)(path, content.slice())] as const,
+      );
+    single.process.disk.restore(new Map([...single.process.disk.durableImage(), ...own]));
+    await single.repair();
+    return single;
+  }
+
+  it.each([
+    [22, "/data/quarantine/1", 24],
+    [28, "/data", 28],
+  ])("with its own log ending at %i, uses %s", async (own, source, lastIndex) => {
+    const single = await createWithBoth(own);
+    expect(await single.recover()).toMatchObject({ lastIndex, salvage: { source } });
+    expect(await single.readKeys()).toEqual(range(2, lastIndex));
+  });
+
+  it("reports a folder that it skips because of a corrupt snapshot", async () => {
+    const single = await createWithBoth(22);
+    single.corrupt((path, content) =>
+      path.includes("/1/snapshots/") ? content.fill(0xee, 20, 24) : content,
+    );
+    expect((await single.inspect()).salvage?.otherLosses).toEqual([
+      expect.stringMatching(/quarantine\/1 is unusable: .+ move that snapshot/),
+    ]);
+  });
+});
+
 describe("unrecoverable data", () => {
   it.each([
     ["a log with a missing prefix", 431, corruptEntry(17)],
@@ -326,7 +363,7 @@ describe("unrecoverable data", () => {
       isSnapshot(path) ? content.fill(0xee, content.length / 2, content.length / 2 + 1) : content,
     );
     await expect(single.recover()).rejects.toThrow(
-      /Snapshot \/data\/snapshots\/.+ is corrupt .+ remove that snapshot/,
+      /Snapshot \/data\/snapshots\/.+ is corrupt .+ move that snapshot/,
     );
     single.restart();
     await single.corruptAndRepair((path, content) => (isSnapshot(path) ? null : content));

@@ -54,7 +54,7 @@ export async function inspectGroup(
   const { storage, snapshots } = stores;
   const stored = await storage.load(group);
   const { hardState, compactedIndex, lastIndex, terms } = stored;
-  const all = snapshots === undefined ? [] : await readable(snapshots.list(group));
+  const all = snapshots === undefined ? [] : await explainSnapshotError(snapshots.list(group));
   const own = findNewestSnapshot(all, stored);
   const isLogReplayable = compactedIndex === 0 || own !== null;
   const lastTerm = terms[terms.length - 1]?.term ?? 0;
@@ -83,7 +83,7 @@ export async function inspectGroup(
   }
   const needed = ahead ?? own;
   if (needed !== null && snapshots !== undefined)
-    await readable(copy(snapshots, group, needed.index));
+    await explainSnapshotError(copy(snapshots, group, needed.index));
   return {
     group,
     lastIndex: last.index,
@@ -173,12 +173,13 @@ async function copy(
  * Reports an unreadable snapshot, which would also fail a start. The operator decides whether to
  * discard it, since a backup or a retry may recover it.
  */
-async function readable<Value>(reading: Promise<Value>): Promise<Value> {
+export async function explainSnapshotError<Value>(reading: Promise<Value>): Promise<Value> {
   try {
     return await reading;
   } catch (error) {
     const why = getErrorMessage(error);
-    const remedy = "If there is no other survivor, remove that snapshot and inspect again.";
+    const remedy =
+      "If there is no other survivor, restore a backup, or move that snapshot out of its folder and inspect again.";
     throw inconsistent(`${why} ${remedy}`, {}, error);
   }
 }

@@ -43,24 +43,14 @@ export async function loadMemberRecord(
   const { logId } = wal.status();
   const [entry] = await wal.read(topic, wal.bounds(topic).first);
   if (entry === undefined && !hasSnapshots && !hasHardState(wal, 0)) {
-    const storageId = hashToId(logId);
-    const record = {
-      owner,
-      logId,
-      storageId,
-      clusterId: 0,
-      voters,
-      hasHistory: false,
-      bootstrapStorageIds: [],
-      peers: [],
-    };
+    const record = createMemberRecord(wal, { owner, voters });
     await saveMemberRecord(wal, record);
     return record;
   }
   const record: MemberRecord | undefined =
     entry && JSON.parse(Buffer.from(entry.payload).toString());
   if (record?.logId !== logId) {
-    const message = `The log in ${directory} has lost data, or was not written by a Raft server. Move the directory away and start again, so that the leader repairs this node.`;
+    const message = `The log in ${directory} has lost data, or was not written by a Raft server. Move the directory away and start again, so that the leader repairs this node. If the other voters have no quorum, keep it and call recoverRaftServer() instead.`;
     throw inconsistent(message, { directory });
   }
   if (record.owner !== owner) {
@@ -68,6 +58,25 @@ export async function loadMemberRecord(
     throw inconsistent(message, { directory });
   }
   return record.clusterId === 0 ? { ...record, voters } : record;
+}
+
+/** Returns the record of a directory that belongs to no cluster yet. */
+export function createMemberRecord(
+  wal: WriteAheadLog,
+  { owner, voters }: Pick<MemberRecord, "owner" | "voters">,
+): MemberRecord {
+  const { logId } = wal.status();
+  const storageId = hashToId(logId);
+  return {
+    owner,
+    logId,
+    storageId,
+    clusterId: 0,
+    voters,
+    hasHistory: false,
+    bootstrapStorageIds: [],
+    peers: [],
+  };
 }
 
 /** Replaces the record atomically, and resolves when it is durable. */

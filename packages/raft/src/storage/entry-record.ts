@@ -8,7 +8,7 @@ import type { Entry, EntryKind, HardState } from "../types.js";
  *   that joined later by `nonVotingUntilIndex u64`.
  * - Base (the last compacted entry): `version u8, index u64, term u64`.
  */
-const formatVersion = 1;
+export const formatVersion = 1;
 const entryHeaderBytes = 10;
 export const hardStateBytes = 25;
 export const joinedHardStateBytes = 33;

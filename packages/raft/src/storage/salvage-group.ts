@@ -1,5 +1,10 @@
 import type { WriteAheadLog } from "@octopii/interfaces";
-import type { LogStorage } from "../interfaces.js";
+import type { SnapshotStorage } from "../interfaces.js";
+import {
+  explainSnapshotError,
+  type GroupRecoveryInfo,
+  inspectGroup,
+} from "../node/recover-group.js";
 import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
 import {
   baseBytes,
@@ -8,6 +13,7 @@ import {
   decodeHardState,
   encodeBase,
   encodeHardState,
+  formatVersion,
   hardStateBytes,
   joinedHardStateBytes,
 } from "./entry-record.js";
@@ -25,12 +31,20 @@ export interface SalvagedLog extends Pick<WriteAheadLog, "read"> {
 
 /** The result of {@link salvageGroup}: a WAL with only the three topics of the group. */
 export interface SalvagedGroup extends SalvagedLog {
-  /** A read-only view for `inspectGroup()`. */
-  readonly storage: LogStorage;
   /** The highest term in any readable record, including those that are not kept. */
   readonly currentTerm: Term;
-  /** The last index that the log is known to have reached. */
+  /** The newest snapshot, which the entries follow. */
+  readonly snapshot: SnapshotMetadata | null;
+  /** Runs `inspectGroup()` on these topics, and rejects like it. */
+  inspect(): Promise<RaftRecoveryInfo>;
+}
+
+/** What a recovery from a damaged WAL keeps and loses. */
+export interface RaftRecoveryInfo extends GroupRecoveryInfo {
+  /** The last index that the log is known to have reached. Entries after `lastIndex` are lost. */
   readonly lastWrittenIndex: Index;
+  /** One sentence for each other possible loss, except those that an earlier repair reported. */
+  readonly otherLosses: readonly string[];
 }
 
 type Range = SalvagedLog["topics"][number];
@@ -39,16 +53,18 @@ type Range = SalvagedLog["topics"][number];
  * Chooses the part of a damaged WAL from which `recoverGroup()` can resume: the entries that follow
  * the snapshot, up to the next gap. Votes and entries may be missing, so a member of the old group
  * must never start from the result.
- * @param snapshot - The newest snapshot, or null.
  * @param minTerm - A lower bound of the current term, known from other storage.
+ * @throws {RaftError} `STORAGE_INCONSISTENT` if a snapshot is unreadable.
  */
 export async function salvageGroup(
   log: SalvagedLog,
-  snapshot: Pick<SnapshotMetadata, "index" | "term"> | null,
+  snapshots: SnapshotStorage,
   minTerm: Term = 0,
   group: GroupId = 0,
 ): Promise<SalvagedGroup> {
   const { bases, hardStates, entries } = await findTopics(log, group);
+  const all = await explainSnapshotError(snapshots.list(group));
+  const snapshot = all.toSorted((a, b) => b.term - a.term || b.index - a.index)[0] ?? null;
   const resumeAt = (snapshot?.index ?? 0) + 1;
   const runs = await joinRanges(log, entries);
   const usable = runs.findLast(([range]) => range.first <= resumeAt);
@@ -86,7 +102,29 @@ export async function salvageGroup(
     read,
     appendBatch: () => Promise.reject(new TypeError("The view of a salvaged log is read-only.")),
   });
-  return { topics, read, storage, currentTerm, lastWrittenIndex: (entries.at(-1)?.next ?? 1) - 1 };
+  const inspect = async (): Promise<RaftRecoveryInfo> => {
+    const found = await inspectGroup({ storage, snapshots }, group);
+    const otherLosses =
+      found.lastIndex < resumeAt ? [] : await describeReplacement(log, entries, found);
+    const lastWrittenIndex = (entries.at(-1)?.next ?? 1) - 1;
+    return { ...found, lastWrittenIndex, otherLosses };
+  };
+  return { topics, read, currentTerm, snapshot, inspect };
+}
+
+/** Warns if the term changed in the gap after `lastIndex`, since a new leader replaces entries. */
+async function describeReplacement(
+  log: SalvagedLog,
+  entries: readonly Range[],
+  { lastIndex, lastTerm, currentTerm }: GroupRecoveryInfo,
+): Promise<string[]> {
+  const after = entries.find(({ first }) => first > lastIndex);
+  if (after === undefined) return [];
+  const term = after.first < after.next ? await readTerm(log, after, after.first) : currentTerm;
+  if (term === lastTerm) return [];
+  return [
+    `Any replacement of the last entries up to ${lastIndex} by a later leader. They are kept, but may never have been committed.`,
+  ];
 }
 
 /** Returns the ranges of each of the group's topics, in index order. */
@@ -96,25 +134,25 @@ async function findTopics(log: SalvagedLog, group: GroupId) {
       .filter(({ name }) => name === topic || name.startsWith(`${topic}.salvaged-`))
       .sort((a, b) => a.first - b.first);
   const unnamed = new Set(log.topics.filter(({ name }) => /^\(topic \d+\)$/.test(name)));
-  // If the record with a topic's name was corrupt, recognize the topic by the size of its records.
-  const find = async (topic: string, fits: (bytes: number) => boolean): Promise<Range[]> => {
+  // If the record with a topic's name was corrupt, recognize the topic by its records.
+  const find = async (topic: string, fits: (payload: Uint8Array) => boolean): Promise<Range[]> => {
     if (getRanges(topic).length > 0) return getRanges(topic);
     for (const candidate of unnamed) {
       const ranges = getRanges(candidate.name);
       const { name, first } = ranges[0] ?? candidate;
       const sample = await log.read(name, first);
-      if (sample.length === 0 || !sample.every(({ payload }) => fits(payload.length))) continue;
+      if (sample.length === 0 || !sample.every(({ payload }) => fits(payload))) continue;
       unnamed.delete(candidate);
       return ranges;
     }
     return [];
   };
   return {
-    bases: await find(baseTopic(group), (bytes) => bytes === baseBytes),
-    hardStates: await find(hardStateTopic(group), (bytes) =>
-      [hardStateBytes, joinedHardStateBytes].includes(bytes),
+    bases: await find(baseTopic(group), ({ length }) => length === baseBytes),
+    hardStates: await find(hardStateTopic(group), ({ length }) =>
+      [hardStateBytes, joinedHardStateBytes].includes(length),
     ),
-    entries: await find(entryTopic(group), () => true),
+    entries: await find(entryTopic(group), ([version]) => version === formatVersion),
   };
 }
 

@@ -178,7 +178,7 @@ describe("recovering a group from one disk", () => {
     await storage.append(0, { currentTerm: 3, votedFor: 0, commitIndex: 8 }, commands(8, 3));
     snapshots.corrupt(0, 4);
     await expect(inspectGroup({ storage, snapshots })).rejects.toMatchObject(
-      rejection(/at index 4 .+ is corrupt\. .+ remove that snapshot/),
+      rejection(/at index 4 .+ is corrupt\. .+ move that snapshot/),
     );
     await storage.compact(0, 3);
     await expect(inspectGroup({ storage })).rejects.toThrow("provide the snapshots dependency");

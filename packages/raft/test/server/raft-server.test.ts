@@ -11,6 +11,7 @@ import {
   encodeMessages,
   type RaftServer,
   type RaftServerOptions,
+  recoverRaftServer,
   type StateMachine,
   startRaftServer,
 } from "../../src/index.js";
@@ -221,6 +222,69 @@ describe("a server's storage", () => {
     await world.runUntilSettled(
       process.createTransport().listen({ address: "n1:7000", onConnection: () => undefined }),
     );
+  });
+});
+
+describe("recoverRaftServer()", () => {
+  function recover({ world }: ReturnType<typeof createCluster>, dryRun = false) {
+    const process = world.process("n1");
+    return world.runUntilSettled(
+      recoverRaftServer(
+        { cluster: "test", id: 1, directory: "/data", dryRun },
+        {
+          openWalrus: (options) => openWalrus({ ...options, preallocateBytes: 0 }, process),
+          repairWalrus: (directory, options) => repairWalrus(directory, options, process),
+          fileSystem: process.fileSystem,
+        },
+      ),
+    );
+  }
+
+  it.each([
+    [["<1>"], 5],
+    [["<4>"], 3],
+    [["raft/member", "raft/0/entries"], 5],
+  ])("restarts the only member after damage to %j", async (texts, kept) => {
+    const cluster = createCluster();
+    const { world, getServer, increment } = cluster;
+    const start = () => cluster.start(1, {}, { members: toMembers(1) });
+    await start();
+    await cluster.findLeader();
+    for (let count = 1; count <= 5; count++) {
+      await world.runUntilSettled(getServer(1).node.propose(Buffer.from(`<${count}>`)));
+      if (count === 2) await world.runUntilSettled(getServer(1).node.snapshot());
+    }
+    await world.runUntilSettled(getServer(1).close());
+    const { disk } = world.process("n1");
+    const path = "/data/0000000000000001.wal";
+    for (const one of texts)
+      disk.flipByte(path, Buffer.from(disk.readDurable(path) ?? []).indexOf(one));
+    const found = await recover(cluster, true);
+    expect(found.lastWrittenIndex - found.lastIndex).toBe(5 - kept);
+    await world.runUntilSettled(repairWalrus("/data", {}, world.process("n1")));
+    await expect(start()).rejects.toThrow("recoverRaftServer()");
+    for (const added of [1, 2]) {
+      await recover(cluster);
+      await start();
+      expect(await increment()).toBe(kept + added);
+      await world.runUntilSettled(getServer(1).close());
+    }
+  });
+
+  it("forms a cluster that ignores an old member and admits a new one", async () => {
+    const cluster = await startCluster();
+    const { world, start, crash, getServer, increment } = cluster;
+    for (const id of [2, 3]) crash(id);
+    await world.runUntilSettled(getServer(1).close());
+    await recover(cluster);
+    for (const id of [1, 2]) await start(id, {}, { members: toMembers(1, 2, 4) });
+    expect(await increment()).toBe(2);
+    expect(getServer(2).node.leaderId).toBe(0);
+    crash(2);
+    await start(4, {}, { members: toMembers(1, 4) });
+    await world.runUntilSettled(getServer(1).node.addVoter(4));
+    await world.runUntilSettled(getServer(1).node.removeMember(1));
+    expect(await increment()).toBe(3);
   });
 });
 

@@ -1,5 +1,6 @@
+import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { type SalvagedLog, salvageGroup } from "../../src/adapters/index.js";
+import { FileSnapshotStorage, type SalvagedLog, salvageGroup } from "../../src/adapters/index.js";
 import { encodeEntry } from "../../src/storage/entry-record.js";
 
 /** A log without a hard state, whose entries 1 and 2, and 3 and 4, are in separate ranges. */
@@ -20,13 +21,20 @@ const createSplitLog = (terms: readonly number[]): SalvagedLog => ({
 });
 
 it.each([
-  ["joins ranges that meet within a term", [1, 2, 2, 5], 4],
-  ["does not join a range to one that may have been replaced", [1, 1, 2, 5], 2],
-])("%s, and keeps the highest term", async (_, terms, lastIndex) => {
-  const { storage } = await salvageGroup(createSplitLog(terms), null);
-  expect(await storage.load(0)).toMatchObject({
-    compactedIndex: 0,
+  ["joins ranges that meet within a term", [1, 2, 2, 5], 4, []],
+  [
+    "does not join a range to one that may have been replaced",
+    [1, 1, 2, 5],
+    2,
+    [expect.stringContaining("up to 2 by a later leader")],
+  ],
+])("%s, and keeps the highest term", async (_, terms, lastIndex, otherLosses) => {
+  const world = createSimulation({ seed: 1 });
+  const snapshots = new FileSnapshotStorage("/snapshots", world.process("n1").fileSystem);
+  const group = await world.runUntilSettled(salvageGroup(createSplitLog(terms), snapshots));
+  expect(await world.runUntilSettled(group.inspect())).toMatchObject({
     lastIndex,
-    hardState: { currentTerm: 5 },
+    currentTerm: 5,
+    otherLosses,
   });
 });

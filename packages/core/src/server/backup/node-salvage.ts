@@ -1,5 +1,5 @@
 import { getErrorMessage } from "@octopii/common";
-import { type GroupRecoveryInfo, inspectGroup, type SnapshotMetadata } from "@octopii/raft";
+import { type GroupRecoveryInfo, isRaftError, type RaftRecoveryInfo } from "@octopii/raft";
 import { FileSnapshotStorage, type SalvagedGroup, salvageGroup } from "@octopii/raft/adapters";
 import { type LogContents, repairWalrus } from "@octopii/walrus/tools";
 import type { DataDirectory } from "../../storage/directory/data-directory.js";
@@ -14,8 +14,9 @@ export interface SalvageInfo {
   /** The last index that the log is known to have reached. Entries after `lastIndex` are lost. */
   readonly lastWrittenIndex: number;
   /**
-   * One sentence for each unreadable region or missing file, which may have held further entries.
-   * Omits those that an earlier `octopii wal repair` reported.
+   * One sentence for each unreadable region, missing file or unusable folder, which may have held
+   * further entries or replaced the last ones. Omits the regions and files
+   * that an earlier `octopii wal repair` reported.
    */
   readonly otherLosses: readonly string[];
 }
@@ -45,15 +46,21 @@ export class NodeSalvage {
     for (const source of [this.#context.config.directory, ...folders]) {
       if (best !== null && (await this.#isOtherCluster(source))) continue;
       try {
-        const candidate = await this.#inspect(source);
+        const candidate = await this.#repair(source, { dryRun: true });
         if (best === null || isAhead(candidate.found, best.found)) best = candidate;
       } catch (error) {
         if (folders.length === 0 || !isDamage(error)) throw error;
-        problems.push(`In ${source}: ${getErrorMessage(error)}`);
+        // An empty log, such as the one that a quarantine leaves, is no loss.
+        if (isRaftError(error) && error.details.compactedIndex === 0) continue;
+        problems.push(`The data in ${source} is unusable: ${getErrorMessage(error)}`);
       }
     }
-    if (best === null) throw new CoreError("OCTOPII_CORE_LOG_MISSING", problems.join(" "));
-    return best;
+    if (best === null) {
+      const empty = `The log is empty, as are those in ${folders.join(", ")}. Use another survivor, or restore a backup.`;
+      throw new CoreError("OCTOPII_CORE_LOG_MISSING", problems.join(" ") || empty);
+    }
+    const otherLosses = [...best.salvage.otherLosses, ...problems];
+    return { found: best.found, salvage: { ...best.salvage, otherLosses } };
   }
 
   /**
@@ -61,8 +68,7 @@ export class NodeSalvage {
    * log comes first, because its new ID keeps the node from starting with half of the data.
    */
   async restore(source: string): Promise<void> {
-    await this.#repair(source, false, (log) => this.#select(source, log));
-    const snapshot = await this.#findSnapshot(source);
+    const { snapshot } = await this.#repair(source, { dryRun: false });
     if (snapshot === null || source === this.#context.config.directory) return;
     const writer = await createSnapshotStorage(this.#context).create(0, snapshot);
     try {
@@ -74,36 +80,21 @@ export class NodeSalvage {
     }
   }
 
-  async #inspect(source: string): Promise<Candidate> {
-    let found!: GroupRecoveryInfo;
-    let lastWrittenIndex = 0;
-    const { otherLosses } = await this.#repair(source, true, async (log) => {
-      const group = await this.#select(source, log);
-      ({ lastWrittenIndex } = group);
-      found = await inspectGroup({
-        storage: group.storage,
-        snapshots: this.#openSnapshots(source),
-      });
-      return group;
-    });
-    return { found, salvage: { source, lastWrittenIndex, otherLosses } };
-  }
-
-  #repair(source: string, dryRun: boolean, select: (log: LogContents) => Promise<LogContents>) {
+  async #repair(source: string, { dryRun }: { dryRun: boolean }) {
     const { fileSystem, random } = this.#context.dependencies;
+    let group!: SalvagedGroup;
+    let found!: RaftRecoveryInfo;
+    const select = async (log: LogContents) => {
+      group = await salvageGroup(log, this.#openSnapshots(source), this.#term);
+      this.#term = group.currentTerm;
+      found = await group.inspect();
+      return group;
+    };
     const options = { source: `${source}/log`, dryRun, select };
-    return repairWalrus(this.#directory.logPath, options, { fileSystem, random });
-  }
-
-  async #select(source: string, log: LogContents): Promise<SalvagedGroup> {
-    const group = await salvageGroup(log, await this.#findSnapshot(source), this.#term);
-    this.#term = group.currentTerm;
-    return group;
-  }
-
-  async #findSnapshot(source: string): Promise<SnapshotMetadata | null> {
-    const all = await this.#openSnapshots(source).list(0);
-    return all.toSorted((a, b) => b.term - a.term || b.index - a.index)[0] ?? null;
+    const report = await repairWalrus(this.#directory.logPath, options, { fileSystem, random });
+    const { lastWrittenIndex } = found;
+    const otherLosses = [...report.otherLosses, ...found.otherLosses];
+    return { found, snapshot: group.snapshot, salvage: { source, lastWrittenIndex, otherLosses } };
   }
 
   #openSnapshots(source: string): FileSnapshotStorage {
