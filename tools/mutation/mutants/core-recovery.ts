@@ -56,7 +56,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "let a wiped server bootstrap",
-    file: "packages/raft/src/server/admission.ts",
+    file: "packages/raft/src/server/bootstrapper.ts",
     patches: [{ find: "?.bootstrapStorageId === storageId", replace: " !== undefined" }],
     tests: ["server/raft-server"],
   },

@@ -27,7 +27,7 @@ import { openRaftNode } from "../node/open-raft-node.js";
 import type { RaftNode } from "../node/raft-node.js";
 import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
 import { WalLogStorage } from "../storage/wal-log-storage.js";
-import { Admission } from "./admission.js";
+import { Bootstrapper } from "./bootstrapper.js";
 import { loadMemberRecord } from "./member-record.js";
 
 /** Options of {@link startRaftServer}. */
@@ -126,8 +126,8 @@ export async function startRaftServer<Result>(
       () => node.close(),
       () => peers.close(),
     );
-    const admission = new Admission(record, { ...shared, id, node, peers, wal });
-    network.accepts = (from) => admission.accepts(from);
+    const bootstrapper = new Bootstrapper(record, { ...shared, id, node, peers, wal });
+    network.accepts = (from) => bootstrapper.accepts(from);
     await transport.listen({
       address: config.listenAddress,
       onConnection: (connection) => {
@@ -135,7 +135,7 @@ export async function startRaftServer<Result>(
       },
     });
     peers.setMembers(options.members);
-    admission.run(stop.signal).catch((error: unknown) => node.fail(error));
+    bootstrapper.run(stop.signal).catch((error: unknown) => node.fail(error));
     return { node, close };
   } catch (error) {
     // Report the original error, not a failure to close.

@@ -9,7 +9,7 @@ import { hashToId, type MemberRecord, saveMemberRecord } from "./member-record.j
 const pollMs = 100;
 const pollsPerWarning = 100;
 
-interface AdmissionDependencies {
+interface BootstrapperDependencies {
   readonly id: NodeId;
   readonly node: Omit<RaftNode<unknown>, "propose">;
   readonly peers: Peers;
@@ -25,15 +25,15 @@ interface AdmissionDependencies {
  * The member with the lowest ID is the coordinator. It creates a cluster once the handshakes show
  * that no member has one. Only the directories that it counted then may vote without a repair.
  */
-export class Admission {
-  readonly #dependencies: AdmissionDependencies;
+export class Bootstrapper {
+  readonly #dependencies: BootstrapperDependencies;
   readonly #reports = new Map<NodeId, StorageReport>();
   readonly #membersHash: number;
   #record: MemberRecord;
   /** What handshakes report. A crash must not revoke a cluster that the peers have joined. */
   #reported: MemberRecord;
 
-  constructor(record: MemberRecord, dependencies: AdmissionDependencies) {
+  constructor(record: MemberRecord, dependencies: BootstrapperDependencies) {
     this.#dependencies = dependencies;
     this.#record = record;
     this.#reported = record;
