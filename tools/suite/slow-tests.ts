@@ -46,6 +46,7 @@ export const slowTests: readonly string[] = [
   "packages/etcd/test/module/large-values",
   "packages/http/test/metrics/alerts",
   "packages/http/test/metrics/prometheus",
+  "packages/raft/test/server/random-faults",
   "packages/raft/test/storage/snapshot-crash",
   "packages/raft/test/fuzz/byzantine-members",
   "packages/raft/test/fuzz/non-members",
