@@ -58,8 +58,9 @@ export class Bootstrapper {
       }),
     );
     peers.onRejected = (peer, error) => {
-      if (error !== "storageIdMismatch") return;
-      const message = `${wal.config.directory} is outdated: node ${peer} has seen this node with a newer directory. Start it with that one, or an empty one.`;
+      // A non-member could otherwise make every voter stop voting, with no leader to repair them.
+      if (error !== "storageIdMismatch" || !node.isMember(peer)) return;
+      const message = `${wal.config.directory} is outdated: node ${peer} has seen this node with a newer directory. Start it with that one, or an empty one. Keep this one until the node is repaired.`;
       // After a restart, the node must not vote for a peer that has not seen the newer directory.
       node.beginRecovery().then(() => fail(inconsistent(message, { peer })), fail);
     };

@@ -137,7 +137,9 @@ export class Bootstrapper {
         save: (peers) => this.#save(directory.update({ peers })),
       }),
     );
-    this.#peers.onRejected = (_, error) => {
+    this.#peers.onRejected = (peer, error) => {
+      // A non-member could otherwise make every voter stop voting, with no leader to repair them.
+      if (!this.#raft.isMember(peer) && !this.#group.isLogEmpty) return;
       if (error === "storageIdMismatch") this.#run(() => this.#replaceStorageId());
     };
     this.#peers.setMembers(this.#group.addressBook.members());
