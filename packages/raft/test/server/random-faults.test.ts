@@ -46,18 +46,48 @@ class FaultRun {
     // The short delays interrupt the bootstrap, writes and repairs.
     await world.runFor(this.#random.below(this.#random.pick([20, 300, 3_000])));
     if (servers.get(this.#wiped)?.node.isRecovering === false) this.#wiped = 0;
-    for (const [id, { node }] of servers) {
+    this.#write();
+    await world.runFor(this.#random.below(40));
+    const id = this.#random.pick(this.#survivor === 0 ? [1, 2, 3] : ids);
+    if (this.#random.chance(0.3) && this.#mayWipe(id)) await this.#wipeAfterWrite(id);
+    else await this.#injectFault(id);
+  }
+
+  #write(): void {
+    for (const [id, { node }] of this.cluster.servers) {
       expect(node.stoppedBy).toBeNull();
       if (node.leaderId !== id) continue;
       node.propose(Uint8Array.of(1)).then((count) => {
         this.#survivor ||= id;
         this.acknowledged.push(count);
       }, ignore);
-      if (this.#survivor !== 0 && this.#random.chance(0.2))
+      if (this.#survivor !== 0 && this.#random.chance(0.1))
         (node.isMember(4) ? node.removeMember(4) : node.addVoter(4)).catch(ignore);
     }
-    await world.runFor(this.#random.below(40));
-    await this.#injectFault(this.#random.pick(this.#survivor === 0 ? [1, 2, 3] : ids));
+  }
+
+  /** Leaves a write only on an isolated leader, so that a vote of the wiped node would lose it. */
+  async #wipeAfterWrite(id: number): Promise<void> {
+    const { world, servers } = this.cluster;
+    const leader = servers.get(id)?.node.leaderId ?? 0;
+    if (leader === 0 || leader === id) return;
+    world.network.heal();
+    world.network.isolate(`n${ids.find((one) => one !== id && one !== leader)}`);
+    this.#write();
+    await world.runFor(100);
+    world.network.heal();
+    world.network.isolate(`n${leader}`);
+    this.#wipe(id);
+    for (const one of ids) if (one !== leader) await this.start(one, ids);
+    await world.runFor(4_000);
+    this.#write();
+    await world.runFor(100);
+    world.network.heal();
+  }
+
+  #wipe(id: number): void {
+    this.#directories.set(id, `/data-${this.#random.uint32()}`);
+    this.#wiped = id;
   }
 
   async #injectFault(id: number): Promise<void> {
@@ -65,10 +95,7 @@ class FaultRun {
     const fault = this.#random.pick(["isolate", "heal", "heal", "restart", "wipe", "crash"]);
     if (fault === "isolate" || fault === "heal") world.network.heal();
     if (fault === "isolate") world.network.isolate(`n${id}`);
-    if (fault === "wipe" && this.#mayWipe(id)) {
-      this.#directories.set(id, `/data-${this.#random.uint32()}`);
-      this.#wiped = id;
-    }
+    if (fault === "wipe" && this.#mayWipe(id)) this.#wipe(id);
     if (fault === "restart" || fault === "wipe" || fault === "crash") crash(id);
     if (fault === "crash") return;
     // Once there is data, `members` grows with each restart, as in a rolling deployment.
