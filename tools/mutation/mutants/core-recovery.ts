@@ -80,6 +80,6 @@ export const coreRecoveryMutants: readonly Mutant[] = [
         replace: "const resumeAt = 1;",
       },
     ],
-    tests: ["server/recover-from-snapshot"],
+    tests: ["server/raft-server"],
   },
 ];

@@ -45,7 +45,7 @@ const required = { cluster: aString, id: integer(1), directory: aPath };
 /**
  * Makes a stopped server the only voter of a new cluster, for when no quorum can repair it. Its log
  * may be intact, corrupt or already repaired. The server keeps the entries up to the first gap that
- * its snapshot does not cover. The old log, with any topics of your own, moves to `repair-backup-N`.
+ * its snapshot does not cover. The old log, with any other topics, moves to `repair-backup-N`.
  *
  * This breaks Raft's guarantees as `recoverGroup()` does. Empty the storage of a persistent state
  * machine, which may contain lost entries. After a crash, call this function again.
