@@ -56,7 +56,9 @@ export function renderOverview(rows: readonly Row[]): string[] {
     }),
   );
   const table = formatTable(["Work", "Octopii", "Alternative"], cells);
-  return [introduction, table, method, renderTcpResults(rows), furtherReading];
+  const chart =
+    "![Write throughput of Octopii and etcd by concurrency](images/benchmark-throughput-by-concurrency.svg)";
+  return [introduction, table, method, chart, renderTcpResults(rows), furtherReading];
 }
 
 function renderTcpResults(rows: readonly Row[]): string {
