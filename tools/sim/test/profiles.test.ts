@@ -1,8 +1,6 @@
 import { expect, it } from "vitest";
 import { runCluster } from "../run-cluster.js";
 
-const plan = { operations: 60, meanMsBetweenFaults: 200 };
-
 it.each([
   ["async-machine", ["starts from a snapshot", "commands resent"]],
   [
@@ -35,6 +33,8 @@ it.each([
     ],
   ],
 ])("passes the checks of the profile %s", { timeout: 240_000 }, async (profile, marks) => {
+  // An index build takes several steps only once the table has filled.
+  const plan = { operations: profile === "store-tables" ? 120 : 60, meanMsBetweenFaults: 200 };
   // Any change to the protocol changes what a given seed reaches.
   let faultCount = 0;
   let missing = marks;

@@ -206,7 +206,8 @@ export function tableService(): SimulatedService<Write[], null> {
       const { state, scannedRows = 0 } = db.users.by.handle?.status() ?? {};
       if (state === "building" && scannedRows > mostScannedRows) {
         mostScannedRows = scannedRows;
-        if (scannedRows % 3 === 0) crash();
+        // A crash after the first rows leaves enough of them for the next leader to resume.
+        if (scannedRows <= maxStepRows || scannedRows % 3 === 0) crash();
       }
       live.record(db.revision.get("") ?? 0, () => db.model.range().map(({ value }) => value));
     },
