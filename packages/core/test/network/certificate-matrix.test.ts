@@ -276,8 +276,10 @@ describe("QUIC and TCP", () => {
   // The TLS libraries cannot complete a handshake with the other keys.
   const presentable = Object.entries(unsupported).filter(([name]) => !/224|256k1|448/.test(name));
   it.each(presentable)("reject a peer with %s", async (_name, [create]) => {
-    // OpenSSL does not even present a certificate with a weak digest.
-    const failed = /_PEER_REJECTED: |_HANDSHAKE_FAILED: |^ERR_SSL_CA_MD_TOO_WEAK: /;
+    // OpenSSL does not even present a certificate with a weak digest, nor, since Node.js 24, one
+    // with a short key.
+    const failed =
+      /_PEER_REJECTED: |_HANDSHAKE_FAILED: |^ERR_SSL_(CA_MD_TOO_WEAK|(EE|CA)_KEY_TOO_SMALL): /;
     await expectOutcomes(create(), [failed, failed], acceptAny, skipValidation);
   });
 

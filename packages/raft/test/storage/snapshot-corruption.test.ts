@@ -68,7 +68,7 @@ describe("a corrupt snapshot", () => {
       harness.restart(null);
       const error = await captureError(harness.read(0, 5));
       expect(error).toMatchObject({
-        code: expect.stringMatching(/^OCTOPII_CORE_SNAPSHOT_(CORRUPT|VERSION_UNKNOWN)$/),
+        code: expect.stringMatching(/^OCTOPII_RAFT_SNAPSHOT_(CORRUPT|VERSION_UNKNOWN)$/),
       });
     }
   });
