@@ -21,7 +21,9 @@ function createList(bug: string): StateMachine {
     yield encode(view);
   }
   return {
-    async apply([item = 0]) {
+    async apply(command) {
+      const [item = 0] = command;
+      if (bug === "modifies its command") command.fill(0);
       if (item > 0 || bug === "changes before it rejects")
         items.push(bug === "stores a random number" ? Math.random() : item);
       if (item === 0) throw new Rejection("zero");
@@ -72,6 +74,7 @@ it("passes a correct state machine, and counts its commands", async () => {
 
 it.each([
   ["shows nothing", "commands"],
+  ["modifies its command", "commands"],
   ["changes before it rejects", "rejection"],
   ["stores a random number", "equal replicas"],
   ["ignores reset()", "equal replicas"],

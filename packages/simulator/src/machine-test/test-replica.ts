@@ -79,14 +79,16 @@ export class TestReplica {
     const outcomes: Recording["outcomes"] = [];
     await machine.batch?.begin();
     for (const command of this.#recording.commands.slice(this.index, this.index + count)) {
+      const copy = command.slice();
       try {
-        const result = await machine.apply(command.slice(), { index: ++this.index, term: 1 });
+        const result = await machine.apply(copy, { index: ++this.index, term: 1 });
         if (!ArrayBuffer.isView(result)) throw new TypeError("apply() must return a Uint8Array.");
         outcomes.push(result);
       } catch (error) {
         if (!isRejection(error)) throw error;
         outcomes.push(error.message);
       }
+      deepStrictEqual(copy, command, "apply() modified its command, which the log still uses.");
     }
     await machine.batch?.commit();
     // Copying only after the batch exposes a result whose buffer a later command reuses.
