@@ -11,8 +11,8 @@ import {
 import { WalLogStorage } from "@octopii/raft/adapters";
 import type { Walrus } from "@octopii/walrus";
 import { toCallerError } from "../protocol/error-mapping.js";
+import type { AttemptLimits } from "../protocol/retry.js";
 import type { BaseDependencies } from "../types/base-dependencies.js";
-import type { CallOptions } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
 import type { Member, NodeConfig } from "../types/node-options.js";
@@ -160,12 +160,9 @@ export class RaftGroup {
   }
 
   /** Proposes an encoded envelope once and resolves with the state machine's result. */
-  async propose(data: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+  async propose(data: Uint8Array, limits: AttemptLimits): Promise<Uint8Array> {
     this.expectWorking();
-    const propose = (screened: Uint8Array) => this.raft.propose(screened, options);
-    // Without a leader the proposal fails, and screening each retry would slow the election.
-    if (this.raft.leaderId === 0) return unwrapResult(await propose(data));
-    return unwrapResult(await this.stateMachine.screen(data, propose));
+    return unwrapResult(await this.stateMachine.screen.propose(this.raft, data, limits));
   }
 
   /**

@@ -1,4 +1,4 @@
-import { andThen, concatBytes } from "@octopii/common";
+import { andThen } from "@octopii/common";
 import type { Entry, Index, StateMachine as RaftStateMachine, SnapshotSource } from "@octopii/raft";
 import { decodeEnvelope } from "../protocol/envelope.js";
 import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
@@ -13,6 +13,7 @@ import { AddressBook } from "./address-book.js";
 import type { ApplyResult } from "./apply-result.js";
 import type { Checkpointer } from "./checkpointer.js";
 import { type ApplyWork, CommandApplier, emptyResult, plainView } from "./command-applier.js";
+import { CommandScreen } from "./command-screen.js";
 import { Damage, type DamageObserver, damagedError } from "./damage.js";
 import type { ReplicaHashes } from "./divergence/divergence-detector.js";
 import { ResultHashes } from "./divergence/result-hashes.js";
@@ -61,13 +62,13 @@ export class ReplicatedStateMachine {
   readonly revoked: RevokedCertificates;
   readonly lock: MachineLock;
   readonly damage: Damage;
+  readonly screen: CommandScreen;
   readonly #machine: EmbeddedStateMachine;
   readonly #addressBook: AddressBook;
   readonly #history: History;
   readonly #events: StateMachineObserver;
   readonly #applier: CommandApplier;
   readonly #checkpointer: Checkpointer | null;
-  readonly #screened = new Set<Uint8Array>();
   /** Resets the state machine to its initial state; null if only a restart can do that. */
   #reset: (() => void | Promise<void>) | null = null;
   /** True while the state is being replaced. Queries must not see a partial state. */
@@ -92,6 +93,7 @@ export class ReplicatedStateMachine {
     );
     this.revoked = this.#applier.revoked;
     this.lock = this.#applier.lock;
+    this.screen = new CommandScreen(machine, this.#applier.sessions);
     machine.integrity?.onDamage((description) => this.damage.report(description));
   }
 
@@ -190,21 +192,6 @@ export class ReplicatedStateMachine {
       if (invalid !== null) throw invalid;
       return result;
     });
-  }
-
-  /** Calls `propose` with an encoded envelope, after `StateMachine.screen` has seen its command. */
-  screen<T>(data: Uint8Array, propose: (data: Uint8Array) => Promise<T>): Promise<T> {
-    if (this.#machine.screen === undefined) return propose(data);
-    const envelope = decodeEnvelope(data);
-    if (!("command" in envelope)) return propose(data);
-    // A new view keeps two proposals of the same bytes apart in the set.
-    const original = plainView(envelope.command.subarray());
-    const command = this.#machine.screen(original, this.#screened);
-    // A replacement keeps the session's header, so a retry still gets the first attempt's result.
-    const header = data.subarray(0, data.length - original.length);
-    const proposed = propose(command === original ? data : concatBytes([header, command]));
-    this.#screened.add(command);
-    return proposed.finally(() => this.#screened.delete(command));
   }
 
   /** Returns the state machine interface that `@octopii/raft` drives. */

@@ -60,6 +60,13 @@ export class SessionTable {
     if (session !== undefined) this.#remove(session);
   }
 
+  /** Whether the command's session is open, and has neither applied nor abandoned it. */
+  isNew({ session: id, sequence }: SessionCommand): boolean {
+    const session = this.#sessions.get(id);
+    if (session === undefined) return false;
+    return sequence >= session.lowestPendingSequence && !session.results.has(sequence);
+  }
+
   /**
    * Applies a command, or returns its cached result if it was applied before.
    * @param apply - Called at most once. The table must not be used while its promise is pending.

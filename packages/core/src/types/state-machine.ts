@@ -41,12 +41,12 @@ export interface StateMachine {
   apply(command: Uint8Array, context: ApplyContext): Uint8Array | Promise<Uint8Array>;
   /**
    * Keeps a command that would halt the replicas out of the log. The leader calls it for each
-   * proposal, including retries. It must not throw or modify the state. `simulate` and
+   * new command, in log order. It must not throw or modify the state. `simulate` and
    * `testStateMachine` do not call it, so that they report such commands.
-   * @param pending - The earlier return values that are still being committed, in order.
+   * @param isIdle - Whether every earlier return value has been applied or never will be.
    * @returns `command`, or a short replacement that `apply` rejects.
    */
-  screen?(command: Uint8Array, pending: ReadonlySet<Uint8Array>): Uint8Array;
+  screen?(command: Uint8Array, isIdle: boolean): Uint8Array;
   /** Lets consecutive commands share one transaction. Cannot be combined with `persistence`. */
   readonly batch?: StateBatch;
   /**

@@ -24,7 +24,7 @@ const registry = defineStateMachine({
 
 const direct = (machine: StateMachine, screen = machine.screen) => ({
   propose: async (command: Uint8Array) =>
-    machine.apply(screen?.(command, new Set()) ?? command, { index: 1, term: 1 }),
+    machine.apply(screen?.(command, true) ?? command, { index: 1, term: 1 }),
   query: async (request: Uint8Array) => machine.query(request),
 });
 

@@ -21,38 +21,46 @@ export function createTypedReplica(
   queries: Handlers,
 ): Restorable {
   let state = stateCodec.decode(initial);
-  /** The leader's copy of the state, which has also run `trialLead` pending commands. */
+  /** The commands that were screened but not applied yet, in order. */
+  let pending: Uint8Array[] = [];
+  /** The leader's copy of the state, which has also run the pending commands. */
   let trial: object | null = null;
-  let trialLead = 0;
   /** False from a failed copy until the next snapshot. Commands still run, so one can repair it. */
   let isPlainData = true;
   const runChecked = createCheckedRunner();
+  const dropTrial = (): void => {
+    trial = null;
+    pending = [];
+  };
+  const tryCommand = (command: Uint8Array): Uint8Array => {
+    try {
+      trial ??= predictState(state, commands, pending);
+    } catch {
+      isPlainData = false;
+      return command;
+    }
+    try {
+      runChecked(commands, trial, command, true);
+    } catch (error) {
+      if (isRejection(error)) return command;
+      trial = null;
+      const reason = getErrorMessage(error).slice(0, maxMessageLength);
+      return callCodec.encode([null, `The command failed and changed nothing: ${reason}`]);
+    }
+    return command;
+  };
   return {
     name,
-    screen(command, pending) {
-      if (!isPlainData) return command;
-      // A proposal that failed or was a duplicate has changed only the copy.
-      if (pending.size === 0 && trialLead > 0) trial = null;
-      trialLead = (trial === null ? pending.size : trialLead) + 1;
-      try {
-        trial ??= predictState(state, commands, pending);
-      } catch {
-        isPlainData = false;
-        return command;
-      }
-      try {
-        runChecked(commands, trial, command, true);
-      } catch (error) {
-        // The copy may be out of date, so only apply() decides on a rejection.
-        if (isRejection(error)) return command;
-        trial = null;
-        const reason = getErrorMessage(error).slice(0, maxMessageLength);
-        return callCodec.encode([null, `The command failed and changed nothing: ${reason}`]);
-      }
-      return command;
+    screen(command, isIdle) {
+      // A proposal that failed has changed only the copy.
+      if (isIdle && pending.length > 0) dropTrial();
+      const screened = isPlainData ? tryCommand(command) : command;
+      pending.push(screened);
+      return screened;
     },
     apply(command) {
-      if (--trialLead < 0) trial = null;
+      const expected = pending.shift();
+      if (expected === undefined || Buffer.compare(expected, command) !== 0) dropTrial();
       return run(commands, state, decodeCall(command));
     },
     query: (request) => runChecked(queries, state, request, false),
@@ -67,7 +75,7 @@ export function createTypedReplica(
       const [saved, oldInitial] = callCodec.decode(concatBytes(parts)) as [Uint8Array, Uint8Array];
       state = stateCodec.decode(saved);
       addNewFields(state, stateCodec.decode(oldInitial), stateCodec.decode(initial));
-      trial = null;
+      dropTrial();
     },
   };
 }

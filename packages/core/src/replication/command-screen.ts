@@ -1,0 +1,75 @@
+import { concatBytes, orAborted } from "@octopii/common";
+import type { RaftNode } from "@octopii/raft";
+import { decodeEnvelope } from "../protocol/envelope.js";
+import type { AttemptLimits } from "../protocol/retry.js";
+import { CoreError } from "../types/errors.js";
+import type { StateMachine } from "../types/state-machine.js";
+import type { ApplyResult } from "./apply-result.js";
+import { plainView } from "./command-applier.js";
+import type { SessionTable } from "./session-table.js";
+
+/**
+ * Passes proposals through `StateMachine.screen`, which must see the commands that `apply` will
+ * see. After an election or a failed proposal those are unknown, so callers retry until the leader
+ * has applied its whole log.
+ */
+export class CommandScreen {
+  readonly #machine: StateMachine;
+  readonly #sessions: SessionTable;
+  /** One key for each unsettled proposal. The attempts of a session's command have equal keys. */
+  readonly #pending = new Set<unknown>();
+  /** The term in which the pending proposals are exactly the unapplied ones; 0 for none. */
+  #exactTerm = 0;
+
+  constructor(machine: StateMachine, sessions: SessionTable) {
+    this.#machine = machine;
+    this.#sessions = sessions;
+  }
+
+  /** Proposes an encoded envelope. May throw synchronously. */
+  propose(
+    raft: RaftNode<ApplyResult>,
+    data: Uint8Array,
+    limits: AttemptLimits,
+  ): Promise<ApplyResult> {
+    if (this.#machine.screen === undefined) return raft.propose(data, limits);
+    const { role, currentTerm, appliedIndex, lastIndex } = raft.status();
+    // Raft rejects these. A candidate, however, may lead by the time that Raft takes the proposal.
+    if (role === "follower" || role === "preCandidate" || raft.stoppedBy !== null)
+      return raft.propose(data, limits);
+    const { signal, timeoutMs } = limits;
+    signal?.throwIfAborted();
+    const isIdle = this.#pending.size === 0;
+    if (role === "leader" && isIdle && appliedIndex === lastIndex) this.#exactTerm = currentTerm;
+    const envelope = decodeEnvelope(data);
+    const inSession = envelope.kind === "command";
+    const key = inSession ? `${envelope.session}/${envelope.sequence}` : Symbol();
+    if (this.#exactTerm !== currentTerm || this.#pending.has(key)) {
+      const message = "No leader has applied the earlier commands yet. Retry shortly.";
+      throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });
+    }
+    let entry = data;
+    if (envelope.kind === "plain" || (inSession && this.#sessions.isNew(envelope))) {
+      const original = plainView(envelope.command);
+      const command = this.#machine.screen(original, isIdle);
+      if (command !== original)
+        entry = concatBytes([data.subarray(0, data.length - original.length), command]);
+    }
+    // Raft gets no signal, because it would drop a command that later ones were screened after.
+    const proposed = this.#track(key, raft.propose(entry, { timeoutMs }));
+    return signal === undefined ? proposed : orAborted(proposed, signal);
+  }
+
+  async #track(key: unknown, proposed: Promise<ApplyResult>): Promise<ApplyResult> {
+    this.#pending.add(key);
+    let isApplied = false;
+    try {
+      const outcome = await proposed;
+      isApplied = "result" in outcome || "rejection" in outcome;
+      return outcome;
+    } finally {
+      this.#pending.delete(key);
+      if (!isApplied) this.#exactTerm = 0;
+    }
+  }
+}

@@ -1,0 +1,68 @@
+import { expect, it, onTestFinished, vi } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { defineStateMachine } from "../../src/index.js";
+import { RaftGroup } from "../../src/replication/raft-group.js";
+
+/** `pop` throws on an empty stack, which halts the replicas unless the leader's copy is exact. */
+const stack = defineStateMachine({
+  name: "stack",
+  state: [] as string[],
+  commands: {
+    push: (items, item: string) => items.push(item),
+    pop: (items) => (items.pop() as string).trim(),
+  },
+  queries: { all: (items) => items },
+});
+
+const settle = (call: Promise<unknown>) => call.catch((error) => error.code);
+
+it("screens a command that follows an aborted one", async () => {
+  const { run, leader } = await startCluster(stack.create);
+  const client = stack.client(leader());
+  await run(client.all());
+  const controller = new AbortController();
+  const calls = [client.push("a", { signal: controller.signal }), client.pop()];
+  controller.abort();
+  await run(Promise.allSettled(calls));
+  expect(await run(client.all())).toEqual([]);
+});
+
+it("screens the retry of a command that timed out but is in the log", async () => {
+  const { run, leader, world, isolateLeader } = await startCluster(stack.create);
+  const client = stack.client(leader());
+  await run(client.push("a"));
+  isolateLeader();
+  expect(await run(settle(client.pop(undefined, { timeoutMs: 20 })))).toBe("OCTOPII_TIMEOUT");
+  const retry = settle(client.pop());
+  world.network.heal();
+  expect(await run(retry)).toBe("OCTOPII_CORE_REJECTED");
+  expect(await run(client.all())).toEqual([]);
+});
+
+it("accepts a command that depends on the last write of the previous leader", async () => {
+  const { run, leader, crash, elect, isolateLeader } = await startCluster(stack.create);
+  await run(stack.client(leader()).push("a").then(isolateLeader));
+  crash(leader().id);
+  expect(await run(stack.client(await elect()).pop())).toBe("a");
+});
+
+it("runs a session's forwarded command once on the copy, however often it is sent", async () => {
+  const { run, follower } = await startCluster(stack.create);
+  const client = stack.client(await run(follower().openSession()));
+  const propose = RaftGroup.prototype.propose;
+  let previous: Uint8Array | undefined;
+  // Repeats each push just before the next command.
+  const spy = vi.spyOn(RaftGroup.prototype, "propose");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(function (this: RaftGroup, data, limits) {
+    if (previous) void settle(propose.call(this, previous, limits));
+    previous = Buffer.from(data).includes("push") ? data.slice() : undefined;
+    return propose.call(this, data, limits);
+  });
+  for (const isApplied of [true, false]) {
+    const pushed = client.push("a");
+    if (isApplied) await run(pushed);
+    const outcomes = await run(Promise.all([pushed, client.pop(), client.pop()].map(settle)));
+    expect(outcomes).toEqual([1, "a", "OCTOPII_CORE_REJECTED"]);
+  }
+});
