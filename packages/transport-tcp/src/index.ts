@@ -3,10 +3,11 @@
  *
  * @packageDocumentation
  */
+
+export { createTcpTransport } from "./create-tcp-transport.js";
 export type { TcpTransportDependencies } from "./dependencies.js";
 export {
   type TcpTransportConfig,
   type TcpTransportOptions,
   tcpTransportDefaults,
 } from "./options.js";
-export { createTcpTransport } from "./tcp-transport.js";

@@ -1,17 +1,10 @@
-import {
-  aDuplexTransport,
-  anything,
-  checkDependencies,
-  formatAddress,
-  TransportError,
-} from "@octopii/common";
+import { formatAddress, TransportError } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
   Listener,
   ListenOptions,
   ResolvedHost,
-  ResolveHost,
   RotatingTransport,
   TlsCredentials,
 } from "@octopii/interfaces";
@@ -22,7 +15,6 @@ import {
   RejectionLog,
   transportCodes,
 } from "@octopii/transport-common";
-import { NodeTlsSockets } from "./adapters/tls-sockets.js";
 import type {
   TcpTransportDependencies,
   TlsContext,
@@ -31,11 +23,7 @@ import type {
   TlsSocket,
   TlsSockets,
 } from "./dependencies.js";
-import {
-  resolveTcpTransportOptions,
-  type TcpTransportConfig,
-  type TcpTransportOptions,
-} from "./options.js";
+import type { TcpTransportConfig } from "./options.js";
 import { TcpConnection, type TcpConnectionOwner, toDialError } from "./session/tcp-connection.js";
 
 /** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
@@ -46,30 +34,6 @@ const listenerClosed: ConnectionClose = {
   code: transportCodes.transportClosed,
   reason: "listener closed",
 };
-
-/**
- * Creates a transport over TCP with mutual TLS 1.3. No socket is opened until `listen()` or
- * `connect()` is called.
- * @throws RangeError that lists every invalid option.
- */
-export function createTcpTransport(
-  options: TcpTransportOptions,
-  dependencies: TcpTransportDependencies = {},
-): RotatingTransport {
-  checkDependencies("createTcpTransport()", dependencies, {
-    resolveHost: anything,
-    duplex: aDuplexTransport,
-  });
-  const { duplex } = dependencies;
-  return new TcpTransport(
-    resolveTcpTransportOptions(options),
-    duplex ? { ...dependencies, resolveHost: keepHost } : dependencies,
-    new NodeTlsSockets(duplex),
-  );
-}
-
-/** The host names of a custom transport may be known only to it, or to its proxy. */
-const keepHost: ResolveHost = async (host) => [{ host, family: 4 }];
 
 /** One listener and the connections that it accepted. */
 interface ListenerState {

@@ -1,0 +1,30 @@
+import { aDuplexTransport, anything, checkDependencies } from "@octopii/common";
+import type { ResolveHost, RotatingTransport } from "@octopii/interfaces";
+import { NodeTlsSockets } from "./adapters/tls-sockets.js";
+import type { TcpTransportDependencies } from "./dependencies.js";
+import { resolveTcpTransportOptions, type TcpTransportOptions } from "./options.js";
+import { TcpTransport } from "./tcp-transport.js";
+
+/**
+ * Creates a transport over TCP with mutual TLS 1.3. No socket is opened until `listen()` or
+ * `connect()` is called.
+ * @throws RangeError that lists every invalid option.
+ */
+export function createTcpTransport(
+  options: TcpTransportOptions,
+  dependencies: TcpTransportDependencies = {},
+): RotatingTransport {
+  checkDependencies("createTcpTransport()", dependencies, {
+    resolveHost: anything,
+    duplex: aDuplexTransport,
+  });
+  const { duplex } = dependencies;
+  return new TcpTransport(
+    resolveTcpTransportOptions(options),
+    duplex ? { ...dependencies, resolveHost: keepHost } : dependencies,
+    new NodeTlsSockets(duplex),
+  );
+}
+
+/** The host names of a custom transport may be known only to it, or to its proxy. */
+const keepHost: ResolveHost = async (host) => [{ host, family: 4 }];
