@@ -123,7 +123,7 @@ function createPackageRules(name) {
         pathNot: [
           matchSources([...allowed, ...inTests, ...allowedInTests]),
           `^packages/${name}/`,
-          ...(name === "core" || packages.includes("transport-common")
+          ...(name === "core" || name === "store" || packages.includes("transport-common")
             ? [transportTestSupport]
             : []),
         ],
@@ -254,8 +254,8 @@ const rules = [
     from: { path: "^examples/([^/]+)/" },
     to: {
       path: `^(packages/${anyOf(privatePackages)}|tools|bench|examples)/`,
-      // Its test chooses the ports, which parallel tests must not share.
-      pathNot: ["^examples/$1/", "^tools/suite/reserve-ports\\.ts$"],
+      // Its test gets ports from these helpers, because parallel tests must not share any.
+      pathNot: ["^examples/$1/", "^tools/suite/(reserve-ports|real-cluster)\\.ts$"],
     },
   },
   {
@@ -280,7 +280,8 @@ const rules = [
     name: "resolvable",
     comment: "The import cannot be resolved. Check package.json and the target's `exports`.",
     from: {},
-    to: { couldNotResolve: true },
+    // Node.js 20 does not have node:sqlite.
+    to: { couldNotResolve: true, pathNot: "^node:sqlite$" },
   },
 ];
 

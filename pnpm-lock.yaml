@@ -503,6 +503,9 @@ importers:
         specifier: workspace:^
         version: link:../../packages/core
     devDependencies:
+      '@octopii/simulator':
+        specifier: workspace:^
+        version: link:../../packages/simulator
       tsx:
         specifier: 'catalog:'
         version: 4.23.15

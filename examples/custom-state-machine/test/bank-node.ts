@@ -4,6 +4,7 @@ import { createBank, createBankClient } from "../src/sqlite-bank.js";
 
 const options = JSON.parse(process.argv[2] as string);
 const node = createNode(options, { stateMachine: createBank(`${options.directory}-sqlite`) });
-process.on("message", async () => process.send?.(await createBankClient(node).read("list")));
+const bank = createBankClient(node);
+process.on("message", () => void bank.read("list").then((rows) => process.send?.(rows)));
 process.on("disconnect", () => process.exit());
 await node.start();

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { createClient, createTransport, Rejection } from "@octopii/core";
+import { testStateMachine } from "@octopii/simulator";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { testStateMachine } from "../../../packages/simulator/src/machine-test/test-state-machine.js";
 import { createRealCluster, kill } from "../../../tools/suite/real-cluster.js";
 import { tickets } from "../src/tickets.js";
 

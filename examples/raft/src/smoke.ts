@@ -67,7 +67,11 @@ async function checkSums(): Promise<void> {
 
 async function loadLog(id: number) {
   const wal = await openWalrus({ directory: join(cwd, `data/${id}`) });
-  return new WalLogStorage(wal).load(0).finally(() => wal.close());
+  try {
+    return await new WalLogStorage(wal).load(0);
+  } finally {
+    await wal.close();
+  }
 }
 
 try {

@@ -54,7 +54,7 @@ function createList(bug: string): StateMachine {
         if (bug === "persists in two steps") await save({ items: buffer });
         await save({ items: buffer, checkpoint: [...checkpoint] });
       },
-      async close() {},
+      close: async () => undefined,
     },
   };
 }

@@ -1,11 +1,11 @@
 import { expect, it } from "vitest";
-import { testStateMachine } from "../../simulator/src/machine-test/test-state-machine.js";
-import { encodeKey } from "../../store/src/data/encoding/keys.js";
-import { memoryEngine } from "../../store/src/data/engine/memory-engine.js";
-import { encodeEntry } from "../../store/src/data/machine/entry.js";
-import { headKey, StoreMachine } from "../../store/src/data/machine/store-machine.js";
-import { systemScheduler } from "../../system/src/index.js";
-import { lmdbEngine } from "../src/index.js";
+import { testStateMachine } from "../../../packages/simulator/src/machine-test/test-state-machine.js";
+import { encodeKey } from "../../../packages/store/src/data/encoding/keys.js";
+import { memoryEngine } from "../../../packages/store/src/data/engine/memory-engine.js";
+import { encodeEntry } from "../../../packages/store/src/data/machine/entry.js";
+import { headKey, StoreMachine } from "../../../packages/store/src/data/machine/store-machine.js";
+import { lmdbEngine } from "../../../packages/store-lmdb/src/index.js";
+import { systemScheduler } from "../../../packages/system/src/index.js";
 
 it.each([
   ["memory", memoryEngine],

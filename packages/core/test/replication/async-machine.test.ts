@@ -143,7 +143,7 @@ describe("an asynchronous state machine", () => {
   it("stops the node if a commit fails, and shows no query the open transaction", async () => {
     const { run, write, node, world, events } = await start((_db, sleep) => {
       const commit = () => sleep(100).then(() => Promise.reject(new Error("ENOSPC")));
-      return { batch: { begin() {}, commit, rollback() {} } };
+      return { batch: { begin: () => undefined, commit, rollback: () => undefined } };
     });
     const written = getOutcome(write());
     await world.runFor(50);
@@ -202,7 +202,10 @@ describe("a snapshot during writes", () => {
       (db) => {
         const buffer = bytes("000");
         const commit = () => buffer.set(bytes(`${db.value}`.padStart(3, "0")));
-        return { batch: { begin() {}, commit, rollback() {} }, snapshot: () => [buffer] };
+        return {
+          batch: { begin: () => undefined, commit, rollback: () => undefined },
+          snapshot: () => [buffer],
+        };
       },
     ],
     [
@@ -217,7 +220,7 @@ describe("a snapshot during writes", () => {
             if (db.value !== value) db.overlaps.push("persist");
             db.committed = db.value;
           },
-          async close() {},
+          close: async () => undefined,
         },
       }),
     ],

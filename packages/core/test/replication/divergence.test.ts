@@ -291,7 +291,10 @@ describe("replicas that agree", () => {
     const wait = new Promise<void>((resolve) => world.scheduler().setTimer(5_000, resolve));
     const fragile = createFragile(true);
     const commit = () => (fragile.digest?.() === "14" && ++calls === 1 ? wait : null);
-    await restart(cluster, id, { ...fragile, batch: { begin() {}, commit, rollback() {} } });
+    await restart(cluster, id, {
+      ...fragile,
+      batch: { begin: () => undefined, commit, rollback: () => undefined },
+    });
     await world.runUntilSettled(wait);
     expect(calls).toBeGreaterThan(0);
     await expectNoAlarmEvents(cluster);

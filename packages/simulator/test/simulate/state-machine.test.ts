@@ -105,7 +105,10 @@ describe("state machine checks without a model", () => {
   it.each<[string, Overrides]>([
     ["apply", () => ({ apply: oops })],
     ["apply", () => ({ apply: async () => oops() })],
-    ["batch.commit", () => ({ batch: { begin() {}, commit: oops, rollback() {} } })],
+    [
+      "batch.commit",
+      () => ({ batch: { begin: () => undefined, commit: oops, rollback: () => undefined } }),
+    ],
     ["query", () => ({ query: oops })],
     ["restore", () => ({ restore: async () => oops() })],
     ["reset", () => ({ reset: async () => oops() })],

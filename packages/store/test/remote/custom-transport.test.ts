@@ -11,7 +11,7 @@ import { createTransport } from "@octopii/core";
 import type { ClientRole } from "@octopii/interfaces";
 import { connect as connectService, defineService, serve, unary } from "@octopii/rpc";
 import { afterAll, expect, it, onTestFinished } from "vitest";
-import { PlainDuplexTransport } from "../../../transport-tcp/test/plain-duplex.js";
+import { PlainDuplexTransport } from "../../../transport-common/test/support/plain-duplex.js";
 import { connect, defineStore, startNode } from "../../src/index.js";
 
 const directory = mkdtempSync(join(tmpdir(), "octopii-duplex-"));

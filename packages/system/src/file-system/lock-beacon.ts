@@ -55,7 +55,11 @@ async function withShortPath<T>(
   if (Buffer.byteLength(path) <= maxSocketPathBytes) return use(path);
   if (existsSync("/proc/self/fd")) {
     const handle = await open(directory, "r");
-    return use(toPath(`/proc/self/fd/${handle.fd}`, nonce)).finally(() => handle.close());
+    try {
+      return await use(toPath(`/proc/self/fd/${handle.fd}`, nonce));
+    } finally {
+      await handle.close();
+    }
   }
   // The link exists only during this call, so cleaning /tmp does not affect a lock.
   const scratch = await mkdtemp("/tmp/lock-").catch(() => mkdtemp(`${tmpdir()}/lock-`));

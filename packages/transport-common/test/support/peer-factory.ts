@@ -6,13 +6,19 @@ import {
   readCertificate,
 } from "@octopii/certificates";
 import type { TlsTransportOptions, Transport } from "@octopii/interfaces";
-import type { TransportFixture } from "../../../testing/src/transport-conformance/index.js";
 import type { Cluster } from "./cluster.js";
+
+/** `TransportFixture.createPeer` of `testing`, which depends on this package. */
+type CreatePeer = (request: {
+  readonly role?: "admin" | "read-write" | "read-only" | null | undefined;
+  readonly isForged?: boolean;
+  readonly isForeign?: boolean;
+}) => Promise<{ transport: Transport; serialNumber: string; listenAddress: string }>;
 
 type CreatePeerFactory = (
   create: (options: TlsTransportOptions) => Transport,
   host?: string,
-) => TransportFixture["createPeer"];
+) => CreatePeer;
 
 /**
  * Issues the certificates for the conformance suite's `createPeer` in advance, because a simulation
