@@ -35,8 +35,17 @@ export interface KnownPeersDependencies {
   save(records: readonly PeerRecord[]): void;
 }
 
-/** The limit on records; the oldest is dropped first. Far more than any cluster has members. */
+/** The limit on records. Far more than any cluster has members. */
 const maxRecords = 1_000;
+
+/** Drops the oldest record of the peer with the most, so that no peer can displace the others. */
+function dropRecord(records: readonly PeerRecord[]): PeerRecord[] {
+  const counts = new Map<NodeId, number>();
+  for (const [id] of records) counts.set(id, (counts.get(id) ?? 0) + 1);
+  const most = Math.max(...counts.values());
+  const oldest = records.find(([id]) => counts.get(id) === most);
+  return records.filter((record) => record !== oldest);
+}
 
 /** Records each peer's storage IDs, to detect a peer that returns with a replaced directory. */
 export class KnownPeers {
@@ -85,7 +94,8 @@ export class KnownPeers {
   /** Records a report that {@link verify} accepted. */
   record(id: NodeId, report: StorageReport): void {
     if (report.storageId !== 0 && !this.#getStorageIds(id).includes(report.storageId)) {
-      this.#records = [...this.#records, [id, report.storageId] as const].slice(-maxRecords);
+      this.#records = [...this.#records, [id, report.storageId]];
+      if (this.#records.length > maxRecords) this.#records = dropRecord(this.#records);
       this.#host.save(this.#records);
     }
     this.#host.onReport(id, report);
