@@ -199,6 +199,37 @@ describe("recoverRaftServer()", () => {
     }
   });
 
+  it("succeeds on a retry after a crash at any step", { timeout: 60_000 }, async () => {
+    const reads = ["open", "read", "readDirectory", "size", "stat", "close", "lock"];
+    let step = 0;
+    for (let hasFailed = true; hasFailed; step++) {
+      const cluster = createCluster(step);
+      const { world, getServer, increment } = cluster;
+      const start = () => cluster.start(1, {}, { members: toMembers(1) });
+      await start();
+      await increment();
+      await world.runUntilSettled(getServer(1).node.snapshot());
+      for (const text of ["<kept>", "<corrupt>", "<after the gap>"])
+        await world.runUntilSettled(getServer(1).node.propose(Buffer.from(text)));
+      await world.runUntilSettled(getServer(1).close());
+      const { disk } = world.process("n1");
+      const path = "/data/0000000000000001.wal";
+      disk.flipByte(path, Buffer.from(disk.readDurable(path) ?? []).indexOf("<corrupt>"));
+      let changesLeft = step;
+      disk.faults.hook = (operation) =>
+        !reads.includes(operation) && changesLeft-- <= 0 ? "EIO" : null;
+      hasFailed = (await captureError(recover(cluster))) !== null;
+      disk.faults.hook = null;
+      // After the power failure, the server either refuses to start or is fully recovered.
+      if ((await captureError(start())) !== null) {
+        await recover(cluster);
+        await start();
+      }
+      expect(await increment(), `step ${step}`).toBe(3);
+    }
+    expect(step).toBeGreaterThan(20);
+  });
+
   it("forms a cluster that ignores an old member and admits a new one", async () => {
     const cluster = await startCluster();
     const { world, start, crash, getServer, increment } = cluster;
