@@ -52,10 +52,13 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
       const nextSteps = recovered
         ? `It is now the only member of cluster ${cluster}. ${rejoin}, and restart clients that had open sessions.`
         : `Nothing was changed. With --yes, node ${id} becomes the only member of cluster ${cluster} and all these entries count as committed.`;
+      const oldState = log.stateBackups
+        ? `A recovery rebuilds the state, and keeps its old files in ${log.stateBackups.join(" and ")}. They may hold lost writes.\n`
+        : "";
       io.stdout.write(
         options.json
           ? `${JSON.stringify({ cluster, node: id, ...log, recovered })}\n`
-          : `${describeLog(id, log)}\n${describeSalvage(log)}${nextSteps}\n`,
+          : `${describeLog(id, log)}\n${describeSalvage(log)}${oldState}${nextSteps}\n`,
       );
     });
 }

@@ -284,6 +284,23 @@ describe("recovery from a damaged log", () => {
     }
   });
 
+  it.each([
+    ["repair", "/data/state-backup-1"],
+    ["start", "/data/quarantine/1/state"],
+  ] as const)("after a %s, keeps the state's files in %s", async (step, folder) => {
+    const single = await createCompactedNode(430);
+    single.corrupt(corruptEntry(25));
+    const { disk } = single.process;
+    const rows = Uint8Array.of(1, 2, 3);
+    disk.restore(new Map(disk.durableImage()).set("/data/state/data.mdb", rows));
+    await single[step]();
+    for (const call of ["inspect", "recover", "recover"] as const)
+      expect((await single[call]()).stateBackups).toEqual([folder]);
+    await single.readKeys();
+    const files = [...disk.durableImage()].filter(([path]) => path.endsWith(".mdb"));
+    expect(files).toEqual([[`${folder}/data.mdb`, rows]]);
+  });
+
   it("keeps the entries before a zeroed region that held several of them", async () => {
     const single = await createCompactedNode(428);
     single.corrupt((path, content) => {

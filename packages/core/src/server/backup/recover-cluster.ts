@@ -1,4 +1,4 @@
-import { adaptLogger, checkDependencies, noopLogger } from "@octopii/common";
+import { adaptLogger, checkDependencies, ifMissing, noopLogger } from "@octopii/common";
 import { type GroupRecoveryInfo, inspectGroup, recoverGroup } from "@octopii/raft";
 import { WalLogStorage } from "@octopii/raft/adapters";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
@@ -35,6 +35,11 @@ export interface RecoveryInfo {
   readonly commitIndex: number;
   /** Present if the log is corrupt, lost data in a repair, or was quarantined. */
   readonly salvage?: SalvageInfo;
+  /**
+   * The folders that keep the old files of a persistent state machine, if any. They may hold writes
+   * that the log has lost. The node rebuilds its state and never reads them.
+   */
+  readonly stateBackups?: readonly string[];
 }
 
 /** The dependencies of the functions that work on the files of a stopped node. */
@@ -122,20 +127,45 @@ async function recoverNode(
     throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
   }
   const context = { config, dependencies };
+  const { stateBackups, moveStateTo } = await planStateBackups(context, directory);
   const describe = ({ lastTerm, lastIndex, commitIndex }: GroupRecoveryInfo): RecoveryInfo => ({
     nodeId: config.id,
     lastTerm,
     lastIndex,
     commitIndex,
+    ...(stateBackups.length > 0 && { stateBackups }),
   });
   const intact = await openIntactLog(context, directory, dryRun);
-  if (intact !== null) return describe(await recoverFromLog(context, directory, intact, dryRun));
+  if (intact !== null)
+    return describe(await recoverFromLog(context, directory, intact, { dryRun, moveStateTo }));
   const files = new NodeSalvage(context, directory);
   const { found, salvage } = await files.findBest();
   if (dryRun) return { ...describe(found), salvage };
   await files.restore(salvage.source);
   const wal = await openLog(context, directory, { allowDataLoss: true });
-  return { ...describe(await recoverFromLog(context, directory, wal, false)), salvage };
+  const kept = await recoverFromLog(context, directory, wal, { dryRun, moveStateTo });
+  return { ...describe(kept), salvage };
+}
+
+/** Lists the folders with old state, including a new one if `state` has files. Changes nothing. */
+async function planStateBackups(
+  { config, dependencies }: StorageContext,
+  directory: DataDirectory,
+): Promise<{ stateBackups: string[]; moveStateTo: string | null }> {
+  const list = (path: string) =>
+    dependencies.fileSystem.readDirectory(path).catch(ifMissing<string[]>([]));
+  const stateBackups = (await list(config.directory))
+    .filter((name) => name.startsWith("state-backup-"))
+    .map((name) => `${config.directory}/${name}`);
+  for (const folder of await directory.quarantine.listUnrepaired())
+    if ((await list(`${folder}/state`)).length > 0) stateBackups.push(`${folder}/state`);
+  if ((await list(`${config.directory}/state`)).length === 0)
+    return { stateBackups, moveStateTo: null };
+  for (let number = 1; ; number++) {
+    const moveStateTo = `${config.directory}/state-backup-${number}`;
+    if (!stateBackups.includes(moveStateTo))
+      return { stateBackups: [...stateBackups, moveStateTo], moveStateTo };
+  }
 }
 
 /** Returns null if the log is corrupt or lost data, or if a quarantined one may have more. */
@@ -163,13 +193,18 @@ async function recoverFromLog(
   context: StorageContext,
   directory: DataDirectory,
   wal: Walrus,
-  dryRun: boolean,
+  { dryRun, moveStateTo }: { dryRun: boolean; moveStateTo: string | null },
 ): Promise<GroupRecoveryInfo> {
   let found: GroupRecoveryInfo;
   try {
     const stores = { storage: new WalLogStorage(wal), snapshots: createSnapshotStorage(context) };
     found = await inspectGroup(stores);
     if (!dryRun) {
+      if (moveStateTo !== null) {
+        const { config, dependencies } = context;
+        await dependencies.fileSystem.rename(`${config.directory}/state`, moveStateTo);
+        await dependencies.fileSystem.syncDirectory(config.directory);
+      }
       // Change the cluster ID first. After a crash here the node matches no cluster, and another
       // call completes the recovery.
       await directory.startNewCluster();

@@ -11,6 +11,8 @@ const repairedMarker = "repaired";
 /** The subdirectories whose files are moved. The log's lock files stay in place. */
 const subdirectories = ["log", "snapshots"];
 const isDataFile = (name: string): boolean => /\.(wal|mark|snapshot)$/.test(name);
+/** LMDB's files in `state`, which may hold rows that a damaged log has lost. */
+const isStateFile = (name: string): boolean => name.endsWith(".mdb");
 
 /**
  * Keeps a node's damaged files in `quarantine/1`, `quarantine/2` and so on, each laid out like a
@@ -57,8 +59,8 @@ export class Quarantine {
   }
 
   /**
-   * Moves the log, the snapshots and `node.json` into a new folder. The caller must hold the log's
-   * lock.
+   * Moves the log, the snapshots, LMDB's files and `node.json` into a new folder. The caller must
+   * hold the log's lock.
    * @param writeIdentity - Durably writes a `node.json` that records the data loss.
    * @returns The folder.
    */
@@ -73,6 +75,8 @@ export class Quarantine {
     const folder = `${this.#root}/${(await this.#listNumbers()).at(-1) ?? 1}`;
     for (const name of subdirectories)
       await this.#move(`${this.#directory}/${name}`, `${folder}/${name}`, isDataFile);
+    if ((await this.#list(`${this.#directory}/state`)).some(isStateFile))
+      await this.#move(`${this.#directory}/state`, `${folder}/state`, isStateFile);
     // After a crash, the data directory may already contain the new node.json.
     if (!(await this.#list(folder)).includes(identityFile))
       await this.#move(this.#directory, folder, (name) => name === identityFile);
@@ -94,6 +98,7 @@ export class Quarantine {
       const all = numbers.map((number) => `${this.#root}/${number}`);
       const reused = all.find((one) => !unrepaired.includes(one)) ?? (all.at(-1) as string);
       for (const name of subdirectories) await this.#remove(`${reused}/${name}`, isDataFile);
+      await this.#remove(`${reused}/state`, isStateFile);
       await this.#remove(reused, (name) => name === identityFile || name === repairedMarker);
       await fileSystem.rename(reused, folder);
     }
