@@ -60,6 +60,7 @@ export const slowTests: readonly string[] = [
   "packages/etcd/test/simulation/simulation",
   "packages/http/test/metrics/alerts",
   "packages/http/test/metrics/prometheus",
+  "packages/raft/test/server/raft-server",
   "packages/raft/test/server/random-faults",
   "packages/raft/test/storage/snapshot-crash",
   "packages/raft/test/fuzz/byzantine-members",
