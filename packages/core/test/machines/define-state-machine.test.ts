@@ -138,6 +138,27 @@ it("loses nothing in a deploy and a rollback that change fields and commands", a
   expect(await run(client().all())).toEqual({ meta: { count: 1 }, tags: ["new"] });
 });
 
+it("gives a replaced object the same fields after a restore as after a replay", async () => {
+  const define = (fields: object) =>
+    defineStateMachine({
+      name: "a",
+      state: { replaced: { ...fields }, kept: { ...fields } },
+      commands: { replace: (state) => void Object.assign(state, { replaced: {} }) },
+      queries: { all: (state) => state },
+    });
+  for (const hasSnapshot of [false, true]) {
+    let release = define({});
+    const { run, node, restart } = await startCluster(() => release.create(), { size: 1 });
+    for (const fields of [{ a: 1 }, { a: 1, b: 2 }]) {
+      await run(release.client(node(1)).replace());
+      if (hasSnapshot) await run(node(1).snapshot());
+      release = define(fields);
+      await restart(1);
+      expect(await run(release.client(node(1)).all())).toEqual({ replaced: {}, kept: fields });
+    }
+  }
+});
+
 const shared = {};
 
 it.each<[string, unknown]>([

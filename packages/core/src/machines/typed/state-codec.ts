@@ -52,14 +52,35 @@ function expectTree(value: unknown, path: unknown[], seen: Set<object>): void {
 const isRecord = (value: unknown): value is Record<string, unknown> =>
   value !== null && value !== undefined && Object.getPrototypeOf(value) === Object.prototype;
 
+/** The objects of a state that stem from the initial state, and not from a command. */
+const initialObjects = new WeakSet<object>();
+
 /**
  * Adds the properties that the initial state has gained since a snapshot, as a replica that replays
- * the whole log has them too. A property that a command has deleted stays deleted.
+ * the whole log has them too. A property that a command has deleted or replaced stays as it is.
+ * @param known - The result of {@link listInitialFields} at the snapshot.
  */
-export function addNewFields(state: unknown, oldInitial: unknown, initial: unknown): void {
-  if (!isRecord(state) || !isRecord(oldInitial) || !isRecord(initial)) return;
+export function addNewFields(state: unknown, known: unknown, initial: unknown): void {
+  if (!isRecord(state) || !isRecord(known) || !isRecord(initial)) return;
+  initialObjects.add(state);
   for (const [key, value] of Object.entries(initial)) {
-    if (Object.hasOwn(state, key)) addNewFields(state[key], oldInitial[key], value);
-    else if (!Object.hasOwn(oldInitial, key)) state[key] = value;
+    if (Object.hasOwn(state, key)) addNewFields(state[key], known[key], value);
+    else if (!Object.hasOwn(known, key)) state[key] = markInitial(value);
   }
+}
+
+/** Records that `value` and its plain objects stem from the initial state, and returns it. */
+export function markInitial<T>(value: T): T {
+  if (!isRecord(value)) return value;
+  initialObjects.add(value);
+  for (const child of Object.values(value)) markInitial(child);
+  return value;
+}
+
+/** Returns the keys of `initial` as a tree, which ends where a command has replaced an object. */
+export function listInitialFields(state: unknown, initial: unknown): object | null {
+  if (!isRecord(state) || !isRecord(initial) || !initialObjects.has(state)) return null;
+  return Object.fromEntries(
+    Object.entries(initial).map(([key, value]) => [key, listInitialFields(state[key], value)]),
+  );
 }

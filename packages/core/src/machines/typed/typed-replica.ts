@@ -1,7 +1,7 @@
 import { concatBytes, getErrorMessage } from "@octopii/common";
 import { type Codec, cborCodec } from "@octopii/rpc";
 import { isRejection, Rejection, type Restorable } from "../../types/state-machine.js";
-import { addNewFields, stateCodec } from "./state-codec.js";
+import { addNewFields, listInitialFields, markInitial, stateCodec } from "./state-codec.js";
 
 type Handlers = Record<string, (state: never, input: never) => unknown>;
 
@@ -20,7 +20,7 @@ export function createTypedReplica(
   commands: Handlers,
   queries: Handlers,
 ): Restorable {
-  let state = stateCodec.decode(initial);
+  let state = markInitial(stateCodec.decode(initial));
   /** The commands that were screened but not applied yet, in order. */
   let pending: Uint8Array[] = [];
   /** The leader's copy of the state, which has also run the pending commands. */
@@ -67,14 +67,15 @@ export function createTypedReplica(
     snapshot() {
       const saved = stateCodec.encode(state);
       isPlainData = true;
-      return { chunks: [callCodec.encode([saved, initial])] };
+      const known = listInitialFields(state, stateCodec.decode(initial)) ?? {};
+      return { chunks: [callCodec.encode([saved, stateCodec.encode(known)])] };
     },
     async restore(chunks) {
       const parts: Uint8Array[] = [];
       for await (const chunk of chunks) parts.push(chunk);
-      const [saved, oldInitial] = callCodec.decode(concatBytes(parts)) as [Uint8Array, Uint8Array];
+      const [saved, known] = callCodec.decode(concatBytes(parts)) as [Uint8Array, Uint8Array];
       state = stateCodec.decode(saved);
-      addNewFields(state, stateCodec.decode(oldInitial), stateCodec.decode(initial));
+      addNewFields(state, stateCodec.decode(known), stateCodec.decode(initial));
       dropTrial();
     },
   };
