@@ -11,7 +11,14 @@ export const conformanceDirectory = resolve(
 );
 
 /** The static checks of `pnpm test:full`. `pnpm test` runs the other `check:` scripts. */
-const slowChecks = ["check:imports", "check:unused", "check:api", "check:packages"];
+const slowChecks = [
+  "check:format",
+  "check:lint",
+  "check:imports",
+  "check:unused",
+  "check:api",
+  "check:packages",
+];
 
 /** The tests that run a second time, with the QUIC binary hidden. */
 const testsWithoutQuic = [
