@@ -29,7 +29,7 @@ jobs:
           node-version: ${{ matrix.node }}
       # .ci/run installs the programs that the tests need, some of them with micromamba.
       - uses: mamba-org/setup-micromamba@v2
-      # It runs `pnpm test` and `pnpm test:full`, which builds the site and checks the release.
+      # It runs `pnpm test` and `pnpm test:full`, which builds the site.
       # The conformance parts are skipped here. They run once, in the job below.
       - run: .ci/run
       - name: Rehearse the StatefulSet, which needs root
@@ -42,6 +42,17 @@ jobs:
           path: .cache/sim-failures
           include-hidden-files: true
           if-no-files-found: ignore
+
+  release-check:
+    name: Install the packages from a local registry
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+      - run: npx -y pnpm@12 release:check
 
   conformance:
     name: etcd and Porcupine suites

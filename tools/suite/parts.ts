@@ -85,7 +85,6 @@ function listFullParts(directory: string): Part[] {
     createSimulationPart(directory, { seeds: 200, repeat: 5 }),
     createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApiParts),
     createScriptPart(directory, "docs", "docs:build"),
-    { name: "release", command: ["pnpm", "release:check"] },
   ];
 }
 
