@@ -55,9 +55,9 @@ describe("pnpm sim", () => {
 
   it("runs a store by default, and replays that seed alone", { timeout: 240_000 }, () => {
     const { hash } = JSON.parse(
-      sim("--json", "--seeds", "1", "--start", "0", "--repeat", "0").stdout,
+      sim("--json", "--seeds", "1", "--start", "5", "--repeat", "0").stdout,
     );
-    expect(JSON.parse(sim("--seed", "0").stdout)).toMatchObject({ profile: "store", hash });
+    expect(JSON.parse(sim("--seed", "5").stdout)).toMatchObject({ profile: "store", hash });
   });
 
   it("names itself in usage errors", () => {

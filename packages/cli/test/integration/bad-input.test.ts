@@ -184,9 +184,12 @@ describe("octopii node quarantines its files and waits after", () => {
     await run.seen(/Damaged files were quarantined.*Node started/s);
     run.child.kill("SIGTERM");
     await run.ended;
-    const { code, stderr } = await octopii("recover", "--config", config);
-    expect(stderr).toContain(join(name, "quarantine", "1"));
-    expect(code).not.toBe(0);
+    const { code, stdout, stderr } = await octopii("recover", "--config", config);
+    // The command salvages a quarantined log, and fails if there is none.
+    const hasLog = name !== "logless";
+    expect(hasLog ? stdout : stderr).toContain(join(name, "quarantine", "1"));
+    expect(stdout.includes("The entries are salvaged from")).toBe(hasLog);
+    expect(code === 0).toBe(hasLog);
   });
 });
 
