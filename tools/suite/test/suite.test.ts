@@ -101,7 +101,7 @@ it.for([
     writeFileSync(join(directory, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   cpSync(join(repositoryRoot, ".ci"), join(directory, ".ci"), { recursive: true });
   writeScript(".ci/install-tools", "exit 1");
-  writeScript(".ci/as-newcomer", "echo 1 passed, 0 failed");
+  writeScript(".ci/run-unprivileged", "echo 1 passed, 0 failed");
   writeScript("npx", `case $3 in test) ${fast};; test:full) ${full};; esac`);
   const env = { PATH: `${directory}:${process.env.PATH}` };
   const { stdout, status } = spawnSync(join(directory, ".ci/run"), { encoding: "utf8", env });

@@ -61,7 +61,7 @@ function loadTransport(value: unknown, locate: (path: string) => string): Transp
 /** Returns the real path of the module that `file` names, unless someone else could choose it. */
 function locateTrustedModule(file: ConfigFile): string {
   const refuse = (why: string) => new Error(`${why}. If you trust it, pass it with --transport`);
-  // Commands find these files in the working directory, which may be a stranger's repository.
+  // Commands load these files automatically from the working directory, which may be untrusted.
   if (resolve(file.path).includes(normalize("/.octopii/dev/")))
     throw refuse("a configuration in .octopii/dev may not run code");
   const module = realpathSync(file.filePath("transport"));

@@ -259,7 +259,7 @@ it.each<[string, PeerIdentity, number, boolean]>([
   await world.runUntilSettled(Promise.resolve((await findLeader())?.removeMember(3)));
   await findLeader();
   crash(3);
-  // Without a leader, only the list of members keeps a stranger out.
+  // Without a leader, the node can reject a non-member only by its `members` option.
   if (identity.nodeId !== 3) crash(2);
   await findLeader();
   const { transport } = world.process("sender", { identity });
