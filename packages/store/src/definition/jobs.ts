@@ -154,7 +154,7 @@ export interface ReadonlyJobTable {
 export interface JobTable extends ReadonlyJobTable {
   /**
    * Cancels an unfinished job, and returns whether there was one. An active job's signal aborts and
-   * its completion is refused. It stays active, and holds its group, until its attempt ends.
+   * its commands are refused. It stays active, and holds its group, until its attempt ends.
    */
   cancel(id: string): boolean;
   /**

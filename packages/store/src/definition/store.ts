@@ -104,7 +104,10 @@ export interface JobContext<Commands = unknown, Queries = unknown> {
   readonly attempt: number;
   /** Aborted at the timeout, when the job is cancelled or loses its lease, and on `close()`. */
   readonly signal: AbortSignal;
-  /** The store's commands. A retried job calls them again; use `complete` to commit only once. */
+  /**
+   * The store's commands. A retried job calls them again; use `complete` to commit only once.
+   * @throws {StoreError} `LEASE_LOST` once the attempt has ended or the job is cancelled.
+   */
   readonly commands: Callers<Commands, CommandOptions>;
   readonly queries: Callers<Queries, QueryOptions>;
   /**
@@ -114,7 +117,8 @@ export interface JobContext<Commands = unknown, Queries = unknown> {
    */
   readonly complete: Callers<Commands, CallOptions>;
   /**
-   * Stores a value of up to 1 KiB as the job's `progress`, within about 100 ms.
+   * Stores a value of up to 1 KiB as the job's `progress`, within about 100 ms. It does nothing
+   * once the attempt has ended.
    * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
    */
   readonly updateProgress: (progress: unknown) => void;

@@ -4,8 +4,11 @@ import { reservedLane } from "../executor/transaction.js";
 /** A value in a batch: CBOR, or a primitive that needs no encoding of its own. */
 export type Packed = Uint8Array | number | boolean | null | undefined;
 
+/** The attempt of a job that sends a command. The command runs only while it holds the lease. */
+export type CallLease = readonly [jobId: string, token: number];
+
 /** A command or a query. Inputs are encoded one by one, so that a bad one fails only its call. */
-export type Call = readonly [name: string, input: Packed, idempotencyKey?: string];
+export type Call = readonly [name: string, input: Packed, idempotencyKey?: string | undefined, lease?: CallLease | undefined];
 
 /** A call's encoded error. Only a caller in the same process gets the original, with its stack. */
 export type Failure = readonly [error: Uint8Array, original?: unknown];
@@ -47,6 +50,10 @@ export interface BatchResponse {
 /** The built-in command that only an operator may call. */
 export const editCommand = "$data.edit";
 
+/** The built-in command that throws unless a {@link CallLease} is current. */
+export const checkLeaseCommand = "$jobs.checkLease";
+
+export const maxJobIdChars = 64;
 export const maxBatchCalls = 256;
 /** The size limit of a batch. A single call that exceeds it is sent in a batch of its own. */
 export const maxBatchBytes: number = 256 * 1024;
@@ -78,7 +85,7 @@ export const isFailure = (result: Result): result is Failure => Array.isArray(re
 
 /** Returns an upper bound of the encoded size. A character takes up to 3 bytes. */
 export const getCallSize = (call: Call): number =>
-  getSize(call[1]) + 3 * (call[0].length + (call[2]?.length ?? 0));
+  getSize(call[1]) + 3 * (call[0].length + (call[2]?.length ?? 0)) + (call[3] ? 2 * maxJobIdChars : 0);
 
 /** Returns an upper bound of the encoded size. */
 export function getSize(result: Result): number {

@@ -7,6 +7,7 @@ import {
   type Batch,
   type BatchResponse,
   type Call,
+  checkLeaseCommand,
   getSize,
   isFailure,
   pack,
@@ -134,13 +135,14 @@ function runCalls(
 
 /**
  * Returns the end index of the consecutive calls from `start` that can share one `runAll`: they
- * call the same command, and have no idempotency key.
+ * call the same command, and have no idempotency key or lease.
  */
 function findRunAllEnd(calls: readonly Call[], start: number): number {
   const [name] = calls[start] as Call;
   let end = start;
-  while (end < start + maxRunAllCalls && calls[end]?.[0] === name && calls[end]?.[2] === undefined)
-    end++;
+  const canShare = (call: Call | undefined): boolean =>
+    call?.[0] === name && call[2] === undefined && call[3] === undefined;
+  while (end < start + maxRunAllCalls && canShare(calls[end])) end++;
   return end;
 }
 
@@ -158,7 +160,8 @@ function tryRunAll(tx: Transaction, calls: Call[], runAll: RunAll): Result[] | u
 }
 
 function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
-  const [name, input, key] = call;
+  const [name, input, key, lease] = call;
+  if (lease !== undefined) run(tx, checkLeaseCommand, lease);
   const execute = () => pack(run(tx, name, unpack(input)), "The result");
   if (key === undefined) return tx.attemptIfSpace(execute);
   const executeOrReject = (): Result => {

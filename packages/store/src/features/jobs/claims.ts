@@ -1,7 +1,7 @@
 import { decodeValue } from "../../data/encoding/values.js";
 import { defaultPolicy, type JobPolicy } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
-import { countClaimable, type JobRow, type JobWriter, type TypeRow } from "./job-rows.js";
+import { countClaimable, type JobReader, type JobRow, type JobWriter, type TypeRow } from "./job-rows.js";
 import { type JobHost, validateJobInput } from "./job-table.js";
 import {
   type Claim,
@@ -105,8 +105,8 @@ function recordStarts(type: TypeRow, { rateLimit }: JobPolicy, now: number, coun
 }
 
 /** Returns the job if the lease is still its current one. */
-export function findLeased(writer: JobWriter, { id, token }: Lease): JobRow | undefined {
-  const job = writer.get(id);
+export function findLeased(reader: JobReader, { id, token }: Lease): JobRow | undefined {
+  const job = reader.get(id);
   return job?.state === "active" && job.token === token ? job : undefined;
 }
 
@@ -115,7 +115,7 @@ export function renewLease(writer: JobWriter, host: JobHost, lease: Lease): Rene
   if (job === undefined) return "lost";
   const { id, progress } = lease;
   const at = writer.tx.now + Math.ceil(findPolicy(host, job.name).leaseMs);
-  writer.update(id, job, { at, ...(progress && { progress }) });
+  writer.update(id, job, { at, ...(progress && !job.isCancelled && { progress }) });
   return job.isCancelled ? "cancelled" : "renewed";
 }
 
@@ -129,7 +129,7 @@ export function endAttempt(writer: JobWriter, host: JobHost, report: Report): Jo
     return ended?.token === token ? ended.state : null;
   }
   const { now } = writer.tx;
-  if (progress !== undefined) job.progress = progress;
+  if (progress !== undefined && !job.isCancelled) job.progress = progress;
   if (job.isCancelled) writer.finish(id, job, "cancelled");
   else if (outcome === "postponed") postpone(writer, job, report);
   else if (

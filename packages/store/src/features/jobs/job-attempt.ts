@@ -5,6 +5,7 @@ import type { ModuleDefinition } from "../../definition/definition.js";
 import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
 import type { JobDefinition, JobState } from "../../definition/jobs.js";
 import type { CommandOptions } from "../../definition/store.js";
+import type { CallLease } from "../../execution/requests/batch.js";
 import { validateJobInput } from "./job-table.js";
 import {
   aRetryDelay,
@@ -24,10 +25,9 @@ type Call = (name: string, input: unknown, options?: CommandOptions) => Promise<
 /** What an attempt needs from its worker. */
 export interface AttemptHost {
   readonly jobs: ModuleDefinition["jobs"];
-  readonly command: Call;
+  readonly command: (...args: [...Parameters<Call>, lease?: CallLease]) => Promise<unknown>;
   readonly query: Call;
-  /** The `commands` and `queries` of a handler's context. */
-  readonly commands: object;
+  /** The `queries` of a handler's context. */
   readonly queries: object;
   /** Returns an object with a function for each command. */
   readonly bindCommands: (call: Call) => object;
@@ -58,6 +58,8 @@ export class JobAttempt {
   #error: unknown;
   /** The calls of `complete` that are in flight or have committed. */
   #completions = 0;
+  #isRevoked = false;
+  #hasRefused = false;
 
   constructor(host: AttemptHost, claim: Claim, id: string, number: number, sentAt: number) {
     this.#host = host;
@@ -114,6 +116,7 @@ export class JobAttempt {
   revoke(isCancelled: boolean): void {
     // Ignore the refusal after `complete`, which itself ends the lease.
     if (this.#completions > 0 || this.ending !== null) return;
+    this.#isRevoked = true;
     this.#controller.abort(createLeaseLostError(this.id, isCancelled));
   }
 
@@ -155,15 +158,20 @@ export class JobAttempt {
   }
 
   #createContext(): object {
-    const { commands, queries, bindCommands, onProgress } = this.#host;
+    const { queries, bindCommands, onProgress } = this.#host;
     const controller = this.#controller;
-    const complete: Call = (name, input, options) => this.#complete(name, input, options);
+    const complete: Call = (name, input, options) => this.#hasEnded ? this.#refuse(name) : this.#complete(name, input, options);
+    const command: Call = (name, input, options) => this.#send(name, input, options);
+    let commands: object | undefined;
     return {
       id: this.id,
       attempt: this.#number,
-      commands,
       queries,
-      // Both are costly to create, and many handlers use neither.
+      // These are costly to create, and many handlers use none of them.
+      get commands() {
+        commands ??= bindCommands(command);
+        return commands;
+      },
       get signal() {
         return controller.signal;
       },
@@ -171,6 +179,8 @@ export class JobAttempt {
         return bindCommands(complete);
       },
       updateProgress: (value: unknown): void => {
+        // Do not throw: progress often comes from an event listener, where that ends the process.
+        if (this.#hasEnded) return;
         const progress = encodeValue(value, "The progress");
         if (progress.length > maxProgressBytes) {
           const message = `The progress has ${progress.length} bytes, which exceeds ${maxProgressBytes}. Store larger values in a table.`;
@@ -180,6 +190,27 @@ export class JobAttempt {
         onProgress();
       },
     };
+  }
+
+  get #hasEnded(): boolean {
+    return this.ending !== null || this.isSettled || this.#isRevoked;
+  }
+
+  /** Sends a command with the lease, so that the leader also refuses a call that is in flight. */
+  #send(name: string, input: unknown, options?: CommandOptions): Promise<unknown> {
+    if (this.#hasEnded) return this.#refuse(name);
+    return this.#host.command(name, input, options, [this.id, this.claim.token]);
+  }
+
+  /** Logs the refusal and marks it as handled, because the handler may not await the call. */
+  #refuse(command: string): Promise<never> {
+    const fields = { id: this.id, job: this.claim.name, command };
+    if (!this.#hasRefused)
+      this.#host.logger.warn(fields, "Job's command was refused, because its attempt ended");
+    this.#hasRefused = true;
+    const refusal = Promise.reject(createLeaseLostError(this.id, false));
+    refusal.catch(() => undefined);
+    return refusal;
   }
 
   async #complete(command: string, input: unknown, options?: CommandOptions): Promise<unknown> {

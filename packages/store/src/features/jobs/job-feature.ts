@@ -2,6 +2,7 @@ import { anArray, aString, checkArgument } from "@octopii/common";
 import type { EnqueueOptions, JobSelection } from "../../definition/jobs.js";
 import type { Handlers } from "../../execution/executor/handlers.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
+import { type CallLease, checkLeaseCommand } from "../../execution/requests/batch.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { claimJobs, createBudget, endAttempt, findLeased, renewLease } from "./claims.js";
 import { isFinished, JobReader, type JobRow, JobWriter } from "./job-rows.js";
@@ -51,6 +52,7 @@ export function createJobFeature(parts: StoreParts, host: JobHost): Feature {
           mapUntil(leases, createBudget(writer, host), (lease) => renewLease(writer, host, lease)),
         );
       },
+      [checkLeaseCommand]: (tx, [id, token]: CallLease) => checkLease(tx, { id, token }),
       "$jobs.complete": (tx, completion: Completion) =>
         complete(tx, host, parts.handlers, completion),
     },
@@ -89,6 +91,12 @@ function sync(tx: Transaction, host: JobHost, request: SyncRequest): SyncRespons
   });
 }
 
+/** @throws {StoreError} `LEASE_LOST` unless the attempt may still write. */
+function checkLease(tx: Transaction, lease: Lease): void {
+  const job = findLeased(new JobReader(tx), lease);
+  if (job === undefined || job.isCancelled) throw createLeaseLostError(lease.id, job !== undefined);
+}
+
 /**
  * Completes a job and runs a command in one transaction. The job ends first, so that the command
  * can enqueue another job with the same key or group.
@@ -101,9 +109,8 @@ function complete(
 ): unknown {
   checkArgument("complete", "input", completion, aLease);
   const { id, token, progress, command, input } = completion;
+  checkLease(tx, completion);
   JobWriter.run(tx, host.policies, (writer) => {
-    const job = findLeased(writer, completion);
-    if (job === undefined || job.isCancelled) throw createLeaseLostError(id, job !== undefined);
     endAttempt(writer, host, { id, token, progress, outcome: "completed" });
   });
   const value = handlers.runOwnCommand(tx, command, input);

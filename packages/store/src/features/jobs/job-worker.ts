@@ -120,7 +120,6 @@ export class JobWorker implements Worker {
     this.#host = {
       ...connection,
       jobs,
-      commands: bindAll(definition.commands, connection.command),
       queries: bindAll(definition.queries, connection.query),
       bindCommands: (call) => bindAll(definition.commands, call),
       onProgress: () => this.#renewWithin(progressDelayMs),

@@ -167,5 +167,5 @@ export const createLeaseLostError = (id: string, isCancelled: boolean): StoreErr
     "OCTOPII_STORE_LEASE_LOST",
     isCancelled
       ? `Job ${id} was cancelled. Stop working on it.`
-      : `This attempt of job ${id} has ended, or its lease has expired. Stop working on it. If the handler blocks the event loop, raise the job's leaseMs.`,
+      : `This attempt of job ${id} has ended, was cancelled or lost its lease. Await every command before the handler returns or calls complete. If the handler blocks the event loop, raise the job's leaseMs.`,
   );

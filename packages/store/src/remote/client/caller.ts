@@ -15,6 +15,7 @@ import type { CommandOptions, QueryOptions } from "../../definition/store.js";
 import {
   type BatchResponse,
   type Call,
+  type CallLease,
   getSize,
   maxIdempotencyKeyChars,
   pack,
@@ -90,11 +91,11 @@ export class Caller {
     };
   }
 
-  command(name: string, input: unknown, options?: CommandOptions): Promise<unknown> {
+  command(name: string, input: unknown, options?: CommandOptions, lease?: CallLease): Promise<unknown> {
     try {
       if (options !== undefined) checkOptions(`commands.${name}()`, options, commandRules);
       const batcher = this.#batchers[options?.reserved ? "reserved" : "command"];
-      return this.#add(batcher, name, input, options);
+      return this.#add(batcher, name, input, options, lease);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -123,15 +124,14 @@ export class Caller {
     for (const batcher of Object.values(this.#batchers)) batcher.close();
   }
 
-  #add(batcher: Batcher, name: string, input: unknown, options?: CommandOptions): Promise<unknown> {
+  #add(batcher: Batcher, name: string, input: unknown, options?: CommandOptions, lease?: CallLease): Promise<unknown> {
     options?.signal?.throwIfAborted();
     const packed = pack(input, "The input");
     if (getSize(packed) > this.#maxInputBytes)
       throw createInputTooLargeError([name, packed], this.#maxInputBytes);
     const timeoutMs = Math.min(options?.timeoutMs ?? this.#requestTimeoutMs, maxTimerMs);
-    const key = options?.idempotencyKey;
     return batcher.add(
-      key === undefined ? [name, packed] : [name, packed, key],
+      [name, packed, options?.idempotencyKey, lease],
       timeoutMs,
       options?.signal,
     );

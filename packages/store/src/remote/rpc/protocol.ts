@@ -5,7 +5,7 @@ import type { HandlerStats, HandlerTotals } from "../../definition/operations.js
 import {
   type Batch,
   type BatchResponse,
-  type Call,
+  type Call, type CallLease, maxJobIdChars,
   isFailure,
   maxBatchCalls,
   maxIdempotencyKeyChars,
@@ -91,16 +91,17 @@ export function fromReply<Response>(reply: Response | Uint8Array): Response {
 }
 
 /**
- * The handler names and idempotency keys in a request's header. A call has a label only if it has a
- * key or its name differs from the previous call's.
+ * The handler names, idempotency keys and leases in a request's header. A call has a label only if
+ * it has a key or a lease, or its name differs from the previous call's.
  */
-type Labels = [index: number, name: string, idempotencyKey?: string][];
+type Labels = [index: number, name: string, idempotencyKey?: string | undefined, lease?: CallLease][];
 
 function encodeRequest(request: BatchRequest): Uint8Array {
   const { id, time, calls, store, release = {}, consistency, isReserved, isSuspect } = request;
   const labels: Labels = [];
-  for (const [index, [name, , key]] of calls.entries()) {
-    if (key !== undefined) labels.push([index, name, key]);
+  for (const [index, [name, , key, lease]] of calls.entries()) {
+    if (lease !== undefined) labels.push([index, name, key, lease]);
+    else if (key !== undefined) labels.push([index, name, key]);
     else if (name !== labels.at(-1)?.[1]) labels.push([index, name]);
   }
   // The header is an array without trailing undefined values, which decodes faster than an object.
@@ -144,8 +145,8 @@ function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
   if (!isValid) throw new TypeError("The batch is malformed.");
   let next = 0;
   const calls = inputs.map((input, index) => {
-    const key = labels[next]?.[0] === index ? labels[next++][2] : undefined;
-    return [labels[next - 1][1], input, key] as Call;
+    const label = labels[next]?.[0] === index ? labels[next++] : undefined;
+    return [labels[next - 1][1], input, label?.[2], label?.[3]] as Call;
   });
   const flags = { isReserved: isReserved === true, isSuspect: isSuspect === true };
   return { id, time, calls, ...flags, store, release, consistency };
@@ -169,4 +170,8 @@ const isText = (value: unknown, maxChars: number): boolean =>
 const isLabel = (label: unknown): boolean =>
   Array.isArray(label) &&
   typeof label[1] === "string" &&
-  (label[2] === undefined || isText(label[2], maxIdempotencyKeyChars));
+  (label[2] === undefined || isText(label[2], maxIdempotencyKeyChars)) &&
+  (label[3] === undefined || isLease(label[3]));
+
+const isLease = (lease: unknown): boolean =>
+  Array.isArray(lease) && isText(lease[0], maxJobIdChars) && typeof lease[1] === "number";
