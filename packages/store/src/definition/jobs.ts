@@ -89,7 +89,7 @@ export interface Job<Result = unknown> {
   /** The job type, or `timer:` and the name of the command for the dead letter of a timer. */
   readonly name: string;
   readonly state: JobState;
-  /** It is deleted when the job completes or is cancelled. */
+  /** The schema's output. It is deleted when the job completes or is cancelled. */
   readonly input: unknown;
   /** The attempts that have started. */
   readonly attempts: number;

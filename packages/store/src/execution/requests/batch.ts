@@ -8,7 +8,12 @@ export type Packed = Uint8Array | number | boolean | null | undefined;
 export type CallLease = readonly [jobId: string, token: number];
 
 /** A command or a query. Inputs are encoded one by one, so that a bad one fails only its call. */
-export type Call = readonly [name: string, input: Packed, idempotencyKey?: string | undefined, lease?: CallLease | undefined];
+export type Call = readonly [
+  name: string,
+  input: Packed,
+  idempotencyKey?: string | undefined,
+  lease?: CallLease | undefined,
+];
 
 /** A call's encoded error. Only a caller in the same process gets the original, with its stack. */
 export type Failure = readonly [error: Uint8Array, original?: unknown];
@@ -85,7 +90,9 @@ export const isFailure = (result: Result): result is Failure => Array.isArray(re
 
 /** Returns an upper bound of the encoded size. A character takes up to 3 bytes. */
 export const getCallSize = (call: Call): number =>
-  getSize(call[1]) + 3 * (call[0].length + (call[2]?.length ?? 0)) + (call[3] ? 2 * maxJobIdChars : 0);
+  getSize(call[1]) +
+  3 * (call[0].length + (call[2]?.length ?? 0)) +
+  (call[3] ? 2 * maxJobIdChars : 0);
 
 /** Returns an upper bound of the encoded size. */
 export function getSize(result: Result): number {

@@ -1,8 +1,14 @@
-import { decodeValue } from "../../data/encoding/values.js";
 import { defaultPolicy, type JobPolicy } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
-import { countClaimable, type JobReader, type JobRow, type JobWriter, type TypeRow } from "./job-rows.js";
-import { type JobHost, validateJobInput } from "./job-table.js";
+import { findJobInputError, getInputBytes, type StoredInput } from "./job-input.js";
+import {
+  countClaimable,
+  type JobReader,
+  type JobRow,
+  type JobWriter,
+  type TypeRow,
+} from "./job-rows.js";
+import type { JobHost } from "./job-table.js";
 import {
   type Claim,
   createResultError,
@@ -68,8 +74,8 @@ export function claimJobs(
     const attempts = job.attempts + 1;
     const at = now + Math.ceil(leaseMs);
     writer.update(id, job, { state: "active", at, token, attempts, startedAt: now });
-    const input = writer.getInput(id) as Uint8Array;
-    jobs.push([id, attempts, input.length <= maxInlineInputBytes ? input : null]);
+    const input = writer.getInput(id) as StoredInput;
+    jobs.push([id, attempts, getInputBytes(input) <= maxInlineInputBytes ? input : null]);
   }
   if (jobs.length > 0) recordStarts(writer.editType(name), policy, now, jobs.length);
   const hasMore = countLeft() > 0;
@@ -184,13 +190,9 @@ function postpone(writer: JobWriter, job: JobRow, { id, error }: Report): void {
 
 /** Whether an input that a worker's schema rejected may be valid for another release. */
 function mayFitOtherRelease(writer: JobWriter, host: JobHost, id: string): boolean {
-  try {
-    const input = decodeValue(writer.getInput(id) as Uint8Array);
-    validateJobInput(host.jobs, (writer.get(id) as JobRow).name, input);
-    return true;
-  } catch {
-    return host.releaseGate.isSuperseded;
-  }
+  const { name } = writer.get(id) as JobRow;
+  const error = findJobInputError(host.jobs, name, writer.getInput(id) as StoredInput);
+  return error === undefined || host.releaseGate.isSuperseded;
 }
 
 const leaseExpired: JobFailure = {

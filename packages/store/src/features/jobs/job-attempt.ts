@@ -1,12 +1,12 @@
 import { runDetached } from "@octopii/common";
 import type { Logger, Scheduler, Timer } from "@octopii/interfaces";
-import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { encodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
 import type { JobDefinition, JobState } from "../../definition/jobs.js";
 import type { CommandOptions } from "../../definition/store.js";
 import type { CallLease } from "../../execution/requests/batch.js";
-import { validateJobInput } from "./job-table.js";
+import { readJobInput, type StoredInput } from "./job-input.js";
 import {
   aRetryDelay,
   type Claim,
@@ -79,7 +79,7 @@ export class JobAttempt {
   }
 
   /** Ends at the timeout even if the handler ignores its signal. Never rejects. */
-  async run(inlineInput: Uint8Array | null): Promise<void> {
+  async run(inlineInput: StoredInput | null): Promise<void> {
     const { jobs, query, scheduler } = this.#host;
     const { name, timeoutMs } = this.claim;
     this.#timer = scheduler.setTimer(timeoutMs, () => {
@@ -88,10 +88,10 @@ export class JobAttempt {
     });
     let outcome: Ending["outcome"] = "released";
     try {
-      const bytes = inlineInput ?? ((await query("$jobs.input", this.id)) as Uint8Array);
+      const stored = inlineInput ?? ((await query("$jobs.input", this.id)) as StoredInput);
       if (inlineInput === null) this.#controller.signal.throwIfAborted();
       outcome = "invalid";
-      const input = validateJobInput(jobs, name, decodeValue(bytes));
+      const input = readJobInput(jobs, name, stored);
       outcome = "failed";
       const job = jobs[name] as JobDefinition;
       const handler = typeof job === "function" ? job : job.run;
@@ -160,7 +160,8 @@ export class JobAttempt {
   #createContext(): object {
     const { queries, bindCommands, onProgress } = this.#host;
     const controller = this.#controller;
-    const complete: Call = (name, input, options) => this.#hasEnded ? this.#refuse(name) : this.#complete(name, input, options);
+    const complete: Call = (name, input, options) =>
+      this.#hasEnded ? this.#refuse(name) : this.#complete(name, input, options);
     const command: Call = (name, input, options) => this.#send(name, input, options);
     let commands: object | undefined;
     return {

@@ -4,6 +4,7 @@ import type { JobPolicy } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import type { ReadonlyTable } from "../../definition/table.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
+import type { StoredInput } from "./job-input.js";
 import { inputsTable } from "./shared.js";
 
 /** An id to the members of its {@link JobRow}, in the order of {@link jobFields}. */
@@ -154,7 +155,7 @@ export class JobReader {
     return values && decodeJob(values);
   }
 
-  getInput(id: string): Uint8Array | undefined {
+  getInput(id: string): StoredInput | undefined {
     return readValue(this.view.reader, encodeKey(inputsTable, id));
   }
 

@@ -4,7 +4,6 @@ import {
   checkArgument,
   checkOptions,
   findOptionsError,
-  formatValue,
   integer,
   oneOf,
   rule,
@@ -19,7 +18,6 @@ import { yearMs } from "../../definition/job-settings.js";
 import type {
   EnqueueOptions,
   Job,
-  JobDefinition,
   JobPage,
   JobSelection,
   JobState,
@@ -27,13 +25,18 @@ import type {
   JobTypeStatus,
   ReadonlyJobTable,
 } from "../../definition/jobs.js";
-import { validate } from "../../definition/validate.js";
 import {
   createClosedError,
   type ReadTransaction,
   type Transaction,
 } from "../../execution/executor/transaction.js";
 import type { ReleaseGate } from "../../schema/release-gate.js";
+import {
+  createUnknownJobError,
+  decodeJobInput,
+  encodeJobInput,
+  getInputBytes,
+} from "./job-input.js";
 import {
   getCount,
   isFinished,
@@ -81,17 +84,6 @@ const selectionRules = {
   cursor: text("the cursor of a page", /^-?\d+(,\d+){3}$/),
 };
 
-/**
- * Returns the input that a job's handler receives.
- * @throws {StoreError} `UNKNOWN_NAME` or `INVALID_INPUT`.
- */
-export function validateJobInput(jobs: JobHost["jobs"], name: string, input: unknown): unknown {
-  const job: JobDefinition | undefined = typeof name === "string" ? jobs[name] : undefined;
-  if (job === undefined) throw createUnknownError(name);
-  if (typeof job === "function" || job.input === undefined) return input;
-  return validate(`Job ${name}`, job.input, input);
-}
-
 /** Implements `CommandContext.enqueue`. It buffers jobs, so that they can share a queue row. */
 export class Enqueuer {
   readonly #tx: Transaction;
@@ -121,16 +113,15 @@ export class Enqueuer {
     const tx = this.#tx;
     // The transaction cannot detect a late call, because it stays open for the next command.
     if (this.#hasEnded) throw createClosedError();
-    validateJobInput(this.#host.jobs, name, input);
+    const stored = encodeJobInput(this.#host.jobs, name, input);
     const invalid = findOptionsError("enqueue()", options, enqueueRules);
     if (invalid !== null) throw new StoreError("OCTOPII_STORE_INVALID_INPUT", invalid.message);
     const { delayMs = 0, priority, deduplicationKey: key, group } = options;
-    const bytes = encodeValue(input, `The input of ${name}`);
     if (key !== undefined || this.#pending.length === maxBatchJobs) this.flush();
     const existing = key === undefined ? undefined : new JobReader(tx).findByKey(name, key);
     if (existing !== undefined) return existing;
     const id = createId(tx.now, this.#host.random);
-    tx.write(encodeKey(inputsTable, id), encodeValue(bytes));
+    tx.write(encodeKey(inputsTable, id), encodeValue(stored));
     const job: NewJob = { name, at: tx.now + Math.ceil(delayMs), attempts: 0 };
     if (priority) job.priority = priority;
     if (key !== undefined) job.key = key;
@@ -247,7 +238,7 @@ export class JobCommands extends JobQueries implements JobTable {
 
   #setPaused(name: string, isPaused: boolean): void {
     JobWriter.run(this.view as Transaction, this.host.policies, (writer) => {
-      if (!this.host.policies.has(name)) throw createUnknownError(name);
+      if (!this.host.policies.has(name)) throw createUnknownJobError(name);
       writer.editType(name).isPaused = isPaused;
     });
   }
@@ -314,7 +305,7 @@ function describeJob(reader: JobReader, id: string, row: JobRow): { job: Job; by
   const offsetMs = reader.view.timeOffsetMs;
   const job = {
     ...{ id, name, state, attempts, priority },
-    input: input && decodeValue(input),
+    input: input && decodeJobInput(input),
     enqueuedAt: getCreationTime(id) - offsetMs,
     ...(group && { group }),
     ...(key !== undefined && { key }),
@@ -325,13 +316,7 @@ function describeJob(reader: JobReader, id: string, row: JobRow): { job: Job; by
     ...(result && { result: decodeValue(result) }),
     ...(error && { error }),
   };
-  const values = [input, progress, result, error?.message, error?.stack];
+  const values = [progress, result, error?.message, error?.stack];
   const sizes = values.map((one) => one?.length ?? 0);
-  return { job, bytes: sizes.reduce((sum, size) => sum + size) };
+  return { job, bytes: sizes.reduce((sum, size) => sum + size, input ? getInputBytes(input) : 0) };
 }
-
-const createUnknownError = (name: unknown): StoreError =>
-  new StoreError(
-    "OCTOPII_STORE_UNKNOWN_NAME",
-    `The leader's code has no job named ${formatValue(name)}. Add it to the store's jobs, or finish deploying it.`,
-  );

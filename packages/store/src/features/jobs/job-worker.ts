@@ -20,6 +20,7 @@ import type { JobDefinition, Worker, WorkerOptions } from "../../definition/jobs
 import type { LiveOptions, LiveResult } from "../../definition/live.js";
 import type { CallerRelease } from "../../schema/release.js";
 import { type AttemptHost, JobAttempt } from "./job-attempt.js";
+import type { StoredInput } from "./job-input.js";
 import {
   type Claim,
   createResultError,
@@ -322,7 +323,7 @@ export class JobWorker implements Worker {
    * Renews the lease before running a job whose claim took longer than the lease. Another worker
    * may already have run the job and the later jobs of its group.
    */
-  async #runIfLeased(attempt: JobAttempt, input: Uint8Array | null): Promise<void> {
+  async #runIfLeased(attempt: JobAttempt, input: StoredInput | null): Promise<void> {
     const renewal = this.#connection.command("$jobs.renew", [attempt.lease], { reserved: true });
     const [state] = (await renewal.catch(() => [])) as Renewal[];
     if (state !== "renewed") attempt.stop("released", null);

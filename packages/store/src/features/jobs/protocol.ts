@@ -4,6 +4,7 @@ import { StoreError } from "../../definition/errors.js";
 import { yearMs } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import { type CallerRelease, isCallerRelease } from "../../schema/release.js";
+import type { StoredInput } from "./job-input.js";
 import { describeFailure, maxMessageChars, maxStackBytes } from "./shared.js";
 
 // A worker uses built-in commands and queries, so its calls are batched, retried and deduplicated
@@ -53,7 +54,7 @@ export interface Claim {
   readonly leaseMs: number;
   readonly timeoutMs: number;
   /** A large input is null, and the worker reads it with a query. */
-  readonly jobs: [id: string, attempt: number, input: Uint8Array | null][];
+  readonly jobs: [id: string, attempt: number, input: StoredInput | null][];
   /** Whether another claim would return a job. */
   readonly hasMore: boolean;
 }

@@ -91,7 +91,12 @@ export class Caller {
     };
   }
 
-  command(name: string, input: unknown, options?: CommandOptions, lease?: CallLease): Promise<unknown> {
+  command(
+    name: string,
+    input: unknown,
+    options?: CommandOptions,
+    lease?: CallLease,
+  ): Promise<unknown> {
     try {
       if (options !== undefined) checkOptions(`commands.${name}()`, options, commandRules);
       const batcher = this.#batchers[options?.reserved ? "reserved" : "command"];
@@ -124,16 +129,18 @@ export class Caller {
     for (const batcher of Object.values(this.#batchers)) batcher.close();
   }
 
-  #add(batcher: Batcher, name: string, input: unknown, options?: CommandOptions, lease?: CallLease): Promise<unknown> {
+  #add(
+    batcher: Batcher,
+    name: string,
+    input: unknown,
+    options?: CommandOptions,
+    lease?: CallLease,
+  ): Promise<unknown> {
     options?.signal?.throwIfAborted();
     const packed = pack(input, "The input");
     if (getSize(packed) > this.#maxInputBytes)
       throw createInputTooLargeError([name, packed], this.#maxInputBytes);
     const timeoutMs = Math.min(options?.timeoutMs ?? this.#requestTimeoutMs, maxTimerMs);
-    return batcher.add(
-      [name, packed, options?.idempotencyKey, lease],
-      timeoutMs,
-      options?.signal,
-    );
+    return batcher.add([name, packed, options?.idempotencyKey, lease], timeoutMs, options?.signal);
   }
 }

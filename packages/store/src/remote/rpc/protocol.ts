@@ -5,10 +5,12 @@ import type { HandlerStats, HandlerTotals } from "../../definition/operations.js
 import {
   type Batch,
   type BatchResponse,
-  type Call, type CallLease, maxJobIdChars,
+  type Call,
+  type CallLease,
   isFailure,
   maxBatchCalls,
   maxIdempotencyKeyChars,
+  maxJobIdChars,
 } from "../../execution/requests/batch.js";
 import { decodeError, encodeError } from "../../execution/requests/wire-error.js";
 import { type CallerRelease, isCallerRelease } from "../../schema/release.js";
@@ -94,7 +96,12 @@ export function fromReply<Response>(reply: Response | Uint8Array): Response {
  * The handler names, idempotency keys and leases in a request's header. A call has a label only if
  * it has a key or a lease, or its name differs from the previous call's.
  */
-type Labels = [index: number, name: string, idempotencyKey?: string | undefined, lease?: CallLease][];
+type Labels = [
+  index: number,
+  name: string,
+  idempotencyKey?: string | undefined,
+  lease?: CallLease,
+][];
 
 function encodeRequest(request: BatchRequest): Uint8Array {
   const { id, time, calls, store, release = {}, consistency, isReserved, isSuspect } = request;

@@ -1,0 +1,72 @@
+import { expect, it } from "vitest";
+import { z } from "zod";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import {
+  encodeJobInput,
+  findJobInputError,
+  readJobInput,
+} from "../../src/features/jobs/job-input.js";
+import { defineStore } from "../../src/index.js";
+
+const withSchema = (input: z.ZodType) => ({ work: { input, run: () => undefined } });
+
+it.each([1, 1_000])("gives every attempt the input of the enqueue (%i bytes)", async (bytes) => {
+  let references = 0;
+  const seen: unknown[] = [];
+  const input = z.object({
+    note: z.string(),
+    cents: z.number().transform((euros) => euros * 100),
+    url: z.string().transform((text) => new URL(text)),
+    reference: z.number().default(() => ++references),
+  });
+  const run = (payment: unknown): never => {
+    seen.push(payment);
+    throw new Error("No response");
+  };
+  const cluster = await startCluster(
+    defineStore({ name: "inputs", jobs: { charge: { input, maxAttempts: 2, run } } }),
+  );
+  const { jobs } = cluster.leader();
+  const raw = { note: "x".repeat(bytes), cents: 5, url: "https://example.com/" };
+  const id = await cluster.run(jobs.enqueue("charge", raw));
+  await cluster.world.runFor(2_000);
+  await cluster.run(jobs.retry(id));
+  await cluster.world.runFor(2_000);
+  const decided = { ...raw, cents: 500, reference: Object(seen[0]).reference };
+  expect(decided.reference).toBeGreaterThan(0);
+  expect(seen).toEqual(Array(4).fill({ ...decided, url: new URL(raw.url) }));
+  expect((await cluster.run(jobs.get(id)))?.input).toEqual(decided);
+});
+
+it("takes only new fields and changed types from a newer schema", () => {
+  const item = z.object({ size: z.number().default(1), at: z.number() });
+  const stored = encodeJobInput(withSchema(z.array(item)), "work", [{ at: 5 }]);
+  const newer = z.object({
+    size: z.number().default(2),
+    at: z.number().transform(String),
+    unit: z.string().default("kg"),
+  });
+  expect(readJobInput(withSchema(z.array(newer)), "work", stored)).toEqual([
+    { size: 1, at: "5", unit: "kg" },
+  ]);
+  // An older schema does not know the field that a default has added.
+  const older = withSchema(z.array(z.strictObject({ at: z.number() })));
+  expect(findJobInputError(older, "work", stored)).toBeUndefined();
+  expect(findJobInputError(withSchema(z.string()), "work", stored)).toMatchObject({
+    code: "OCTOPII_STORE_INVALID_INPUT",
+  });
+});
+
+it("stores an input once if the schema only reorders it or builds class instances", () => {
+  const links = z.map(
+    z.string(),
+    z.string().transform((text) => new URL(text)),
+  );
+  const jobs = withSchema(z.object({ a: z.number(), links }));
+  const stored = encodeJobInput(jobs, "work", { links: new Map([["home", "a:b"]]), a: 1 });
+  expect(stored).toBeInstanceOf(Uint8Array);
+  expect(readJobInput(jobs, "work", stored)).toEqual({
+    a: 1,
+    links: new Map([["home", new URL("a:b")]]),
+  });
+});
