@@ -20,6 +20,7 @@ import type {
   AdapterTables,
   AdapterTypes,
   ExpiryInput,
+  ExtendInput,
   LiveRow,
   PageInput,
   Row,
@@ -58,6 +59,7 @@ function objectOf<Input>(fields: Record<keyof Input, Rule>) {
 
 const keyInput = toSchema<RowKey>((key) => findMismatch("key", key, aRowKey));
 const expiryInput = objectOf<ExpiryInput>({ key: aRowKey, ttlMs: aTtl });
+const extendInput = objectOf<ExtendInput>({ key: aRowKey, ttlMs: aTtl, graceMs: optional(aTtl) });
 const pageInput = objectOf<PageInput>({ namespace: aString, cursor: optional(aRowKey) });
 const setInput = objectOf<SetInput>({
   key: aRowKey,
@@ -83,6 +85,18 @@ function increment(context: Writer, { key, ttlMs }: ExpiryInput): LiveRow {
   return addTtl(context, key, row);
 }
 
+/**
+ * Changing an expiry rewrites the row. So an extension adds the grace period, and the calls within
+ * that period write nothing.
+ */
+function expire({ db, now }: Writer, { key, ttlMs, graceMs = 0 }: ExtendInput): boolean {
+  if (ttlMs === 0) return db.adapterRows.delete(key);
+  const expiresAt = db.adapterRows.getExpiry(key);
+  if (expiresAt === undefined) return false;
+  if (expiresAt < now + ttlMs) return db.adapterRows.expire(key, ttlMs + graceMs);
+  return expiresAt <= now + ttlMs + graceMs || db.adapterRows.expire(key, ttlMs + graceMs / 2);
+}
+
 const tables: AdapterTables = { adapterRows: table() };
 
 const definition = defineModule({
@@ -96,11 +110,7 @@ const definition = defineModule({
         else db.adapterRows.set(key, { name, value }, { ttlMs });
       },
     },
-    adapterExpire: {
-      input: expiryInput,
-      run: ({ db }, { key, ttlMs }) =>
-        ttlMs === 0 ? db.adapterRows.delete(key) : db.adapterRows.expire(key, ttlMs),
-    },
+    adapterExpire: { input: extendInput, run: expire },
     adapterIncrement: { input: expiryInput, run: increment },
     adapterDecrement: {
       input: keyInput,

@@ -35,10 +35,10 @@ export class Namespace {
     return this.#backend.commands.adapterSet(input);
   }
 
-  /** Changes only the expiry, and returns whether the row existed. */
-  expire(name: string, ttlMs: number): Promise<boolean> {
-    const key = this.#toKey(name);
-    return this.#backend.commands.adapterExpire({ key, ttlMs: normalizeTtl(ttlMs) });
+  /** Changes only the expiry, to up to `graceMs` after `ttlMs`. Returns whether the row existed. */
+  expire(name: string, ttlMs: number, graceMs = 0): Promise<boolean> {
+    const input = { ttlMs: normalizeTtl(ttlMs), graceMs: normalizeTtl(graceMs) };
+    return this.#backend.commands.adapterExpire({ key: this.#toKey(name), ...input });
   }
 
   delete(name: string): Promise<boolean> {

@@ -21,6 +21,12 @@ export interface ExpiryInput {
   readonly ttlMs: number;
 }
 
+/** A new lifetime that need not be exact. */
+export interface ExtendInput extends ExpiryInput {
+  /** How much longer than `ttlMs` the row may last. Default: 0. */
+  readonly graceMs?: number | undefined;
+}
+
 /** A row to store. */
 export interface SetInput extends ExpiryInput, Required<Row> {
   /** Whether to do nothing unless the row exists. */
@@ -45,7 +51,7 @@ type Signature<Input, Result> = (context: never, input: Input) => Result;
 
 interface AdapterCommands {
   readonly adapterSet: Signature<SetInput, void>;
-  readonly adapterExpire: Signature<ExpiryInput, boolean>;
+  readonly adapterExpire: Signature<ExtendInput, boolean>;
   readonly adapterIncrement: Signature<ExpiryInput, LiveRow>;
   readonly adapterDecrement: Signature<RowKey, void>;
   readonly adapterClear: Signature<PageInput, PageResult<number>>;

@@ -77,6 +77,37 @@ describe("SessionStore", () => {
     expect(await run(store.get("id"))).toBeNull();
   });
 
+  it.each([
+    [undefined, 3],
+    [0, 25],
+  ])(
+    "with graceMs %s, writes for %d of 25 touches and ends no earlier",
+    async (graceMs, writes) => {
+      const { node, run, world } = await startSimulatedNode();
+      const store = open(node, { ttlMs: 200_000, graceMs });
+      await run(store.set("id", createSession("ada")));
+      const before = await run(node.queries.revision());
+      for (let touch = 0; touch < 25; touch++) {
+        await world.runFor(1_000);
+        await run(store.touch("id", createSession("ada")));
+      }
+      expect((await run(node.queries.revision())) - before).toBe(writes);
+      await world.runFor(199_900);
+      expect(await run(store.length())).toBe(1);
+      await world.runFor(10_200);
+      expect(await run(store.length())).toBe(0);
+    },
+  );
+
+  it("shortens a session whose cookie now ends sooner", async () => {
+    const { node, run, world } = await startSimulatedNode();
+    const store = open(node, { ttlMs: 10_000 });
+    await run(store.set("id", createSession("ada", 100_000)));
+    await run(store.touch("id", createSession("ada")));
+    await world.runFor(10_600);
+    expect(await run(store.get("id"))).toBeNull();
+  });
+
   it("lists, counts and clears more than one handler may read, within its prefix", async () => {
     const { node, run } = await startSimulatedNode();
     const [store, other] = [open(node, { prefix: "a" }), open(node, { prefix: "ab" })];

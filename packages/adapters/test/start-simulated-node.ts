@@ -5,7 +5,7 @@ import { adapters } from "../src/index.js";
 const application = defineStore({
   name: "application",
   include: [adapters()],
-  queries: { countRows: ({ db }) => db.adapterRows.count() },
+  queries: { countRows: ({ db }) => db.adapterRows.count(), revision: ({ revision }) => revision },
 });
 
 /** Starts one node in a simulated world, whose clock is years away from the real one. */

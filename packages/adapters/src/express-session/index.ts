@@ -15,6 +15,11 @@ export interface SessionStoreOptions {
   readonly prefix?: string | undefined;
   /** How long an unused session lasts if its cookie has no expiry. Default: one day. */
   readonly ttlMs?: number | undefined;
+  /**
+   * How long a touched session may outlast its cookie. Touches rewrite a session about once in this
+   * time. With 0, each one does. Default: a twentieth of the session's lifetime.
+   */
+  readonly graceMs?: number | undefined;
 }
 
 /** Receives the error of the node or client, or `null` and the result. */
@@ -24,6 +29,7 @@ export type Callback<Result = void> = (error: unknown, result?: Result) => void;
 export class SessionStore extends session.Store {
   readonly #rows: Namespace;
   readonly #ttlMs: number;
+  readonly #graceMs: number | undefined;
   /** The ids of the sessions that requests have loaded. */
   readonly #loadedIds = new WeakMap<SessionData, string>();
 
@@ -31,9 +37,11 @@ export class SessionStore extends session.Store {
   constructor(backend: AdapterBackend, options: SessionStoreOptions = {}) {
     super();
     validateBackend("new SessionStore()", backend);
-    checkOptions("new SessionStore()", options, { prefix: aString, ttlMs: integer(1) });
+    const rules = { prefix: aString, ttlMs: integer(1), graceMs: integer(0) };
+    checkOptions("new SessionStore()", options, rules);
     this.#rows = new Namespace(backend, `session/${options.prefix ?? ""}`);
     this.#ttlMs = options.ttlMs ?? 86_400_000;
+    this.#graceMs = options.graceMs;
   }
 
   /** Reads a session, or `null` if it does not exist. */
@@ -66,7 +74,10 @@ export class SessionStore extends session.Store {
 
   /** Changes only the expiry of a session, and does nothing if the session does not exist. */
   override touch(id: string, data: SessionData, callback?: Callback): void {
-    settle(callback, async () => void (await this.#rows.expire(id, this.#getTtlMs(data))));
+    settle(callback, async () => {
+      const ttlMs = this.#getTtlMs(data);
+      await this.#rows.expire(id, ttlMs, this.#graceMs ?? ttlMs / 20);
+    });
   }
 
   /** Deletes a session. */
