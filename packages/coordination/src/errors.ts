@@ -5,7 +5,7 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * The codes of {@link CoordinationError}:
  * - `NOT_HELD`: a lease, lock or leadership was released or may be lost. `details.reason` is
  *   `released`, `expired`, `revoked` or `failed`, in which case `cause` is the store's error.
- * - `LOCK_MISMATCH`: the name is in use as another kind of lock, or as a semaphore of another size.
+ * - `LOCK_MISMATCH`: the name is in use as another kind of lock.
  * - `OCTOPII_TIMEOUT`: a lock or a leadership was not acquired within `timeoutMs`.
  * - `OCTOPII_CLOSED`: the coordinator is closed.
  */

@@ -80,7 +80,20 @@ it("holds readers behind a waiting writer, and admits them when it times out", a
   first.assertHeld();
 });
 
-it("rejects another kind or size until the name is unused", async () => {
+it("grants each permit by its caller's size while a deploy resizes a semaphore", async () => {
+  const { run, a, b } = await start();
+  const [small, large] = [a.semaphore("x", 1), b.semaphore("x", 2)];
+  const first = await run(small.acquire());
+  const second = await run(large.acquire());
+  expect([first.slot, second.slot, await run(large.tryAcquire())]).toEqual([0, 1, undefined]);
+  await run(first.release());
+  expect(await run(small.tryAcquire())).toBeUndefined();
+  const waiting = small.acquire();
+  await run(second.release());
+  expect((await run(waiting)).slot).toBe(0);
+});
+
+it("rejects another kind until the name is unused", async () => {
   const { run, a, b } = await start();
   const expectMismatch = (call: Promise<unknown>, text: string) =>
     expect(run(call)).rejects.toMatchObject({
@@ -89,8 +102,8 @@ it("rejects another kind or size until the name is unused", async () => {
     });
   const permit = await run(a.semaphore("x", 2).acquire());
   await expectMismatch(
-    b.semaphore("x", 3).acquire(),
-    'Semaphore "x" was requested as a semaphore of size 3, but is in use as a semaphore of size 2.',
+    b.lock("x"),
+    'Lock "x" was requested as a lock, but is in use as a semaphore of size 2.',
   );
   await expectMismatch(b.tryLock("x"), "as a lock, but is in use as a semaphore");
   await run(permit.release());

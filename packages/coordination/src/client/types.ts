@@ -180,7 +180,10 @@ export interface Coordinator extends AsyncDisposable {
    * `LOCK_MISMATCH`.
    */
   tryLock(name: string, options?: AcquireOptions): Promise<Lock | undefined>;
-  /** Returns a semaphore with `size` permits, from 1 to 10,000. All callers must agree on it. */
+  /**
+   * Returns a semaphore with `size` permits, from 1 to 10,000. Callers may differ in `size`, as in
+   * a deploy. Each gets a permit once there are fewer holders than its own size.
+   */
   semaphore(name: string, size: number): Semaphore;
   /** Returns a read-write lock. */
   readWriteLock(name: string): ReadWriteLock;

@@ -17,9 +17,10 @@ const maxGrantsPerTransaction = 100;
 
 /**
  * Maps a mode to its kind of lock. All claims on one name must be of the same kind: plain locks,
- * readers and writers, or permits of semaphores of one size.
+ * readers and writers, or permits of a semaphore. Its size may differ between claims, as it does
+ * during a deploy, and each claim waits until there are fewer holders than its own size.
  */
-const getKind = (mode: ClaimMode | undefined): unknown => (mode === "write" ? "read" : mode);
+const getKind = (mode: ClaimMode | undefined): string => typeof mode;
 
 /** Whether a claim can hold the lock together with the current holders. */
 function hasRoom(holder: HolderRow | undefined, mode: ClaimMode | undefined): boolean {

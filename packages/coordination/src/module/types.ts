@@ -203,8 +203,8 @@ export interface ClaimInput {
 }
 
 /**
- * The rejection of a claim whose kind of lock or semaphore size differs from that of the current
- * holders. `mode` is the mode of the holders.
+ * The rejection of a claim whose kind of lock differs from that of the current holders. `mode` is
+ * the mode of the holders.
  */
 export type LockMismatch = StoreRejection<"LOCK_MISMATCH", { mode: ClaimMode | undefined }>;
 
