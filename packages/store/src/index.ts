@@ -94,6 +94,7 @@ export type {
   Entry,
   ExpiryOptions,
   Index,
+  IndexLookup,
   IndexOptions,
   IndexStatus,
   Key,
@@ -105,6 +106,7 @@ export type {
   Selection,
   Table,
 } from "./definition/table.js";
+export { missing } from "./definition/table.js";
 export type { TimerOptions, TimerRetryOptions } from "./definition/timers.js";
 export type { Change, Watch, WatchOptions, WatchProgress } from "./definition/watch.js";
 export { createStoreNode } from "./node/create-store-node.js";

@@ -35,6 +35,7 @@ index, no quorum, or unknown outcome; 2 invalid input.`;
 const scanHelp = `
 With --index, a prefix or a bound has the values of the leading fields: open, or
 '["acme",{"$date":"2030-01-31"}]'. For tuple keys, a prefix is an array too.
+null matches no row. For the rows that lack a field, use '{"$missing":true}'.
 The table shortens long values. --json prints whole rows, as import reads them.`;
 
 const exportHelp = `

@@ -43,6 +43,7 @@ export interface TableSize {
 
 /**
  * Selects rows by key, or by an index. With `index`, the prefix and bounds are arrays of values.
+ * Null matches no row. To select rows that lack a field, pass `missing` or `{ $missing: true }`.
  */
 export interface RowSelection extends Selection<unknown, unknown, string> {
   readonly table: string;

@@ -73,8 +73,28 @@ type Leading<Values> = Values extends readonly [...infer Rest, unknown]
   ? Readonly<Values> | Leading<Rest>
   : readonly [];
 
-/** Selects rows by the values of an index's leading fields. Null stands for a missing field. */
-export type IndexOptions<Values> = Selection<Leading<Values>, Leading<Values>, string>;
+/**
+ * Selects the rows in which an indexed field is null or absent, as `IS NULL` does in SQL. It is a
+ * symbol, so it cannot arrive in a request. A lookup with `null` matches no row.
+ */
+export const missing: unique symbol = Symbol.for("octopii.missing");
+
+/** The values that select rows: those of an index's fields, with {@link missing} for null. */
+export type IndexLookup<Values> = {
+  [Position in keyof Values]:
+    | Exclude<Values[Position], null>
+    | (null extends Values[Position] ? typeof missing : never);
+};
+
+/**
+ * Selects rows by the values of an index's leading fields. A row matches no bound that compares a
+ * field that the row lacks, unless `prefix` or the lower bound has {@link missing} for that field.
+ */
+export type IndexOptions<Values> = Selection<
+  Leading<IndexLookup<Values>>,
+  Leading<IndexLookup<Values>>,
+  string
+>;
 
 /** The state of an index. */
 export interface IndexStatus {
@@ -99,7 +119,7 @@ export interface IndexStatus {
 export interface Index<Value, K extends Key, Values>
   extends OrderedRows<Value, K, IndexOptions<Values>, string> {
   /** Returns the first row that has these values, one for each field of the index. */
-  find(values: Readonly<Values>): Entry<Value, K> | undefined;
+  find(values: Readonly<IndexLookup<Values>>): Entry<Value, K> | undefined;
   status(): IndexStatus;
 }
 

@@ -8,7 +8,7 @@ import {
   startCluster,
 } from "../../../../tools/suite/simulated-cluster.js";
 import { connectAdmin, type DataReader, openBackup, type RowSelection } from "../../src/admin.js";
-import { defineStore, table } from "../../src/index.js";
+import { defineStore, missing, table } from "../../src/index.js";
 
 const user = z.object({ email: z.string(), age: z.number(), note: z.string().optional() });
 const people = defineStore({
@@ -192,4 +192,20 @@ describe("an operator's reads", () => {
     const { value: first } = await run(backup.rows().next());
     expect(first).toEqual({ table: "sessions", ...expected.rows[0] });
   });
+});
+
+it("scans the rows that lack an indexed field only if they are asked for by name", async () => {
+  const users = table<{ note?: string }, number>().index("note", ["note"]);
+  const { world, run } = await startCluster(defineStore({ name: "notes", tables: { users } }));
+  const process = world.process("admin", { identity: asClient("admin") });
+  const admin = connectAdmin({ addresses: [members[0]?.address as string] }, getSystem(process));
+  await run(admin.edit([addUser(1), addUser(2, { note: "a" })]));
+  const scan = async (bounds: object) =>
+    (await run(admin.scan({ table: "users", index: "note", ...bounds }))).rows.map(
+      ({ key }) => key,
+    );
+  expect(await scan({ prefix: [null] })).toEqual([]);
+  expect(await scan({ lte: ["a"] })).toEqual([2]);
+  for (const value of [missing, { $missing: true }])
+    expect(await scan({ prefix: [value] })).toEqual([1]);
 });

@@ -8,6 +8,7 @@ import {
   defineStore,
   type FieldPath,
   isStoreRejection,
+  missing,
   type QueryContext,
   type ReadonlyDatabase,
   table,
@@ -159,12 +160,12 @@ describe("the types", () => {
         all: (context) => command(context),
         find({ db }) {
           const { city, email } = db.users.by;
-          city.range({ prefix: [null], gte: ["Oslo", new Date()] });
+          city.range({ prefix: [missing], gte: ["Oslo", new Date()] });
           expectTypeOf<readonly ["Oslo", 5]>().not.toExtend<
             NonNullable<Parameters<typeof city.range>[0]>["gte"]
           >();
           expectTypeOf(city.find).parameters.toEqualTypeOf<
-            [readonly [string | null, Date | null]]
+            [readonly [string | typeof missing, Date | typeof missing]]
           >();
           expectTypeOf(email.find).parameters.toEqualTypeOf<[readonly [string]]>();
           expectTypeOf<keyof typeof db.users.by>().toEqualTypeOf<"city" | "email">();
@@ -184,7 +185,7 @@ describe("the types", () => {
     };
     type Db = Database<typeof loose>;
     expectTypeOf<Db["any"]["by"]["a"]["find"]>().toBeCallableWith([1, "x"]);
-    expectTypeOf<Db["texts"]["by"]["a"]["find"]>().toBeCallableWith([null]);
+    expectTypeOf<Db["texts"]["by"]["a"]["find"]>().toBeCallableWith([missing]);
     expect(loose.any.indexes[0]?.fields).toEqual(["a", "b.c"]);
   });
 

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { deleteExpiredRows } from "../../src/data/tables/write-row.js";
 import type { Transaction } from "../../src/execution/executor/transaction.js";
-import { type Table, table } from "../../src/index.js";
+import { missing, type Table, table } from "../../src/index.js";
 import { buildIndexes } from "../../src/schema/build-indexes.js";
 import { declareIndexes } from "../../src/schema/declare-indexes.js";
 import { createManualLog } from "../support/manual-log.js";
@@ -133,9 +133,11 @@ function check(tx: Transaction, model: Model): void {
       const select = (bound: Value[], accepts: (order: number) => boolean) =>
         sorted.filter((row) => accepts(compare(getValues(row.value), bound)));
       const first = values.slice(0, 1);
-      expect(index.find(values as never)).toEqual(select(values, (order) => order === 0)[0]);
-      expect(index.range({ gt: values as never })).toEqual(select(values, (order) => order > 0));
-      expect(index.range({ lte: first as never })).toEqual(select(first, (order) => order <= 0));
+      const named = values.map((one) => one ?? missing);
+      expect(index.find(named as never)).toEqual(select(values, (order) => order === 0)[0]);
+      expect(index.range({ gt: named as never })).toEqual(select(values, (order) => order > 0));
+      const upToFirst = { gte: [missing], lte: named.slice(0, 1) };
+      expect(index.range(upToFirst as never)).toEqual(select(first, (order) => order <= 0));
     }
   }
 }

@@ -90,7 +90,7 @@ export function encodeValues(
       throw createTooLargeError(table, index);
     const part = encodeIndexValue(table, value as IndexValue);
     if (part === null) {
-      const message = `Index ${index.name} of table ${table} got ${formatValue(value)} for the field ${index.fields[position]}. Use a well-formed string, a number other than NaN, a boolean, a date or null.`;
+      const message = `Index ${index.name} of table ${table} got ${formatValue(value)} for the field ${index.fields[position]}. Use a well-formed string, a number other than NaN, a boolean or a date. For no value, store null and look up \`missing\`.`;
       throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
     }
     encoded += part;

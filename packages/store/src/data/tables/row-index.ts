@@ -1,7 +1,13 @@
 import { formatValue } from "@octopii/common";
 import type { IndexDefinition } from "../../definition/define-table.js";
 import { StoreError } from "../../definition/errors.js";
-import type { Entry, Index, IndexStatus, Key } from "../../definition/table.js";
+import {
+  type Entry,
+  type Index,
+  type IndexStatus,
+  type Key,
+  missing,
+} from "../../definition/table.js";
 import { endOfKeys, maxKeyBytes } from "../encoding/keys.js";
 import { findIndex, type StoredIndex } from "../machine/catalog.js";
 import {
@@ -12,7 +18,7 @@ import {
   isExclusive,
 } from "./index-entries.js";
 import type { RowAccess } from "./row-access.js";
-import { decodeEntry, RowRange } from "./row-range.js";
+import { decodeEntry, type Options, RowRange, type Span } from "./row-range.js";
 
 /** Reads a table through the stored index that matches a declared one. */
 export class RowIndex<Value, K extends Key>
@@ -28,7 +34,7 @@ export class RowIndex<Value, K extends Key>
 
   find(values: readonly unknown[]): Entry<Value, K> | undefined {
     const entryKey = this.#encode(values, this.#definition.fields.length);
-    if (!isExclusive(this.#expectReady(), values))
+    if (values.includes(missing) || !isExclusive(this.#expectReady(), values))
       return this.range({ prefix: values, limit: 1 })[0];
     const rowKey = findOwner(this.access, this.table, entryKey);
     const stored = rowKey === undefined ? undefined : this.access.reader.get(rowKey, true);
@@ -39,6 +45,22 @@ export class RowIndex<Value, K extends Key>
     const index = findIndex(this.access.catalog, this.table, this.#definition);
     if (index === undefined) return { state: "building", scannedRows: 0, problems: [] };
     return getIndexStatus(this.access, this.table, index);
+  }
+
+  /** Applies SQL's rule that a comparison with a missing value is never true. */
+  protected override applyMissing(span: Span, { prefix, gt, gte, lt, lte }: Options): void {
+    const toLists = (...bounds: unknown[]) => bounds.filter((bound) => Array.isArray(bound));
+    const [starts, ends] = [toLists(prefix, gt, gte), toLists(lt, lte)];
+    if ([...starts, ...ends].some((values) => values.includes(null))) span.to = span.from;
+    // Missing values sort first, so only an upper bound would include them.
+    for (const end of ends)
+      for (const [position, value] of end.entries()) {
+        if (value === missing) continue;
+        const gap = this.#encode([...end.slice(0, position), missing], 0);
+        const isNamed = starts.some((start) => this.#encode(start, 0).startsWith(gap));
+        if (!isNamed) span.gaps.push(gap);
+      }
+    span.gaps.sort();
   }
 
   protected encodePrefix(prefix: unknown = []): [from: string, to: string] {
@@ -65,8 +87,10 @@ export class RowIndex<Value, K extends Key>
 
   #encode(values: unknown, minLength: number): string {
     const { name, fields } = this.#definition;
-    if (Array.isArray(values) && values.length >= minLength && values.length <= fields.length)
-      return encodeValues(this.table, this.#expectReady(), values);
+    if (Array.isArray(values) && values.length >= minLength && values.length <= fields.length) {
+      const stored = values.map((value) => (value === missing ? null : value));
+      return encodeValues(this.table, this.#expectReady(), stored);
+    }
     const message = `Index ${name} of table ${this.table} got ${formatValue(values)}. Pass an array of values for [${fields.join(", ")}].`;
     throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
   }

@@ -4,6 +4,7 @@ import type { Entry, Key, OrderedRows, Page, Selection } from "../../definition/
 import { decodeStored, getExpiry } from "../encoding/expiry.js";
 import { decodeKey, endOfKeys, validateBounds } from "../encoding/keys.js";
 import { countRows } from "../engine/count-rows.js";
+import type { EngineReader } from "../engine/engine.js";
 import { toRowKey } from "./index-entries.js";
 import type { RowAccess } from "./row-access.js";
 
@@ -37,14 +38,16 @@ const pageRules = { ...rangeRules, limit: integer(1, 1_000) };
  * A range to scan: `from <= position < to`. A position is a key in the engine, which is a row key
  * when scanning a table, and the key of an index entry when scanning an index.
  */
-interface Span {
+export interface Span {
   from: string;
   to: string;
   readonly reverse: boolean;
   readonly limit: number;
+  /** The positions that start with one of these are left out. They are in ascending order. */
+  readonly gaps: string[];
 }
 
-type Options = Selection<unknown, unknown, unknown>;
+export type Options = Selection<unknown, unknown, unknown>;
 
 /** Reads the rows of a table in the order of its keys, or of an index. */
 export abstract class RowRange<Value, K extends Key, Cursor>
@@ -65,6 +68,8 @@ export abstract class RowRange<Value, K extends Key, Cursor>
   protected abstract encodeBound(bound: unknown): string;
   protected abstract encodeCursor(position: string): Cursor;
   protected abstract decodeCursor(cursor: unknown): string;
+  /** Removes the rows from `span` that `options` must not match because a value is missing. */
+  protected applyMissing?(span: Span, options: Options): void;
 
   range(options: Options = {}): Entry<Value, K>[] {
     const entries: Entry<Value, K>[] = [];
@@ -86,7 +91,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     const span = this.#select("count()", options);
     const { access } = this;
     let count = 0;
-    if (this.#mayExpire()) this.#scan(span, false, () => void count++);
+    if (this.#mayExpire() || span.gaps.length > 0) this.#scan(span, false, () => void count++);
     else if (span.from < span.to && span.limit > 0) {
       const maxKeys = Math.max(0, Math.floor(access.rowsLeft * keysPerRow));
       count = countRows(access.reader, span.from, span.to, Math.min(span.limit, maxKeys + 1));
@@ -184,15 +189,18 @@ export abstract class RowRange<Value, K extends Key, Cursor>
    * value.
    */
   #scan(
-    { from, to, reverse, limit }: Span,
+    span: Span,
     isDecoded: boolean,
     visit: (rowKey: string, stored: Uint8Array, position: string) => unknown,
   ): void {
     const { reader, skippedRows } = this.access;
+    const { from, to, reverse, limit, gaps } = span;
     if (from >= to || limit === 0) return;
     const needsRow = this.#isIndex && (isDecoded || this.#mayExpire());
     let left = limit;
-    for (const [position, bytes] of reader.range(from, to, reverse, true)) {
+    const rows =
+      gaps.length === 0 ? reader.range(from, to, reverse, true) : readAroundGaps(reader, span);
+    for (const [position, bytes] of rows) {
       const rowKey = this.#isIndex ? toRowKey(this.table, bytes) : position;
       const stored = needsRow ? reader.get(rowKey, true) : bytes;
       if (stored === undefined) {
@@ -221,7 +229,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     validateBounds(this.table, options, boundNames);
     const { prefix, gt, gte, lt, lte, cursor, reverse = false, limit = Infinity } = options;
     const [from, to] = this.encodePrefix(prefix);
-    const span = { from, to, reverse, limit };
+    const span: Span = { from, to, reverse, limit, gaps: [] };
     // A tuple bound stands for every position that starts with its elements.
     const after = (bound: unknown) =>
       this.encodeBound(bound) + (Array.isArray(bound) ? endOfKeys : "\0");
@@ -229,6 +237,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     if (gt !== undefined) raiseStart(span, after(gt));
     if (lt !== undefined) lowerEnd(span, this.encodeBound(lt));
     if (lte !== undefined) lowerEnd(span, after(lte));
+    this.applyMissing?.(span, options);
     return cursor === undefined ? span : skipThrough(span, this.decodeCursor(cursor));
   }
 
@@ -244,6 +253,21 @@ export const decodeEntry = <Value, K extends Key>(
   rowKey: string,
   stored: Uint8Array,
 ): Entry<Value, K> => ({ key: decodeKey(rowKey) as K, value: decodeStored(stored) as Value });
+
+/** Yields the rows of a span without visiting those in its gaps. */
+function* readAroundGaps(reader: EngineReader, span: Span): Generator<[string, Uint8Array]> {
+  const parts: Span[] = [];
+  const rest = { ...span };
+  for (const gap of span.gaps) {
+    const part = { ...rest };
+    lowerEnd(part, gap);
+    parts.push(part);
+    raiseStart(rest, gap + endOfKeys);
+  }
+  parts.push(rest);
+  for (const { from, to, reverse } of span.reverse ? parts.reverse() : parts)
+    if (from < to) yield* reader.range(from, to, reverse, true);
+}
 
 function raiseStart(span: Span, from: string): void {
   if (from > span.from) span.from = from;

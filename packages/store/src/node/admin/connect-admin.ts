@@ -5,6 +5,7 @@ import { isStoreError } from "../../definition/errors.js";
 import type { TimerClient } from "../../definition/operations.js";
 import { editCommand } from "../../execution/requests/batch.js";
 import { type ConnectOptions, openConnection } from "../../remote/client/connect.js";
+import { encodeMissing } from "./convert-missing.js";
 import type { SizeStep } from "./read-rows.js";
 
 /**
@@ -26,7 +27,7 @@ export function connectAdmin(
     async scan(selection, limits) {
       for (let request = selection; ; ) {
         try {
-          return (await query("$data.scan", request, limits)) as RowPage;
+          return (await query("$data.scan", encodeMissing(request), limits)) as RowPage;
         } catch (error) {
           // Rows that each fit in a response may together exceed its bytes or its items.
           const limit = (request?.limit ?? defaultPageRows) >> 1;

@@ -17,6 +17,7 @@ import { StoreError } from "../../definition/errors.js";
 import type { Key } from "../../definition/table.js";
 import { shorten } from "../../definition/validate.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
+import { decodeMissing } from "./convert-missing.js";
 
 /** One step of measuring a table or an index. `next` is the row key at which to continue. */
 export type SizeStep = [rows: number, bytes: number, next: string | undefined];
@@ -84,7 +85,7 @@ export class RowReader {
 
   scan(selection: RowSelection): RowPage {
     checkOptions("scan()", selection, selectionRules, "selection");
-    const { table, index, cursor, ...bounds } = selection;
+    const { table, index, cursor, ...bounds } = decodeMissing(selection);
     this.validateTable(table);
     // Bound the rows read, because expired rows that await deletion do not count towards `limit`.
     this.#view.rowsLeft = maxReadRows;
