@@ -14,6 +14,9 @@ interface RangeNode<Value> {
 
 type Subtree<Value> = RangeNode<Value> | null;
 
+/** The values of a key that has several. */
+class SharedKey<Value> extends Set<Value> {}
+
 /**
  * Finds the subscribers whose range of keys contains a key. Ranges may overlap. It is an
  * interval tree on a treap, so a lookup without a match takes logarithmic time.
@@ -21,7 +24,7 @@ type Subtree<Value> = RangeNode<Value> | null;
 export class RangeIndex<Value> {
   #root: Subtree<Value> = null;
   /** The ranges of a single key, which are most of those that queries read. */
-  readonly #keys = new Map<string, Set<Value>>();
+  readonly #keys = new Map<string, Value | SharedKey<Value>>();
   #sequence = 0;
 
   get isEmpty(): boolean {
@@ -30,7 +33,10 @@ export class RangeIndex<Value> {
 
   /** Adds the range `from <= key < to`, for a new `value`. Returns a function that removes it. */
   add(from: string, to: string, value: Value): () => void {
-    if (to === `${from}\0`) return this.#addKey(from, value);
+    if (to === `${from}\0`) {
+      this.addKey(from, value);
+      return () => this.deleteKey(from, value);
+    }
     const id = this.#sequence++;
     const node = { from, to, value, id, priority: hash(id), maxTo: to, left: null, right: null };
     const [before, after] = split(this.#root, node);
@@ -42,17 +48,24 @@ export class RangeIndex<Value> {
 
   /** Returns the value of each range that contains `key`. */
   find(key: string): Value[] {
-    const found = [...(this.#keys.get(key) ?? [])];
+    const values = this.#keys.get(key);
+    const found = values instanceof SharedKey ? [...values] : values === undefined ? [] : [values];
     collect(this.#root, key, found);
     return found;
   }
 
-  #addKey(key: string, value: Value): () => void {
-    const values = this.#keys.get(key) ?? new Set();
-    this.#keys.set(key, values.add(value));
-    return () => {
-      if (values.delete(value) && values.size === 0) this.#keys.delete(key);
-    };
+  /** Adds a single key, for a `value` that does not have it. An unshared key needs no object. */
+  addKey(key: string, value: Value): void {
+    const values = this.#keys.get(key);
+    if (values instanceof SharedKey) values.add(value);
+    else this.#keys.set(key, values === undefined ? value : new SharedKey([values, value]));
+  }
+
+  /** Reverses {@link addKey}. */
+  deleteKey(key: string, value: Value): void {
+    const values = this.#keys.get(key);
+    if (values instanceof SharedKey ? values.delete(value) && values.size === 0 : values === value)
+      this.#keys.delete(key);
   }
 }
 

@@ -273,8 +273,8 @@ export const storeMutants: readonly Mutant[] = [
     file: "packages/store/src/features/feed/read-set.ts",
     patches: [
       {
-        find: "this.#ranges.push([key,",
-        replace: "if (this.#rows.get(key)) this.#ranges.push([key,",
+        find: "this.recorded.keys.add(key)",
+        replace: "if (this.#rows.get(key)) this.recorded.keys.add(key)",
       },
     ],
     profile: "store-tables",

@@ -136,6 +136,54 @@ describe("a live query", () => {
     expect(getResults(first)).toEqual([[], ["d"], ["c"]]);
   });
 
+  it("runs again for no other row, however many it read", async () => {
+    let runs = 0;
+    const store = defineStore({
+      name: "tenants",
+      tables: { people: byCity, sessions: table<true>() },
+      commands: {
+        put({ db }, rows: [key: number, city: string, ttlMs?: number][]) {
+          for (const [key, city, ttlMs] of rows) db.people.set(key, { city }, { ttlMs });
+        },
+        logIn: ({ db }) => db.sessions.set("a", true, { ttlMs: 60_000 }),
+      },
+      queries: {
+        read({ db }) {
+          runs++;
+          const { city } = db.people.by;
+          for (let key = 0; key < 1_000; key += 2) db.people.count({ gte: key, lt: key + 1 });
+          return [city.range({ prefix: ["a"] }).length, db.people.count({ gte: 5_000, limit: 1 })];
+        },
+        count: ({ db }) => db.people.by.city.count({ prefix: ["c"] }),
+      },
+    });
+    const { run, world, leader } = await startCluster(store, { size: 1 });
+    const { commands, live } = leader();
+    const put = async (...rows: [number, string, number?][]) => {
+      await run(commands.put(rows));
+      await world.runFor(100);
+    };
+    await put(
+      [5_000, "c"],
+      ...Array.from({ length: 1_000 }, (_, i): [number, string] => [2 * i, "a"]),
+    );
+    const [read, count] = [collect(live.read()), collect(live.count())];
+    await world.runFor(100);
+    runs = 0;
+    await run(commands.logIn());
+    await put([501, "b"], [1_501, "b"], [5_001, "b"]);
+    expect(runs).toBe(0);
+    await put([1_500, "b"]);
+    expect(getResults(read)).toEqual([
+      [1_000, 1],
+      [999, 1],
+    ]);
+    // The count read only the index, until the table's first TTL.
+    await put([5_000, "c", 1_000]);
+    await world.runFor(2_000);
+    expect(getResults(count)).toEqual([1, 0]);
+  });
+
   it("follows a query with many reads, an expiry and the time", async () => {
     const { world, live, set } = await startBoard();
     const [sum, second] = [collect(live.sum(1_000)), collect(live.second())];

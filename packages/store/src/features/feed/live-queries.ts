@@ -1,15 +1,16 @@
+import { isDeepStrictEqual } from "node:util";
 import { describeCause, RangeIndex } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import { asBuffer } from "../../data/encoding/rows.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
-import { catalogKey } from "../../data/machine/catalog.js";
+import { type Catalog, catalogKey } from "../../data/machine/catalog.js";
 import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
 import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
 import type { LiveRequest, RawResult } from "./messages.js";
-import { ReadSet } from "./read-set.js";
+import { createEmptyReads, type ReadDependencies, ReadSet } from "./read-set.js";
 
 /** The dependencies of {@link LiveQueryRunner}. */
 interface LiveQueryDependencies
@@ -40,6 +41,10 @@ interface SharedQuery {
   readonly subscriptions: Set<LiveSubscription>;
   /** For each range that the last run read, the function that removes it from the index. */
   ranges: Map<string, () => void>;
+  /** The single keys that the last run read. Each is in the index. */
+  keys: Set<string>;
+  /** The tables that the last run looked up in the catalog. Null while it waits for an index. */
+  tables: Set<string> | null;
   revision: number;
   outcome: { readonly result: Uint8Array } | { readonly error: unknown } | null;
   /** The memory of the last result and its ranges. */
@@ -50,7 +55,7 @@ interface SharedQuery {
 
 /** The result of one run of a query, and what would change it. */
 interface Run extends RawResult {
-  readonly ranges: [from: string, to: string][];
+  readonly recorded: ReadDependencies;
   readonly validUntil: number;
 }
 
@@ -65,8 +70,10 @@ const tickMs = 1_000;
 const maxMissingMs = 10_000;
 /** Roughly the memory of the objects for one subscription or one range. */
 const overheadBytes = 256;
+/** Roughly the memory for one key, besides its bytes. */
+const keyOverheadBytes = 128;
 /** These rows affect a query without being read by it. */
-const globalKeys = [catalogKey, schemaKey];
+const globalKeys = [schemaKey];
 
 const isBuiltIn = ({ name }: SharedQuery): boolean => name[0] === "$";
 
@@ -74,7 +81,9 @@ const isBuiltIn = ({ name }: SharedQuery): boolean => name[0] === "$";
 export class LiveQueryRunner {
   readonly #dependencies: LiveQueryDependencies;
   readonly #queries = new Map<string, SharedQuery>();
-  readonly #index = new RangeIndex<[query: SharedQuery, rangeId: string]>();
+  readonly #index = new RangeIndex<SharedQuery | [query: SharedQuery, rangeId: string]>();
+  /** The catalog of the last run, or of a later entry. */
+  #catalog: Catalog | undefined;
   /** The queries that must run, in the order of their turns. */
   readonly #stale = new Set<SharedQuery>();
   /** The queries without subscriptions whose ranges are still in the index. */
@@ -110,6 +119,8 @@ export class LiveQueryRunner {
       input,
       subscriptions: new Set(),
       ranges: new Map(),
+      keys: new Set(),
+      tables: null,
       revision: 0,
       outcome: null,
       bytes: 0,
@@ -154,7 +165,7 @@ export class LiveQueryRunner {
   #reserve(bytes: number): void {
     const { maxTotalBytes } = this.#dependencies;
     if (this.#bytes + bytes > maxTotalBytes) {
-      const message = `The inputs and results of this node's live queries would exceed ${maxTotalBytes} bytes. End some, or return smaller results.`;
+      const message = `The inputs, results and read keys of this node's live queries would exceed ${maxTotalBytes} bytes. End some, or read fewer rows.`;
       throw new StoreError("OCTOPII_BUSY", message);
     }
     this.#bytes += bytes;
@@ -168,19 +179,40 @@ export class LiveQueryRunner {
 
   #onApplied(entry: StoreEntry): void {
     if (writesAny(entry, globalKeys)) return this.#onGlobalChange();
+    if (writesAny(entry, [catalogKey])) this.#onCatalogChange();
     for (const { writes } of entry.transactions)
       for (const { key } of writes)
-        for (const [query, rangeId] of this.#index.find(key)) this.#onWrite(query, rangeId);
+        for (const reader of this.#index.find(key))
+          if (Array.isArray(reader)) this.#onRangeWrite(...reader);
+          else this.#onKeyWrite(reader, key);
   }
 
   /**
    * Marks a query stale. If it already is, removes the written range from the index until the query
    * reruns, so that further writes to the range cost nothing.
    */
-  #onWrite(query: SharedQuery, rangeId: string): void {
+  #onRangeWrite(query: SharedQuery, rangeId: string): void {
     if (!this.#stale.has(query)) return this.#markStale(query);
     query.ranges.get(rangeId)?.();
     query.ranges.delete(rangeId);
+  }
+
+  #onKeyWrite(query: SharedQuery, key: string): void {
+    if (!this.#stale.has(query)) return this.#markStale(query);
+    this.#index.deleteKey(key, query);
+    query.keys.delete(key);
+  }
+
+  /** Reruns the queries of the tables whose indexes or TTLs have changed. */
+  #onCatalogChange(): void {
+    const [before, after] = [this.#catalog?.tables, this.#dependencies.machine.catalog];
+    this.#catalog = after;
+    const changed = [...(before?.keys() ?? []), ...after.tables.keys()].filter(
+      (name) => !isDeepStrictEqual(before?.get(name), after.tables.get(name)),
+    );
+    for (const query of this.#queries.values())
+      if (query.tables === null || changed.some((name) => query.tables?.has(name)))
+        this.#markStale(query);
   }
 
   /**
@@ -211,7 +243,7 @@ export class LiveQueryRunner {
     const startedAt = clock.now();
     const isOver = (): boolean => clock.now() - startedAt >= maxBusyMs;
     while (this.#ended.length > 0 && !isOver())
-      this.#track(this.#ended.pop() as SharedQuery, [], Infinity);
+      this.#track(this.#ended.pop() as SharedQuery, null, Infinity);
     if (this.#stale.size > 0) this.#runStale(isOver);
     const now = clock.now();
     // Carry the owed rest over to the next turn, because every write can cause a short turn.
@@ -254,10 +286,10 @@ export class LiveQueryRunner {
     let outcome: SharedQuery["outcome"];
     try {
       if ("error" in run) throw run.error;
-      const { result, ranges } = run;
-      const bytes = ranges.reduce((sum, range) => sum + measureRange(range), result.length);
+      const { result, recorded } = run;
+      const bytes = result.length + measureReads(recorded);
       this.#reserve(bytes - query.bytes);
-      this.#track(query, ranges, run.validUntil);
+      this.#track(query, recorded, run.validUntil);
       outcome = { result };
       query.bytes = bytes;
       query.revision = run.revision;
@@ -265,12 +297,12 @@ export class LiveQueryRunner {
     } catch (error) {
       const isMissing =
         isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "missing";
-      // Wait for the build. Its end changes the catalog, which reruns every query.
-      if (isIndexBuilding(error)) return this.#track(query, [], Infinity);
+      // Wait for the build. Its end changes the catalog, which reruns the query.
+      if (isIndexBuilding(error)) return this.#track(query, null, Infinity);
       if (isMissing) {
         const now = this.#dependencies.clock.now();
         query.missingSince ??= now;
-        if (now - query.missingSince < maxMissingMs) return this.#track(query, [], 0);
+        if (now - query.missingSince < maxMissingMs) return this.#track(query, null, 0);
       }
       outcome = { error: this.#dependencies.logFailure(error, `queries.${query.name}`) };
     }
@@ -302,7 +334,7 @@ export class LiveQueryRunner {
         return {
           result,
           revision: view.revision,
-          ranges: rows.ranges,
+          recorded: rows.recorded,
           validUntil: view.validUntil,
         };
       const message = `The result of ${name} is ${result.length} bytes, which exceeds maxEntryBytes (${maxResultBytes}). Read it in pages.`;
@@ -310,14 +342,20 @@ export class LiveQueryRunner {
     };
     try {
       this.#checkCaller(releaseGate);
-      return reads.read(run, { rows, catalog: machine.catalog });
+      this.#catalog = machine.catalog;
+      return reads.read(run, { rows, catalog: rows.observe(this.#catalog) });
     } catch (error) {
       return { error };
     }
   }
 
-  /** Replaces what makes a query stale: a write to one of `ranges`, or the log time `deadline`. */
-  #track(query: SharedQuery, ranges: readonly [string, string][], deadline: number): void {
+  /** Replaces what makes a query stale: a write to what it read, or the log time `deadline`. */
+  #track(query: SharedQuery, recorded: ReadDependencies | null, deadline: number): void {
+    const { keys, ranges } = recorded ?? createEmptyReads();
+    for (const key of keys) if (!query.keys.has(key)) this.#index.addKey(key, query);
+    for (const key of query.keys) if (!keys.has(key)) this.#index.deleteKey(key, query);
+    query.keys = keys;
+    query.tables = recorded?.tables ?? null;
     const tracked = new Map<string, () => void>();
     for (const [from, to] of ranges) {
       // The code units of a row key are below 0x100, so the separator is unambiguous.
@@ -351,11 +389,16 @@ export class LiveQueryRunner {
   }
 }
 
-// The lengths count twice, because each input and range is also copied into an ID.
+// The lengths count twice, because each input, key and range also has a copy in a map.
 const measureRequest = ({ name, input }: LiveRequest): number =>
   overheadBytes + 2 * (name.length + input.length);
-const measureRange = ([from, to]: [string, string]): number =>
-  overheadBytes + 2 * (from.length + to.length);
+
+function measureReads({ keys, ranges }: ReadDependencies): number {
+  let bytes = 0;
+  for (const key of keys) bytes += keyOverheadBytes + 2 * key.length;
+  for (const [from, to] of ranges) bytes += overheadBytes + 2 * (from.length + to.length);
+  return bytes;
+}
 
 const createBehindError = (): StoreError =>
   new StoreError("OCTOPII_UNAVAILABLE", "This node is behind the live query's last result.");

@@ -1,46 +1,54 @@
-import { getTableName } from "../../data/encoding/keys.js";
 import { countRows } from "../../data/engine/count-rows.js";
 import type { EngineReader } from "../../data/engine/engine.js";
+import type { Catalog } from "../../data/machine/catalog.js";
 
-type Range = [from: string, to: string];
+/** Everything whose change could alter the result of a run. */
+export interface ReadDependencies {
+  /** The single keys, including those that were absent. */
+  readonly keys: Set<string>;
+  /** The ranges `from <= key < to`. */
+  readonly ranges: [from: string, to: string][];
+  /** The tables whose records in the catalog were read. */
+  readonly tables: Set<string>;
+}
 
-/**
- * With more ranges than this, those of each table are merged into one. That causes needless reruns,
- * but bounds the memory.
- */
-const maxRanges = 256;
+export const createEmptyReads = (): ReadDependencies => ({
+  keys: new Set(),
+  ranges: [],
+  tables: new Set(),
+});
 
 /** Passes reads on, and records the keys whose change could alter their results. */
 export class ReadSet implements EngineReader {
+  readonly recorded: ReadDependencies = createEmptyReads();
   readonly #rows: EngineReader;
-  readonly #ranges: Range[] = [];
 
   constructor(rows: EngineReader) {
     this.#rows = rows;
   }
 
-  /** The ranges `from <= key < to`. They include the keys that were absent. */
-  get ranges(): Range[] {
-    if (this.#ranges.length <= maxRanges) return this.#ranges;
-    const byTable = new Map<string, Range>();
-    for (const [from, to] of this.#ranges) {
-      const table = getTableName(from);
-      let [first, end] = byTable.get(table) ?? [from, to];
-      if (from < first) first = from;
-      if (to > end) end = to;
-      byTable.set(table, [first, end]);
-    }
-    return [...byTable.values()];
+  /** Returns a copy of the catalog that records which tables are looked up. */
+  observe(catalog: Catalog): Catalog {
+    const tables = new Map(catalog.tables);
+    tables.get = (name) => {
+      this.recorded.tables.add(name);
+      return catalog.tables.get(name);
+    };
+    return { ...catalog, tables };
   }
 
   get(key: string, borrow?: boolean): Uint8Array | undefined {
-    this.#ranges.push([key, `${key}\0`]);
+    this.recorded.keys.add(key);
     return this.#rows.get(key, borrow);
   }
 
+  /** A count that reaches its limit depends only on the keys up to the last one that it counted. */
   count(from: string, to: string, limit: number): number {
-    this.#ranges.push([from, to]);
-    return countRows(this.#rows, from, to, limit);
+    const count = countRows(this.#rows, from, to, limit);
+    let left = limit;
+    if (count < limit) this.recorded.ranges.push([from, to]);
+    else for (const _row of this.range(from, to, false, true)) if (--left === 0) break;
+    return count;
   }
 
   /** A scan that ends early depends only on the keys up to its last row. */
@@ -58,7 +66,7 @@ export class ReadSet implements EngineReader {
       }
       last = undefined;
     } finally {
-      this.#ranges.push(
+      this.recorded.ranges.push(
         last === undefined ? [from, to] : reverse ? [last, to] : [from, `${last}\0`],
       );
     }
