@@ -147,12 +147,57 @@ it("fails the readers of messages that a restore has lost, and no others", async
   await restore("/a.backup", "/restored");
   const error = { code: "OFFSET_LOST", data: { topic: "events", offset: 3 } };
   await expect(run(waiting)).rejects.toMatchObject(error);
-  expect(await publish(3, "new")).toEqual([2, 3, 4]);
+  expect((await publish(3, "new"))[0]).toBeGreaterThan(3);
   await expect(run(paused.next())).rejects.toMatchObject(error);
   await expect(run(events.follow(client, { after: lost }).next())).rejects.toMatchObject(error);
-  const { messages } = await run(events.read(client, { after: kept }));
+  const page = await run(events.read(client, { after: kept }));
+  const rest = await run(events.read(client, { from: page.next }));
+  const messages = [...page.messages, ...rest.messages];
   expect(messages.map(({ value }) => value)).toEqual(["kept", "new", "new", "new"]);
   for (const message of messages) expect((await run(behind.next())).value).toEqual(message);
+});
+
+it("lets no consumer commit a lost message, or skip a new one, after each restore", async () => {
+  const { run, events, client, publish, node, restore, getOffsets } = await start();
+  const consumer = "c";
+  const isLost = { code: "OFFSET_LOST" };
+  await publish(1, "kept");
+  await run(events.seek(client, { consumer, offset: 0 }));
+  await run(node(1).backup("/a.backup"));
+  let lost = await publish(3, "lost");
+  for (const directory of ["/first", "/second"]) {
+    await restore("/a.backup", directory);
+    const added = await publish(3, "new");
+    const both = events.commit(client, { consumer, offset: 0, count: 2 });
+    await expect(run(both)).rejects.toMatchObject(isLost);
+    await run(events.commit(client, { consumer, offset: 0 }));
+    for (const offset of lost) {
+      await expect(run(events.commit(client, { consumer, offset }))).rejects.toMatchObject(isLost);
+      await expect(run(events.read(client, { from: offset + 1 }))).rejects.toMatchObject(isLost);
+    }
+    const early = events.commit(client, { consumer, offset: added[1] as number });
+    await expect(run(early)).rejects.toMatchObject({ code: "OFFSET_CONFLICT" });
+    const { messages } = await run(events.read(client, { consumer }));
+    expect(messages.map(({ offset }) => offset)).toEqual(added);
+    await run(events.commit(client, { consumer, offset: added[0] as number, count: 3 }));
+    const { end, position } = await getOffsets(consumer);
+    expect(position).toBe(end);
+    lost = added;
+  }
+});
+
+it("trims across the offsets that it skipped after a restore", async () => {
+  const cluster = await start({ maxAgeMs: 60_000 });
+  const { run, world, events, client, publish, node, restore, getOffsets } = cluster;
+  await publish(1);
+  await run(node(1).backup("/a.backup"));
+  await restore("/a.backup", "/restored");
+  await world.runFor(20_000);
+  const [offset] = (await publish(2)) as [number];
+  await world.runFor(45_000);
+  expect((await run(events.read(client, { from: 1 }))).next).toBe(offset + 2);
+  await world.runFor(20_000);
+  expect(await getOffsets()).toMatchObject({ first: offset + 2, end: offset + 2 });
 });
 
 it("reads a page at a time for a slow follower, and nothing for an idle one", async () => {

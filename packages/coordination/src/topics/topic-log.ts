@@ -36,7 +36,7 @@ function decodeHeader([offset, totalBytes, time]: MessageKey): MessageHeader {
 
 /**
  * The keys of a topic's state table:
- * - `first`: the offset of the oldest message that has not been trimmed.
+ * - `first`: the offset after the last message that has been trimmed.
  * - `resetAt`: the time to which an operator last set the store time back.
  * - `resetEnd`: the end offset at that moment. Earlier messages may be dated in the future, so
  *   retention treats them as appended no later than `resetAt`.
@@ -98,7 +98,8 @@ export class TopicLog {
   appendAll(context: CommandContext, values: readonly unknown[]): number[] {
     const messages = this.#messages(context);
     const last = this.#getLast(context);
-    const end = this.#getEnd(context, last);
+    // Skip the offsets of messages that a restore has lost, because readers may still hold them.
+    const end = Math.max(this.#getEnd(context, last), context.getRecoveryRevision());
     const before = last?.totalBytes ?? 0;
     let after = before;
     const offsets = values.map((value, index) => {
@@ -115,20 +116,23 @@ export class TopicLog {
   read(context: QueryContext, range: TopicRange = {}): TopicPage<unknown> {
     const { first, end, position } = this.getOffsets(context, range.consumer);
     const { after } = range;
-    // Restoring a backup loses recent messages, and new ones then reuse their offsets. Compare the
-    // time to verify that the message at this offset is still the one that the reader saw.
+    // Verify that the message at this offset is the one that the reader saw.
     if (after && after.offset >= first && this.#getTime(context, after.offset) !== after.time)
       throw context.reject("OFFSET_LOST", { topic: this.#topic, offset: after.offset });
     const from = after ? after.offset + 1 : (range.from ?? position ?? first);
     if (from < first) throw context.reject("OFFSET_TRIMMED", { topic: this.#topic, first });
-    if (from > end) throw context.reject("OFFSET_AHEAD", { topic: this.#topic, end });
+    this.#checkPosition(context, from, end);
     const { entries } = this.#messages(context).page({ gte: [from], limit: range.limit });
     const rows = entries.map(({ key, value }) => ({ header: decodeHeader(key), value }));
     const maxTotalBytes = (rows[0]?.header.totalBytes ?? 0) + maxMessageBytes;
+    const start = rows[0]?.header.offset ?? from;
+    // A page ends before skipped offsets, so that its length is a valid `count` for a commit.
     const messages = rows
-      .filter(({ header }) => header.totalBytes <= maxTotalBytes)
+      .filter(
+        ({ header }, at) => header.totalBytes <= maxTotalBytes && header.offset === start + at,
+      )
       .map(({ header, value }) => ({ offset: header.offset, time: header.time, value }));
-    return { messages, next: from + messages.length };
+    return { messages, next: start + messages.length };
   }
 
   follow(context: QueryContext, range?: TopicRange): FollowedPage<unknown> {
@@ -150,15 +154,15 @@ export class TopicLog {
 
   commit(context: CommandContext, { consumer, offset, count = 1 }: TopicCommit): void {
     const position = this.#consumers(context).get(consumer) ?? offset;
-    if (position !== offset)
+    if (count > 0) for (const one of [offset, offset + count - 1]) this.#checkNotLost(context, one);
+    if (position !== offset && !this.#isNext(context, position, offset))
       throw context.reject("OFFSET_CONFLICT", { topic: this.#topic, position });
     this.seek(context, { consumer, offset: offset + count });
   }
 
   seek(context: CommandContext, { consumer, offset }: TopicSeek): void {
     if (offset === null) return void this.#consumers(context).delete(consumer);
-    const end = this.#getEnd(context, this.#getLast(context));
-    if (offset > end) throw context.reject("OFFSET_AHEAD", { topic: this.#topic, end });
+    this.#checkPosition(context, offset, this.#getEnd(context, this.#getLast(context)));
     this.#consumers(context).set(consumer, offset);
   }
 
@@ -173,6 +177,7 @@ export class TopicLog {
     const [resetEnd, resetAt] = [state.get("resetEnd") ?? 0, state.get("resetAt") ?? 0];
     const first = this.#getFirst(context);
     let next = first;
+    let trimmed = 0;
     let startBytes: number | undefined;
     let afterMs = Infinity;
     for (const key of iterateKeys(messages, first)) {
@@ -180,16 +185,13 @@ export class TopicLog {
       const dueAt = (offset < resetEnd ? Math.min(time, resetAt) : time) + this.#maxAgeMs;
       const isKept = dueAt > context.now && last.totalBytes - totalBytes < this.#maxBytes;
       startBytes ??= totalBytes;
-      if (
-        isKept ||
-        next - first >= maxTrimmedMessages ||
-        totalBytes - startBytes >= maxTrimmedBytes
-      ) {
+      if (isKept || trimmed >= maxTrimmedMessages || totalBytes - startBytes >= maxTrimmedBytes) {
         afterMs = isKept ? Math.max(dueAt - context.now, minTrimIntervalMs) : 0;
         break;
       }
       messages.delete(key);
-      next++;
+      next = offset + 1;
+      trimmed++;
     }
     if (next > first) state.set("first", next);
     this.#scheduleTrim(context, afterMs);
@@ -207,6 +209,29 @@ export class TopicLog {
       this.#state(context).set("resetAt", context.now);
     }
     if (Math.min(this.#maxAgeMs, this.#maxBytes) < Infinity) this.#scheduleTrim(context, 0);
+  }
+
+  /** Rejects a position that is beyond the end, or that follows a lost message. */
+  #checkPosition(context: QueryContext, position: number, end: number): void {
+    if (this.#isLost(context, position)) this.#checkNotLost(context, position - 1);
+    if (position > end) throw context.reject("OFFSET_AHEAD", { topic: this.#topic, end });
+  }
+
+  #checkNotLost(context: QueryContext, offset: number): void {
+    if (this.#isLost(context, offset))
+      throw context.reject("OFFSET_LOST", { topic: this.#topic, offset });
+  }
+
+  /** Whether an offset is among those that the topic skips after a restore or a forced recovery. */
+  #isLost(context: QueryContext, offset: number): boolean {
+    if (offset >= context.getRecoveryRevision() || offset < this.#getFirst(context)) return false;
+    return this.#getTime(context, offset) === undefined;
+  }
+
+  /** Whether only skipped offsets lie between a position and the message at `offset`. */
+  #isNext(context: QueryContext, position: number, offset: number): boolean {
+    const [key] = this.#messages(context).keys({ gte: [position], limit: 1 });
+    return position >= this.#getFirst(context) && key?.[0] === offset;
   }
 
   #scheduleTrim(context: CommandContext, afterMs: number): void {

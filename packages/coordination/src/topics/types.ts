@@ -21,7 +21,10 @@ export interface TopicOptions<Value> {
 
 /** A message of a topic. */
 export interface TopicMessage<Value> {
-  /** Offsets are consecutive, and start at 0. */
+  /**
+   * Offsets start at 0, and are never reused. They are consecutive, except that they jump to a
+   * large safe integer after a restore or a forced recovery.
+   */
   readonly offset: number;
   /** The store time of the append, in milliseconds since the epoch. */
   readonly time: number;
@@ -53,9 +56,9 @@ export interface TopicPage<Value> {
 
 /** The bounds of a topic. It is empty if `first` equals `end`. */
 export interface TopicOffsets {
-  /** The offset of the oldest retained message. */
+  /** The position from which a read returns the oldest retained message. */
   readonly first: number;
-  /** The offset that the next append gets. */
+  /** The offset after the newest message. */
   readonly end: number;
   /** The offset that the given consumer processes next, if it has one. */
   readonly position: number | undefined;
@@ -67,7 +70,7 @@ export interface TopicCommit {
   readonly consumer: string;
   /** The offset of the first message. */
   readonly offset: number;
-  /** The number of messages. Default: 1. */
+  /** The offset of the last message, minus `offset`, plus 1. Default: 1. */
   readonly count?: number | undefined;
 }
 
@@ -121,14 +124,15 @@ export interface Topic<Value> extends ModuleDefinition<TopicTypes> {
   ): AsyncGenerator<TopicMessage<Value>, void, void>;
   /**
    * Moves a consumer's position past the given messages. A new consumer can start at any offset.
-   * @throws {StoreRejection} `OFFSET_CONFLICT` if the position is not `offset`, or `OFFSET_AHEAD`.
+   * @throws {StoreRejection} `OFFSET_CONFLICT` if `offset` is not the consumer's next message,
+   *   `OFFSET_LOST` if a restore has lost a message, or `OFFSET_AHEAD`.
    *   The command then rolls back, even if its handler catches the rejection.
    */
   commit(context: AnyCommandContext, commit: TopicCommit): void;
   commit(store: AnyStore, commit: TopicCommit, options?: CommandOptions): Promise<void>;
   /**
    * Sets a consumer's position, to skip or to repeat messages.
-   * @throws {StoreRejection} `OFFSET_AHEAD`.
+   * @throws {StoreRejection} `OFFSET_AHEAD` or `OFFSET_LOST`.
    */
   seek(context: AnyCommandContext, seek: TopicSeek): void;
   seek(store: AnyStore, seek: TopicSeek, options?: CommandOptions): Promise<void>;

@@ -31,6 +31,11 @@ export interface QueryContext<T = Tables> {
   readonly now: number;
   /** In a query, the revision of the last write. In a command, its own revision if it writes. */
   readonly revision: number;
+  /**
+   * Returns the revision to which the last restore or forced recovery skipped, or 0 without one. A
+   * counter that continues from there does not repeat the numbers that the lost writes had used.
+   */
+  readonly getRecoveryRevision: () => number;
   /** The jobs, including the dead letters of jobs and timers. */
   readonly jobs: ReadonlyJobTable;
   /**

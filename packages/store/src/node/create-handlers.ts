@@ -2,6 +2,7 @@ import type { Random } from "@octopii/interfaces";
 import type { StoreDefinition } from "../definition/definition.js";
 import { getPolicy } from "../definition/job-settings.js";
 import { type GuardDependencies, Handlers } from "../execution/executor/handlers.js";
+import { getRecoveryRevision } from "../features/feed/recovery.js";
 import { Enqueuer, JobCommands, type JobHost, JobQueries } from "../features/jobs/job-table.js";
 import { cancelTimer } from "../features/timers/queue.js";
 import { retryTimer, scheduleTimer } from "../features/timers/schedule.js";
@@ -34,7 +35,10 @@ export function createHandlers(
   const handlers: Handlers = new Handlers(
     definition,
     {
-      forQuery: (view) => ({ jobs: new JobQueries(view, jobHost) }),
+      forQuery: (view) => ({
+        jobs: new JobQueries(view, jobHost),
+        getRecoveryRevision: () => getRecoveryRevision(view),
+      }),
       withCommand: (tx, run) =>
         Enqueuer.run(tx, jobHost, (enqueuer) =>
           run({
@@ -46,6 +50,7 @@ export function createHandlers(
               handlers.checkCommand(command, input);
               scheduleTimer(tx, random, timer, command, input);
             },
+            getRecoveryRevision: () => getRecoveryRevision(tx),
             cancel: (key) => cancelTimer(tx, key),
             enqueue: (name, input, options) => enqueuer.enqueue(name, input, options),
             jobs: new JobCommands(tx, jobHost, enqueuer),

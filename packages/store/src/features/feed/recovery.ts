@@ -16,6 +16,10 @@ const revisionsPerMs = 1_000;
 const minSkippedRevisions = 2 ** 32;
 export const recoveryKey: string = encodeKey("$settings", "recoveryRevision");
 
+/** Implements `QueryContext.getRecoveryRevision`. */
+export const getRecoveryRevision = (view: ReadTransaction): number =>
+  readValue<number>(view.reader, recoveryKey) ?? 0;
+
 /** Whether {@link skipLostRevisions} has yet to commit in this cluster. */
 export const hasClusterIdChanged = (
   view: ReadTransaction,
