@@ -112,6 +112,7 @@ export const slowTests: readonly string[] = [
   "packages/store/test/schema/releases",
   "packages/store/test/schema/rolling-deploy",
   "packages/store/test/space",
+  "packages/store/test/tables/expiry-backlog",
   "packages/store/test/tables/indexes",
   "packages/store/test/tables/model",
   "packages/store/test/timers/timers",

@@ -61,6 +61,10 @@ export const isStoreError: CodedErrorGuard<StoreError> = defineErrorGuard("Store
 export const isIndexBuilding = (error: unknown): boolean =>
   isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "building";
 
+/** Whether a scan met more expired rows than it may pass. It succeeds once they are deleted. */
+export const isExpiryBacklog = (error: unknown): boolean =>
+  isStoreError(error, "OCTOPII_BUSY") && error.details.reason === "expiredRows";
+
 /**
  * Converts the final error of a call or a watch to a StoreError. Keeps the code if it is one of
  * {@link StoreErrorCode}, and otherwise uses `OCTOPII_INTERNAL`.

@@ -21,6 +21,8 @@ export interface RowAccess {
   readonly skippedRows: number;
   /** How many more rows the running handler may read. Infinity outside of handlers. */
   rowsLeft: number;
+  /** Like `rowsLeft`, for the expired rows that scans pass. */
+  expiredRowsLeft: number;
   /** The earliest expiry among the rows read so far. A live query must run again at that time. */
   validUntil: number;
   write(key: string, value: Uint8Array | undefined): void;

@@ -17,6 +17,12 @@ const maxExtraRows = 2_000;
 /** Reading this many rows without decoding their values counts as reading one row. */
 const keysPerRow = 10;
 
+/** Sets how many rows may be read from now on, and as many expired rows may be passed. */
+export function limitReads(access: RowAccess, maxRows: number): void {
+  access.rowsLeft = maxRows;
+  access.expiredRowsLeft = maxRows;
+}
+
 export const defaultPageRows = 100;
 const maxPageBytes = 1024 * 1024;
 const maxChunkRows = 128;
@@ -207,8 +213,9 @@ export abstract class RowRange<Value, K extends Key, Cursor>
         const message = `An index of table ${this.table} lists the missing row ${JSON.stringify(decodeKey(rowKey))}. Remove the index and add it again, and report this bug.`;
         throw new StoreError("OCTOPII_INTERNAL", message);
       }
-      if (!this.recordRead(stored, isDecoded)) continue;
-      if (visit(rowKey, stored, position) === true || --left === 0) break;
+      const { rowsLeft } = this.access;
+      if (!this.recordRead(stored, isDecoded)) this.#passExpired(rowsLeft);
+      else if (visit(rowKey, stored, position) === true || --left === 0) break;
     }
     // Charge for the uncommitted deletions that the scan stepped over. A loop that repeatedly finds
     // and deletes the first row would otherwise take quadratic time without reaching the limit.
@@ -218,6 +225,21 @@ export abstract class RowRange<Value, K extends Key, Cursor>
       throw this.#createReadError(
         "Each read also passes the rows that were just deleted, so delete in one loop over keys() or iterate().",
       );
+  }
+
+  /**
+   * Moves the charge for an expired row to a limit of its own, because the handler is not at fault.
+   * Beyond that limit, the call waits for the leader's deletions instead of blocking the node.
+   * @param rowsLeft - The handler's limit before that row.
+   */
+  #passExpired(rowsLeft: number): void {
+    const { access, table } = this;
+    if (rowsLeft === Infinity) return;
+    access.expiredRowsLeft -= rowsLeft - access.rowsLeft;
+    access.rowsLeft = rowsLeft;
+    if (access.expiredRowsLeft >= 0) return;
+    const message = `The leader is still deleting a backlog of expired rows from table ${table}. Retry later.`;
+    throw new StoreError("OCTOPII_BUSY", message, { details: { table, reason: "expiredRows" } });
   }
 
   #mayExpire(): boolean {

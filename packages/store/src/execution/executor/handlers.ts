@@ -1,10 +1,11 @@
 import { describeCause, runDetached } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
-import { maxReadRows } from "../../data/tables/row-range.js";
+import { limitReads, maxReadRows } from "../../data/tables/row-range.js";
 import type { CommandContext, QueryContext } from "../../definition/context.js";
 import type { TableDefinition } from "../../definition/define-table.js";
 import type { Handler, ModuleDefinition } from "../../definition/definition.js";
 import {
+  isExpiryBacklog,
   isStoreError,
   StoreError,
   type StoreErrorCode,
@@ -264,7 +265,7 @@ export class Handlers {
       this.#isGuarding || this.#looksAsync(handler)
         ? () => this.#forbidPromises(subject, handler, contained)
         : run;
-    tx.rowsLeft = maxReadRows;
+    limitReads(tx, maxReadRows);
     try {
       // `guardQueries` has already left the caller's async context. Do not enter another inside it:
       // a timeout would skip the exit from that context, and corrupt Node's async context stack.
@@ -275,7 +276,7 @@ export class Handlers {
       if (rejection !== undefined) throw rejection;
       return result;
     } finally {
-      tx.rowsLeft = Infinity;
+      limitReads(tx, Infinity);
     }
   }
 
@@ -374,6 +375,7 @@ function call(subject: string, run: () => unknown): unknown {
   } catch (cause) {
     if (isStoreRejection(cause) || (isStoreError(cause) && contextCodes.has(cause.code)))
       throw cause;
+    if (isExpiryBacklog(cause)) throw cause;
     const message = `${subject} threw, and changed nothing: ${describeCause(cause)}.`;
     throw new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });
   }

@@ -101,6 +101,7 @@ export class ReadView implements ReadTransaction {
   revision: number;
   writeCount = 0;
   rowsLeft: number = Infinity;
+  expiredRowsLeft: number = Infinity;
   validUntil: number = Infinity;
   readonly #source: RowSource;
   #reader: EngineReader;

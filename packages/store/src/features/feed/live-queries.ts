@@ -5,7 +5,12 @@ import { asBuffer } from "../../data/encoding/rows.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { type Catalog, catalogKey } from "../../data/machine/catalog.js";
 import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
-import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
+import {
+  isExpiryBacklog,
+  isIndexBuilding,
+  isStoreError,
+  StoreError,
+} from "../../definition/errors.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
@@ -299,6 +304,7 @@ export class LiveQueryRunner {
         isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "missing";
       // Wait for the build. Its end changes the catalog, which reruns the query.
       if (isIndexBuilding(error)) return this.#track(query, null, Infinity);
+      if (isExpiryBacklog(error)) return this.#track(query, null, 0);
       if (isMissing) {
         const now = this.#dependencies.clock.now();
         query.missingSince ??= now;

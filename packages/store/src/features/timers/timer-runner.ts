@@ -1,6 +1,11 @@
 import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
 import { decodeValue } from "../../data/encoding/values.js";
-import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
+import {
+  isExpiryBacklog,
+  isIndexBuilding,
+  isStoreError,
+  StoreError,
+} from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
 import type { TimerRetryOptions } from "../../definition/timers.js";
 import { maxInterruptions } from "../../execution/executor/attempts.js";
@@ -254,7 +259,8 @@ export class TimerRunner {
       });
       return undefined;
     } catch (error) {
-      if (!isStoreError(error, "OCTOPII_NO_SPACE") && !isIndexBuilding(error))
+      const isWaiting = isIndexBuilding(error) || isExpiryBacklog(error);
+      if (!isWaiting && !isStoreError(error, "OCTOPII_NO_SPACE"))
         return this.#fail(tx, { ...timer, row: countAttempt(row) }, error);
       // Not an attempt, because the command is not at fault.
       moveTimer(tx, timer, { dueAt: tx.now + blockedDelayMs });

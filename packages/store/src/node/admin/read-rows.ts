@@ -10,7 +10,7 @@ import type { EngineReader } from "../../data/engine/engine.js";
 import type { StoredIndex } from "../../data/machine/catalog.js";
 import { getEntryPrefix, getIndexStatus } from "../../data/tables/index-entries.js";
 import { RowIndex } from "../../data/tables/row-index.js";
-import { maxReadRows } from "../../data/tables/row-range.js";
+import { limitReads, maxReadRows } from "../../data/tables/row-range.js";
 import type { Row, RowPage, RowSelection, TableDescription } from "../../definition/admin.js";
 import type { Tables } from "../../definition/context.js";
 import { StoreError } from "../../definition/errors.js";
@@ -88,7 +88,7 @@ export class RowReader {
     const { table, index, cursor, ...bounds } = decodeMissing(selection);
     this.validateTable(table);
     // Bound the rows read, because expired rows that await deletion do not count towards `limit`.
-    this.#view.rowsLeft = maxReadRows;
+    limitReads(this.#view, maxReadRows);
     const page =
       index === undefined
         ? this.#scanKeys(table, bounds, cursor)

@@ -1,7 +1,12 @@
 import { getErrorMessage, onAbort, PendingWork, toHex } from "@octopii/common";
 import { RetryState } from "@octopii/core/client";
 import type { Clock, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
-import { isStoreError, StoreError, toStoreError } from "../../definition/errors.js";
+import {
+  isExpiryBacklog,
+  isStoreError,
+  StoreError,
+  toStoreError,
+} from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
 import {
   type Batch,
@@ -64,6 +69,8 @@ interface Group {
   lostAttempts: number;
   /** The timeout of one attempt. It doubles after timing out, so that a slow batch can finish. */
   attemptTimeoutMs: number;
+  /** The next delay for calls that wait for the deletion of expired rows. */
+  backlogDelayMs: number;
 }
 
 const maxPendingCalls = 100_000;
@@ -82,6 +89,9 @@ const correctedTimeDelayMs = 50;
  * power does not close its connections, so the call would wait for its whole deadline.
  */
 const firstAttemptTimeoutMs = 2_000;
+/** Each attempt passes many expired rows, so the delay doubles to leave time for deleting them. */
+const firstBacklogDelayMs = 250;
+const maxBacklogDelayMs = 2_000;
 const maxRetryMarginMs = 250;
 
 /**
@@ -180,6 +190,7 @@ export class Batcher {
       retries: new RetryState(true),
       lostAttempts: 0,
       attemptTimeoutMs: firstAttemptTimeoutMs,
+      backlogDelayMs: firstBacklogDelayMs,
     };
     this.#open.set(timeoutMs, group);
     this.#groups.add(group);
@@ -284,12 +295,22 @@ export class Batcher {
       else this.#retry(group, correctedTimeDelayMs);
       return;
     }
-    for (const [index, pending] of group.calls.splice(0, results.length).entries())
-      settle(pending, results[index]);
+    const answered = group.calls.splice(0, results.length);
+    const isComplete = group.calls.length === 0;
+    let backlog: unknown;
+    for (const [index, pending] of answered.entries()) {
+      const error = settle(pending, results[index]);
+      if (error === undefined) continue;
+      backlog = error;
+      group.calls.push(pending);
+    }
     group.batch = null;
     if (group.calls.length === 0) return this.#end(group, null);
     group.retries = new RetryState(true);
-    this.#enqueue(group);
+    group.retries.lastError = backlog;
+    if (!isComplete) return this.#enqueue(group);
+    this.#retry(group, group.backlogDelayMs);
+    group.backlogDelayMs = Math.min(2 * group.backlogDelayMs, maxBacklogDelayMs);
   }
 
   #timeOut(group: Group, timeoutMs: number): void {
@@ -322,16 +343,20 @@ export class Batcher {
   }
 }
 
-function settle({ resolve, reject, stopListening }: PendingCall, result: Result): void {
-  stopListening?.();
+/** Settles a call, or returns its error if it must wait for the deletion of expired rows. */
+function settle({ resolve, reject, stopListening }: PendingCall, result: Result): unknown {
   try {
-    if (!isFailure(result)) return resolve(unpack(result));
-    const error = result[1] ?? decodeError(result[0]);
-    reject(isStoreRejection(error) ? error : toStoreError(error, "failed"));
+    if (isFailure(result)) {
+      const error = result[1] ?? decodeError(result[0]);
+      if (isExpiryBacklog(error)) return error;
+      reject(isStoreRejection(error) ? error : toStoreError(error, "failed"));
+    } else resolve(unpack(result));
   } catch (error) {
     // The call ran, but its result cannot be decoded.
     reject(toStoreError(error, "unknown"));
   }
+  stopListening?.();
+  return undefined;
 }
 
 const mayHaveRunRemedy =
