@@ -95,6 +95,15 @@ it("retries all dead letters of a type", async () => {
   expect((await run("jobs", "retry", "mail")).stderr).toBe('"mail" has no dead letters.\n');
 });
 
+it("lists the jobs of a group", async () => {
+  const enqueue = (group: string) => node.jobs.enqueue("mail", 1, { group });
+  const ids = [await enqueue("acme"), await enqueue("acme"), await enqueue("other")];
+  await Promise.all(ids.map((id) => node.jobs.wait(id)));
+  const listed = await runJson("jobs", "list", "--group", "acme");
+  expect(listed.map(({ id }) => id)).toEqual(ids.slice(0, 2));
+  expect(await runJson("jobs", "list", "mail", "--group", "acme", "--state", "failed")).toEqual([]);
+});
+
 it("pauses a job type, cancels a job, and resumes the others", async () => {
   isBroken = false;
   await run("jobs", "pause", "mail");

@@ -87,7 +87,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "start a job beside an earlier one of its group",
     file: "packages/store/src/features/jobs/job-rows.ts",
-    patches: [{ find: 'if (last !== undefined) row.state = "blocked";', replace: "" }],
+    patches: [{ find: 'if (this.#isHeld(id, row)) row.state = "blocked";', replace: "" }],
     profile: "store-jobs",
   },
   {
@@ -98,8 +98,20 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "halve the period of a job type's rate limit",
-    file: "packages/store/src/features/jobs/job-rows.ts",
-    patches: [{ find: "at + durationMs > now", replace: "at + durationMs / 2 > now" }],
+    file: "packages/store/src/features/jobs/rate-limit.ts",
+    patches: [{ find: "if (at + durationMs > now)", replace: "if (at + durationMs / 2 > now)" }],
+    profile: "store-jobs",
+  },
+  {
+    name: "run a job's command without its lease",
+    file: "packages/store/src/execution/requests/run-batch.ts",
+    patches: [{ find: "if (lease !== undefined) run(", replace: "if (lease === null) run(" }],
+    profile: "store-jobs",
+  },
+  {
+    name: "ignore the rate limit of a group",
+    file: "packages/store/src/features/jobs/job-groups.ts",
+    patches: [{ find: "recordStarts(this.edit(id), rateLimit, now, 1)", replace: "this.edit(id)" }],
     profile: "store-jobs",
   },
   {

@@ -1,4 +1,4 @@
-import type { Job, JobState, JobTypeStatus } from "@octopii/store";
+import type { Job, JobSelection, JobState, JobTypeStatus } from "@octopii/store";
 import { type Command, Option } from "commander";
 import type { CommandContext } from "../command.js";
 import type { AdminCall } from "../data/calls.js";
@@ -19,6 +19,7 @@ const help = `
 Examples:
   octopii jobs                          count the jobs of each type by state
   octopii jobs list --state failed      the dead letters, also those of timers
+  octopii jobs list --group acme        the jobs of a group, of all types
   octopii jobs show ID                  the input, the error and its stack
   octopii jobs retry mail               retry all dead letters of a type
 
@@ -80,6 +81,7 @@ const changes: readonly Change[] = [
 
 interface ListOptions {
   readonly state?: JobState;
+  readonly group?: string;
   readonly limit: number;
 }
 
@@ -92,7 +94,10 @@ export function addJobsCommand(program: Command, { io }: CommandContext): void {
     list: {
       usage: "list [type]",
       description: "List jobs by state, starting with the dead letters",
-      filter: new Option("--state <state>", "only jobs in this state").choices(states),
+      filters: [
+        new Option("--state <state>", "only jobs in this state").choices(states),
+        new Option("--group <id>", "only jobs of this group"),
+      ],
       run: list,
     },
     show: {
@@ -109,7 +114,10 @@ async function printStatus(call: AdminCall): Promise<void> {
   printList(call, await read(call, (options) => call.client.jobs.status(options)), {
     type: ({ name }) => escapeText(name),
     ...(Object.fromEntries(counts) as object),
-    paused: ({ isPaused }) => (isPaused ? "yes" : "no"),
+    paused: ({ isPaused, rateLimitedUntil }) => {
+      if (isPaused) return "yes";
+      return rateLimitedUntil === undefined ? "no" : `until ${showTime(rateLimitedUntil)}`;
+    },
   });
 }
 
@@ -121,11 +129,16 @@ async function list(type: string | undefined, filter: ListOptions, call: AdminCa
     const message = `The store has no job type ${showValue(type)}. "octopii jobs" lists the types.`;
     throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
   }
+  const { group } = filter;
+  const select = (state: JobState): JobSelection[] =>
+    group === undefined
+      ? types.filter(({ counts }) => counts[state] > 0).map(({ name }) => ({ name, state }))
+      : [{ group, name: type, state }];
   let found: Job[] = [];
   for (const state of filter.state === undefined ? states : [filter.state])
-    for (const { name } of types.filter(({ counts }) => counts[state] > 0)) {
+    for (const selected of select(state)) {
       const more = await readPages(filter.limit + 1 - found.length, async (limit, cursor) => {
-        const selection = { name, state, limit, cursor };
+        const selection = { ...selected, limit, cursor };
         const page = await read(call, (options) => jobs.list(selection, options));
         return { items: page.jobs, cursor: page.cursor };
       });

@@ -38,8 +38,8 @@ interface QueueCommand<ListOptions> {
   /** Also runs if no subcommand is given. */
   readonly status: { readonly description: string; run(call: AdminCall): Promise<void> };
   readonly list: Subcommand & {
-    /** The option that `list` takes besides `--limit`. */
-    readonly filter: Option;
+    /** The options that `list` takes besides `--limit`. */
+    readonly filters: readonly Option[];
     run(name: string | undefined, options: ListOptions, call: AdminCall): Promise<void>;
   };
   readonly show: Subcommand & { run(id: string, call: AdminCall): Promise<void> };
@@ -61,10 +61,9 @@ export function addQueueCommand<ListOptions>(
     .addHelpText("after", help);
   const printStatus = () => withAdmin(group, io, (call) => status.run(call));
   group.command("status").description(status.description).action(printStatus);
-  group
-    .command(list.usage)
-    .description(list.description)
-    .addOption(list.filter)
+  const listCommand = group.command(list.usage).description(list.description);
+  for (const filter of list.filters) listCommand.addOption(filter);
+  listCommand
     .option("--limit <count>", "list at most this many", integerParser(1), defaultLimit)
     .action((selected: string | undefined, options: ListOptions) =>
       withAdmin(group, io, (call) => list.run(selected, options, call)),

@@ -80,10 +80,11 @@ export function addTimersCommand(program: Command, { io }: CommandContext): void
     list: {
       usage: "list [command]",
       description: "List pending timers by command and due time",
-      filter: new Option(
-        "--within <seconds>",
-        "only those due within this time (0: overdue)",
-      ).argParser(integerParser(0)),
+      filters: [
+        new Option("--within <seconds>", "only those due within this time (0: overdue)").argParser(
+          integerParser(0),
+        ),
+      ],
       run: list,
     },
     show: { usage: "show <key>", description: "Print a timer with its input", run: show },

@@ -24,6 +24,8 @@ export const defaultPolicy: JobPolicy = {
   concurrency: Infinity,
   leaseMs: 5_000,
   retentionMs: 3_600_000,
+  deadLetterRetentionMs: Infinity,
+  maxRetryAfterMs: 86_400_000,
 };
 
 /** The members of a job type's definition. */
@@ -40,6 +42,8 @@ export const jobRules: Readonly<Record<keyof JobSettings | "input" | "run", Rule
   }),
   leaseMs: between(1_000, maxTimerMs),
   retentionMs: between(0, yearMs),
+  deadLetterRetentionMs: between(0, 100 * yearMs),
+  maxRetryAfterMs: between(0, yearMs),
 };
 
 export function getPolicy(job: JobDefinition): JobPolicy {

@@ -1,5 +1,11 @@
 import type { StandardSchema } from "@octopii/rpc";
 
+/** At most `max` attempts are claimed in any period of `durationMs`. */
+export interface RateLimit {
+  readonly max: number;
+  readonly durationMs: number;
+}
+
 /** The settings of a job type. If the nodes' definitions differ, the leader's settings apply. */
 export interface JobSettings {
   /** The attempts before a job becomes a dead letter. Default: 10. */
@@ -13,18 +19,26 @@ export interface JobSettings {
   readonly timeoutMs?: number;
   /** The most active jobs of this type in the whole cluster. Default: no limit. */
   readonly concurrency?: number;
-  /** At most `max` attempts are claimed in any period of `durationMs`. Default: no limit. */
-  readonly rateLimit?: { readonly max: number; readonly durationMs: number };
+  /** Limits the claims of this type in the whole cluster. Default: no limit. */
+  readonly rateLimit?: RateLimit;
+  /**
+   * For how long after its first {@link RetryAfterError} a job may wait without using attempts. A
+   * wait that would end later is a failed attempt. Default: 86,400,000.
+   */
+  readonly maxRetryAfterMs?: number;
   /**
    * How long a worker can go without renewing its lease before its jobs are run again. It must
    * exceed the time for which a handler blocks the event loop. At least 1,000. Default: 5,000.
    */
   readonly leaseMs?: number;
   /**
-   * How long a completed or cancelled job can still be read. The oldest are deleted earlier if
-   * those of one type exceed 64 MiB. Default: 3,600,000.
+   * How long a completed or cancelled job can still be read. It is kept for at least 10 seconds, so
+   * that `jobs.wait()` gets its result. The oldest are deleted earlier if those of one type exceed
+   * 64 MiB. Default: 3,600,000.
    */
   readonly retentionMs?: number;
+  /** How long a dead letter is kept, and at least 10 seconds. Default: until it is deleted. */
+  readonly deadLetterRetentionMs?: number;
 }
 
 /** A job type: a handler, or a handler with settings and a schema for its input. */
@@ -34,6 +48,19 @@ export type JobDefinition =
       readonly input?: StandardSchema;
       readonly run: (input: never, context: never) => unknown;
     });
+
+/** A group with its limits, which apply to its jobs of any type and replace earlier limits. */
+export interface JobGroup {
+  /** It has 1 to 256 characters. */
+  readonly id: string;
+  /**
+   * How many of its jobs may be delayed, waiting or active at once, up to 1,000. Only 1 keeps the
+   * order. Default: 1.
+   */
+  readonly concurrency?: number | undefined;
+  /** Limits the claims of its jobs. Default: no limit. */
+  readonly rateLimit?: RateLimit | undefined;
+}
 
 /** Options of one job. */
 export interface EnqueueOptions {
@@ -47,15 +74,20 @@ export interface EnqueueOptions {
    */
   readonly deduplicationKey?: string | undefined;
   /**
-   * The jobs of a group, of any type, run one at a time in the order in which they were enqueued.
-   * It has 1 to 256 characters.
+   * With `started`, the job is merged only into one that has not started. Otherwise it is added,
+   * and runs after the earlier job with its key has finished. Default: `finished`.
    */
-  readonly group?: string | undefined;
+  readonly deduplicateUntil?: "finished" | "started" | undefined;
+  /**
+   * By default, the jobs of a group, of any type, run one at a time in the order in which they were
+   * enqueued. Groups take turns. An id alone leaves the limits of an existing group unchanged.
+   */
+  readonly group?: string | JobGroup | undefined;
 }
 
 /**
- * - `blocked`: an earlier job of its group has not finished.
- * - `delayed`: it waits for its delay or its next retry.
+ * - `blocked`: it waits for an earlier job of its group, or with its deduplication key.
+ * - `delayed`: it waits for its delay, its next retry or its group's rate limit.
  * - `waiting`: a worker may claim it.
  * - `active`: a worker has claimed it.
  * - `completed`, `cancelled`, `failed`: it has finished. A failed job is a dead letter.
@@ -102,6 +134,8 @@ export interface Job<Result = unknown> {
   readonly dueAt?: number;
   /** When the last attempt was claimed. */
   readonly startedAt?: number;
+  /** When its handler first threw {@link RetryAfterError}. */
+  readonly postponedAt?: number;
   readonly finishedAt?: number;
   /** The last value that the handler passed to `updateProgress`. */
   readonly progress?: unknown;
@@ -114,6 +148,8 @@ export interface Job<Result = unknown> {
 export interface JobTypeStatus {
   readonly name: string;
   readonly isPaused: boolean;
+  /** Set while a {@link RetryAfterError} holds back the type: the store time at which that ends. */
+  readonly rateLimitedUntil?: number;
   readonly counts: Readonly<Record<JobState, number>>;
   /** For how long the oldest waiting job has been due, or 0 if none waits. */
   readonly oldestWaitingMs: number;
@@ -125,16 +161,24 @@ export interface JobTypeStatus {
   };
 }
 
-/** Selects the jobs of one type and state. */
-export interface JobSelection {
-  readonly name: string;
-  readonly state: JobState;
+/** Selects the jobs of one type and state, or those of one group. */
+export type JobSelection = (
+  | { readonly name: string; readonly state: JobState; readonly group?: undefined }
+  | {
+      readonly group: string;
+      readonly name?: string | undefined;
+      readonly state?: JobState | undefined;
+    }
+) & {
   /** From 1 to 1,000. A page also ends after 1 MiB. Default: 100. */
   readonly limit?: number | undefined;
   readonly cursor?: string | undefined;
-}
+};
 
-/** Waiting jobs are in the order in which they will start, and the others in order of time. */
+/**
+ * Waiting jobs are in the order in which they will start, and the others in order of time. The jobs
+ * of a group are ordered by state, and then as they were enqueued.
+ */
 export interface JobPage {
   readonly jobs: Job[];
   /** Pass it with the same selection to get the next page. Undefined on the last page. */
@@ -159,7 +203,8 @@ export interface JobTable extends ReadonlyJobTable {
   cancel(id: string): boolean;
   /**
    * Queues a failed job again at the end of its group, with the same id and its attempts reset to
-   * 0. Returns false if no failed job has this id.
+   * 0. If another unfinished job has its deduplication key, it is blocked until that one finishes.
+   * Returns false if no failed job has this id.
    */
   retry(id: string): boolean;
   /** Deletes a finished job, and returns whether there was one. */
@@ -169,6 +214,7 @@ export interface JobTable extends ReadonlyJobTable {
    * @throws {StoreError} `UNKNOWN_NAME`.
    */
   pause(name: string): void;
+  /** Also ends the wait that a {@link RetryAfterError} has imposed on the type. */
   resume(name: string): void;
 }
 
@@ -203,12 +249,16 @@ export class UnrecoverableError extends Error {
   override readonly name = "UnrecoverableError" as const;
 }
 
-/** Throw it from a job's handler to set the delay before the next attempt, if one is left. */
+/**
+ * Throw it from a job's handler to run the job again after a delay, without using an attempt (see
+ * `maxRetryAfterMs`). The other jobs of its group, or of its type if it has no group, also wait for
+ * that delay, up to one hour.
+ */
 export class RetryAfterError extends Error {
   override readonly name = "RetryAfterError" as const;
   readonly delayMs: number;
 
-  /** @param delayMs - If it is not a number from 0 to a year, the type's backoff applies. */
+  /** @param delayMs - Raised to 100. If it is not from 0 to a year, the attempt fails. */
   constructor(delayMs: number, options?: ErrorOptions) {
     super(`The handler asked for a retry after ${delayMs} ms.`, options);
     this.delayMs = delayMs;

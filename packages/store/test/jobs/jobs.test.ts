@@ -103,14 +103,18 @@ describe("a job", () => {
   });
 
   it("becomes a dead letter that can be listed, retried and deleted", async () => {
-    const shop = await startShop({ maxAttempts: 2, timeoutMs: 500 });
+    const shop = await startShop({ maxAttempts: 2, timeoutMs: 500, maxRetryAfterMs: 0 });
     const { world, run, jobs, add, get, starts, handler, logs } = shop;
     handler.run = (input) => {
       if (input === "fatal") throw new UnrecoverableError("bad card");
       if (input === "later") throw new RetryAfterError(4_000);
       return hang();
     };
-    const [fatal, later, slow] = [await add("fatal"), await add("later"), await add("slow")];
+    const [fatal, later, slow] = [
+      await add("fatal"),
+      await add("later", { group: "g" }),
+      await add("slow"),
+    ];
     await expect(run(jobs.wait(fatal))).rejects.toThrow(/dead letter: bad card/);
     await world.runFor(3_000);
     expect(await get(later)).toMatchObject({ state: "delayed", attempts: 1 });
@@ -147,11 +151,13 @@ describe("a job", () => {
   });
 
   it("is deleted after retentionMs, and completes even if its result cannot be stored", async () => {
-    const { world, run, jobs, add, get, handler, starts } = await startShop({ retentionMs: 2_000 });
+    const { world, run, jobs, add, get, handler, starts } = await startShop({
+      retentionMs: 12_000,
+    });
     handler.run = () => new Response("sent");
     const id = await add("a".repeat(100_000));
     await expect(run(jobs.wait(id))).rejects.toThrow(/completed, but its result was not stored/);
-    await world.runFor(3_500);
+    await world.runFor(13_500);
     expect([await get(id), starts[0]?.input.length, starts.length]).toEqual([
       undefined,
       100_000,

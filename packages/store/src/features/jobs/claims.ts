@@ -1,13 +1,7 @@
-import { defaultPolicy, type JobPolicy } from "../../definition/job-settings.js";
+import { defaultPolicy, type JobPolicy, maxRetryDelayMs } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import { findJobInputError, getInputBytes, type StoredInput } from "./job-input.js";
-import {
-  countClaimable,
-  type JobReader,
-  type JobRow,
-  type JobWriter,
-  type TypeRow,
-} from "./job-rows.js";
+import { countClaimable, type JobReader, type JobRow, type JobWriter } from "./job-rows.js";
 import type { JobHost } from "./job-table.js";
 import {
   type Claim,
@@ -16,6 +10,7 @@ import {
   type Renewal,
   type Report,
 } from "./protocol.js";
+import { recordStarts } from "./rate-limit.js";
 import {
   addStack,
   describeFailure,
@@ -34,11 +29,8 @@ const maxInterruptions = 3;
 const isolationDelayMs = 1_000;
 const minPostponeMs = 10_000;
 const maxPostponeMs = 600_000;
-/**
- * Bounds the stored history of a rate limit. Its period is divided into this many slices, and the
- * claims in a slice are merged into one record with the time of the latest.
- */
-const slicesPerPeriod = 16;
+/** Keeps `RetryAfterError(0)` from running a job in a tight loop. */
+const minRetryAfterMs = 100;
 
 /** Falls back to the defaults, because a deploy may have removed the type of a stored job. */
 export const findPolicy = ({ policies }: JobHost, name: string): JobPolicy =>
@@ -71,13 +63,18 @@ export function claimJobs(
       writer.requeue(id, job, now + isolationDelayMs);
       continue;
     }
+    const limitedUntil = job.group && writer.groups.tryStart(job.group[0]);
+    if (limitedUntil !== undefined) {
+      writer.requeue(id, job, limitedUntil);
+      continue;
+    }
     const attempts = job.attempts + 1;
     const at = now + Math.ceil(leaseMs);
     writer.update(id, job, { state: "active", at, token, attempts, startedAt: now });
     const input = writer.getInput(id) as StoredInput;
     jobs.push([id, attempts, getInputBytes(input) <= maxInlineInputBytes ? input : null]);
   }
-  if (jobs.length > 0) recordStarts(writer.editType(name), policy, now, jobs.length);
+  if (jobs.length > 0) recordStarts(writer.editType(name), policy.rateLimit, now, jobs.length);
   const hasMore = countLeft() > 0;
   // Idle workers watch `isClaimable`. If it is stale, editing the type recomputes it.
   if (writer.getType(name).isClaimable !== hasMore) writer.editType(name);
@@ -98,16 +95,6 @@ function tryIsolate(writer: JobWriter, id: string): boolean {
   if (current !== undefined && writer.get(current)?.state === "active") return false;
   settings.set("isolatedJob", id);
   return true;
-}
-
-function recordStarts(type: TypeRow, { rateLimit }: JobPolicy, now: number, count: number): void {
-  const durationMs = rateLimit?.durationMs ?? 0;
-  type.starts = type.starts.filter(({ at }) => at + durationMs > now);
-  if (rateLimit === undefined) return;
-  const getSlice = (at: number): number => Math.floor((at * slicesPerPeriod) / durationMs);
-  const last = type.starts.at(-1);
-  const merged = last && getSlice(last.at) === getSlice(now) ? type.starts.pop() : undefined;
-  type.starts.push({ at: now, count: count + (merged?.count ?? 0) });
 }
 
 /** Returns the job if the lease is still its current one. */
@@ -168,12 +155,31 @@ function complete(writer: JobWriter, host: JobHost, job: JobRow, report: Report)
 function fail(writer: JobWriter, host: JobHost, job: JobRow, report: Report): void {
   const { maxAttempts, retryDelayMs } = findPolicy(host, job.name);
   const { error, stack, outcome } = report;
-  const isFinal = outcome !== "failed" || job.attempts >= maxAttempts;
+  const retryAfterMs =
+    report.retryAfterMs === undefined
+      ? undefined
+      : Math.max(Math.ceil(report.retryAfterMs), minRetryAfterMs);
+  const isWaiting = retryAfterMs !== undefined && slowDown(writer, host, job, retryAfterMs);
+  if (isWaiting) job.attempts--;
+  const isFinal = !isWaiting && (outcome !== "failed" || job.attempts >= maxAttempts);
   if (error !== undefined) job.error = isFinal ? addStack(error, stack, host.maxCallBytes) : error;
-  countAttempt(writer, job, 1);
+  countAttempt(writer, job, isWaiting ? 0 : 1);
   if (isFinal) return writer.finish(report.id, job, "failed");
-  const delayMs = report.retryAfterMs ?? getBackoffMs(retryDelayMs, job.attempts, host.random);
-  writer.requeue(report.id, job, writer.tx.now + Math.ceil(delayMs));
+  const delayMs = retryAfterMs ?? getBackoffMs(retryDelayMs, job.attempts, host.random);
+  writer.requeue(report.id, job, writer.tx.now + delayMs);
+}
+
+/**
+ * Handles a `RetryAfterError`: holds back the job's group, or else its type, whose other jobs would
+ * hit the same limit. Returns whether the job may still wait without using an attempt.
+ */
+function slowDown(writer: JobWriter, host: JobHost, job: JobRow, delayMs: number): boolean {
+  const { now } = writer.tx;
+  const rate = job.group ? writer.groups.edit(job.group[0]) : writer.editType(job.name);
+  // One response with an absurd delay must not stop the other jobs for days.
+  rate.limitedUntil = Math.max(rate.limitedUntil ?? 0, now + Math.min(delayMs, maxRetryDelayMs));
+  job.postponedAt ??= now;
+  return now + delayMs - job.postponedAt <= findPolicy(host, job.name).maxRetryAfterMs;
 }
 
 /**

@@ -123,7 +123,7 @@ export class JobAttempt {
   /** Logs the leader's response to the report, unless the job simply completed. */
   logReport(state: JobState | null): void {
     const { logger } = this.#host;
-    const { outcome, error } = this.ending as Ending;
+    const { outcome, error, retryAfterMs } = this.ending as Ending;
     if (state === "cancelled" || (outcome === "released" && this.#controller.signal.aborted))
       return;
     if (state === "completed" && (error === undefined || outcome !== "completed")) return;
@@ -132,6 +132,7 @@ export class JobAttempt {
     if (state === null) logger.warn(fields, "Job's result was refused, because its lease ended");
     else if (state === "failed") logger.error(failure, "Job became a dead letter");
     else if (state === "completed") logger.warn(failure, "Job completed without its result");
+    else if (retryAfterMs !== undefined) logger.warn(failure, "Job was asked to wait");
     else logger.warn(failure, "Job failed and will be retried");
   }
 

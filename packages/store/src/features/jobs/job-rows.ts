@@ -4,7 +4,9 @@ import type { JobPolicy } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import type { ReadonlyTable } from "../../definition/table.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
+import { countFreeSlots, type GroupLimits, type GroupRow, JobGroups } from "./job-groups.js";
 import type { StoredInput } from "./job-input.js";
+import { countStartsLeft, type RateState } from "./rate-limit.js";
 import { inputsTable } from "./shared.js";
 
 /** An id to the members of its {@link JobRow}, in the order of {@link jobFields}. */
@@ -16,9 +18,12 @@ const jobsTable = "$jobs";
 const queuesTable = "$jobQueues";
 /** A name to its {@link TypeRow}. */
 export const typesTable = "$jobTypes";
-/** `[group, position]` to the id, for each unfinished job of a group. */
-const groupsTable = "$jobGroups";
-/** `[name, deduplication key]` to the id of the unfinished job that has the key. */
+/** A {@link MemberKey} to the job's type, for each stored job that has a group. */
+const membersTable = "$jobGroupMembers";
+/**
+ * `[name, deduplication key, sequence]` to the id, for each unfinished job that has a key. All but
+ * the first job of a key are blocked.
+ */
 const keysTable = "$jobKeys";
 
 export const jobStates = [
@@ -43,7 +48,8 @@ export interface JobRow {
   batch: number;
   attempts: number;
   priority?: number;
-  group?: [name: string, position: number];
+  /** A dead letter keeps the limits, for a retry after its group has been deleted. */
+  group?: [id: string, position: number, limits?: GroupLimits];
   key?: string;
   /** Identifies the claim whose worker may end the job. */
   token?: number;
@@ -51,6 +57,8 @@ export interface JobRow {
   /** How many attempts in a row have lost their worker. */
   interruptions?: number;
   isCancelled?: true;
+  /** When its handler first threw `RetryAfterError`. */
+  postponedAt?: number;
   progress?: Uint8Array;
   result?: Uint8Array;
   error?: JobFailure;
@@ -59,7 +67,7 @@ export interface JobRow {
 /** The members that most jobs lack come last, and are left out of the row. */
 const jobFields = [
   ...["name", "state", "at", "sequence", "batch", "attempts", "token", "startedAt", "priority"],
-  ...["group", "key", "result", "progress", "error", "interruptions", "isCancelled"],
+  ...["group", "key", "result", "progress", "error", "interruptions", "isCancelled", "postponedAt"],
 ] as readonly (keyof JobRow)[];
 
 function encodeJob(job: JobRow): Uint8Array {
@@ -79,7 +87,7 @@ function decodeJob(values: readonly unknown[]): JobRow {
 export type NewJob = Omit<JobRow, "state" | "sequence" | "batch" | "group">;
 
 /** The state of a job type. It is rewritten by every transaction that changes one of its jobs. */
-export interface TypeRow {
+export interface TypeRow extends RateState {
   /** In the order of {@link jobStates}. */
   counts: number[];
   sequence: number;
@@ -91,8 +99,6 @@ export interface TypeRow {
   /** Whether a claim would return a job. Workers read it instead of applying limits themselves. */
   isClaimable: boolean;
   isPaused: boolean;
-  /** The claims that count against the rate limit, oldest first. */
-  starts: { at: number; count: number }[];
   retainedBytes: number;
   /** The attempts that have ended, those of them that failed, and the duration of all. */
   totals: { ended: number; failed: number; durationMs: number };
@@ -116,6 +122,7 @@ function decodeType(stored: StoredType): TypeRow {
 }
 
 type QueueKey = [name: string, state: number, priority: number, at: number, batch: number];
+export type MemberKey = [group: string, state: number, position: number, id: string];
 export type Policies = ReadonlyMap<string, JobPolicy>;
 
 /** Roughly the size of the rows of a finished job, without its values. */
@@ -123,6 +130,8 @@ const finishedJobBytes = 200;
 /** Removing a job rewrites its batch, so a batch stays near 1 KiB. */
 export const maxBatchJobs = 32;
 const idBytes = 38;
+/** Bounds one transaction. After its concurrency was raised, a group fills up in several steps. */
+const maxAdmissions = 4;
 
 export const isFinished = ({ state }: { state: JobState }): boolean =>
   state === "completed" || state === "cancelled" || state === "failed";
@@ -133,9 +142,7 @@ export const getCount = (type: TypeRow, state: JobState): number =>
 /** Returns how many jobs a claim may take at the log time `now`. */
 export function countClaimable(type: TypeRow, policy: JobPolicy | undefined, now: number): number {
   if (policy === undefined || type.isPaused) return 0;
-  const { max = Infinity, durationMs = 0 } = policy.rateLimit ?? {};
-  let left = max;
-  for (const { at, count } of type.starts) if (at + durationMs > now) left -= count;
+  const left = countStartsLeft(type, policy.rateLimit, now);
   const slots = policy.concurrency - getCount(type, "active");
   return Math.max(0, Math.min(getCount(type, "waiting"), slots, left));
 }
@@ -148,6 +155,10 @@ export class JobReader {
   constructor(view: ReadTransaction) {
     this.view = view;
     this.queues = view.table(queuesTable);
+  }
+
+  get members(): ReadonlyTable<string, MemberKey> {
+    return this.view.table(membersTable);
   }
 
   get(id: string): JobRow | undefined {
@@ -164,8 +175,10 @@ export class JobReader {
     return stored ? decodeType(stored) : createType();
   }
 
-  findByKey(name: string, key: string): string | undefined {
-    return this.view.table<string, [string, string]>(keysTable).get([name, key]);
+  /** Returns the id of the first or last unfinished job that has a deduplication key. */
+  findByKey(name: string, key: string, end: "first" | "last"): string | undefined {
+    const keys = this.view.table<string, [string, string, number]>(keysTable);
+    return keys.range({ prefix: [name, key], reverse: end === "last", limit: 1 })[0]?.value;
   }
 
   listTypes(): string[] {
@@ -203,6 +216,7 @@ export class JobReader {
 /** Changes jobs, and keeps their queues, groups, keys and types consistent with them. */
 export class JobWriter extends JobReader {
   readonly tx: Transaction;
+  readonly groups: JobGroups;
   readonly #types = new Map<string, TypeRow>();
   /** The changed batches that are not written yet, by row key. */
   readonly #batches = new Map<string, string[]>();
@@ -214,6 +228,7 @@ export class JobWriter extends JobReader {
   private constructor(tx: Transaction) {
     super(tx);
     this.tx = tx;
+    this.groups = new JobGroups(tx);
   }
 
   /** Runs `work` atomically, and then writes each type that it has passed to {@link editType}. */
@@ -222,6 +237,7 @@ export class JobWriter extends JobReader {
     return tx.attempt(() => {
       const result = work(jobs);
       jobs.#writeBatches();
+      jobs.groups.flush();
       for (const [name, type] of jobs.#types) {
         type.version++;
         type.isClaimable = countClaimable(type, policies.get(name), tx.now) > 0;
@@ -231,9 +247,9 @@ export class JobWriter extends JobReader {
     });
   }
 
-  /** The size of the transaction, with an estimate for the batches that are not written yet. */
+  /** The size of the transaction, with an estimate for the rows that are not written yet. */
   get bytes(): number {
-    return this.tx.bytes + this.#batchBytes;
+    return this.tx.bytes + this.#batchBytes + this.groups.bytes;
   }
 
   override listFirst(name: string, state: JobState, limit: number, until?: number): string[] {
@@ -251,23 +267,21 @@ export class JobWriter extends JobReader {
     return type;
   }
 
-  /** Queues a job that has no rows but its input. It is due at `job.at`. */
-  add(id: string, job: NewJob, group?: string): void {
+  /**
+   * Queues a job that has no rows but its input. It is due at `job.at`.
+   * @param limits - Replace those of the group.
+   */
+  add(id: string, job: NewJob, groupId?: string, limits?: GroupLimits): void {
     const { tx } = this;
     const { name, key, at } = job;
     const sequence = this.editType(name).sequence++;
     const row: JobRow = { state: at > tx.now ? "delayed" : "waiting", sequence, batch: 0, ...job };
-    if (key !== undefined && this.findByKey(name, key) === undefined)
-      tx.table<string, [string, string]>(keysTable).set([name, key], id);
-    if (group !== undefined) {
-      const groups = tx.table<string, [string, number]>(groupsTable);
-      const [last] = groups.keys({ prefix: [group], reverse: true, limit: 1 });
-      const [, lastPosition = -1] = last ?? [];
-      row.group = [group, lastPosition + 1];
-      if (last !== undefined) row.state = "blocked";
-      groups.set(row.group, id);
-    }
+    if (key !== undefined) tx.write(encodeKey(keysTable, [name, key, sequence]), encodeValue(id));
+    if (groupId !== undefined) row.group = [groupId, this.groups.join(groupId, limits)];
+    if (this.#isHeld(id, row)) row.state = "blocked";
     this.insert(id, row);
+    this.#setMember(id, row, true);
+    if (groupId !== undefined) this.#admit(groupId);
   }
 
   /** Writes a job that is in no queue. */
@@ -288,8 +302,11 @@ export class JobWriter extends JobReader {
 
   /** Changes a job in place. `change` may set any member but `name`. */
   update(id: string, job: JobRow, change: Partial<JobRow>): void {
+    const isMoved = (change.state ?? job.state) !== job.state;
+    if (isMoved) this.#setMember(id, job, false);
     this.#dequeue(id, job);
     this.insert(id, Object.assign(job, change));
+    if (isMoved) this.#setMember(id, job, true);
   }
 
   /** Makes a job waiting, or delayed until the log time `at`. */
@@ -297,36 +314,68 @@ export class JobWriter extends JobReader {
     this.update(id, job, { state: at > this.tx.now ? "delayed" : "waiting", at });
   }
 
-  /** Lets another job take this one's deduplication key. */
-  freeKey(id: string, { name, key }: JobRow): void {
-    if (key !== undefined && this.findByKey(name, key) === id)
-      this.tx.write(encodeKey(keysTable, [name, key]), undefined);
-  }
-
-  /** Ends an unfinished job, frees its key, and lets the next job of its group start. */
+  /** Ends an unfinished job, and lets the next jobs of its key and its group start. */
   finish(id: string, job: JobRow, state: "completed" | "cancelled" | "failed"): void {
-    const { tx } = this;
-    const { group } = job;
-    const wasFirst = job.state !== "blocked";
+    const { tx, groups } = this;
+    const { name, key, sequence, group } = job;
+    if (group !== undefined && state === "failed") group[2] = groups.edit(group[0]).limits;
     this.update(id, job, { state, at: tx.now });
     if (state !== "failed") tx.write(encodeKey(inputsTable, id), undefined);
-    this.freeKey(id, job);
+    if (key !== undefined) {
+      tx.write(encodeKey(keysTable, [name, key, sequence]), undefined);
+      const next = this.findByKey(name, key, "first");
+      if (next !== undefined) this.#unblock(next);
+    }
     if (group === undefined) return;
-    tx.write(encodeKey(groupsTable, group), undefined);
-    if (!wasFirst) return;
-    const groups = tx.table<string, [string, number]>(groupsTable);
-    const [groupName] = group;
-    const [next] = groups.range({ prefix: [groupName], gt: group, limit: 1 });
-    if (next === undefined) return;
-    const successor = this.get(next.value) as JobRow;
-    this.requeue(next.value, successor, successor.at);
+    const [groupId] = group;
+    if (this.#isAdmitted(group)) groups.edit(groupId).admitted--;
+    this.#admit(groupId);
   }
 
   /** Deletes a finished job. Only a failed one still has its input. */
   remove(id: string, job: JobRow, keepsInput = false): void {
     this.#dequeue(id, job);
+    this.#setMember(id, job, false);
     this.tx.write(encodeKey(jobsTable, id), undefined);
     if (job.state === "failed" && !keepsInput) this.tx.write(encodeKey(inputsTable, id), undefined);
+  }
+
+  /** Admits the next blocked jobs of a group, while it has fewer than its concurrency. */
+  #admit(groupId: string): void {
+    const group = this.groups.edit(groupId);
+    const prefix: [string, number] = [groupId, jobStates.indexOf("blocked")];
+    const limit = Math.min(countFreeSlots(group), maxAdmissions);
+    if (limit <= 0 || group.next === group.end) return;
+    const keys = this.members.keys({ prefix, gte: [...prefix, group.next], limit });
+    for (const [, , position, id] of keys) {
+      group.next = position + 1;
+      group.admitted++;
+      this.#unblock(id);
+    }
+    if (keys.length < limit) group.next = group.end;
+  }
+
+  /** Puts a blocked job at the end of its type's queue, unless its group or key still holds it. */
+  #unblock(id: string): void {
+    const job = this.get(id) as JobRow;
+    if (job.state === "blocked" && !this.#isHeld(id, job))
+      this.requeue(id, job, Math.max(job.at, this.tx.now));
+  }
+
+  #isHeld(id: string, { name, key, group }: JobRow): boolean {
+    if (group !== undefined && !this.#isAdmitted(group)) return true;
+    return key !== undefined && this.findByKey(name, key, "first") !== id;
+  }
+
+  #isAdmitted([groupId, position]: NonNullable<JobRow["group"]>): boolean {
+    return position < (this.groups.get(groupId) as GroupRow).next;
+  }
+
+  #setMember(id: string, { name, state, group }: JobRow, isMember: boolean): void {
+    if (group === undefined) return;
+    const [groupId, position] = group;
+    const key: MemberKey = [groupId, jobStates.indexOf(state), position, id];
+    this.tx.write(encodeKey(membersTable, key), isMember ? encodeValue(name) : undefined);
   }
 
   #dequeue(id: string, job: JobRow): void {

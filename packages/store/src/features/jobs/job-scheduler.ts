@@ -1,4 +1,5 @@
 import { decodeKey } from "../../data/encoding/keys.js";
+import type { JobPolicy } from "../../definition/job-settings.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { DueWorkLoop } from "../due-work-loop.js";
@@ -13,6 +14,7 @@ import {
   typesTable,
 } from "./job-rows.js";
 import type { JobHost } from "./job-table.js";
+import { listOpenings } from "./rate-limit.js";
 
 const maxRetainedBytes = 64 * 1024 * 1024;
 /** Finished jobs are deleted this much late, so that many deletions share a log entry. */
@@ -22,6 +24,12 @@ const maxJobsPerStep = 256;
 const tickMs = 1_000;
 const retryDelayMs = 250;
 const unclaimedWarningMs = 10_000;
+/** Lets a caller that waits right after enqueuing read the result, even across an election. */
+const minRetentionMs = 10_000;
+const finishedStates = ["cancelled", "completed", "failed"] as const;
+
+const getRetentionMs = (policy: JobPolicy, state: JobRow["state"]): number =>
+  Math.max(state === "failed" ? policy.deadLetterRetentionMs : policy.retentionMs, minRetentionMs);
 
 /**
  * Runs on the leader. Starts delayed jobs, expires leases, reopens rate limits and deletes old
@@ -93,20 +101,22 @@ export class JobScheduler {
 
   /** Returns when the type needs attention. At `now` or earlier, it needs a transaction. */
   #check(reader: JobReader, name: string, now: number): number {
-    const { leaseMs, retentionMs, rateLimit } = findPolicy(this.#host, name);
+    const policy = findPolicy(this.#host, name);
+    const { leaseMs, rateLimit } = policy;
     const type = reader.getType(name);
     const isClaimable = countClaimable(type, this.#host.policies.get(name), now) > 0;
     if (isClaimable !== type.isClaimable || type.retainedBytes > maxRetainedBytes) return now;
     const findFirst = (state: JobRow["state"]): number =>
       getCount(type, state) === 0 ? Infinity : (reader.findFirst(name, state)?.at ?? Infinity);
-    const isLimited = rateLimit !== undefined && !isClaimable && getCount(type, "waiting") > 0;
-    const windowEnds = isLimited ? type.starts.map(({ at }) => at + rateLimit.durationMs) : [];
+    const isLimited = !isClaimable && getCount(type, "waiting") > 0;
     return Math.min(
       findFirst("delayed"),
       Math.max(findFirst("active"), this.#availableSince + leaseMs),
       getCount(type, "active") > 0 ? now + tickMs : Infinity,
-      Math.min(findFirst("completed"), findFirst("cancelled")) + retentionMs + retentionSlackMs,
-      ...windowEnds.filter((at) => at > now),
+      ...finishedStates.map(
+        (state) => findFirst(state) + getRetentionMs(policy, state) + retentionSlackMs,
+      ),
+      ...(isLimited ? listOpenings(type, rateLimit, now) : []),
       this.#warnIfUnclaimed(name, type, now),
     );
   }
@@ -150,7 +160,8 @@ export class JobScheduler {
 
   /** Does a bounded part of what is due. Returns the jobs whose leases it has ended. */
   #step(tx: Transaction, name: string): [id: string, job: JobRow][] {
-    const { leaseMs, retentionMs } = findPolicy(this.#host, name);
+    const policy = findPolicy(this.#host, name);
+    const { leaseMs } = policy;
     const { now } = tx;
     this.#detectPause(now);
     return JobWriter.run(tx, this.#host.policies, (writer) => {
@@ -165,13 +176,18 @@ export class JobScheduler {
       if (this.#availableSince + leaseMs <= now)
         forEach("active", now, (id) => expired.push([id, expireLease(writer, this.#host, id)]));
       forEach("delayed", now, (id) => writer.update(id, read(id), { state: "waiting" }));
-      const until = type.retainedBytes > maxRetainedBytes ? now : now - retentionMs;
-      for (const state of ["cancelled", "completed"] as const)
-        forEach(state, until, (id) => {
+      const isEvicting = type.retainedBytes > maxRetainedBytes;
+      for (const state of finishedStates) {
+        const until = Math.max(now - getRetentionMs(policy, state), 0);
+        const mayEvict = isEvicting && state !== "failed";
+        forEach(state, mayEvict ? now : until, (id) => {
           const job = read(id);
-          const isOver = type.retainedBytes > 0.9 * maxRetainedBytes;
-          if (isOver || job.at <= now - retentionMs) writer.remove(id, job);
+          const isOver = mayEvict && type.retainedBytes > 0.9 * maxRetainedBytes;
+          if (isOver || job.at <= until) writer.remove(id, job);
         });
+      }
+      for (let left = maxJobsPerStep; left > 0 && !isFull(); left--)
+        if (!writer.groups.deleteExpired()) break;
       return expired;
     });
   }

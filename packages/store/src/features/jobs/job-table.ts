@@ -14,10 +14,11 @@ import { encodeKey } from "../../data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
-import { yearMs } from "../../definition/job-settings.js";
+import { jobRules, yearMs } from "../../definition/job-settings.js";
 import type {
   EnqueueOptions,
   Job,
+  JobGroup,
   JobPage,
   JobSelection,
   JobState,
@@ -44,6 +45,7 @@ import {
   type JobRow,
   JobWriter,
   jobStates,
+  type MemberKey,
   maxBatchJobs,
   type NewJob,
   type Policies,
@@ -66,6 +68,8 @@ export interface JobHost {
 
 const defaultPageJobs = 100;
 const maxPageBytes = 1024 * 1024;
+/** Ends a page of a group whose jobs are mostly of other types than the selected one. */
+const maxScannedJobs = 2_000;
 const aKey = rule(
   "a well-formed string of 1 to 256 characters",
   (key) => typeof key === "string" && /^\P{Surrogate}+$/u.test(key) && key.length <= 256,
@@ -74,21 +78,45 @@ const enqueueRules = {
   delayMs: between(0, 100 * yearMs),
   priority: integer(-100, 100),
   deduplicationKey: aKey,
-  group: aKey,
+  deduplicateUntil: oneOf("finished", "started"),
+  group: rule(`${aKey.expected}, or an object with such an id`, (group) =>
+    aKey.accepts(typeof group === "object" ? Object(group).id : group),
+  ),
 };
+const groupRules = { id: aKey, concurrency: integer(1, 1_000), rateLimit: jobRules.rateLimit };
 const aState = oneOf(...jobStates);
 const selectionRules = {
   name: aString,
   state: aState,
+  group: aKey,
   limit: integer(1, 1_000),
-  cursor: text("the cursor of a page", /^-?\d+(,\d+){3}$/),
+  cursor: text("the cursor of a page", /^(-?\d+(,\d+){3}|\d+,\d+,[\da-f]{36})$/),
 };
+
+function findEnqueueError(options: EnqueueOptions): Error | null {
+  const invalid = findOptionsError("enqueue()", options, enqueueRules);
+  if (invalid !== null || typeof options.group !== "object") return invalid;
+  return findOptionsError("enqueue()", options.group, groupRules, "options.group");
+}
+
+/** Returns the id of the job into which a new job with this deduplication key is merged. */
+function findDuplicate(
+  reader: JobReader,
+  name: string,
+  key: string,
+  until: EnqueueOptions["deduplicateUntil"],
+): string | undefined {
+  const id = reader.findByKey(name, key, "last");
+  if (id === undefined) return undefined;
+  const { isCancelled, startedAt } = reader.get(id) as JobRow;
+  return isCancelled || (until === "started" && startedAt !== undefined) ? undefined : id;
+}
 
 /** Implements `CommandContext.enqueue`. It buffers jobs, so that they can share a queue row. */
 export class Enqueuer {
   readonly #tx: Transaction;
   readonly #host: JobHost;
-  #pending: { id: string; job: NewJob; group: string | undefined }[] = [];
+  #pending: { id: string; job: NewJob; group: string | JobGroup | undefined }[] = [];
   #hasEnded = false;
 
   private constructor(tx: Transaction, host: JobHost) {
@@ -114,18 +142,20 @@ export class Enqueuer {
     // The transaction cannot detect a late call, because it stays open for the next command.
     if (this.#hasEnded) throw createClosedError();
     const stored = encodeJobInput(this.#host.jobs, name, input);
-    const invalid = findOptionsError("enqueue()", options, enqueueRules);
+    const invalid = findEnqueueError(options);
     if (invalid !== null) throw new StoreError("OCTOPII_STORE_INVALID_INPUT", invalid.message);
-    const { delayMs = 0, priority, deduplicationKey: key, group } = options;
+    const { delayMs = 0, priority, deduplicationKey: key, deduplicateUntil, group } = options;
     if (key !== undefined || this.#pending.length === maxBatchJobs) this.flush();
-    const existing = key === undefined ? undefined : new JobReader(tx).findByKey(name, key);
+    const existing =
+      key === undefined ? undefined : findDuplicate(new JobReader(tx), name, key, deduplicateUntil);
     if (existing !== undefined) return existing;
     const id = createId(tx.now, this.#host.random);
     tx.write(encodeKey(inputsTable, id), encodeValue(stored));
     const job: NewJob = { name, at: tx.now + Math.ceil(delayMs), attempts: 0 };
     if (priority) job.priority = priority;
     if (key !== undefined) job.key = key;
-    this.#pending.push({ id, job, group });
+    // Copy the group, because the handler may change its object before the flush.
+    this.#pending.push({ id, job, group: typeof group === "object" ? { ...group } : group });
     return id;
   }
 
@@ -136,7 +166,13 @@ export class Enqueuer {
   flush(): void {
     if (this.#pending.length === 0) return;
     JobWriter.run(this.#tx, this.#host.policies, (writer) => {
-      for (const { id, job, group } of this.#pending) writer.add(id, job, group);
+      for (const { id, job, group } of this.#pending) {
+        if (typeof group !== "object") writer.add(id, job, group);
+        else {
+          const { id: groupId, ...limits } = group;
+          writer.add(id, job, groupId, limits);
+        }
+      }
     });
     this.#pending = [];
   }
@@ -169,19 +205,28 @@ export class JobQueries implements ReadonlyJobTable {
 
   list(selection: JobSelection): JobPage {
     checkOptions("jobs.list()", selection, selectionRules, "selection");
-    checkArgument("jobs.list()", "selection.name", selection?.name, aString);
-    checkArgument("jobs.list()", "selection.state", selection.state, aState);
-    const { name, state, limit = defaultPageJobs, cursor } = selection;
+    if (selection?.group === undefined) {
+      checkArgument("jobs.list()", "selection.name", selection?.name, aString);
+      checkArgument("jobs.list()", "selection.state", selection.state, aState);
+    }
+    const { name, state, group, limit = defaultPageJobs, cursor } = selection;
     const reader = new JobReader(this.view);
     const jobs: Job[] = [];
     let last: string | undefined;
     let bytes = 0;
-    for (const [position, id, row] of scanQueue(reader, name, state, cursor)) {
-      if (jobs.length === limit) return { jobs, cursor: last };
-      const found = describeJob(reader, id, row);
-      bytes += found.bytes;
-      if (jobs.length > 0 && bytes > maxPageBytes) return { jobs, cursor: last };
-      jobs.push(found.job);
+    let scanned = 0;
+    const scan =
+      group === undefined
+        ? scanQueue(reader, name, state, cursor)
+        : scanGroup(reader, group, state, cursor);
+    for (const [position, id, row] of scan) {
+      if (jobs.length === limit || scanned++ === maxScannedJobs) return { jobs, cursor: last };
+      if (row.name === (name ?? row.name)) {
+        const found = describeJob(reader, id, row);
+        bytes += found.bytes;
+        if (jobs.length > 0 && bytes > maxPageBytes) return { jobs, cursor: last };
+        jobs.push(found.job);
+      }
       last = position;
     }
     return { jobs, cursor: undefined };
@@ -199,7 +244,6 @@ export class JobCommands extends JobQueries implements JobTable {
   cancel(id: string): boolean {
     return this.#change("cancel", id, (writer, job) => {
       if (isFinished(job)) return false;
-      writer.freeKey(id, job);
       if (job.state === "active") writer.update(id, job, { isCancelled: true });
       else writer.finish(id, job, "cancelled");
       return true;
@@ -210,13 +254,17 @@ export class JobCommands extends JobQueries implements JobTable {
     return this.#change("retry", id, (writer, job) => {
       if (job.state !== "failed") return false;
       const { name, priority, key } = job;
-      const [group] = job.group ?? [];
+      const [group, , limits] = job.group ?? [];
       const { tx } = writer;
       writer.remove(id, job, true);
       const kept = { ...(priority && { priority }), ...(key && { key }) };
       if (name.startsWith(timerPrefix))
         this.host.retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
-      else writer.add(id, { name, at: tx.now, attempts: 0, ...kept }, group);
+      else {
+        const hasLimits = group !== undefined && writer.groups.get(group) !== undefined;
+        const retried = { name, at: tx.now, attempts: 0, ...kept };
+        writer.add(id, retried, group, hasLimits ? undefined : limits);
+      }
       return true;
     });
   }
@@ -239,7 +287,9 @@ export class JobCommands extends JobQueries implements JobTable {
   #setPaused(name: string, isPaused: boolean): void {
     JobWriter.run(this.view as Transaction, this.host.policies, (writer) => {
       if (!this.host.policies.has(name)) throw createUnknownJobError(name);
-      writer.editType(name).isPaused = isPaused;
+      const type = writer.editType(name);
+      type.isPaused = isPaused;
+      if (!isPaused) delete type.limitedUntil;
     });
   }
 
@@ -258,6 +308,7 @@ export function readStatus(view: ReadTransaction, defined: Iterable<string>): Jo
   return [...new Set([...defined, ...reader.listTypes()])].sort().map((name) => {
     const type = reader.getType(name);
     const counts = Object.fromEntries(jobStates.map((state) => [state, getCount(type, state)]));
+    const { limitedUntil = 0 } = type;
     let oldest = view.now;
     // The first job of each priority is its oldest.
     for (let first = reader.findFirst(name, "waiting"); first !== undefined; ) {
@@ -270,6 +321,7 @@ export function readStatus(view: ReadTransaction, defined: Iterable<string>): Jo
       counts: counts as JobTypeStatus["counts"],
       oldestWaitingMs: view.now - oldest,
       attempts: type.totals,
+      ...(limitedUntil > view.now && { rateLimitedUntil: limitedUntil - view.timeOffsetMs }),
     };
   });
 }
@@ -297,6 +349,26 @@ function* scanQueue(
   }
 }
 
+/** Yields the jobs of a group after `cursor`, by state and then in the order of their enqueue. */
+function* scanGroup(
+  reader: JobReader,
+  group: string,
+  state: JobState | undefined,
+  cursor: string | undefined,
+): Generator<[position: string, id: string, row: JobRow]> {
+  const prefix: Partial<MemberKey> = state ? [group, jobStates.indexOf(state)] : [group];
+  const [lastState, lastPosition, lastId = ""] = cursor?.split(",") ?? [];
+  let gt: MemberKey | undefined = cursor
+    ? [group, Number(lastState), Number(lastPosition), lastId]
+    : undefined;
+  for (;;) {
+    [gt] = reader.members.keys({ prefix, ...(gt && { gt }), limit: 1 });
+    if (gt === undefined) return;
+    const [, stateIndex, position, id] = gt;
+    yield [`${stateIndex},${position},${id}`, id, reader.get(id) as JobRow];
+  }
+}
+
 function describeJob(reader: JobReader, id: string, row: JobRow): { job: Job; bytes: number } {
   const { name, state, attempts, priority = 0, key, at, startedAt, error } = row;
   const { progress, result } = row;
@@ -311,6 +383,7 @@ function describeJob(reader: JobReader, id: string, row: JobRow): { job: Job; by
     ...(key !== undefined && { key }),
     ...(state === "delayed" && { dueAt: at - offsetMs }),
     ...(startedAt !== undefined && { startedAt: startedAt - offsetMs }),
+    ...(row.postponedAt !== undefined && { postponedAt: row.postponedAt - offsetMs }),
     ...(isFinished(row) && { finishedAt: at - offsetMs }),
     ...(progress && { progress: decodeValue(progress) }),
     ...(result && { result: decodeValue(result) }),
