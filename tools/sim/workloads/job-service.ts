@@ -9,10 +9,13 @@ import {
 } from "../../../packages/simulator/src/store/store-service.js";
 import { decodeRow } from "../../../packages/store/src/admin.js";
 import {
+  type CommandContext,
   defineStore,
   type EngineReader,
   isStoreRejection,
+  type JobGroup,
   type JobState,
+  type ReadonlyJobTable,
   RetryAfterError,
   type Store,
   table,
@@ -20,6 +23,11 @@ import {
 
 const concurrency = 2;
 const rateLimit = { max: 2, durationMs: 250 };
+/** The groups that have limits. The others run their jobs one at a time and in order. */
+const groupLimits: Readonly<Record<string, Omit<JobGroup, "id">>> = {
+  wide: { concurrency },
+  metered: { concurrency: 3, rateLimit },
+};
 const settings = {
   maxAttempts: 1_000,
   retryDelayMs: 10,
@@ -33,6 +41,8 @@ interface Order {
   readonly number: number;
   readonly name: "free" | "capped" | "rated";
   readonly group: string | undefined;
+  /** If set, it is also the deduplication key. */
+  readonly deduplicateUntil: "finished" | "started" | undefined;
   readonly delayMs: number;
   readonly priority: number;
   /** How long the first attempt runs. It ignores its signal, and may exceed its timeout. */
@@ -53,6 +63,8 @@ interface JobRow {
   readonly state: JobState;
   readonly startedAt?: number;
   readonly interruptions?: number;
+  readonly group?: string;
+  readonly key?: string;
 }
 
 const events = topic<number>("events");
@@ -64,11 +76,21 @@ type Returned = Set<number>;
 function createHandler(scheduler: Scheduler | null, returned: Returned) {
   return async (
     { number, firstMs, ending }: Order,
-    { id, attempt, complete }: Omit<Completion, "number"> & { readonly complete: unknown },
+    {
+      id,
+      attempt,
+      commands,
+      complete,
+    }: Omit<Completion, "number"> & Record<"commands" | "complete", unknown>,
   ): Promise<void> => {
     // After a timeout, the second attempt is still active when the first calls `complete`.
     const durationMs = [firstMs, firstMs / 3][attempt - 1] ?? 20;
     await new Promise<void>((done) => scheduler?.setTimer(durationMs, done));
+    // The call is not awaited, so it races with the end of the attempt.
+    const { touch } = commands as { touch(completion: Completion): Promise<void> };
+    touch({ number, id, attempt }).catch((error) => {
+      if (Object(error).code === "OCTOPII_STORE_LEASE_LOST") sometimes("late command refused");
+    });
     if (ending === "fail" && attempt === 1) throw new Error("The first attempt fails.");
     if (ending === "return") return void returned.add(number);
     const { finish } = complete as { finish(completion: Completion): Promise<void> };
@@ -84,28 +106,63 @@ function createHandler(scheduler: Scheduler | null, returned: Returned) {
   };
 }
 
+function acceptsDuplicate(jobs: ReadonlyJobTable, id: string, order: Order): boolean {
+  const job = jobs.get(id);
+  return (order.deduplicateUntil === "started" ? job?.startedAt : job?.finishedAt) === undefined;
+}
+
+const tables = {
+  /** Each committed order, by its position in the log. */
+  orders: table<Order & { readonly id: string }, number>(),
+  /** The offset of the message that each completion has appended, by the order's number. */
+  completions: table<number, number>(),
+  /** The numbers of the orders that were merged into an earlier job. */
+  merged: table<true, number>(),
+  /** The id of the last job of each type and deduplication key. */
+  lastJobs: table<string>(),
+  counters: table<number>(),
+  /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
+  violations: table<string>(),
+};
+
+function placeOrder({ db, enqueue, jobs }: CommandContext<typeof tables>, order: Order): void {
+  const { name, delayMs, priority, deduplicateUntil } = order;
+  const limits = groupLimits[order.group ?? ""];
+  const group = limits ? { id: order.group as string, ...limits } : order.group;
+  const lastId = deduplicateUntil && db.lastJobs.get(`${name} ${deduplicateUntil}`);
+  const mustMerge = lastId !== undefined && acceptsDuplicate(jobs, lastId, order);
+  const position = db.counters.get("orders") ?? 0;
+  const id = enqueue(name, order, {
+    group,
+    delayMs,
+    priority,
+    deduplicateUntil,
+    deduplicationKey: deduplicateUntil,
+  });
+  if ((id === lastId) !== mustMerge)
+    db.violations.set(
+      "job deduplication",
+      `job ${order.number} was ${mustMerge ? "not " : ""}merged`,
+    );
+  if (mustMerge) return void db.merged.set(order.number, true);
+  if (deduplicateUntil) db.lastJobs.set(`${name} ${deduplicateUntil}`, id);
+  // The jobs of one command share a row of their queue.
+  if (position % 8 === 0) for (let i = 0; i < 3; i++) enqueue("empty", null, { delayMs });
+  db.counters.set("orders", position + 1);
+  db.orders.set(position, { ...order, id });
+}
+
 const defineJobs = (run: ReturnType<typeof createHandler>) =>
   defineStore({
     name: "jobs",
     include: [events],
-    tables: {
-      /** Each committed order, by its position in the log. */
-      orders: table<Order & { readonly id: string }, number>(),
-      /** The offset of the message that each completion has appended, by the order's number. */
-      completions: table<number, number>(),
-      counters: table<number>(),
-      /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
-      violations: table<string>(),
-    },
+    tables,
     commands: {
-      order: ({ db, enqueue }, order: Order) => {
-        const { name, group, delayMs, priority } = order;
-        const position = db.counters.get("orders") ?? 0;
-        const id = enqueue(name, order, { group, delayMs, priority });
-        // The jobs of one command share a row of their queue.
-        if (position % 8 === 0) for (let i = 0; i < 3; i++) enqueue("empty", null, { delayMs });
-        db.counters.set("orders", position + 1);
-        db.orders.set(position, { ...order, id });
+      order: placeOrder,
+      touch: ({ db, jobs }, { number, id, attempt }: Completion) => {
+        const job = jobs.get(id);
+        if (job?.state !== "active" || job.attempts !== attempt)
+          db.violations.set("job fencing", `a former attempt of job ${number} ran a command`);
       },
       finish: (context, { number, id, attempt }: Completion) => {
         const { db, jobs } = context;
@@ -141,7 +198,8 @@ type Jobs = ReturnType<typeof defineJobs>;
 export function jobService(): SimulatedService<Order, null> {
   const returned: Returned = new Set();
   const acknowledged = new Set<number>();
-  const claims = new Map<string, number>();
+  const typeClaims = new Map<string, number>();
+  const groupClaims = new Map<string, number>();
   const define = (scheduler: Scheduler | null) => defineJobs(createHandler(scheduler, returned));
   return createStoreService<Jobs, Order, null>({
     definition: define(null),
@@ -154,7 +212,12 @@ export function jobService(): SimulatedService<Order, null> {
       next: ({ random, number }) => ({
         number,
         name: random.pick(["free", "capped", "rated"] as const),
-        group: random.chance(1, 3) ? random.pick(["a", "b", "c"]) : undefined,
+        group: random.chance(1, 2)
+          ? random.pick(["a", "b", "c", "wide", "wide", "metered", "metered"])
+          : undefined,
+        deduplicateUntil: random.chance(1, 4)
+          ? random.pick(["finished", "started", "started"] as const)
+          : undefined,
         delayMs: random.chance(1, 5) ? random.below(300) : 0,
         priority: random.between(-1, 1),
         firstMs: random.chance(1, 15) ? random.between(1_400, 1_900) : random.below(150),
@@ -174,11 +237,17 @@ export function jobService(): SimulatedService<Order, null> {
       if (violation !== undefined) throw new OracleViolation(violation.key, violation.value);
       const jobs = readJobs(rows);
       checkOrders(db, jobs, returned);
-      checkLimits(jobs, claims);
+      checkConcurrency(jobs, "capped");
+      checkConcurrency(jobs, "wide");
+      checkRate(jobs, "rated", typeClaims);
+      checkRate(jobs, "metered", groupClaims);
+      checkKeys(jobs);
     },
     checkFinalState: (db) => {
       const stored = new Set(db.orders.range().map(({ value }) => value.number));
-      const lost = [...acknowledged].find((number) => !stored.has(number));
+      const lost = [...acknowledged].find(
+        (number) => !stored.has(number) && !db.merged.get(number),
+      );
       if (lost !== undefined)
         throw new OracleViolation("lost job", `job ${lost} was acknowledged but is lost`);
     },
@@ -205,7 +274,14 @@ async function consume(store: Store<Jobs>): Promise<void> {
 
 /** The positions are those of `jobFields` in the store. */
 const toJob = (row: unknown[]) =>
-  ({ name: row[0], state: row[1], startedAt: row[7], interruptions: row[14] }) as JobRow;
+  ({
+    name: row[0],
+    state: row[1],
+    startedAt: row[7],
+    group: Object(row[9])[0],
+    key: row[10],
+    interruptions: row[14],
+  }) as JobRow;
 
 function readJobs(rows: EngineReader): Map<string, JobRow> {
   const decoded = [...rows.range("$jobs\0", "$jobs\x01", false)].map((row) => decodeRow(...row));
@@ -227,29 +303,50 @@ function checkOrders(db: TablesOf<Jobs>, jobs: Map<string, JobRow>, returned: Re
     if (hasCompletion && !isCompleted)
       throw new OracleViolation("job completion", `job ${number} is ${job.state} after complete`);
     if (job.interruptions) sometimes("job lost its worker");
-    if (group === undefined) continue;
+    if (group === undefined || group in groupLimits) continue;
     if (busyGroups.has(group) && job.startedAt !== undefined)
       throw new OracleViolation("job order", `job ${number} started early in group ${group}`);
     if (!isCompleted) busyGroups.add(group);
   }
 }
 
-/** @param claims - The time of each claim of the rate-limited type that a replica has applied. */
-function checkLimits(jobs: Map<string, JobRow>, claims: Map<string, number>): void {
-  let active = 0;
-  for (const [id, { name, state, startedAt }] of jobs) {
-    if (name === "capped" && state === "active") active++;
-    if (name === "rated" && startedAt !== undefined) claims.set(`${id} ${startedAt}`, startedAt);
+/** Checks that the jobs with one deduplication key leave the state `blocked` one at a time. */
+function checkKeys(jobs: Map<string, JobRow>): void {
+  const taken = new Set<string>();
+  for (const { name, state, key } of jobs.values()) {
+    if (key === undefined || state === "completed" || state === "blocked") continue;
+    if (taken.has(`${name} ${key}`))
+      throw new OracleViolation("job deduplication", `two jobs of ${name} hold the key ${key}`);
+    taken.add(`${name} ${key}`);
   }
+}
+
+/** @param limited - The name of a job type or of a group. */
+function checkConcurrency(jobs: Map<string, JobRow>, limited: string): void {
+  let active = 0;
+  for (const { name, group, state } of jobs.values())
+    if ((name === limited || group === limited) && state === "active") active++;
   if (active > concurrency)
     throw new OracleViolation("job limit", `${active} jobs are active, but ${concurrency} may be`);
-  if (active === concurrency) sometimes("job concurrency reached");
+  if (active === concurrency)
+    sometimes(limited in groupLimits ? "group concurrency reached" : "job concurrency reached");
+}
+
+/**
+ * @param limited - The name of a job type or of a group.
+ * @param claims - The time of each of its claims that a replica has applied.
+ */
+function checkRate(jobs: Map<string, JobRow>, limited: string, claims: Map<string, number>): void {
+  for (const [id, { name, group, startedAt }] of jobs)
+    if ((name === limited || group === limited) && startedAt !== undefined)
+      claims.set(`${id} ${startedAt}`, startedAt);
   const { max, durationMs } = rateLimit;
   const times = [...claims.values()].sort((a, b) => a - b);
   for (const [index, time] of times.entries()) {
     const spanMs = (times[index + max] ?? Infinity) - time;
     if (spanMs < durationMs)
       throw new OracleViolation("job limit", `${max + 1} jobs were claimed within ${spanMs} ms`);
-    if (spanMs < durationMs + 20) sometimes("job rate reached");
+    if (spanMs < durationMs + 20)
+      sometimes(limited in groupLimits ? "group rate reached" : "job rate reached");
   }
 }
