@@ -360,5 +360,7 @@ export async function startCluster<A extends Application>(
   const cluster = createCluster(application, settings);
   await cluster.start();
   await cluster.agreeOnLeader();
+  // The followers of a store send their manifests next, which appends entries.
+  if (typeof application !== "function") await cluster.world.runFor(300);
   return cluster;
 }

@@ -7,6 +7,7 @@ import { Overlay } from "../src/execution/executor/overlay.js";
 import { OverlayTransaction } from "../src/execution/executor/transaction.js";
 import { defineStore, type StoreError, table } from "../src/index.js";
 import { createHandlers } from "../src/node/create-handlers.js";
+import { createManifest } from "../src/schema/manifest.js";
 import { ReleaseGate } from "../src/schema/release-gate.js";
 import { createManualLog } from "./support/manual-log.js";
 
@@ -110,7 +111,7 @@ it("stops a guarded handler that loops over its tables at an access, not inside 
   });
   const clock = { now: () => now, wallTime: () => 0 };
   const { machine } = createManualLog();
-  const releaseGate = new ReleaseGate({ version: 1, number: 0, fingerprint: "" }, machine.rows);
+  const releaseGate = new ReleaseGate(createManifest(store), machine.rows);
   const host = { random: createRandom(1), releaseGate, maxEntryBytes: 2 ** 20 };
   const { handlers } = createHandlers(store, host, { clock, runContained: (run) => run() });
   const tx = new OverlayTransaction(new Overlay(machine), 0, 1, 2 ** 24);

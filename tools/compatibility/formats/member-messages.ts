@@ -40,6 +40,17 @@ import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples } from "../samples.js";
 
 const release = { version: 3, number: 7, fingerprint: "0123456789abcdef" };
+const manifest = {
+  version: 2,
+  number: 7,
+  fingerprint: "2-7",
+  tables: new Map([
+    ["users", { indexes: [{ name: "email", fields: ["email"], isUnique: true }], ttlMs: Infinity }],
+  ]),
+  commands: new Map([["signUp", "0123456789abcdef"]]),
+  jobs: new Map(),
+};
+
 const report = { ...release, id: 1, migratesFrom: 2, hasFailed: false, isReady: true };
 
 const hello: Handshake = {
@@ -163,7 +174,7 @@ export const memberMessages: Format = defineSamples({
     memberReportMethod.message,
   ),
   [reportMethod.name]: createSample(report, reportMethod.response),
-  [announceMethod.name]: createSample(report, announceMethod.request),
+  [announceMethod.name]: createSample([report, manifest] as const, announceMethod.request),
   [inputLimitMethod.name]: createSample(1_048_576, inputLimitMethod.response),
   [handlerTotalsMethod.name]: createSample(
     [

@@ -181,7 +181,7 @@ export const storeMutants: readonly Mutant[] = [
     file: "packages/store/src/schema/release-gate.ts",
     patches: [
       {
-        find: "if (!isNewer(caller, this.release, this.#engine)) return null;",
+        find: "if (!this.#isNewer(caller)) return null;",
         replace: "if ((caller.version ?? 0) <= this.release.version) return null;",
       },
     ],
@@ -237,8 +237,8 @@ export const storeMutants: readonly Mutant[] = [
     file: "packages/store/src/data/tables/write-row.ts",
     patches: [
       {
-        find: "if (next === null || owner === null) return;",
-        replace: "if (next === null || owner === null || index.isUnique) return;",
+        find: "if (next === null || owner === null) return null;",
+        replace: "if (next === null || owner === null || index.isUnique) return null;",
       },
     ],
     profile: "store-tables",

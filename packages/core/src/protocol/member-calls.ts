@@ -47,14 +47,14 @@ export class MemberCalls {
     return this.#requireClient(member).call(method, request, options);
   }
 
-  /** Like {@link callNow}, for a stream of responses. */
+  /** Like {@link callNow}, for a streaming call. */
   streamNow<Request, Response>(
     member: NodeId,
     method: StreamMethod<Request, Response>,
-    request: Request,
+    requests: Iterable<Request> | AsyncIterable<Request>,
     signal: AbortSignal,
   ): AsyncIterable<Response> {
-    return this.#requireClient(member).stream(method, [request], { signal });
+    return this.#requireClient(member).stream(method, requests, { signal });
   }
 
   notify<Message>(

@@ -304,6 +304,9 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     );
   }
 
+  stream: EmbeddedNode["stream"] = (...call) =>
+    this.#expectRunning().memberCalls.streamNow(...call);
+
   notify<Message>(
     member: NodeId,
     method: OneWayMethod<Message>,

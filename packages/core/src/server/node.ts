@@ -1,5 +1,12 @@
 import type { Metrics, NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
-import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
+import type {
+  Method,
+  NotifyOptions,
+  OneWayMethod,
+  RpcContext,
+  RpcMetadata,
+  StreamMethod,
+} from "@octopii/rpc";
 import type { ClusterAdmin } from "../protocol/cluster-admin.js";
 import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
@@ -213,6 +220,16 @@ export interface EmbeddedNode extends Node {
     runHere: (limits: { readonly timeoutMs: number }) => Promise<Response>,
     options?: LeaderCallOptions,
   ): Promise<Response>;
+  /**
+   * Like {@link Node.call}, for a streaming method. It has no deadline, and ends with `signal`.
+   * @throws {CoreError} `UNAVAILABLE` if there is no connection to the member now.
+   */
+  stream<Request, Response>(
+    member: NodeId,
+    method: StreamMethod<Request, Response>,
+    requests: AsyncIterable<Request>,
+    signal: AbortSignal,
+  ): AsyncIterable<Response>;
   /**
    * Checks that the caller of an application method may perform `edit`, and logs an audit record.
    * For a call that {@link runOnLeader} has forwarded, that is the original caller.

@@ -59,7 +59,7 @@ export const isStoreError: CodedErrorGuard<StoreError> = defineErrorGuard("Store
 
 /** Whether a handler failed on an index that will become ready by itself. */
 export const isIndexBuilding = (error: unknown): boolean =>
-  isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "building";
+  isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state !== "failed";
 
 /** Whether a scan met more expired rows than it may pass. It succeeds once they are deleted. */
 export const isExpiryBacklog = (error: unknown): boolean =>

@@ -109,6 +109,8 @@ export interface IndexStatus {
     readonly duplicateOf?: Key;
     readonly message: string;
   }[];
+  /** The IDs of the members whose definition has the index. It is deleted when none is left. */
+  readonly declaredBy: readonly number[];
 }
 
 /**
@@ -151,7 +153,9 @@ export interface Table<Value, K extends Key = string, Indexes = unknown>
   extends ReadonlyTable<Value, K, Indexes> {
   /**
    * Stores a copy of `value`, which must not be undefined. If it throws, it has changed nothing.
-   * The row gets the TTL of `options`, or else the table's. Without either, it keeps its expiry.
+   * The row gets the TTL of `options`, or else the table's. Without either, it keeps an expiry that
+   * it was given explicitly. In a migration it keeps any expiry, and the table's TTL does not
+   * apply.
    * @throws {StoreRejection} `UNIQUE_VIOLATION` if another row has its values of a unique index.
    * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
    */

@@ -23,29 +23,72 @@ export function expectSynchronous<T>(subject: string, result: T | PromiseLike<un
   throw createAsyncError(subject);
 }
 
+/** The keys and indexes that lead to a part of a value. */
+export type Path = readonly unknown[];
+
+/** One reason why a schema does not accept a value. */
+export interface Issue {
+  readonly path: Path;
+  readonly message: string;
+}
+
+/** How a value compares with a schema. */
+export interface Inspection {
+  /** The schema's output, which may lack the unknown fields. With issues, the value itself. */
+  readonly output: unknown;
+  readonly issues: readonly Issue[];
+  /** The fields that the schema does not read. The fields inside them are not listed. */
+  readonly unknownFields: readonly Path[];
+}
+
+/** Runs a schema without throwing for an invalid value. `subject` names its owner in errors. */
+export function inspectValue(subject: string, schema: StandardSchema, value: unknown): Inspection {
+  const pending = schema["~standard"].validate(value);
+  const result = expectSynchronous<Awaited<typeof pending>>(`${subject}'s schema`, pending);
+  if (!result.issues) {
+    const unknownFields = isKept(value, result.value) ? [] : findUnknownFields(schema, value);
+    return { output: result.value, issues: [], unknownFields };
+  }
+  return {
+    output: value,
+    issues: result.issues.map(({ message, path = [] }) => ({
+      path: path.map((at) => (typeof at === "object" ? at.key : at)),
+      message,
+    })),
+    // A caller that rejects the value does not need them, and finding them is slow.
+    get unknownFields() {
+      return findUnknownFields(schema, value);
+    },
+  };
+}
+
 /**
  * Returns the output of a schema.
- * @throws {StoreError} with `code` if the schema rejects the input or would strip a field.
+ * @throws {StoreError} `INVALID_INPUT` if the schema rejects the input or would strip a field.
  */
-export function validate(
+export function validate(subject: string, schema: StandardSchema, input: unknown): unknown {
+  const inspection = inspectValue(subject, schema, input);
+  if (inspection.issues.length > 0)
+    throw createIssuesError(subject, "INVALID_INPUT", inspection.issues);
+  if (inspection.unknownFields.length === 0) return inspection.output;
+  throw createIssuesError(subject, "INVALID_INPUT", inspection.unknownFields.map(toUnknownIssue));
+}
+
+export const toUnknownIssue = (path: Path): Issue => ({ path, message: unknownFieldMessage });
+
+export function createIssuesError(
   subject: string,
-  schema: StandardSchema,
-  input: unknown,
-  code: "INVALID_INPUT" | "INVALID_VALUE" = "INVALID_INPUT",
-): unknown {
-  const pending = schema["~standard"].validate(input);
-  const result = expectSynchronous<Awaited<typeof pending>>(`${subject}'s schema`, pending);
-  const dropped = result.issues ? undefined : findDroppedField(schema, input, result.value);
-  if (!result.issues && dropped === undefined) return result.value;
-  const found = result.issues ?? [{ path: dropped, message: unknownFieldMessage }];
-  const issues = found.slice(0, maxIssues).map(({ message, path = [] }) => ({
-    path: shorten(path.map((at) => String(typeof at === "object" ? at.key : at)).join(".")),
+  code: "INVALID_INPUT" | "INVALID_VALUE",
+  found: readonly Issue[],
+): StoreError {
+  const issues = found.slice(0, maxIssues).map(({ path, message }) => ({
+    path: shorten(path.map(String).join(".")),
     message: shorten(message),
   }));
   const list = issues.map(({ path, message }) => (path ? `${path}: ${message}` : message));
   const what = code === "INVALID_INPUT" ? "invalid input" : "an invalid value";
   const message = `${subject} got ${what}: ${list.slice(0, 3).join("; ")}`;
-  throw new StoreError(`OCTOPII_STORE_${code}`, message, { details: { issues } });
+  return new StoreError(`OCTOPII_STORE_${code}`, message, { details: { issues } });
 }
 
 /** Truncates text for an error. Drops unpaired surrogates, which CBOR cannot encode. */
@@ -54,33 +97,42 @@ export const shorten = (text: string): string =>
 
 type Fields = Record<string, unknown>;
 
-const hasFields = (value: unknown): value is Fields =>
+/** Whether a value is a plain object or an array. */
+export const hasFields = (value: unknown): value is Fields =>
   typeof value === "object" &&
   value !== null &&
   (Array.isArray(value) || [Object.prototype, null].includes(Object.getPrototypeOf(value)));
 
+/** The fields of one object in a value, and those of them that a schema has not read. */
+interface TrackedObject {
+  readonly path: Path;
+  readonly fieldCount: number;
+  readonly unread: Set<string>;
+}
+
 /**
- * Returns the path of an input field that a schema silently stripped, or undefined. A field that is
- * missing from the output but that the schema did read, for example to rename it, does not count.
+ * Returns the paths of the fields that a schema does not read. A field that is missing from the
+ * output but that the schema did read, for example to rename it, is not among them.
  */
-function findDroppedField(
-  schema: StandardSchema,
-  input: unknown,
-  output: unknown,
-): string[] | undefined {
-  if (isKept(input, output)) return undefined;
+function findUnknownFields(schema: StandardSchema, input: unknown): Path[] {
   // Standard Schema cannot list a schema's fields, so validate a copy that records each read.
-  const unread = new Set<string[]>();
+  const objects: TrackedObject[] = [];
+  let isValid: boolean;
   try {
-    readAll(schema["~standard"].validate(track(input, [], unread)), new Set());
+    const { issues, value } = Object(schema["~standard"].validate(track(input, [], objects)));
+    isValid = !issues;
+    if (isValid) readAll(value, new Set());
   } catch {
-    return undefined;
+    return [];
   }
-  return unread.values().next().value;
+  // An invalid value has no output, so an object that the schema would pass through looks unread.
+  return objects
+    .filter(({ fieldCount, unread }) => isValid || unread.size < fieldCount)
+    .flatMap(({ path, unread }) => [...unread].map((key) => [...path, key]));
 }
 
 /** Whether every field of `input`, at any depth, is also present in `output`. */
-function isKept(input: unknown, output: unknown): boolean {
+export function isKept(input: unknown, output: unknown): boolean {
   if (input === output) return true;
   if (input instanceof Map || input instanceof Set)
     return isKept([...input], output instanceof Map || output instanceof Set ? [...output] : null);
@@ -94,25 +146,23 @@ function isKept(input: unknown, output: unknown): boolean {
   return true;
 }
 
-/**
- * Deep-copies `value`. The path of each field is in `unread` until the field's getter is called.
- */
-function track(value: unknown, path: string[], unread: Set<string[]>): unknown {
-  const trackAt = (item: unknown, key: unknown) => track(item, [...path, String(key)], unread);
+/** Copies `value` as far as it is read, and adds each of its objects to `objects`. */
+function track(value: unknown, path: Path, objects: TrackedObject[]): unknown {
+  const trackAt = (item: unknown, key: unknown) => track(item, [...path, key], objects);
   if (value instanceof Map) return new Map([...value].map(([k, item]) => [k, trackAt(item, k)]));
   if (value instanceof Set) return new Set([...value].map(trackAt));
   if (Array.isArray(value)) return value.map(trackAt);
   if (!hasFields(value)) return value;
+  const unread = new Set(Object.keys(value).filter((key) => value[key] !== undefined));
+  objects.push({ path, fieldCount: unread.size, unread });
   const copy = {};
   for (const key of Object.keys(value)) {
-    const fieldPath = [...path, key];
-    if (value[key] !== undefined) unread.add(fieldPath);
-    let field = trackAt(value[key], key);
+    let field: unknown;
     Object.defineProperty(copy, key, {
       enumerable: true,
       configurable: true,
       get() {
-        unread.delete(fieldPath);
+        if (unread.delete(key)) field ??= trackAt(value[key], key);
         return field;
       },
       set(next) {

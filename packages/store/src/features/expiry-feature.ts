@@ -1,9 +1,6 @@
-import {
-  decodeExpiry,
-  deleteExpiredRows,
-  expiriesTable,
-  findRowExpiry,
-} from "../data/tables/write-row.js";
+import { catalogKey } from "../data/machine/catalog.js";
+import { decodeExpiry, expiriesTable, findRowExpiry } from "../data/tables/expiries.js";
+import { deleteExpiredRows } from "../data/tables/write-row.js";
 import { isStoreError } from "../definition/errors.js";
 import type { ReadTransaction, Transaction } from "../execution/executor/transaction.js";
 import { deleteExpiredKeys, findKeyExpiry } from "../execution/requests/idempotency.js";
@@ -70,6 +67,8 @@ function sweepExpired(parts: StoreParts, signal: AbortSignal): void {
     onWrite({ key, value }) {
       // A sweep ends by reading the next expiry, so it covers the writes that it overlaps.
       if (isSweeping || value === undefined) return;
+      // A change of a default TTL can make extended rows due.
+      if (key === catalogKey) return schedule(0);
       const rowExpiry = key.startsWith(expiriesTable) ? decodeExpiry(key) : Infinity;
       if (rowExpiry < loop.runsAt || loop.runsAt === Infinity) schedule(rowExpiry);
     },

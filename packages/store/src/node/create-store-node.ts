@@ -37,9 +37,10 @@ import {
   handlerTotalsMethod,
   queryMethod,
 } from "../remote/rpc/protocol.js";
-import { watchMethod } from "../remote/rpc/serve-feed.js";
+import { forwardLiveQueries, watchMethod } from "../remote/rpc/serve-feed.js";
 import { IndexBuilder } from "../schema/index-builder.js";
-import { getRelease } from "../schema/release.js";
+import { createManifest } from "../schema/manifest.js";
+import { ManifestRecorder } from "../schema/manifest-recorder.js";
 import { ReleaseGate } from "../schema/release-gate.js";
 import { announceMethod, reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
 import type { Feature, StoreParts } from "../schema/store-parts.js";
@@ -81,27 +82,36 @@ export function createStoreNode<D extends StoreDefinition>(
       if (event.type === "stopped") jobs.abandon();
       leadership.observe(event);
       schema.observe(event);
+      recorder.observe(event);
     },
   });
   const { cluster, handlers, clock, scheduler, logger, releaseGate } = parts;
-  const feed = createFeedFeature(parts, options.requestTimeoutMs ?? defaultRequestTimeoutMs);
+  const feed = createFeedFeature(
+    parts,
+    options.requestTimeoutMs ?? defaultRequestTimeoutMs,
+    forwardLiveQueries,
+  );
+  const recorder: ManifestRecorder = new ManifestRecorder(parts, () => {
+    for (const feature of features) feature.onMembersChanged?.();
+  });
   const features: Feature[] = [
     feed,
+    recorder,
     createTimerFeature(parts, jobHost, timerOptions),
-    createJobFeature(parts, jobHost),
+    createJobFeature(parts, jobHost, (name) => jobs.hasWorkerFor(name)),
     createExpiryFeature(parts),
     new IndexBuilder(parts),
     createAdminFeature(parts),
   ];
   for (const feature of features) handlers.addBuiltIns(feature);
-  const schema: SchemaMigrator = new SchemaMigrator(parts);
+  const schema: SchemaMigrator = new SchemaMigrator(parts, recorder);
   const leadership: Leadership = new Leadership(parts, schema, features);
   const storeMetrics = new StoreMetrics(parts, leadership);
   const caller = serveCalls(parts, { leadership, schema, feed, metrics: storeMetrics }, options);
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
   const live = subscribe.bind(null, feed.live);
   const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
-  const jobs = new JobService(
+  const jobs: JobService = new JobService(
     { command, query, live, clock, scheduler, logger, recordStacks: jobHost.recordStacks },
     { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 },
   );
@@ -187,7 +197,7 @@ function createParts(
     random,
   });
   const reads = new Reads(machine, cluster, storeClock);
-  const releaseGate = new ReleaseGate(getRelease(definition), machine.rows);
+  const releaseGate = new ReleaseGate(createManifest(definition), machine.rows);
   const settings = { maxEntryBytes: executor.maxEntryBytes, recordStacks, random, releaseGate };
   const { handlers, jobHost } = createHandlers(definition, settings, { clock, runContained });
   const parts: StoreParts = {

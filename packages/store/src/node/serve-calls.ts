@@ -16,6 +16,7 @@ import {
   runBatch,
 } from "../execution/requests/run-batch.js";
 import type { FeedFeature } from "../features/feed/feed-feature.js";
+import { isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
 import { Caller, type CallerOptions } from "../remote/client/caller.js";
 import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
 import {
@@ -24,7 +25,7 @@ import {
   handlerTotalsMethod,
 } from "../remote/rpc/protocol.js";
 import { serveFeed } from "../remote/rpc/serve-feed.js";
-import { hasIndexes } from "../schema/declare-indexes.js";
+import { hasIndexes } from "../schema/derive-schema.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { StoreParts } from "../schema/store-parts.js";
 import type { Leadership } from "./leadership.js";
@@ -56,21 +57,24 @@ function refuseBatch(
   parts: StoreParts,
   leadership: Leadership,
   batch: BatchRequest,
+  runCommand: RunCommand,
 ): Promise<BatchResponse> | null {
   const { executor, reads, releaseGate, clock } = parts;
   const { release = {} } = batch;
   const isCurrent = leadership.isExecuting && release.version === releaseGate.release.version;
   const obsolete = isCurrent ? null : releaseGate.findObsoleteError(release);
-  if (obsolete !== null) {
+  const newer = leadership.isExecuting ? releaseGate.findNewerError(release) : null;
+  const error = obsolete ?? newer;
+  if (error === null) return null;
+  if (obsolete !== null || batch.calls.every(([name]) => isAttemptCommand(name))) {
     // Record the refusal as the batch's result. A delayed earlier attempt then cannot run, so the
     // caller's outcome is `failed` instead of `unknown`.
-    const refuse = (): never => {
-      throw obsolete;
+    const run: RunCommand = (tx, name, input) => {
+      if (!isAttemptCommand(name)) throw error;
+      return runWithoutClaims(runCommand)(tx, name, input);
     };
-    return executor.submit((tx) => runBatch(tx, batch, refuse, clock));
+    return executor.submit((tx) => runBatch(tx, batch, run, clock));
   }
-  const newer = leadership.isExecuting ? releaseGate.findNewerError(release) : null;
-  if (newer === null) return null;
   // Return the recorded response if an earlier attempt already ran on a leader with newer code.
   const response = reads.read((view) => findResponse(view, batch));
   return response === undefined ? Promise.reject(newer) : Promise.resolve(response);
@@ -112,7 +116,7 @@ export function serveCalls(
   const executeSuspect = async (batch: BatchRequest) => {
     const isClaimed = await submit((tx) => claimBatch(tx, batch, processId, clock), getLane(batch));
     return (
-      refuseBatch(parts, leadership, batch) ??
+      refuseBatch(parts, leadership, batch, runCommand) ??
       execute(batch, isClaimed ? runGuarded : refuseCommand)
     );
   };
@@ -123,7 +127,7 @@ export function serveCalls(
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
     execute: (batch) =>
-      refuseBatch(parts, leadership, batch) ??
+      refuseBatch(parts, leadership, batch, runCommand) ??
       (batch.isSuspect ? executeSuspect(batch) : execute(batch, runCommand, findRunAll)),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner(caller, isSuspect) {

@@ -5,14 +5,15 @@ import type { NodeId, Scheduler } from "@octopii/interfaces";
 const retryDelayMs = 250;
 
 /**
- * Sends this node's release to each new leader, so that a leader with older code can hand over. It
- * repeats the announcement until the leader responds that its own code is at least as new.
+ * Sends this node's manifest to each new leader, which records it and hands over if its own code is
+ * older. It starts again when the membership changes, because a learner may have become a voter.
  */
 export class Announcer {
   readonly #id: NodeId;
   readonly #scheduler: Scheduler;
   readonly #announce: (leaderId: NodeId, signal: AbortSignal) => Promise<boolean>;
   #controller: AbortController | null = null;
+  #leaderId: NodeId = 0;
   #isClosed = false;
 
   /** @param announce - Resolves with whether the leader needs no further announcement. */
@@ -28,9 +29,10 @@ export class Announcer {
 
   observe(event: NodeEvent): void {
     if (event.type === "stopped") this.close();
-    if (event.type !== "role" && event.type !== "leader") return;
+    if (event.type === "role" || event.type === "leader") this.#leaderId = event.leaderId;
+    else if (event.type !== "configuration") return;
     this.#controller?.abort();
-    const { leaderId } = event;
+    const leaderId = this.#leaderId;
     if (leaderId === 0 || leaderId === this.#id || this.#isClosed) return;
     this.#controller = new AbortController();
     const { signal } = this.#controller;

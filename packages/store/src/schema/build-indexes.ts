@@ -1,7 +1,8 @@
-import { decodeStored, getExpiry } from "../data/encoding/expiry.js";
+import { decodeStored } from "../data/encoding/expiry.js";
 import { getPrefixRange } from "../data/encoding/keys.js";
 import { encodeValue, readValue } from "../data/encoding/values.js";
 import type { Catalog, StoredIndex } from "../data/machine/catalog.js";
+import { getRowExpiry } from "../data/tables/expiries.js";
 import {
   type BuildProgress,
   findProblem,
@@ -125,7 +126,7 @@ function indexRow(
   stored: Uint8Array | undefined,
 ): boolean {
   if (stored === undefined) return true;
-  if (getExpiry(stored) <= tx.now) {
+  if (getRowExpiry(tx, table, stored) <= tx.now) {
     writeRow(tx, table, rowKey, undefined);
     return true;
   }

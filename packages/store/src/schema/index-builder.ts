@@ -1,9 +1,9 @@
-import { sleep } from "@octopii/common";
+import { onAbort, sleep } from "@octopii/common";
+import { catalogKey } from "../data/machine/catalog.js";
+import { writesAny } from "../data/machine/entry.js";
 import { getIndexStatus } from "../data/tables/index-entries.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { buildIndexes, hasIndexWork, listUnready } from "./build-indexes.js";
-import { declareIndexes, isCatalogNewer } from "./declare-indexes.js";
-import { stableLeaderMs } from "./release-history.js";
 import type { Feature, StoreParts } from "./store-parts.js";
 
 /** How often a failed index, or a build that lacks space, is checked. */
@@ -15,7 +15,9 @@ const progressLogMs = 10_000;
  */
 const restToWorkRatio = 4;
 
-/** Runs on the leader. Builds the indexes that its definition declares, and deletes the others. */
+/**
+ * Runs on the leader. Builds the indexes that the catalog gains, and deletes those that it loses.
+ */
 export class IndexBuilder implements Feature {
   readonly #parts: StoreParts;
   /** What was last logged about each unfinished index, by its ID. */
@@ -31,13 +33,10 @@ export class IndexBuilder implements Feature {
   }
 
   /**
-   * Declares this code's indexes and runs the first build step. It runs before a new leader's first
-   * command, so the indexes of a small table are ready for that command.
+   * Runs the first build step before a new leader's first command, so that the indexes of a small
+   * table are ready for that command.
    */
   prepare(tx: Transaction): void {
-    const { definition, releaseGate, machine } = this.#parts;
-    const isOlder = isCatalogNewer(tx.catalog, releaseGate.release, machine.rows);
-    declareIndexes(tx, definition.tables, isOlder ? null : releaseGate.release);
     // Register the indexes first, so that "Index is ready" is logged even if this step finishes
     // them.
     for (const [table, { id, name }] of listUnready(tx.catalog))
@@ -52,32 +51,19 @@ export class IndexBuilder implements Feature {
 
   /** Builds and deletes indexes in the background until `signal` aborts. */
   lead(signal: AbortSignal): void {
-    void this.#run(signal);
-    void this.#dropRolledBack(signal);
-  }
-
-  /** Removes the indexes that only a newer release declared, if that release does not return. */
-  async #dropRolledBack(signal: AbortSignal): Promise<void> {
-    const { definition, releaseGate, machine, executor, reads, scheduler } = this.#parts;
-    const { release } = releaseGate;
-    if (!reads.readIfIntact(({ catalog }) => isCatalogNewer(catalog, release, machine.rows)))
-      return;
-    // A newer release has declared its indexes. If this node still leads after `stableLeaderMs`,
-    // assume that the release was rolled back, since it would have taken over, and remove them.
-    await sleep(scheduler, stableLeaderMs, signal);
-    if (signal.aborted) return;
-    try {
-      await executor.submit((tx) => declareIndexes(tx, definition.tables, release));
-    } catch (error) {
-      const message = "Removing a rolled-back release's indexes failed; the next leader retries";
-      if (!signal.aborted) this.#parts.logger.warn({ error }, message);
-    }
-    await this.#run(signal);
+    const { machine, scheduler } = this.#parts;
+    const run = (): void => void this.#run(signal);
+    const unsubscribe = machine.subscribe({
+      onApplied: (entry) => writesAny(entry, [catalogKey]) && scheduler.nextTurn(run),
+      onRestored: () => undefined,
+    });
+    onAbort(signal, unsubscribe);
+    run();
   }
 
   async #run(signal: AbortSignal): Promise<void> {
     const { executor, reads, clock, scheduler, logger } = this.#parts;
-    if (this.#running === signal) return;
+    if (this.#running === signal || signal.aborted) return;
     this.#running = signal;
     let noSpaceReason: string | null = null;
     while (!signal.aborted) {

@@ -6,7 +6,8 @@ import type { Migration, StoreDefinition } from "../definition/definition.js";
 import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.js";
 import type { Handlers } from "../execution/executor/handlers.js";
 import type { Transaction } from "../execution/executor/transaction.js";
-import { removeUndeclared } from "./declare-indexes.js";
+import { deriveSchema, removeUndeclared } from "./derive-schema.js";
+import { readManifests } from "./manifest.js";
 
 /**
  * A migration fails as stuck after this many steps in a row access exactly the same rows. A few
@@ -75,8 +76,9 @@ export class MigrationRun {
   }
 
   #runChecked(tx: Transaction, cursor: unknown): unknown {
-    // Drop the indexes that the new code lacks first, because they might reject migrated rows.
-    updateCatalog(tx, (catalog) => removeUndeclared(catalog, this.#definition.tables));
+    // Drop the indexes that the new version lacks first, because they might reject migrated rows.
+    const schema = deriveSchema(readManifests(tx), this.#definition.version);
+    updateCatalog(tx, (catalog) => removeUndeclared(catalog, schema));
     const next = this.#run(tx, cursor);
     const progress = getProgress(tx).get("");
     if (progress?.steps === 1 || progress?.repeats === 2) this.#lookAhead(tx, next);

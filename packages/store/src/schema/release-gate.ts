@@ -1,7 +1,8 @@
 import type { EngineReader } from "../data/engine/engine.js";
 import { StoreError } from "../definition/errors.js";
+import type { Manifest, Manifests } from "./manifest.js";
 import type { CallerRelease, Release } from "./release.js";
-import { isNewer, readReleases } from "./release-history.js";
+import { isNewer } from "./release-history.js";
 import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
 
 /**
@@ -10,24 +11,63 @@ import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
  * caller's (invariant: no older code).
  */
 export class ReleaseGate {
+  readonly manifest: Manifest;
   readonly release: Release;
+  /**
+   * The fingerprints that seem newer than this leader's but cannot take over, such as that of a
+   * learner. Their order is only a guess, so their calls run here instead of waiting without end.
+   */
+  readonly passedOver: Set<string> = new Set();
   readonly #engine: EngineReader;
+  #members: readonly Manifest[] = [];
 
-  constructor(release: Release, engine: EngineReader) {
-    this.release = release;
+  constructor(manifest: Manifest, engine: EngineReader) {
+    const { version, number, fingerprint } = manifest;
+    this.manifest = manifest;
+    this.release = { version, number, fingerprint };
     this.#engine = engine;
   }
 
-  /** Whether the cluster has seen a release after this node's. */
-  get isSuperseded(): boolean {
-    return readReleases(this.#engine).at(-1)?.[0] !== this.release.fingerprint;
+  /** The manifests of the members whose calls are served. Current only on a serving leader. */
+  get members(): readonly Manifest[] {
+    return this.#members;
   }
 
-  /** Whether a worker runs older code than this node, and so may not understand a job's input. */
-  isOutdated(worker: CallerRelease): boolean {
+  setMembers(manifests: Manifests): void {
+    this.#members = [...manifests.values()].filter((one) => this.findObsoleteError(one) === null);
+  }
+
+  /** Whether a member that may lead declares a command with another schema than this node does. */
+  hasOtherCommand(name: string): boolean {
+    const own = this.manifest;
+    return this.#members.some(
+      ({ version, commands }) =>
+        version >= own.version &&
+        commands.has(name) &&
+        commands.get(name) !== own.commands.get(name),
+    );
+  }
+
+  /** Whether a member declares a job type with another schema than this node does. */
+  hasOtherJob(name: string): boolean {
+    const own = this.manifest.jobs.get(name)?.input;
+    return this.#members.some(({ jobs }) => jobs.has(name) && jobs.get(name)?.input !== own);
+  }
+
+  /**
+   * Whether a worker may claim jobs of a type. One with a lower `version` or `release` may not
+   * understand their inputs, so it claims only while a member still runs its code, and only the
+   * jobs that this node would not run. A fingerprint never stops a worker.
+   * @param isRunHere - Whether this node has a worker for the type.
+   */
+  mayClaim(worker: CallerRelease, name: string, isRunHere: boolean): boolean {
     const own = this.release;
-    const { version = own.version, number = own.number, fingerprint = own.fingerprint } = worker;
-    return isNewer(own, { version, number, fingerprint }, this.#engine);
+    const { version = own.version, number = own.number } = worker;
+    if (!isNewer(own, { ...own, version, number }, this.#engine)) return true;
+    if (isRunHere) return false;
+    return this.#members.some(
+      (one) => one.version === version && one.number === number && one.jobs.has(name),
+    );
   }
 
   /**
@@ -39,7 +79,7 @@ export class ReleaseGate {
 
   /** Returns a retryable error if the caller's code is newer than this node's. */
   findNewerError(caller: CallerRelease): StoreError | null {
-    if (!isNewer(caller, this.release, this.#engine)) return null;
+    if (!this.#isNewer(caller)) return null;
     const remedy =
       (caller.version ?? 0) > this.release.version
         ? `Its migration starts when a majority of the voters runs version ${caller.version}.`
@@ -60,7 +100,7 @@ export class ReleaseGate {
     if (obsolete !== null) throw obsolete;
     if (stored !== undefined && !isMatching(stored, this.release.version)) return false;
     if (caller.fingerprint === undefined && this.#isBehind(stored)) return false;
-    return !isNewer(caller, this.release, this.#engine);
+    return !this.#isNewer(caller);
   }
 
   /**
@@ -69,7 +109,7 @@ export class ReleaseGate {
    */
   mayLackTables(caller: CallerRelease): boolean {
     if (caller.fingerprint !== undefined) return false;
-    return this.#isBehind(readSchema(this.#engine)) || isNewer(caller, this.release, this.#engine);
+    return this.#isBehind(readSchema(this.#engine)) || this.#isNewer(caller);
   }
 
   /**
@@ -92,6 +132,11 @@ export class ReleaseGate {
     const message = `Revision ${revision} precedes the migration to schema version ${version}. Read the table again and watch from the revision of that read.`;
     const details = { table, oldestRevision };
     throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+  }
+
+  #isNewer(caller: CallerRelease): boolean {
+    if (!isNewer(caller, this.release, this.#engine)) return false;
+    return caller.fingerprint === undefined || !this.passedOver.has(caller.fingerprint);
   }
 
   /** Whether the last leader that served has newer code than this node. */

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import type { StandardSchema } from "@octopii/rpc";
 import type { Handler, StoreDefinition } from "../definition/definition.js";
 import type { JobDefinition } from "../definition/jobs.js";
 
@@ -7,7 +8,7 @@ export interface Release {
   readonly version: number;
   /** The definition's `release`. */
   readonly number: number;
-  /** A hash of the definition's handlers, schemas and tables. See {@link getRelease}. */
+  /** Equal for code that counts as the same release. See {@link getRelease}. */
   readonly fingerprint: string;
 }
 
@@ -28,37 +29,50 @@ export function isCallerRelease(value: unknown): boolean {
   );
 }
 
-/** Hashes the tables, handler sources and schemas of a definition and its modules. */
+/**
+ * Identifies a definition by its `release`. Without one, hashes its tables, schemas and handler
+ * sources. That hash is a guess, because a bundler can change the text of the same source.
+ */
 export function getRelease(definition: StoreDefinition): Release {
   const { version, release: number, tables, commands, queries, jobs, migrations } = definition;
+  if (number > 0) return { version, number, fingerprint: `${version}-${number}` };
   const handlers = [commands, queries, jobs, migrations].map((part) =>
     Object.keys(part)
       .sort()
       .map((name) => [name, describeHandler(Reflect.get(part, name))]),
   );
-  const settings = [version, number, definition.minCallerVersion];
+  const settings = [version, definition.minCallerVersion];
   const onElected = definition.onElected.map(String);
   const declarations = Object.entries(tables)
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, { schema, ttlMs, indexes }]) => [
-      name,
-      schema && describeSchema(schema),
-      ttlMs,
-      indexes,
-    ]);
+    .map(([name, { schema, ttlMs, indexes }]) => [name, hashSchema(schema), ttlMs, indexes]);
   const text = JSON.stringify([settings, declarations, handlers, onElected]);
-  const fingerprint = createHash("sha256").update(text).digest("hex").slice(0, 16);
-  return { version, number, fingerprint };
+  return { version, number, fingerprint: hash(text) };
 }
+
+const hash = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 16);
 
 function describeHandler(handler: Handler<never> | JobDefinition): unknown[] {
   if (typeof handler === "function") return [String(handler)];
   const { run, input, ...settings } = handler;
-  return [String(run), input && describeSchema(input), settings];
+  return [String(run), hashSchema(input), settings];
+}
+
+/** Describing a schema can take milliseconds, and a node needs each hash twice. */
+const schemaHashes = new WeakMap<StandardSchema, string>();
+
+/**
+ * Returns a hash of a schema's structure, or "" without a schema. It leaves out functions, such as
+ * refinements, so that it is the same in every bundle.
+ */
+export function hashSchema(schema: StandardSchema | undefined): string {
+  if (schema === undefined) return "";
+  if (!schemaHashes.has(schema)) schemaHashes.set(schema, hash(describeSchema(schema)));
+  return schemaHashes.get(schema) as string;
 }
 
 /** Uses Standard JSON Schema if the library has it, and otherwise the schema's own properties. */
-function describeSchema(schema: { readonly "~standard": object }): string {
+function describeSchema(schema: StandardSchema): string {
   const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } };
   const { jsonSchema } = Object(schema["~standard"]);
   for (const describe of [() => jsonSchema.input(options), () => ({ ...schema })]) {
@@ -73,12 +87,15 @@ function describeSchema(schema: { readonly "~standard": object }): string {
 
 function stringify(root: unknown): string {
   const seen = new Map<unknown, number>();
-  return JSON.stringify(root, (key, value) => {
+  const fieldLists = new Set<unknown>();
+  return JSON.stringify(root, function (this: unknown, key, value) {
+    // In a list of fields, a key is the name of an application's field, which may be "default".
+    const isKeyword = !fieldLists.has(this);
+    if (isKeyword && ["properties", "entries", "shape"].includes(key)) fieldLists.add(value);
     // Leave default values out of the fingerprint. One that is the current time or a random ID
     // would give the same code a different fingerprint in each process.
-    if (key === "default" || key === "defaultValue") return true;
-    if (typeof value === "function" || typeof value === "bigint" || value instanceof RegExp)
-      return String(value);
+    if (isKeyword && (key === "default" || key === "defaultValue")) return true;
+    if (typeof value === "bigint" || value instanceof RegExp) return String(value);
     if (typeof value !== "object" || value === null) return value;
     if (seen.has(value)) return seen.get(value);
     seen.set(value, seen.size);

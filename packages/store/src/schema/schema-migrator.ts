@@ -6,6 +6,8 @@ import type { CheckedRows } from "../data/machine/checked-rows.js";
 import { StoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { Announcer } from "./announcer.js";
+import type { Manifest } from "./manifest.js";
+import type { ManifestRecorder } from "./manifest-recorder.js";
 import { MigrationRun } from "./migration-run.js";
 import type { Release } from "./release.js";
 import {
@@ -41,10 +43,12 @@ export const reportMethod: Method<null, CodeReport> = defineMethod("octopii-stor
   response: cborCodec<CodeReport>(),
 });
 
-/** Carries a follower's report to the leader. Returns false if the follower must repeat it. */
-export const announceMethod: Method<CodeReport, boolean> = defineMethod(
+type Announcement = readonly [report: CodeReport, manifest: Manifest];
+
+/** Carries a follower's code to the leader. Returns false if the follower must repeat it. */
+export const announceMethod: Method<Announcement, boolean> = defineMethod(
   "octopii-store.v1.announce",
-  { request: cborCodec<CodeReport>(), response: cborCodec<boolean>() },
+  { request: cborCodec<Announcement>(), response: cborCodec<boolean>() },
 );
 
 /** The interval and the timeout of a leader's requests for the voters' releases. */
@@ -81,20 +85,25 @@ export class SchemaMigrator {
   #isClosing = false;
   #reportedRelease: string | null = null;
 
-  constructor(parts: StoreParts) {
+  constructor(parts: StoreParts, recorder: ManifestRecorder) {
     this.#parts = { ...parts, release: parts.releaseGate.release, engine: parts.machine.rows };
     const { definition, router } = parts;
     this.#version = definition.version;
     this.#migratesFrom = definition.version;
     while (definition.migrations[this.#migratesFrom] !== undefined) this.#migratesFrom--;
     router.handle(reportMethod, () => this.#report());
-    router.handle(announceMethod, (report) => this.#receive(report));
+    router.handle(announceMethod, async ([report, manifest]) => {
+      if (this.#leading.aborted) return false;
+      await recorder.record(report.id, manifest);
+      return this.#receive(report);
+    });
     const { cluster, reads, scheduler } = parts;
     this.#announcer = new Announcer(cluster.id, scheduler, async (leaderId, signal) => {
       // Catch up before announcing. If a lagging node became the leader, calls would wait for it.
       if (!this.#hasCaughtUp) await reads.barrier({ signal });
       this.#hasCaughtUp = true;
-      return cluster.call(leaderId, announceMethod, this.#report(), { signal });
+      const announcement = [this.#report(), parts.releaseGate.manifest] as const;
+      return cluster.call(leaderId, announceMethod, announcement, { signal });
     });
   }
 
@@ -171,6 +180,7 @@ export class SchemaMigrator {
     this.#migrationError = null;
     this.#hasCaughtUp = true;
     this.#leading = signal;
+    this.#parts.releaseGate.passedOver.clear();
     if (engine.readIfIntact(() => getHandovers(readReleases(engine), release)))
       void sleep(scheduler, stableLeaderMs, signal).then(() =>
         signal.aborted ? undefined : this.#clearHandovers(),
@@ -186,9 +196,9 @@ export class SchemaMigrator {
   }
 
   async #receive(report: CodeReport): Promise<boolean> {
-    const { cluster, engine, executor, release, scheduler } = this.#parts;
+    const { engine, executor, release, releaseGate, scheduler } = this.#parts;
     const signal = this.#leading;
-    if (report.fingerprint === release.fingerprint) return cluster.isLeader;
+    if (report.fingerprint === release.fingerprint) return true;
     if (signal.aborted) return false;
     if (getHandovers(readReleases(engine), report) === undefined)
       await executor.submit((tx) => addRelease(tx, report, release));
@@ -200,7 +210,11 @@ export class SchemaMigrator {
     } finally {
       this.#isHandingOver = false;
     }
-    return false;
+    const isGuess = report.version === release.version && report.number === release.number;
+    if (!isGuess || signal.aborted) return false;
+    if (this.#getVoters().includes(report.id) && this.#hasHandoversLeft(report)) return false;
+    releaseGate.passedOver.add(report.fingerprint);
+    return true;
   }
 
   /** Transfers leadership if a voter has newer code that can lead. Returns whether it tried. */
@@ -251,7 +265,8 @@ export class SchemaMigrator {
     addRelease(tx, release, release);
     // Skip the write if this release is already recorded. That is never so after a migration, whose
     // steps clear `leader`, so the write below always clears `isMigrating`.
-    if (stored?.leader?.fingerprint === release.fingerprint) return null;
+    const isRecorded = stored?.leader?.fingerprint === release.fingerprint;
+    if (isRecorded && stored.minCallerVersion === minCallerVersion) return null;
     setSchema(tx, {
       version,
       minCallerVersion,

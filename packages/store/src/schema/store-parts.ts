@@ -41,6 +41,8 @@ export interface Feature extends Partial<BuiltIns> {
   prepare?(tx: Transaction): void;
   /** Starts background work, which must end when `signal` aborts. */
   lead?(signal: AbortSignal): void;
+  /** Called on a serving leader when a member has declared other code, or has been removed. */
+  onMembersChanged?(): void;
   /** Ends the background work gracefully when the node closes. The node may not be the leader. */
   drain?(): Promise<void> | undefined;
 }

@@ -8,6 +8,7 @@ import { encodeEntry } from "../../src/data/machine/entry.js";
 import { LiveQueryRunner, type LiveSubscription } from "../../src/features/feed/live-queries.js";
 import { defineStore, table } from "../../src/index.js";
 import { createHandlers } from "../../src/node/create-handlers.js";
+import { createManifest } from "../../src/schema/manifest.js";
 import { ReleaseGate } from "../../src/schema/release-gate.js";
 import { startCounter } from "../remote/support.js";
 import { createManualLog } from "../support/manual-log.js";
@@ -87,7 +88,7 @@ function createRunner(maxTotalBytes = Infinity) {
       byCity: ({ db }) => db.people.by.city.count(),
     },
   });
-  const releaseGate = new ReleaseGate({ version: 1, number: 0, fingerprint: "" }, log.machine.rows);
+  const releaseGate = new ReleaseGate(createManifest(module), log.machine.rows);
   const host = { random: systemRandom, releaseGate, maxEntryBytes: 2 ** 20 };
   const { handlers } = createHandlers(module, host, guard);
   const runner = new LiveQueryRunner({

@@ -54,6 +54,17 @@ describe("a fingerprint", () => {
     expect(of(create(), () => 2)).not.toBe(of(create()));
   });
 
+  it("changes with a field that is named default", () => {
+    expect(of(z.object({ default: z.string() }))).not.toBe(of(z.object({ default: z.number() })));
+  });
+
+  it("ignores the code of a definition with a release", () => {
+    const [first, second] = [shops.base, shops.notes].map((one) =>
+      getRelease({ ...one, release: 3 }),
+    );
+    expect(first).toEqual(second);
+  });
+
   it("covers a schema without JSON Schema by its properties", () => {
     const standard = { "~standard": { version: 1, validate: (value: unknown) => ({ value }) } };
     expect(of({ ...standard, entries: { a: 1 } })).not.toBe(of({ ...standard, entries: {} }));
@@ -117,13 +128,17 @@ describe("a deploy without a migration", () => {
     expect(await settle(commands.place(euros))).toMatchObject({ outcome: "failed" });
   });
 
-  it("stops handing over to a release that crashes whenever it leads", async () => {
+  it.each([
+    [7, "OCTOPII_TIMEOUT"],
+    // Without a number the order is a guess, so the call runs, and the old schema rejects it.
+    [0, "OCTOPII_STORE_INVALID_INPUT"],
+  ])("stops handing over to release %i, which crashes whenever it leads", async (release, code) => {
     const { world, run, node, restart, follower, elect } = await startShop();
     const { id } = follower().cluster;
     const process = () => world.process(`n${id}`);
     let crashes = 0;
     for (let starts = 0; starts < 8; starts++) {
-      const { cluster } = await restart(id, shops.field);
+      const { cluster } = await restart(id, { ...shops.field, release });
       await world.runFor(1_000);
       if (!cluster.isLeader) continue;
       crashes++;
@@ -136,8 +151,34 @@ describe("a deploy without a migration", () => {
     }
     expect(crashes).toBe(5);
     await run(node((id % 3) + 1).commands.place({ id: "tea", amount: 1 }));
-    const refused = { code: "OCTOPII_TIMEOUT", outcome: "failed" };
+    const refused = { code, outcome: "failed" };
     await expect(run(node(id).commands.place(euros))).rejects.toMatchObject(refused);
+  });
+
+  it("serves a learner whose bundle only seems newer", async () => {
+    const { run, startNode } = await startShop();
+    const options = { join: "n1:7000", members: [{ id: 4, address: "n4:7000" }] };
+    const learner = await startNode(4, { application: shops.notes, options });
+    expect(await run(learner.commands.place({ id: "tea", amount: 1 }))).toEqual({ amount: 1 });
+  });
+
+  it("follows a live query through the leader if its own code cannot run it", async () => {
+    const { run, node, restart, connect, crash } = await startShop(shops.field);
+    await run(node(3).commands.place(euros));
+    for (const id of [1, 2]) await restart(id, { ...shops.cents, minCallerVersion: 1 });
+    await run(node(1).queries.get("tea"));
+    const results = [node(3), connect({ addresses: ["n3:7000"] })].map(({ live }) =>
+      live.get("tea"),
+    );
+    const expectNext = async (amount: number) => {
+      for (const one of results)
+        expect((await run(one.next())).value?.result).toMatchObject({ amount });
+    };
+    await expectNext(10_000);
+    const [old, other] = [node(3), node(node(1).isExecuting ? 2 : 1)];
+    crash(3 - other.cluster.id);
+    await run(old.commands.place({ ...euros, amount: 2 }));
+    await expectNext(200);
   });
 
   it("does not count a graceful restart as a crash", async () => {
@@ -207,42 +248,5 @@ describe("a client", () => {
     type Options = Parameters<typeof connect<typeof shops.cents>>[0];
     expectTypeOf<{ addresses: string[]; version: 2 }>().toExtend<Options>();
     expectTypeOf<{ addresses: string[] }>().not.toExtend<Options>();
-  });
-});
-
-describe("a rollback", () => {
-  it("keeps the timers and jobs that old code cannot run until they can run", async () => {
-    const done: unknown[] = [];
-    const define = (input: z.ZodType<object, object>, types: object) =>
-      defineStore({
-        name: "tasks",
-        commands: {
-          fire: { input, run: (_, value) => void done.push(value) },
-          start({ schedule, enqueue }) {
-            schedule({ key: "timer", afterMs: 5_000 }, "fire", { currency: "EUR" });
-            enqueue("send");
-          },
-        },
-        queries: {
-          dead: ({ jobs }) =>
-            jobs.status().flatMap(({ name }) => jobs.list({ name, state: "failed" }).jobs),
-        },
-        jobs: types as { send: () => void },
-      });
-    const timers = { maxAttempts: 2, retryDelayMs: 10 };
-    let isUp = false;
-    const send = () => (isUp ? done.push("sent") : new Promise(() => undefined));
-    const old = define(z.object({}), {});
-    const next = define(z.object({ currency: z.string() }), { send: { ...timers, run: send } });
-    const { world, run, restart, leader } = await startCluster(old, { options: { timers } });
-    const { commands } = await restart(1, next);
-    await run(commands.start());
-    await restart(1, old);
-    isUp = true;
-    await world.runFor(8_000);
-    expect([done, await run(leader().queries.dead())]).toEqual([[], []]);
-    await restart(1, next);
-    await world.runUntil(() => done.length === 2);
-    expect(done).toEqual(expect.arrayContaining(["sent", { currency: "EUR" }]));
   });
 });

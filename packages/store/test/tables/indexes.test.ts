@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { defineStore, type TableDefinition, table } from "../../src/index.js";
+import { type Database, defineStore, type TableDefinition, table } from "../../src/index.js";
 import {
   byBoth,
   byCity,
@@ -202,19 +202,60 @@ describe("a deploy", () => {
     expect(countStored("$index/")).toBe(0);
   });
 
-  it("keeps a newer release's indexes while older code leads, for ten minutes", async () => {
-    const { run, world, leader, deploy, countStored } = await startDirectory(plain, {
-      tickMs: 500,
-    });
+  it("keeps an index while a member that is down declares it, and no longer", async () => {
+    const { run, world, leader, deploy, countStored, crash, elect } = await startDirectory(plain);
     await deploy(byBoth, 0, [1]);
-    await world.runUntil(() => countStored("$settings\0\x02catalog") > 0);
-    await deploy(plain, 0, [1]);
-    await run(leader().commands.put([[1, { email: "a" }]]));
+    await world.runFor(1_000);
+    crash(1);
+    await run((await elect()).commands.put([[1, { email: "a" }]]));
     await expect(run(leader().commands.put([[2, { email: "a" }]]))).rejects.toThrow("unique index");
     expect(countStored("$index/")).toBe(2);
-    await world.runFor(605_000);
+    await run(leader().cluster.remove(1));
+    await world.runFor(100);
+    await run(leader().commands.put([[2, { email: "a" }]]));
+  });
+
+  it("deletes an index as soon as its release is rolled back", async () => {
+    const { run, world, leader, deploy, countStored } = await startDirectory(plain);
+    await deploy(byBoth, 0, [1]);
+    await world.runFor(1_000);
+    await run(leader().commands.put([[1, { email: "a" }]]));
+    await deploy(plain, 0, [1]);
+    await world.runFor(500);
     await run(leader().commands.put([[2, { email: "a" }]]));
     expect(countStored("$index/")).toBe(0);
+  });
+
+  it("keeps an index that a canary lacks, and shows who declares it", async () => {
+    const { run, world, node, deploy } = await startDirectory(byBoth);
+    await run(node(2).commands.put(createPeople(1_000)));
+    await deploy(plain, 0, [1]);
+    await world.runUntil(() => node(1).isExecuting);
+    const duplicate = node(1).commands.put([[-1, { email: "999@x" }]]);
+    await expect(run(duplicate)).rejects.toThrow("unique index");
+    const status = { state: "ready", declaredBy: [2, 3] };
+    expect(await run(node(2).queries.status("email"))).toMatchObject(status);
+  });
+
+  it("names a violated index as the leader's code does", async () => {
+    const { run, world, node, deploy } = await startDirectory(byBoth);
+    await deploy(byCity.unique("address", ["email"]), 0, [1]);
+    await world.runUntil(() => node(1).isExecuting);
+    const duplicates = node(1).commands.put([1, 2].map((key) => [key, { email: "a" }]));
+    await expect(run(duplicates)).rejects.toMatchObject({ data: { index: "address" } });
+  });
+
+  it("serves an index throughout a migration that all nodes start together", async () => {
+    const { run, leader, powerCycle } = await startDirectory(byBoth);
+    await run(leader().commands.put(createPeople(1_000)));
+    const migrate = ({ db }: { db: unknown }) =>
+      void (db as Database<{ people: typeof byBoth }>).people.by.email.find(["1@x"]);
+    await powerCycle([1, 2, 3], 0, {
+      ...defineDirectory(byBoth),
+      version: 2,
+      migrations: { 2: migrate },
+    });
+    expect(await run(leader().queries.withEmail("999@x"))).toBe(999);
   });
 
   it("lets a migration write rows that only a removed index would reject", async () => {

@@ -1,10 +1,12 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { updateCatalog } from "../../src/data/tables/row-access.js";
 import { deleteExpiredRows } from "../../src/data/tables/write-row.js";
 import type { Transaction } from "../../src/execution/executor/transaction.js";
-import { missing, type Table, table } from "../../src/index.js";
+import { defineStore, missing, type Table, table } from "../../src/index.js";
 import { buildIndexes } from "../../src/schema/build-indexes.js";
-import { declareIndexes } from "../../src/schema/declare-indexes.js";
+import { applyIndexes, deriveSchema } from "../../src/schema/derive-schema.js";
+import { createManifest } from "../../src/schema/manifest.js";
 import { createManualLog } from "../support/manual-log.js";
 
 type Row = { email?: string | null; at?: Date; flags?: { isOn: boolean } };
@@ -18,6 +20,11 @@ const indexed = {
   email: (row: Row): Value[] => [row.email ?? null],
   state: (row: Row): Value[] => [row.flags?.isOn ?? null, row.at ?? null],
 };
+function declareIndexes(tx: Transaction): void {
+  const manifest = createManifest(defineStore({ name: "model", tables: { t: definition } }));
+  updateCatalog(tx, (catalog) => applyIndexes(catalog, deriveSchema(new Map([[1, manifest]]), 1)));
+}
+
 const open = (tx: Transaction) =>
   tx.table("t", definition) as Table<Row, number, Record<"email" | "state", { values: never }>>;
 
@@ -95,7 +102,7 @@ function runStep(tx: Transaction, model: Model, step: Step): void {
     };
     expect(() => tx.attempt(work)).toThrow("undo");
   } else if (step[0] === "sweep") deleteExpiredRows(tx, 2, () => false);
-  else if (step[0] === "declare") declareIndexes(tx, { t: definition }, null);
+  else if (step[0] === "declare") declareIndexes(tx);
   else if (step[0] === "build") {
     // The step ends after a few rows, as it does on a large table.
     const limit = tx.writes.length + 3;
@@ -165,7 +172,7 @@ it("keeps a table, its indexes and its expiries equal to a model", async () => {
     // Without rows, every index becomes ready, and no entry, problem or expiry is left.
     submit((tx) => {
       for (const key of model.keys()) open(tx).delete(key);
-      declareIndexes(tx, { t: definition }, null);
+      declareIndexes(tx);
       buildIndexes(tx);
     });
     await Promise.all([...results, log.drain()]);

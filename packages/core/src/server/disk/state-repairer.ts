@@ -130,7 +130,7 @@ export class StateRepairer {
     let index = 0;
     try {
       const minIndex = group.history.snapshotIndex;
-      for await (const message of memberCalls.streamNow(source, stateMethod, minIndex, signal)) {
+      for await (const message of memberCalls.streamNow(source, stateMethod, [minIndex], signal)) {
         if (message instanceof Uint8Array) await writer?.write(message);
         else {
           index = message.index;

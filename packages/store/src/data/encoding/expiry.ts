@@ -2,25 +2,49 @@ import { asBuffer } from "./rows.js";
 import { decodeValue } from "./values.js";
 
 // The stored value of a row with a TTL is a marker byte, the log time of its expiry (f64), and the
-// CBOR. Other rows are plain CBOR, which never starts with the marker because CBOR reserves it.
-const marker = 0xfc;
-const headerBytes = 9;
+// CBOR. If the TTL is its table's default, the log time of the write (f64) follows the expiry.
+// Other rows are plain CBOR, which never starts with a marker because CBOR reserves both.
 
-/** Returns Infinity for a row that does not expire. */
-export const getExpiry = (stored: Uint8Array): number =>
-  stored[0] === marker ? asBuffer(stored).readDoubleBE(1) : Infinity;
+const ownMarker = 0xfc;
+const defaultMarker = 0xfd;
+const ownHeaderBytes = 9;
+const defaultHeaderBytes = 17;
+
+/** The header of a stored row. Its times are log times. */
+export interface Expiry {
+  /** When the row expires according to the code that wrote it, or Infinity. */
+  readonly at: number;
+  /** Set if `at` comes from the table's default TTL. A longer default then extends the row. */
+  readonly writtenAt?: number;
+}
+
+export const noExpiry: Expiry = { at: Infinity };
+
+/** Reads a row's header. To learn when the row really expires, use `getRowExpiry`. */
+export function readExpiry(stored: Uint8Array): Expiry {
+  if (stored[0] !== ownMarker && stored[0] !== defaultMarker) return noExpiry;
+  const header = asBuffer(stored);
+  const at = header.readDoubleBE(1);
+  return stored[0] === ownMarker ? { at } : { at, writtenAt: header.readDoubleBE(ownHeaderBytes) };
+}
 
 /** Strips the expiry header, if any, and returns the CBOR. It shares memory with `stored`. */
-export const withoutExpiry = (stored: Uint8Array): Uint8Array =>
-  stored[0] === marker ? stored.subarray(headerBytes) : stored;
+export function withoutExpiry(stored: Uint8Array): Uint8Array {
+  if (stored[0] === ownMarker) return stored.subarray(ownHeaderBytes);
+  return stored[0] === defaultMarker ? stored.subarray(defaultHeaderBytes) : stored;
+}
 
 /** Decodes the value of a row. */
 export const decodeStored = (stored: Uint8Array): unknown => decodeValue(withoutExpiry(stored));
 
-/** Prepends the expiry header to a CBOR value, unless `expiresAt` is Infinity. */
-export function withExpiry(value: Uint8Array, expiresAt: number): Uint8Array {
-  if (expiresAt === Infinity) return value;
+/** Prepends the expiry header to a CBOR value, unless the row never expires. */
+export function withExpiry(value: Uint8Array, { at, writtenAt }: Expiry): Uint8Array {
+  if (at === Infinity) return value;
+  const isDefault = writtenAt !== undefined;
+  const headerBytes = isDefault ? defaultHeaderBytes : ownHeaderBytes;
   const stored = Buffer.allocUnsafe(headerBytes + value.length);
-  stored.set(value, stored.writeDoubleBE(expiresAt, stored.writeUInt8(marker)));
+  stored.writeDoubleBE(at, stored.writeUInt8(isDefault ? defaultMarker : ownMarker));
+  if (isDefault) stored.writeDoubleBE(writtenAt, ownHeaderBytes);
+  stored.set(value, headerBytes);
   return stored;
 }

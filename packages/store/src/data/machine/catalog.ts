@@ -18,6 +18,8 @@ export interface StoredTable {
   indexes: StoredIndex[];
   /** Whether any row of the table was ever written with a TTL. */
   hasExpiry: boolean;
+  /** The longest default TTL that a member declares. Absent if one of them declares none. */
+  ttlMs?: number;
 }
 
 /**
@@ -30,15 +32,27 @@ export interface Catalog {
   nextId: number;
   /** The IDs of removed indexes whose entries have yet to be deleted. */
   dropped: number[];
-  /** The newest release that has declared its indexes. */
-  release?: { readonly version: number; readonly number: number; readonly fingerprint: string };
+  /**
+   * The changes of default TTLs whose earlier rows have yet to be swept, oldest first. A row that
+   * had expired at the log time of a change stays expired, because a caller may have seen it
+   * absent.
+   */
+  readonly ttlChanges: { table: string; at: number; previousTtlMs: number }[];
 }
 
 export const catalogKey: string = encodeKey("$settings", "catalog");
 
+/**
+ * The row that maps the ID of each index to the IDs of the members that declare it. It is not in
+ * the catalog, because a change there reruns live queries.
+ */
+export const declarersKey: string = encodeKey("$settings", "declarers");
+
 /** Decodes the catalog's row into a new object. A missing row is an empty catalog. */
 export const decodeCatalog = (row: Uint8Array | undefined): Catalog =>
-  row === undefined ? { tables: new Map(), nextId: 1, dropped: [] } : (decodeValue(row) as Catalog);
+  row === undefined
+    ? { tables: new Map(), nextId: 1, dropped: [], ttlChanges: [] }
+    : (decodeValue(row) as Catalog);
 
 /**
  * Compares two indexes by their fields and uniqueness, not their names. Renaming an index therefore

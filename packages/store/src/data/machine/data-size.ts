@@ -4,7 +4,8 @@ import type { EngineReader } from "../engine/engine.js";
 // Defines the data size that the quota limits. It counts the application's rows with their index
 // entries and expiries, the inputs of timers, jobs and dead letters, and idempotency keys. Other
 // system rows are not counted: they have their own limits, or a bounded size per timer or job.
-const countedSystemRows = /^\$(index\/|(expiries|taskInputs|idempotency(Keys|Expiries))\0)/;
+const countedSystemRows =
+  /^\$(index\/|(expiries|extended|taskInputs|idempotency(Keys|Expiries))\0)/;
 
 /**
  * Marks the ID of a `reserved` timer, whose input does not count toward the quota. Other IDs are

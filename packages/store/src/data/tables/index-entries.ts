@@ -4,17 +4,19 @@ import { formatValue } from "@octopii/common";
 import type { IndexValue } from "../../definition/define-table.js";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import type { IndexStatus } from "../../definition/table.js";
-import { decodeStored, getExpiry } from "../encoding/expiry.js";
+import { decodeStored } from "../encoding/expiry.js";
 import {
   decodeKey,
   encodePart,
   endOfKeys,
+  getTableName,
   indexTablePrefix,
   maxKeyBytes,
 } from "../encoding/keys.js";
 import { asBuffer } from "../encoding/rows.js";
 import { readValue } from "../encoding/values.js";
-import type { StoredIndex } from "../machine/catalog.js";
+import { declarersKey, type StoredIndex } from "../machine/catalog.js";
+import { getRowExpiry } from "./expiries.js";
 import type { RowAccess } from "./row-access.js";
 
 // Each index is a system table with three kinds of rows:
@@ -147,7 +149,7 @@ export function findOwner(access: RowAccess, table: string, entryKey: string): s
 /** Whether a row exists and has not expired. */
 export function isPresent(access: RowAccess, rowKey: string): boolean {
   const stored = access.reader.get(rowKey, true);
-  return stored !== undefined && getExpiry(stored) > access.now;
+  return stored !== undefined && getRowExpiry(access, getTableName(rowKey), stored) > access.now;
 }
 
 /** Returns the keys of up to `limit` rows that the build recorded as not indexable. */
@@ -172,7 +174,7 @@ export function findProblem(
   rowKey: string,
 ): IndexStatus["problems"][number] | null {
   const stored = access.reader.get(rowKey, true);
-  if (stored === undefined || getExpiry(stored) <= access.now) return null;
+  if (stored === undefined || getRowExpiry(access, table, stored) <= access.now) return null;
   const key = decodeKey(rowKey);
   const entry = toIndexEntry(table, index, rowKey, decodeStored(stored));
   if (entry instanceof Error)
@@ -185,14 +187,15 @@ export function findProblem(
 
 export function getIndexStatus(access: RowAccess, table: string, index: StoredIndex): IndexStatus {
   const { id, state } = index;
+  const declaredBy = readValue<Map<number, number[]>>(access.reader, declarersKey)?.get(id) ?? [];
   const problems: IndexStatus["problems"][number][] = [];
-  if (state === "ready") return { state, scannedRows: 0, problems };
+  if (state === "ready") return { state, scannedRows: 0, problems, declaredBy };
   for (const rowKey of listProblems(access, table, id, maxCheckedProblems)) {
     const problem = findProblem(access, table, index, rowKey);
     if (problem !== null && problems.push(problem) === maxListedProblems) break;
   }
   const progress = readValue<BuildProgress>(access.reader, getProgressKey(id));
-  return { state, scannedRows: progress?.scannedRows ?? 0, problems };
+  return { state, scannedRows: progress?.scannedRows ?? 0, problems, declaredBy };
 }
 
 const formatRowKey = (rowKey: string): string => JSON.stringify(decodeKey(rowKey));

@@ -1,6 +1,7 @@
 import { encodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import { type Catalog, catalogKey, decodeCatalog, type StoredTable } from "../machine/catalog.js";
+import type { StoredDeviations } from "./stored-deviations.js";
 
 /** The transaction or query through which a table accesses its rows. */
 export interface RowAccess {
@@ -25,6 +26,8 @@ export interface RowAccess {
   expiredRowsLeft: number;
   /** The earliest expiry among the rows read so far. A live query must run again at that time. */
   validUntil: number;
+  /** Collects the rows that the running command has read from tables with a schema. */
+  deviations: StoredDeviations | undefined;
   write(key: string, value: Uint8Array | undefined): void;
   /** Runs `work` under a savepoint. If it throws, its writes are dropped and it is rethrown. */
   attempt<T>(work: () => T): T;

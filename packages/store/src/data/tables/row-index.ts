@@ -1,4 +1,5 @@
 import { formatValue } from "@octopii/common";
+import type { StandardSchema } from "@octopii/rpc";
 import type { IndexDefinition } from "../../definition/define-table.js";
 import { StoreError } from "../../definition/errors.js";
 import {
@@ -27,8 +28,13 @@ export class RowIndex<Value, K extends Key>
 {
   readonly #definition: IndexDefinition;
 
-  constructor(table: string, access: RowAccess, definition: IndexDefinition) {
-    super(table, access, true);
+  constructor(
+    table: string,
+    access: RowAccess,
+    definition: IndexDefinition,
+    schema?: StandardSchema,
+  ) {
+    super(table, access, true, schema);
     this.#definition = definition;
   }
 
@@ -43,7 +49,8 @@ export class RowIndex<Value, K extends Key>
 
   status(): IndexStatus {
     const index = findIndex(this.access.catalog, this.table, this.#definition);
-    if (index === undefined) return { state: "building", scannedRows: 0, problems: [] };
+    if (index === undefined)
+      return { state: "building", scannedRows: 0, problems: [], declaredBy: [] };
     return getIndexStatus(this.access, this.table, index);
   }
 
@@ -104,7 +111,7 @@ export class RowIndex<Value, K extends Key>
     const state = index?.state ?? "missing";
     const explanations = {
       missing:
-        "does not exist in the cluster. A leader whose code declares it builds it, after any migration.",
+        "does not exist in the cluster. The leader builds it once it has received the definition of this node, after any migration.",
       building: `is being built, and has passed ${status.scannedRows} rows. Retry later.`,
       failed: `cannot be built. ${status.problems.map(({ message }) => `${message} `).join("")}It becomes ready once all such rows are changed or deleted.`,
     };

@@ -1,10 +1,12 @@
 import { anything, boolean, checkOptions, integer } from "@octopii/common";
+import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import type { Entry, Key, OrderedRows, Page, Selection } from "../../definition/table.js";
-import { decodeStored, getExpiry } from "../encoding/expiry.js";
+import { decodeStored } from "../encoding/expiry.js";
 import { decodeKey, endOfKeys, validateBounds } from "../encoding/keys.js";
 import { countRows } from "../engine/count-rows.js";
 import type { EngineReader } from "../engine/engine.js";
+import { getRowExpiry } from "./expiries.js";
 import { toRowKey } from "./index-entries.js";
 import type { RowAccess } from "./row-access.js";
 
@@ -61,9 +63,11 @@ export abstract class RowRange<Value, K extends Key, Cursor>
 {
   protected readonly table: string;
   protected readonly access: RowAccess;
+  protected readonly schema: StandardSchema | undefined;
   readonly #isIndex: boolean;
 
-  constructor(table: string, access: RowAccess, isIndex: boolean) {
+  constructor(table: string, access: RowAccess, isIndex: boolean, schema?: StandardSchema) {
+    this.schema = schema;
     this.table = table;
     this.access = access;
     this.#isIndex = isIndex;
@@ -164,9 +168,10 @@ export abstract class RowRange<Value, K extends Key, Cursor>
   protected recordRead(stored: Uint8Array | undefined, isDecoded: boolean): stored is Uint8Array {
     const { access } = this;
     if (access.rowsLeft <= 0) throw this.#createReadError();
-    const expiresAt = stored === undefined ? 0 : getExpiry(stored);
+    const expiresAt = stored === undefined ? 0 : getRowExpiry(access, this.table, stored);
     const isPresent = stored !== undefined && expiresAt > access.now;
     if (isPresent && expiresAt < access.validUntil) access.validUntil = expiresAt;
+    if (isPresent && isDecoded && this.schema) access.deviations?.add(this.schema, stored);
     const extraRows = Math.min(Math.floor((stored?.length ?? 0) / bytesPerRow), maxExtraRows);
     access.rowsLeft -= isPresent && isDecoded ? 1 + extraRows : (1 + extraRows) / keysPerRow;
     return isPresent;

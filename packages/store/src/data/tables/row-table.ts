@@ -3,35 +3,43 @@ import type { TableDefinition } from "../../definition/define-table.js";
 import { StoreError } from "../../definition/errors.js";
 import type { ExpiryOptions, Key, Table } from "../../definition/table.js";
 import { aTtl } from "../../definition/ttl-rule.js";
-import { validate } from "../../definition/validate.js";
-import { decodeStored, getExpiry, withoutExpiry } from "../encoding/expiry.js";
+import { decodeStored, type Expiry, withoutExpiry } from "../encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
 import { encodeValue } from "../encoding/values.js";
+import { getRowExpiry } from "./expiries.js";
 import type { RowAccess } from "./row-access.js";
 import { RowIndex } from "./row-index.js";
 import { RowRange } from "./row-range.js";
+import { validateRow } from "./validate-row.js";
 import { writeRow } from "./write-row.js";
+
+/** A table's definition as one kind of handler uses it. */
+export interface TableBinding extends TableDefinition {
+  /** A migration changes only the format of rows, so its writes keep their expiries. They
+   * replace all fields, because nothing else can remove one that the schema no longer has. */
+  readonly isMigration?: boolean;
+}
 
 /** Converts between the keys and values of one table and rows of bytes. */
 export class RowTable<Value, K extends Key>
   extends RowRange<Value, K, K>
   implements Table<Value, K>
 {
-  readonly #definition: TableDefinition | undefined;
+  readonly #definition: TableBinding | undefined;
 
   /**
    * @param definition - Supplies the schema, the default TTL and the names in `by`. Writes update
    *   indexes and expiries even without it, because they use the stored catalog.
    */
-  constructor(name: string, access: RowAccess, definition?: TableDefinition) {
-    super(name, access, false);
+  constructor(name: string, access: RowAccess, definition?: TableBinding) {
+    super(name, access, false, definition?.schema);
     this.#definition = definition;
   }
 
   get by(): Record<string, RowIndex<Value, K>> {
     const by = Object.create(null);
     for (const index of this.#definition?.indexes ?? [])
-      by[index.name] = new RowIndex(this.table, this.access, index);
+      by[index.name] = new RowIndex(this.table, this.access, index, this.schema);
     return by;
   }
 
@@ -43,24 +51,35 @@ export class RowTable<Value, K extends Key>
   getExpiry(key: K): number | undefined {
     const stored = this.access.reader.get(encodeKey(this.table, key), true);
     return this.recordRead(stored, false)
-      ? getExpiry(stored) - this.access.timeOffsetMs
+      ? getRowExpiry(this.access, this.table, stored) - this.access.timeOffsetMs
       : undefined;
   }
 
   set(key: K, value: Value, options?: ExpiryOptions): void {
     const { table, access } = this;
     if (options !== undefined) checkOptions("set()", options, { ttlMs: aTtl });
-    const schema = this.#definition?.schema;
+    const rowKey = encodeKey(table, key);
+    const { schema, isMigration = false } = this.#definition ?? {};
     const row =
-      schema === undefined ? value : validate(`Table ${table}`, schema, value, "INVALID_VALUE");
+      schema === undefined
+        ? value
+        : validateRow(access, { table, rowKey, schema, isMigration }, value);
     if (row === undefined) {
       const message = `A value of table ${table} is undefined. Store null, or call delete().`;
       throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
     }
-    const ttlMs = options?.ttlMs ?? this.#definition?.ttlMs;
-    const expiresAt = ttlMs === undefined ? undefined : access.now + Math.ceil(ttlMs);
-    const rowKey = encodeKey(table, key);
-    writeRow(access, table, rowKey, encodeValue(row, `A value of table ${table}`), expiresAt);
+    writeRow(access, table, rowKey, encodeValue(row, `A value of table ${table}`), {
+      expiry: this.#getNewExpiry(options?.ttlMs),
+      clearsDefaultExpiry: !isMigration,
+      indexes: this.#definition?.indexes,
+    });
+  }
+
+  #getNewExpiry(ttlMs: number | undefined): Expiry | undefined {
+    const { now } = this.access;
+    if (ttlMs !== undefined) return { at: now + Math.ceil(ttlMs) };
+    if (this.#definition?.ttlMs === undefined || this.#definition.isMigration) return undefined;
+    return { at: now + Math.ceil(this.#definition.ttlMs), writtenAt: now };
   }
 
   expire(key: K, ttlMs: number): boolean {
@@ -69,7 +88,7 @@ export class RowTable<Value, K extends Key>
     const rowKey = encodeKey(table, key);
     const stored = access.reader.get(rowKey);
     if (!this.recordRead(stored, false)) return false;
-    writeRow(access, table, rowKey, withoutExpiry(stored), access.now + Math.ceil(ttlMs));
+    writeRow(access, table, rowKey, withoutExpiry(stored), { expiry: this.#getNewExpiry(ttlMs) });
     return true;
   }
 

@@ -1,19 +1,10 @@
-import {
-  isStoreError,
-  StoreError,
-  StoreRejection,
-  type UniqueViolation,
-} from "../../definition/errors.js";
-import { decodeStored, getExpiry, withExpiry } from "../encoding/expiry.js";
-import {
-  decodeKey,
-  encodeKey,
-  getPrefixRange,
-  getTableName,
-  maxKeyBytes,
-} from "../encoding/keys.js";
+import type { IndexDefinition } from "../../definition/define-table.js";
+import { isStoreError, StoreRejection, type UniqueViolation } from "../../definition/errors.js";
+import { decodeStored, type Expiry, noExpiry, readExpiry, withExpiry } from "../encoding/expiry.js";
+import { decodeKey, getTableName } from "../encoding/keys.js";
 import { decodeValue } from "../encoding/values.js";
-import type { StoredIndex } from "../machine/catalog.js";
+import { isSameIndex, type StoredIndex } from "../machine/catalog.js";
+import { extendRow, getRowExpiry, listDueRows, moveExpiry } from "./expiries.js";
 import {
   findOwner,
   type IndexEntry,
@@ -22,18 +13,21 @@ import {
   toIndexEntry,
   toPointer,
 } from "./index-entries.js";
-import { addTable, type RowAccess, updateCatalog } from "./row-access.js";
+import { type RowAccess, updateCatalog } from "./row-access.js";
 
-/** Indexes all rows that have a TTL. Each key is the expiry time followed by the row's key. */
-export const expiriesTable = "$expiries";
-const expiryPrefixBytes = encodeKey(expiriesTable, 0).length;
-/** CBOR for `true`. */
-const present = Uint8Array.of(0xf5);
+/** What a write knows from the definition of its table. */
+export interface WriteOptions {
+  /** Default: the row keeps its expiry. */
+  readonly expiry?: Expiry | undefined;
+  /** Without `expiry`, makes a row permanent if it expires only because of a default TTL. */
+  readonly clearsDefaultExpiry?: boolean;
+  /** The indexes as the running code names them. Another member may use other names. */
+  readonly indexes?: readonly IndexDefinition[] | undefined;
+}
 
 /**
  * Writes a row of any table together with its index entries and its expiry, or nothing at all.
  * @param value - CBOR, or undefined to delete the row.
- * @param expiresAt - A log time or Infinity. Default: the row keeps its expiry.
  * @throws as `Table.set`.
  */
 export function writeRow(
@@ -41,39 +35,46 @@ export function writeRow(
   table: string,
   rowKey: string,
   value: Uint8Array | undefined,
-  expiresAt?: number,
+  options: WriteOptions = {},
 ): void {
   const storedTable = table[0] === "$" ? undefined : access.catalog.tables.get(table);
-  if (storedTable === undefined && (expiresAt ?? Infinity) === Infinity)
+  if (storedTable === undefined && (options.expiry?.at ?? Infinity) === Infinity)
     return access.write(rowKey, value);
   access.attempt(() => {
     const previous = access.reader.get(rowKey);
-    const oldExpiry = previous === undefined ? Infinity : getExpiry(previous);
-    const keptExpiry = oldExpiry > access.now ? oldExpiry : Infinity;
-    const newExpiry = value === undefined ? Infinity : (expiresAt ?? keptExpiry);
-    if (oldExpiry !== newExpiry && oldExpiry < Infinity)
-      access.write(getExpiryKey(table, rowKey, oldExpiry), undefined);
-    if (oldExpiry !== newExpiry && newExpiry < Infinity) {
-      access.write(getExpiryKey(table, rowKey, newExpiry), present);
-      if (storedTable?.hasExpiry !== true)
-        updateCatalog(access, (catalog) => {
-          addTable(catalog, table).hasExpiry = true;
-        });
-    }
+    const old = previous === undefined ? noExpiry : readExpiry(previous);
+    const isKept = () =>
+      old !== noExpiry &&
+      !(options.clearsDefaultExpiry && old.writtenAt !== undefined) &&
+      getRowExpiry(access, table, previous as Uint8Array) > access.now;
+    const next = (value && (options.expiry ?? (isKept() ? old : undefined))) ?? noExpiry;
+    moveExpiry(access, table, rowKey, [old, next]);
     if (storedTable !== undefined && storedTable.indexes.length > 0) {
       // Index the decoded bytes, not the handler's object, whose getters could return other values.
       const [before, after] = [previous && decodeStored(previous), value && decodeValue(value)];
-      for (const index of storedTable.indexes)
-        updateIndex(access, table, index, rowKey, before, after);
+      for (const index of storedTable.indexes) {
+        const conflict = updateIndex(access, table, index, rowKey, before, after);
+        if (conflict === null) continue;
+        const declared = options.indexes?.find((one) => isSameIndex(one, index));
+        throw createViolation(table, declared ?? index, conflict);
+      }
     }
-    access.write(rowKey, value && withExpiry(value, newExpiry));
+    access.write(rowKey, value && withExpiry(value, next));
   });
+}
+
+/** The unique values that a write wanted, and the key of the row that has them. */
+type Conflict = Pick<UniqueViolation, "values" | "key">;
+
+function createViolation(table: string, { name, fields }: IndexDefinition, conflict: Conflict) {
+  const message = `Another row of table ${table} has the same ${fields.join(" and ")}, which the unique index ${name} forbids.`;
+  return new StoreRejection("UNIQUE_VIOLATION", { table, index: name, ...conflict }, message);
 }
 
 /**
  * Moves a row's index entry from its old values to its new ones. While the index is not ready, the
  * old row may have no entry or values that cannot be indexed, and such a row stays writable.
- * @throws {StoreRejection} `UNIQUE_VIOLATION`.
+ * @returns Null, unless another row has the same unique values.
  */
 function updateIndex(
   access: RowAccess,
@@ -82,24 +83,21 @@ function updateIndex(
   rowKey: string,
   before: unknown,
   after: unknown,
-): void {
+): Conflict | null {
   const old = before === undefined ? null : toIndexEntry(table, index, rowKey, before);
   const next = after === undefined ? null : toIndexEntry(table, index, rowKey, after);
   if (next instanceof Error) {
-    if (old instanceof Error) return;
+    if (old instanceof Error) return null;
     throw next;
   }
   if (old !== null && !(old instanceof Error)) {
-    if (old.key === next?.key) return;
+    if (old.key === next?.key) return null;
     if (index.state === "ready" || findOwner(access, table, old.key) === rowKey)
       access.write(old.key, undefined);
   }
   const owner = next && addEntry(access, table, index, rowKey, next);
-  if (next === null || owner === null) return;
-  const { name, fields } = index;
-  const data = { table, index: name, values: next.values, key: decodeKey(owner) };
-  const message = `Another row of table ${table} has the same ${fields.join(" and ")}, which the unique index ${name} forbids.`;
-  throw new StoreRejection("UNIQUE_VIOLATION", data as UniqueViolation, message);
+  if (next === null || owner === null) return null;
+  return { values: next.values as Conflict["values"], key: decodeKey(owner) };
 }
 
 /**
@@ -122,45 +120,35 @@ export function addEntry(
   return null;
 }
 
-function getExpiryKey(table: string, rowKey: string, expiresAt: number): string {
-  const maxBytes = maxKeyBytes - expiryPrefixBytes;
-  if (rowKey.length <= maxBytes) return encodeKey(expiriesTable, expiresAt) + rowKey;
-  const message = `A key of table ${table} exceeds ${maxBytes} bytes, the limit for a row with a TTL. Use a shorter key, such as a hash.`;
-  throw new StoreError("OCTOPII_TOO_LARGE", message);
-}
-
-/** Returns the log time in a key of {@link expiriesTable}. */
-export const decodeExpiry = (expiryKey: string): number =>
-  decodeKey(expiryKey.slice(0, expiryPrefixBytes)) as number;
-
-/** Returns the log time at which the first row expires, or Infinity. */
-export function findRowExpiry({ reader }: RowAccess): number {
-  const [first] = reader.range(...getPrefixRange(expiriesTable), false);
-  return first === undefined ? Infinity : decodeExpiry(first[0]);
-}
-
 /**
  * The most bytes of expired values that one transaction deletes. A deletion adds little to the log,
  * but the leader decodes the value to update indexes, and every node hashes it for its checksum.
  */
 const maxDeletedBytes = 4 * 1024 * 1024;
 
-/** Deletes up to `limit` expired rows. Stops early after large rows, or once `isFull` is true. */
+/**
+ * Deletes up to `limit` expired rows. Stops early after large rows, or once `isFull` is true. After
+ * a change of a default TTL, it first deletes the rows that had expired by then.
+ */
 export function deleteExpiredRows(access: RowAccess, limit: number, isFull: () => boolean): void {
-  const [from] = getPrefixRange(expiriesTable);
-  const rowKeys: string[] = [];
-  for (const [key] of access.reader.range(from, encodeKey(expiriesTable, access.now + 1), false))
-    if (rowKeys.push(key.slice(expiryPrefixBytes)) === limit) break;
-  let deletedBytes = 0;
+  const [change] = access.catalog.ttlChanges;
+  const at = change?.at ?? access.now;
+  const rowKeys = listDueRows(access, at, limit);
+  if (change !== undefined && rowKeys.length === 0)
+    return updateCatalog(access, (catalog) => void catalog.ttlChanges.shift());
+  let readBytes = 0;
   for (const rowKey of rowKeys) {
-    deletedBytes += access.reader.get(rowKey, true)?.length ?? 0;
+    const table = getTableName(rowKey);
+    const stored = access.reader.get(rowKey, true) as Uint8Array;
+    readBytes += stored.length;
     try {
-      writeRow(access, getTableName(rowKey), rowKey, undefined);
+      if (getRowExpiry(access, table, stored) <= at) writeRow(access, table, rowKey, undefined);
+      else access.attempt(() => extendRow(access, table, rowKey, readExpiry(stored)));
     } catch (error) {
       // Deleting this row's index entries does not fit. Leave the row to the next transaction.
       if (rowKey !== rowKeys[0] && isStoreError(error, "OCTOPII_TOO_LARGE")) return;
       throw error;
     }
-    if (deletedBytes >= maxDeletedBytes || isFull()) return;
+    if (readBytes >= maxDeletedBytes || isFull()) return;
   }
 }

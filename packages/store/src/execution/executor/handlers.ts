@@ -1,6 +1,8 @@
 import { describeCause, runDetached } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { limitReads, maxReadRows } from "../../data/tables/row-range.js";
+import type { TableBinding } from "../../data/tables/row-table.js";
+import { StoredDeviations } from "../../data/tables/stored-deviations.js";
 import type { CommandContext, QueryContext } from "../../definition/context.js";
 import type { TableDefinition } from "../../definition/define-table.js";
 import type { Handler, ModuleDefinition } from "../../definition/definition.js";
@@ -70,8 +72,8 @@ export class Handlers {
   #isGuarding = false;
   #isGuardingQueries = false;
   readonly #database: DatabaseClass;
-  /** The class of `context.db` without table schemas, for migrations to intermediate versions. */
-  readonly #uncheckedDatabase: DatabaseClass;
+  readonly #tables: readonly [string, TableDefinition][];
+  readonly #hasSchemas: boolean;
 
   constructor(
     definition: ModuleDefinition,
@@ -82,11 +84,9 @@ export class Handlers {
     this.#commands = addCounters("command", definition.commands);
     this.#queries = addCounters("query", definition.queries);
     this.#features = features;
-    const tables = Object.entries(definition.tables);
-    this.#database = defineDatabase(tables);
-    this.#uncheckedDatabase = defineDatabase(
-      tables.map(([name, table]) => [name, { ...table, schema: undefined }]),
-    );
+    this.#tables = Object.entries(definition.tables);
+    this.#database = defineDatabase(this.#tables);
+    this.#hasSchemas = this.#tables.some(([, { schema }]) => schema !== undefined);
   }
 
   addBuiltIns({ commands, queries }: Partial<BuiltIns>): void {
@@ -196,7 +196,11 @@ export class Handlers {
     cursor: unknown,
     isLast: boolean,
   ): unknown {
-    const db = new (isLast ? this.#database : this.#uncheckedDatabase)(tx);
+    const tables = this.#tables.map(([name, table]): [string, TableBinding] => [
+      name,
+      { ...table, schema: isLast ? table.schema : undefined, isMigration: true },
+    ]);
+    const db = new (defineDatabase(tables))(tx);
     return this.#features.withCommand(tx, (features) =>
       this.#call(tx, subject, step, { ...features, db } as typeof features, cursor),
     );
@@ -266,6 +270,7 @@ export class Handlers {
         ? () => this.#forbidPromises(subject, handler, contained)
         : run;
     limitReads(tx, maxReadRows);
+    if (this.#hasSchemas && "enqueue" in features) tx.deviations = new StoredDeviations();
     try {
       // `guardQueries` has already left the caller's async context. Do not enter another inside it:
       // a timeout would skip the exit from that context, and corrupt Node's async context stack.
@@ -277,6 +282,7 @@ export class Handlers {
       return result;
     } finally {
       limitReads(tx, Infinity);
+      tx.deviations = undefined;
     }
   }
 
@@ -337,7 +343,7 @@ function addCounters<Context>(
 type DatabaseClass = new (tx: ReadTransaction) => object;
 
 /** Creates the class of `context.db`. Its getters create a table object only when it is used. */
-function defineDatabase(tables: readonly [string, TableDefinition][]): DatabaseClass {
+function defineDatabase(tables: readonly [string, TableBinding][]): DatabaseClass {
   class Database {
     readonly [transactionOf]: ReadTransaction;
     constructor(tx: ReadTransaction) {

@@ -12,6 +12,7 @@ import {
 } from "../../data/machine/entry.js";
 import type { RowAccess } from "../../data/tables/row-access.js";
 import { RowTable } from "../../data/tables/row-table.js";
+import type { StoredDeviations } from "../../data/tables/stored-deviations.js";
 import type { TableDefinition } from "../../definition/define-table.js";
 import { StoreError } from "../../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../../definition/table.js";
@@ -103,6 +104,7 @@ export class ReadView implements ReadTransaction {
   rowsLeft: number = Infinity;
   expiredRowsLeft: number = Infinity;
   validUntil: number = Infinity;
+  deviations: StoredDeviations | undefined;
   readonly #source: RowSource;
   #reader: EngineReader;
   protected onAccess: ((key: string) => void) | undefined;

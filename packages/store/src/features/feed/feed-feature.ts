@@ -23,8 +23,13 @@ export interface FeedFeature extends Feature {
 /**
  * Records the history of a node's tables, and serves watches and live queries.
  * @param timeoutMs - How long the node's own watches and live queries wait during an outage.
+ * @param route - Wraps the sessions of this node, so that another node can serve some of them.
  */
-export function createFeedFeature(parts: StoreParts, timeoutMs: number): FeedFeature {
+export function createFeedFeature(
+  parts: StoreParts,
+  timeoutMs: number,
+  route: (open: OpenSession, parts: StoreParts) => OpenSession,
+): FeedFeature {
   const { definition, cluster, machine, executor, reads, clock, scheduler, releaseGate } = parts;
   const feed = new Feed(parts);
   machine.subscribe({
@@ -38,10 +43,10 @@ export function createFeedFeature(parts: StoreParts, timeoutMs: number): FeedFea
   });
   const maxResultBytes = executor.maxEntryBytes;
   const runner = new LiveQueryRunner({ ...parts, maxResultBytes, maxTotalBytes: maxLiveBytes });
-  const open: OpenSession = async function* (commands, signal) {
+  const open = route(async function* (commands, signal) {
     watches.closed.throwIfAborted();
     yield* new FeedSession(feed, runner, parts).run(commands, signal);
-  };
+  }, parts);
   const { release } = releaseGate;
   const createClient = () => new FeedClient({ clock, scheduler, timeoutMs, open, release });
   const watches: FeedClient = createClient();

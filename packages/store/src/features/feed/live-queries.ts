@@ -5,12 +5,7 @@ import { asBuffer } from "../../data/encoding/rows.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { type Catalog, catalogKey } from "../../data/machine/catalog.js";
 import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
-import {
-  isExpiryBacklog,
-  isIndexBuilding,
-  isStoreError,
-  StoreError,
-} from "../../definition/errors.js";
+import { isExpiryBacklog, isIndexBuilding, StoreError } from "../../definition/errors.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
@@ -54,8 +49,6 @@ interface SharedQuery {
   outcome: { readonly result: Uint8Array } | { readonly error: unknown } | null;
   /** The memory of the last result and its ranges. */
   bytes: number;
-  /** Since when the runs have lacked an index, on the monotonic clock. */
-  missingSince: number | null;
 }
 
 /** The result of one run of a query, and what would change it. */
@@ -68,11 +61,6 @@ interface Run extends RawResult {
 const maxBusyMs = 5;
 /** How often results that depend on the time are checked. */
 const tickMs = 1_000;
-/**
- * How long a live query waits for a missing index. A new release needs this time to take the
- * leadership and declare its indexes.
- */
-const maxMissingMs = 10_000;
 /** Roughly the memory of the objects for one subscription or one range. */
 const overheadBytes = 256;
 /** Roughly the memory for one key, besides its bytes. */
@@ -129,7 +117,6 @@ export class LiveQueryRunner {
       revision: 0,
       outcome: null,
       bytes: 0,
-      missingSince: null,
     };
     const subscription: LiveSubscription = { query, request, wake, state: "new" };
     this.#queries.set(id, query);
@@ -298,18 +285,10 @@ export class LiveQueryRunner {
       outcome = { result };
       query.bytes = bytes;
       query.revision = run.revision;
-      query.missingSince = null;
     } catch (error) {
-      const isMissing =
-        isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state === "missing";
       // Wait for the build. Its end changes the catalog, which reruns the query.
       if (isIndexBuilding(error)) return this.#track(query, null, Infinity);
       if (isExpiryBacklog(error)) return this.#track(query, null, 0);
-      if (isMissing) {
-        const now = this.#dependencies.clock.now();
-        query.missingSince ??= now;
-        if (now - query.missingSince < maxMissingMs) return this.#track(query, null, 0);
-      }
       outcome = { error: this.#dependencies.logFailure(error, `queries.${query.name}`) };
     }
     query.outcome = outcome;

@@ -57,10 +57,14 @@ export type FeedMessage =
   | { readonly type: "error"; readonly id: number; readonly error: unknown }
   | Heartbeat;
 
-/** Starts a session, which ends when `signal` aborts. */
+/**
+ * Starts a session, which ends when `signal` aborts.
+ * @param isForwarded - Whether another member sent it, so that it must not be forwarded again.
+ */
 export type OpenSession = (
   commands: AsyncIterable<FeedCommand>,
   signal: AbortSignal,
+  isForwarded?: boolean,
 ) => AsyncIterable<FeedMessage>;
 
 export const heartbeatMs = 1_000;

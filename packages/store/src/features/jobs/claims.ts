@@ -130,6 +130,7 @@ export function endAttempt(writer: JobWriter, host: JobHost, report: Report): Jo
     (outcome === "invalid" && mayFitOtherRelease(writer, host, id))
   ) {
     job.attempts--;
+    if (outcome === "invalid" && report.error !== undefined) job.error = report.error;
     if (outcome === "released") putBack(writer, id, job);
     else writer.requeue(id, job, now + otherReleaseDelayMs);
   } else {
@@ -198,7 +199,7 @@ function postpone(writer: JobWriter, job: JobRow, { id, error }: Report): void {
 function mayFitOtherRelease(writer: JobWriter, host: JobHost, id: string): boolean {
   const { name } = writer.get(id) as JobRow;
   const error = findJobInputError(host.jobs, name, writer.getInput(id) as StoredInput);
-  return error === undefined || host.releaseGate.isSuperseded;
+  return error === undefined || host.releaseGate.hasOtherJob(name);
 }
 
 const leaseExpired: JobFailure = {

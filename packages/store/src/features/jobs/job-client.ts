@@ -37,6 +37,10 @@ export class JobService {
     return this.#workers.size > 0;
   }
 
+  hasWorkerFor(name: string): boolean {
+    return [...this.#workers].some((worker) => worker.claims(name));
+  }
+
   get isBusy(): boolean {
     return [...this.#workers].some((worker) => worker.isBusy);
   }

@@ -3,6 +3,7 @@ import type { EnqueueOptions, JobSelection } from "../../definition/jobs.js";
 import type { Handlers } from "../../execution/executor/handlers.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { type CallLease, checkLeaseCommand } from "../../execution/requests/batch.js";
+import type { RunCommand } from "../../execution/requests/run-batch.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { claimJobs, createBudget, endAttempt, findLeased, renewLease } from "./claims.js";
 import { isFinished, JobReader, type JobRow, JobWriter } from "./job-rows.js";
@@ -25,16 +26,30 @@ import {
 const leaseList = listOf(aLease);
 const nameList = listOf(aString, maxTypesPerCall);
 
-/** The commands and queries behind `Store.jobs` and workers, and the leader's job scheduler. */
-export function createJobFeature(parts: StoreParts, host: JobHost): Feature {
+/**
+ * The commands and queries behind `Store.jobs` and workers, and the leader's job scheduler.
+ * @param isRunHere - Whether a worker of this node claims the jobs of a type.
+ */
+export function createJobFeature(
+  parts: StoreParts,
+  host: JobHost,
+  isRunHere: (name: string) => boolean,
+): Feature {
   const change = (method: "cancel" | "retry" | "delete" | "pause" | "resume") => [
     `$jobs.${method}`,
     (tx: Transaction, id: string) => new JobCommands(tx, host)[method](id),
   ];
+  const listTypes = () => parts.reads.readIfIntact((view) => new JobReader(view).listTypes()) ?? [];
+  let scheduler: JobScheduler | undefined;
   return {
     lead(signal) {
-      const names = parts.reads.readIfIntact((view) => new JobReader(view).listTypes()) ?? [];
-      if (names.length + host.policies.size > 0) new JobScheduler(parts, host, signal).start(names);
+      const names = listTypes();
+      if (names.length + host.policies.size > 0) scheduler = new JobScheduler(parts, host, signal);
+      scheduler?.check(names);
+    },
+    onMembersChanged() {
+      adoptPolicies(host);
+      scheduler?.check(listTypes());
     },
     commands: {
       ...Object.fromEntries(
@@ -45,7 +60,7 @@ export function createJobFeature(parts: StoreParts, host: JobHost): Feature {
         const [name, input, options] = call;
         return Enqueuer.run(tx, host, (enqueuer) => enqueuer.enqueue(name, input, options));
       },
-      "$jobs.sync": (tx, request: SyncRequest) => sync(tx, host, request),
+      "$jobs.sync": (tx, request: SyncRequest) => sync(tx, host, request, isRunHere),
       "$jobs.renew"(tx, leases: Lease[]) {
         checkArgument("renew", "input", leases, leaseList);
         return JobWriter.run(tx, host.policies, (writer) =>
@@ -78,15 +93,53 @@ export function createJobFeature(parts: StoreParts, host: JobHost): Feature {
   };
 }
 
-function sync(tx: Transaction, host: JobHost, request: SyncRequest): SyncResponse {
+/**
+ * Adds the job types that only other members declare, so that their workers can claim the jobs. The
+ * leader's settings apply, but a finished job is kept for as long as any member would keep it.
+ */
+function adoptPolicies({ policies, releaseGate }: JobHost): void {
+  policies.clear();
+  for (const { jobs } of [...releaseGate.members, releaseGate.manifest])
+    for (const [name, { policy }] of jobs) {
+      const other = policies.get(name) ?? policy;
+      policies.set(name, {
+        ...policy,
+        retentionMs: Math.max(policy.retentionMs, other.retentionMs),
+        deadLetterRetentionMs: Math.max(policy.deadLetterRetentionMs, other.deadLetterRetentionMs),
+      });
+    }
+}
+
+/** Whether a command only ends or renews attempts, which code of any release may do. */
+export const isAttemptCommand = (name: string): boolean =>
+  name === "$jobs.sync" || name === "$jobs.renew";
+
+/**
+ * Runs an {@link isAttemptCommand} of a caller whose other commands are refused, without its
+ * claims. Refusing its reports too would make the leases expire, and finished jobs would run again.
+ */
+export const runWithoutClaims =
+  (run: RunCommand): RunCommand =>
+  (tx, name, input) => {
+    if (name !== "$jobs.sync") return run(tx, name, input);
+    const { states } = run(tx, name, { ...Object(input), claims: [] }) as SyncResponse;
+    return { states, claims: [] } satisfies SyncResponse;
+  };
+
+function sync(
+  tx: Transaction,
+  host: JobHost,
+  request: SyncRequest,
+  isRunHere: (name: string) => boolean,
+): SyncResponse {
   checkArgument("sync", "input", request, aSyncRequest);
   return JobWriter.run(tx, host.policies, (writer) => {
     const isFull = createBudget(writer, host);
     const states = mapUntil(request.reports, isFull, (report) => endAttempt(writer, host, report));
-    if (request.claims.length > 0 && host.releaseGate.isOutdated(request.release))
-      return { states, claims: null };
     const claim = ([name, count]: SyncRequest["claims"][number]) =>
-      claimJobs(writer, host, name, count, isFull);
+      host.releaseGate.mayClaim(request.release, name, isRunHere(name))
+        ? claimJobs(writer, host, name, count, isFull)
+        : null;
     return { states, claims: request.claims.map(claim) };
   });
 }

@@ -19,6 +19,8 @@ import { listOpenings } from "./rate-limit.js";
 const maxRetainedBytes = 64 * 1024 * 1024;
 /** Finished jobs are deleted this much late, so that many deletions share a log entry. */
 const retentionSlackMs = 1_000;
+/** Blocked jobs come first, so that failing the first job of a group does not requeue them. */
+const queuedStates = ["blocked", "delayed", "waiting"] as const;
 const maxJobsPerStep = 256;
 /** The interval of the checks while a job is active. */
 const tickMs = 1_000;
@@ -68,8 +70,8 @@ export class JobScheduler {
     });
   }
 
-  /** @param names - The job types that already have rows. */
-  start(names: readonly string[]): void {
+  /** Looks for due work in these job types now. */
+  check(names: readonly string[]): void {
     for (const name of names) this.#checkAt(name, 0);
   }
 
@@ -106,6 +108,8 @@ export class JobScheduler {
     const type = reader.getType(name);
     const isClaimable = countClaimable(type, this.#host.policies.get(name), now) > 0;
     if (isClaimable !== type.isClaimable || type.retainedBytes > maxRetainedBytes) return now;
+    if (this.#isUndeclared(name) && queuedStates.some((state) => getCount(type, state) > 0))
+      return now;
     const findFirst = (state: JobRow["state"]): number =>
       getCount(type, state) === 0 ? Infinity : (reader.findFirst(name, state)?.at ?? Infinity);
     const isLimited = !isClaimable && getCount(type, "waiting") > 0;
@@ -121,18 +125,21 @@ export class JobScheduler {
     );
   }
 
+  #isUndeclared(name: string): boolean {
+    return !this.#host.policies.has(name);
+  }
+
   /** Warns once if jobs keep waiting without a worker. Returns the log time of the next check. */
   #warnIfUnclaimed(name: string, type: TypeRow, now: number): number {
     const { logger } = this.#parts;
     const waiting = getCount(type, "waiting");
-    const isDefined = this.#host.policies.has(name);
-    if (getCount(type, "active") > 0 || !(type.isClaimable || (waiting > 0 && !isDefined))) {
+    if (getCount(type, "active") > 0 || !type.isClaimable) {
       this.#warnings.delete(name);
       return Infinity;
     }
     const warnAt = this.#warnings.get(name) ?? now + unclaimedWarningMs;
     if (warnAt <= now) {
-      const remedy = `${isDefined ? "Start a worker" : "Deploy a definition"} that has this job type, or cancel its jobs.`;
+      const remedy = "Start a worker that has this job type, or cancel its jobs.";
       logger.warn({ job: name, waiting, remedy }, "Jobs are waiting, but no worker claims them");
     }
     this.#warnings.set(name, warnAt > now ? warnAt : Infinity);
@@ -158,7 +165,9 @@ export class JobScheduler {
     this.#checkAt(name, nextAt);
   }
 
-  /** Does a bounded part of what is due. Returns the jobs whose leases it has ended. */
+  /**
+   * Does a bounded part of what is due. Returns the jobs that have lost their worker or their type.
+   */
   #step(tx: Transaction, name: string): [id: string, job: JobRow][] {
     const policy = findPolicy(this.#host, name);
     const { leaseMs } = policy;
@@ -166,7 +175,11 @@ export class JobScheduler {
     this.#detectPause(now);
     return JobWriter.run(tx, this.#host.policies, (writer) => {
       const isFull = createBudget(writer, this.#host);
-      const forEach = (state: JobRow["state"], until: number, work: (id: string) => void) => {
+      const forEach = (
+        state: JobRow["state"],
+        until: number | undefined,
+        work: (id: string) => void,
+      ) => {
         for (const id of writer.listFirst(name, state, maxJobsPerStep, until))
           if (!isFull()) work(id);
       };
@@ -175,6 +188,8 @@ export class JobScheduler {
       const type = writer.editType(name);
       if (this.#availableSince + leaseMs <= now)
         forEach("active", now, (id) => expired.push([id, expireLease(writer, this.#host, id)]));
+      for (const state of this.#isUndeclared(name) ? queuedStates : [])
+        forEach(state, undefined, (id) => expired.push([id, failUndeclared(writer, id)]));
       forEach("delayed", now, (id) => writer.update(id, read(id), { state: "waiting" }));
       const isEvicting = type.retainedBytes > maxRetainedBytes;
       for (const state of finishedStates) {
@@ -191,4 +206,13 @@ export class JobScheduler {
       return expired;
     });
   }
+}
+
+/** Makes a dead letter of a job whose type no member declares, which frees its group. */
+function failUndeclared(writer: JobWriter, id: string): JobRow {
+  const job = writer.get(id) as JobRow;
+  const message = `No member declares the job type ${job.name}. Deploy a definition that has it and retry the job, or delete the job.`;
+  job.error = { code: "OCTOPII_STORE_UNKNOWN_NAME", message };
+  writer.finish(id, job, "failed");
+  return job;
 }

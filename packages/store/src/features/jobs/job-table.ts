@@ -14,7 +14,7 @@ import { encodeKey } from "../../data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
-import { jobRules, yearMs } from "../../definition/job-settings.js";
+import { type JobPolicy, jobRules, yearMs } from "../../definition/job-settings.js";
 import type {
   EnqueueOptions,
   Job,
@@ -48,14 +48,14 @@ import {
   type MemberKey,
   maxBatchJobs,
   type NewJob,
-  type Policies,
 } from "./job-rows.js";
 import { createId, getCreationTime, inputsTable, timerPrefix } from "./shared.js";
 
 /** The job types and settings of a node, for the transactions that read or change jobs. */
 export interface JobHost {
   readonly jobs: ModuleDefinition["jobs"];
-  readonly policies: Policies;
+  /** On the leader, it also has the types that only other members declare. */
+  readonly policies: Map<string, JobPolicy>;
   readonly random: Random;
   /** Queues the dead letter of a timer as a timer again. Its input still exists. */
   readonly retryTimer: (tx: Transaction, id: string, command: string, key: string) => void;

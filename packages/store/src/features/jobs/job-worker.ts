@@ -44,9 +44,13 @@ interface Slots {
   readonly name: string;
   free: number;
   mayHaveJobs: boolean;
+  /** Set for a while after the leader has refused a claim because of a deploy. */
+  isRefused: boolean;
   /** The type's version from the live query `$jobs.claimable`, or 0 if no job can be claimed. */
   version: number;
 }
+
+type Loop = "follow" | "sync" | "claim";
 
 const defaultConcurrency = 16;
 const maxConcurrency = 10_000;
@@ -95,7 +99,7 @@ export class JobWorker implements Worker {
    * When each loop began to fail. They are tracked separately, because an outdated worker's live
    * query succeeds while its claims fail.
    */
-  readonly #failingSince = new Map<"follow" | "sync", number>();
+  readonly #failingSince = new Map<Loop, number>();
 
   /** @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`. */
   constructor(
@@ -113,7 +117,7 @@ export class JobWorker implements Worker {
       const { concurrency } = getPolicy(jobs[name] as JobDefinition);
       const byDefault = concurrency === Infinity ? defaultConcurrency : concurrency;
       const free = options.concurrency ?? Math.min(byDefault, maxConcurrency);
-      this.#types.set(name, { name, free, mayHaveJobs: false, version: 0 });
+      this.#types.set(name, { name, free, mayHaveJobs: false, isRefused: false, version: 0 });
     }
     this.#connection = connection;
     this.#release = release;
@@ -134,6 +138,10 @@ export class JobWorker implements Worker {
 
   get isBusy(): boolean {
     return this.#attempts.size > 0;
+  }
+
+  claims(name: string): boolean {
+    return this.#types.has(name) && !this.#stopping.signal.aborted;
   }
 
   start(): void {
@@ -200,7 +208,7 @@ export class JobWorker implements Worker {
     }
   }
 
-  async #backOff(loop: "follow" | "sync", error: unknown, signal: AbortSignal): Promise<void> {
+  async #backOff(loop: Loop, error: unknown, signal: AbortSignal): Promise<void> {
     const { clock, scheduler, logger } = this.#connection;
     if (signal.aborted) return;
     const now = clock.now();
@@ -230,8 +238,11 @@ export class JobWorker implements Worker {
       // Also claim the reported types: ending a job may unblock its group or a concurrency limit.
       const reported = new Set(attempts.map(({ claim }) => claim.name));
       const types = [...this.#types.values()].filter(
-        ({ name, free, mayHaveJobs }) =>
-          free > 0 && (mayHaveJobs || reported.has(name)) && !this.#stopping.signal.aborted,
+        ({ name, free, mayHaveJobs, isRefused }) =>
+          free > 0 &&
+          !isRefused &&
+          (mayHaveJobs || reported.has(name)) &&
+          !this.#stopping.signal.aborted,
       );
       if (attempts.length + types.length === 0) break;
       try {
@@ -285,17 +296,30 @@ export class JobWorker implements Worker {
       attempts[index]?.logReport(state);
       this.#forget(attempts[index] as JobAttempt);
     }
-    if (response.claims === null) {
-      const message = "The worker's code is older than the leader's. Finish the deploy.";
-      throw new StoreError("OCTOPII_UNAVAILABLE", message);
-    }
     this.#failingSince.delete("sync");
-    for (const [index, claim] of response.claims.entries()) {
-      const type = types[index] as Slots;
+    const refused: Slots[] = [];
+    for (const [index, type] of types.entries()) {
+      const claim = response.claims[index];
+      if (!claim) refused.push(type);
       // If the live query reported a change during the call, `hasMore` may be stale.
-      if (type.version === versions[index]) type.mayHaveJobs = claim.hasMore;
-      this.#startAll(type, claim, sentAt);
+      else if (type.version === versions[index]) type.mayHaveJobs = claim.hasMore;
+      if (claim) this.#startAll(type, claim, sentAt);
     }
+    if (refused.length > 0) void this.#claimLater(refused);
+    else if (types.length > 0) this.#failingSince.delete("claim");
+  }
+
+  /** Suspends the claims of some types, without delaying reports or the other types. */
+  async #claimLater(types: readonly Slots[]): Promise<void> {
+    const message = "The worker's code is older or newer than the leader's. Finish the deploy.";
+    for (const type of types) type.isRefused = true;
+    await this.#backOff(
+      "claim",
+      new StoreError("OCTOPII_UNAVAILABLE", message),
+      this.#stopping.signal,
+    );
+    for (const type of types) type.isRefused = false;
+    if (!this.#stopping.signal.aborted) this.#wake();
   }
 
   #startAll(type: Slots, claim: Claim, sentAt: number): void {

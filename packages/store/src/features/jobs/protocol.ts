@@ -65,8 +65,8 @@ export interface SyncResponse {
    * `reports` if the call reached its size limit.
    */
   readonly states: (JobState | null)[];
-  /** Null if the worker's code is older than the leader's. */
-  readonly claims: Claim[] | null;
+  /** For each requested type. Null or missing if the worker's release may not claim it now. */
+  readonly claims: (Claim | null)[];
 }
 
 /** The response to the renewal of one lease. */

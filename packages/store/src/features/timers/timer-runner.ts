@@ -88,7 +88,7 @@ export class TimerRunner {
   /** Aborts with `#signal`, or earlier in {@link stop}. */
   readonly #stopping = new AbortController();
   readonly #queues = new Map<string, QueueState>();
-  /** The names for which this leader has logged that timers wait for a newer release. */
+  /** The names for which this leader has logged that timers wait for another release. */
   readonly #deferred = new Set<string>();
   readonly #work = new PendingWork();
   readonly #startedAt: number;
@@ -275,17 +275,18 @@ export class TimerRunner {
   #fail(tx: Transaction, timer: QueuedTimer, error: unknown): Failure | undefined {
     const { releaseGate, logger, random } = this.#parts;
     const { name, attempts } = timer.row;
-    if (releaseGate.isSuperseded && !this.#accepts(name, decodeValue(readInput(tx, timer.id)))) {
-      // A newer release may be able to run the timer, so the attempt does not count.
+    const isAccepted = this.#accepts(name, decodeValue(readInput(tx, timer.id)));
+    if (!isAccepted && releaseGate.hasOtherCommand(name)) {
+      // Another member's release may be able to run the timer, so the attempt does not count.
       const row = { ...timer.row, attempts: attempts - 1 };
       moveTimer(tx, timer, { dueAt: tx.now + otherReleaseDelayMs, row });
       if (!this.#deferred.has(name))
-        logger.warn({ command: name, error }, "Timers are waiting for a newer release");
+        logger.warn({ command: name, error }, "Timers are waiting for another release");
       this.#deferred.add(name);
       return undefined;
     }
     const { maxAttempts, retryDelayMs } = this.#options;
-    const isFinal = attempts >= maxAttempts || isStoreRejection(error);
+    const isFinal = attempts >= maxAttempts || isStoreRejection(error) || !isAccepted;
     if (isFinal) this.#makeDeadLetter(tx, timer, error);
     else moveTimer(tx, timer, { dueAt: tx.now + getBackoffMs(retryDelayMs, attempts, random) });
     return { attempts, error, isFinal };

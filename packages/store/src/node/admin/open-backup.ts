@@ -1,7 +1,7 @@
 import { CoreError, type StorageDependencies, verifyBackup } from "@octopii/core";
 import { readBackupState } from "@octopii/core/embedding";
 import { systemScheduler } from "@octopii/system";
-import { decodeStored, getExpiry } from "../../data/encoding/expiry.js";
+import { decodeStored } from "../../data/encoding/expiry.js";
 import { decodeKey, encodeKey, getTableName, indexTablePrefix } from "../../data/encoding/keys.js";
 import { readValue } from "../../data/encoding/values.js";
 import type { Engine, EngineReader } from "../../data/engine/engine.js";
@@ -9,6 +9,7 @@ import { memoryEngine } from "../../data/engine/memory-engine.js";
 import { catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
 import { readSnapshot } from "../../data/machine/snapshot.js";
 import { type Head, headKey } from "../../data/machine/store-machine.js";
+import { getRowExpiry } from "../../data/tables/expiries.js";
 import { toRowKey } from "../../data/tables/index-entries.js";
 import type { BackupReader, RowPage, RowSelection, TableSize } from "../../definition/admin.js";
 import type { Key } from "../../definition/table.js";
@@ -132,13 +133,14 @@ class Backup {
 
   async *rows(tables?: readonly string[]): ReturnType<BackupReader["rows"]> {
     for (const table of tables ?? []) this.reader().validateTable(table);
-    const { timeOffsetMs } = this.view();
+    const view = this.view();
+    const { timeOffsetMs } = view;
     for await (const batch of this.#readRows())
       for (const [rowKey, stored] of batch) {
         const table = getTableName(rowKey);
         if (!(tables?.includes(table) ?? table[0] !== "$")) continue;
         const row = { table, key: decodeKey(rowKey), value: decodeStored(stored) };
-        const expiresAt = getExpiry(stored) - timeOffsetMs;
+        const expiresAt = getRowExpiry(view, table, stored) - timeOffsetMs;
         yield expiresAt === Infinity ? row : { ...row, expiresAt };
       }
   }

@@ -52,7 +52,6 @@ import {
   largeResponseBytes,
   safeBatchBytes,
 } from "../../execution/requests/batch.js";
-import { decodeError } from "../../execution/requests/wire-error.js";
 import { FeedClient } from "../../features/feed/feed-client.js";
 import { subscribe, watch } from "../../features/feed/iterators.js";
 import type { FeedCommand } from "../../features/feed/messages.js";
@@ -67,7 +66,7 @@ import {
   mayEditMethod,
   queryMethod,
 } from "../rpc/protocol.js";
-import { type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
+import { readFeedReplies, type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
 import { BulkRoute } from "./bulk-route.js";
 import { Caller, createInputTooLargeError, defaultRequestTimeoutMs } from "./caller.js";
@@ -379,12 +378,7 @@ function createRemoteFeed(
       const { client } = await opening;
       const replies = client.stream(watchMethod, addStoreName(commands), { signal, retry: false });
       try {
-        for await (const reply of replies) {
-          const message = fromReply(reply);
-          yield message.type === "error"
-            ? { ...message, error: decodeError(message.error as Uint8Array) }
-            : message;
-        }
+        yield* readFeedReplies(replies);
       } catch (error) {
         throw toAttemptError(error);
       }

@@ -1,7 +1,9 @@
+import { describeCause } from "@octopii/common";
 import type { Node } from "@octopii/core";
 import { cborCodec, defineStream, type RpcRouter, type StreamMethod } from "@octopii/rpc";
 import { maxKeyBytes } from "../../data/encoding/keys.js";
-import { encodeError } from "../../execution/requests/wire-error.js";
+import { isStoreError, StoreError } from "../../definition/errors.js";
+import { decodeError, encodeError } from "../../execution/requests/wire-error.js";
 import {
   type FeedCommand,
   type FeedMessage,
@@ -9,7 +11,8 @@ import {
   type OpenSession,
 } from "../../features/feed/messages.js";
 import { isCallerRelease } from "../../schema/release.js";
-import { checkStoreName, toErrorReply } from "./protocol.js";
+import type { StoreParts } from "../../schema/store-parts.js";
+import { checkStoreName, fromReply, toErrorReply } from "./protocol.js";
 
 /** A command on the wire. One that opens a watch names the store that the caller expects. */
 export type WatchRequest = FeedCommand & { readonly store?: string | undefined };
@@ -23,6 +26,46 @@ export const watchMethod: StreamMethod<WatchRequest, FeedMessage | Uint8Array> =
     cancelOnClose: true,
   },
 );
+
+/** Decodes the responses of {@link watchMethod}. */
+export async function* readFeedReplies(
+  replies: AsyncIterable<FeedMessage | Uint8Array>,
+): AsyncGenerator<FeedMessage> {
+  for await (const reply of replies) {
+    const message = fromReply(reply);
+    yield message.type === "error"
+      ? { ...message, error: decodeError(message.error as Uint8Array) }
+      : message;
+  }
+}
+
+/**
+ * Wraps `open` so that the leader runs the live queries that this node's code cannot, as it does
+ * with queries. A session has one caller and one kind of command, so the first command decides.
+ */
+export function forwardLiveQueries(open: OpenSession, parts: StoreParts): OpenSession {
+  const { cluster, releaseGate } = parts;
+  return async function* (commands, signal, isForwarded) {
+    const rest = commands[Symbol.asyncIterator]();
+    const { done, value: first } = await rest.next();
+    if (done) return;
+    async function* all(): AsyncGenerator<FeedCommand> {
+      yield first;
+      yield* { [Symbol.asyncIterator]: () => rest };
+    }
+    const { leader } = cluster;
+    const mayForward = first.type === "subscribe" && !isForwarded && !cluster.isLeader;
+    if (!mayForward || leader === null || releaseGate.canQuery(first.release ?? {}))
+      return yield* open(all(), signal);
+    try {
+      yield* readFeedReplies(cluster.stream(leader, watchMethod, all(), signal));
+    } catch (cause) {
+      if (isStoreError(cause) && cause.code !== "OCTOPII_CLOSED") throw cause;
+      const message = `Node ${leader} stopped running the live query: ${describeCause(cause)}.`;
+      throw new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
+    }
+  };
+}
 
 /** Serves remote watches and live queries. */
 export function serveFeed(
@@ -38,7 +81,7 @@ export function serveFeed(
   }
   router.handleStream(watchMethod, async function* (requests, { peer, signal }) {
     try {
-      for await (const message of open(accept(requests), signal)) {
+      for await (const message of open(accept(requests), signal, peer.nodeId !== null)) {
         // Check before every message, because the permission can be revoked while the stream is
         // open.
         cluster.checkPermission(peer, "query");

@@ -1,0 +1,90 @@
+import type { NodeId } from "@octopii/interfaces";
+import { type Catalog, findIndex, isSameIndex } from "../data/machine/catalog.js";
+import { addTable } from "../data/tables/row-access.js";
+import type { Tables } from "../definition/context.js";
+import type { IndexDefinition } from "../definition/define-table.js";
+import type { Manifests } from "./manifest.js";
+
+/** An index that some member declares. */
+export interface DerivedIndex extends IndexDefinition {
+  readonly declaredBy: NodeId[];
+  /**
+   * Whether a member with the data's version declares it. If only newer versions do, its fields may
+   * describe migrated rows, so it is kept if it exists, but not built before the migration.
+   */
+  isCurrent: boolean;
+}
+
+/** What the members' definitions require of one table. */
+export interface DerivedTable {
+  readonly indexes: DerivedIndex[];
+  /** The longest default TTL, or Infinity if a member declares the table without one. */
+  ttlMs: number;
+}
+
+/** Each table that a member declares. */
+export type DerivedSchema = ReadonlyMap<string, DerivedTable>;
+
+/**
+ * Computes the cluster's schema (invariant: declared schema).
+ * @param version - The schema version of the data. Code of an older version cannot read the data,
+ *   so its indexes are left out. Its TTLs count, so that no row is lost.
+ */
+export function deriveSchema(manifests: Manifests, version: number): DerivedSchema {
+  const schema = new Map<string, DerivedTable>();
+  for (const [id, manifest] of manifests)
+    for (const [name, { indexes, ttlMs }] of manifest.tables) {
+      const table = schema.get(name) ?? { indexes: [], ttlMs };
+      schema.set(name, table);
+      table.ttlMs = Math.max(table.ttlMs, ttlMs);
+      for (const index of manifest.version < version ? [] : indexes) {
+        const known = table.indexes.find((one) => isSameIndex(one, index));
+        const derived = known ?? { ...index, declaredBy: [], isCurrent: false };
+        if (known === undefined) table.indexes.push(derived);
+        if (!derived.declaredBy.includes(id)) derived.declaredBy.push(id);
+        derived.isCurrent ||= manifest.version === version;
+      }
+    }
+  return schema;
+}
+
+/** Gives the catalog the default TTLs of `schema`. */
+export function applyTtls(catalog: Catalog, schema: DerivedSchema, now: number): void {
+  for (const [name, { ttlMs }] of schema) if (ttlMs < Infinity) addTable(catalog, name);
+  for (const [name, table] of catalog.tables) {
+    const { ttlMs = Infinity } = schema.get(name) ?? {};
+    const { ttlMs: previousTtlMs = Infinity } = table;
+    if (table.hasExpiry && ttlMs > previousTtlMs)
+      catalog.ttlChanges.push({ table: name, at: now, previousTtlMs });
+    if (ttlMs < Infinity) table.ttlMs = ttlMs;
+    else delete table.ttlMs;
+  }
+}
+
+/** Gives the catalog the indexes of `schema`. The index builder then writes their entries. */
+export function applyIndexes(catalog: Catalog, schema: DerivedSchema): void {
+  removeUndeclared(catalog, schema);
+  for (const [name, { indexes }] of schema)
+    for (const { isCurrent, declaredBy, ...index } of indexes) {
+      const stored = findIndex(catalog, name, index);
+      if (stored !== undefined) Object.assign(stored, index);
+      else if (isCurrent)
+        addTable(catalog, name).indexes.push({ ...index, id: catalog.nextId++, state: "building" });
+    }
+}
+
+/** Stops maintaining the indexes that `schema` lacks, and marks their rows for deletion. */
+export function removeUndeclared(catalog: Catalog, schema: DerivedSchema): void {
+  for (const [name, table] of catalog.tables)
+    table.indexes = table.indexes.filter((stored) => {
+      const isDeclared = schema.get(name)?.indexes.some((index) => isSameIndex(index, stored));
+      if (isDeclared !== true) catalog.dropped.push(stored.id);
+      return isDeclared;
+    });
+}
+
+/** Whether the cluster has every index that this code declares, in any state. */
+export const hasIndexes = (catalog: Catalog, tables: Tables): boolean =>
+  Object.entries(tables).every(([name, { indexes }]) =>
+    indexes.every((index) => findIndex(catalog, name, index) !== undefined),
+  );

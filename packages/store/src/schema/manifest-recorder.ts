@@ -1,0 +1,134 @@
+import { isDeepStrictEqual } from "node:util";
+import { sleep } from "@octopii/common";
+import type { NodeEvent } from "@octopii/core";
+import type { NodeId } from "@octopii/interfaces";
+import { encodeKey } from "../data/encoding/keys.js";
+import { encodeValue, readValue } from "../data/encoding/values.js";
+import { declarersKey, findIndex } from "../data/machine/catalog.js";
+import { updateCatalog } from "../data/tables/row-access.js";
+import type { ReadTransaction, Transaction } from "../execution/executor/transaction.js";
+import { applyIndexes, applyTtls, type DerivedSchema, deriveSchema } from "./derive-schema.js";
+import { type Manifest, manifestsTable, readManifests } from "./manifest.js";
+import type { Feature, StoreParts } from "./store-parts.js";
+import { getSchema, isMatching, readSchema } from "./stored-schema.js";
+
+const retryDelayMs = 1_000;
+
+/**
+ * Runs on the leader. Stores the manifest of each member, deletes those of removed members, and
+ * keeps the catalog equal to what the manifests declare (invariant: declared schema).
+ */
+export class ManifestRecorder implements Feature {
+  readonly #parts: StoreParts;
+  readonly #onChange: () => void;
+  /** Aborted unless this node serves as the leader. */
+  #leading = AbortSignal.abort();
+
+  /** @param onChange - Called on the leader after `releaseGate.members` has changed. */
+  constructor(parts: StoreParts, onChange: () => void) {
+    this.#parts = parts;
+    this.#onChange = onChange;
+  }
+
+  /** A leader declares its own definition first, unless its code is too old to change anything. */
+  async recover(): Promise<void> {
+    const { cluster, executor, machine, releaseGate } = this.#parts;
+    const { manifest } = releaseGate;
+    const stored = readSchema(machine.rows);
+    if (stored && manifest.version <= stored.version && !isMatching(stored, manifest.version))
+      return;
+    if (await this.#store(cluster.id, manifest)) await executor.submit((tx) => this.#update(tx));
+  }
+
+  prepare(tx: Transaction): void {
+    this.#update(tx);
+  }
+
+  lead(signal: AbortSignal): void {
+    this.#leading = signal;
+    this.#publish();
+    this.#forgetRemoved();
+  }
+
+  observe(event: NodeEvent): void {
+    // Defer the work. Raft emits this event while it applies an entry, and is not reentrant.
+    if (event.type === "configuration") this.#parts.scheduler.nextTurn(() => this.#forgetRemoved());
+  }
+
+  /** Stores a follower's manifest on a serving leader, and applies what it changes. */
+  async record(id: NodeId, manifest: Manifest): Promise<void> {
+    if (await this.#store(id, manifest)) await this.#reconcile();
+  }
+
+  /** Returns false if the same manifest is stored already. */
+  async #store(id: NodeId, manifest: Manifest): Promise<boolean> {
+    const { executor, reads } = this.#parts;
+    const [rowKey, row] = [encodeKey(manifestsTable, id), encodeValue(manifest)];
+    const stored = reads.read(({ reader }) => reader.get(rowKey));
+    if (stored !== undefined && Buffer.compare(stored, row) === 0) return false;
+    await executor.submit((tx) => tx.write(rowKey, row));
+    return true;
+  }
+
+  #forgetRemoved(): void {
+    if (this.#leading.aborted) return;
+    const removed = this.#parts.reads.readIfIntact((view) => this.#listRemoved(view)) ?? [];
+    if (removed.length > 0) void this.#reconcile();
+  }
+
+  /**
+   * Retries until the catalog is updated. If the leadership ends first, the next leader does it.
+   */
+  async #reconcile(): Promise<void> {
+    const { executor, scheduler, logger } = this.#parts;
+    for (const signal = this.#leading; !signal.aborted; ) {
+      try {
+        await executor.submit((tx) => this.#update(tx));
+        return this.#publish();
+      } catch (error) {
+        if (!signal.aborted) logger.warn({ error }, "Updating the schema failed; retrying");
+        await sleep(scheduler, retryDelayMs, signal);
+      }
+    }
+  }
+
+  #publish(): void {
+    const { reads, releaseGate } = this.#parts;
+    if (this.#leading.aborted) return;
+    reads.readIfIntact((view) => releaseGate.setMembers(readManifests(view)));
+    this.#onChange();
+  }
+
+  #listRemoved(view: ReadTransaction): NodeId[] {
+    const members = this.#parts.cluster.membership().map(({ id }) => id);
+    const declared = view.table<Manifest, NodeId>(manifestsTable).keys();
+    return declared.filter((id) => !members.includes(id));
+  }
+
+  #update(tx: Transaction): void {
+    for (const id of this.#listRemoved(tx)) tx.write(encodeKey(manifestsTable, id), undefined);
+    const stored = getSchema(tx);
+    // A new store gets its version and its catalog in the leader's `prepare`.
+    if (stored === undefined) return;
+    const manifests = readManifests(tx);
+    const schema = deriveSchema(manifests, stored.version);
+    // If every member waits for a migration, that migration decides which indexes remain.
+    const isServed = [...manifests.values()].some(({ version }) => isMatching(stored, version));
+    updateCatalog(tx, (catalog) => {
+      applyTtls(catalog, schema, tx.now);
+      if (isServed && !stored.isMigrating) applyIndexes(catalog, schema);
+    });
+    recordDeclarers(tx, schema);
+  }
+}
+
+function recordDeclarers(tx: Transaction, schema: DerivedSchema): void {
+  const declarers = new Map<number, NodeId[]>();
+  for (const [table, { indexes }] of schema)
+    for (const index of indexes) {
+      const stored = findIndex(tx.catalog, table, index);
+      if (stored !== undefined) declarers.set(stored.id, index.declaredBy);
+    }
+  if (!isDeepStrictEqual(readValue(tx.reader, declarersKey) ?? new Map(), declarers))
+    tx.write(declarersKey, encodeValue(declarers));
+}

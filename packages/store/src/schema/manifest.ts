@@ -1,0 +1,53 @@
+import type { NodeId } from "@octopii/interfaces";
+import type { IndexDefinition } from "../definition/define-table.js";
+import type { StoreDefinition } from "../definition/definition.js";
+import { getPolicy, type JobPolicy } from "../definition/job-settings.js";
+import type { ReadTransaction } from "../execution/executor/transaction.js";
+import { getRelease, hashSchema, type Release } from "./release.js";
+
+/** What a member's definition declares, as data. The cluster stores one for each member. */
+export interface Manifest extends Release {
+  readonly tables: ReadonlyMap<string, TableManifest>;
+  /** For each command, the hash of its input schema, or "" if it has none. */
+  readonly commands: ReadonlyMap<string, string>;
+  /** For each job type, the hash of its input schema and its settings. */
+  readonly jobs: ReadonlyMap<string, { readonly input: string; readonly policy: JobPolicy }>;
+}
+
+export interface TableManifest {
+  readonly indexes: readonly IndexDefinition[];
+  /** The default TTL, or Infinity. */
+  readonly ttlMs: number;
+}
+
+/** The manifests of the members, in order of node ID. */
+export type Manifests = ReadonlyMap<NodeId, Manifest>;
+
+/** A node ID to its {@link Manifest}. */
+export const manifestsTable = "$manifests";
+
+export function createManifest(definition: StoreDefinition): Manifest {
+  const describe = <Part, Data>(parts: Readonly<Record<string, Part>>, map: (one: Part) => Data) =>
+    new Map(Object.entries(parts).map(([name, one]) => [name, map(one)]));
+  return {
+    ...getRelease(definition),
+    tables: describe(definition.tables, ({ indexes, ttlMs = Infinity }) => ({
+      indexes,
+      ttlMs: Math.ceil(ttlMs),
+    })),
+    commands: describe(definition.commands, (command) => hashSchema(Object(command).input)),
+    jobs: describe(definition.jobs, (job) => {
+      const { input, run, ...policy }: JobPolicy & Record<string, unknown> = getPolicy(job);
+      return { input: hashSchema(Object(job).input), policy };
+    }),
+  };
+}
+
+/** Returns the stored manifests. A member has none until it has first contacted a leader. */
+export const readManifests = (view: ReadTransaction): Manifests =>
+  new Map(
+    view
+      .table<Manifest, NodeId>(manifestsTable)
+      .range()
+      .map(({ key, value }) => [key, value]),
+  );

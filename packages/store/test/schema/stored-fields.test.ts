@@ -1,0 +1,112 @@
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { StoredDeviations } from "../../src/data/tables/stored-deviations.js";
+import { Overlay } from "../../src/execution/executor/overlay.js";
+import { OverlayTransaction } from "../../src/execution/executor/transaction.js";
+import { defineStore, table } from "../../src/index.js";
+import { createManualLog } from "../support/manual-log.js";
+
+/** Returns a table with `schema` whose row "a" was written by other code. */
+function open(schema: z.ZodType, stored: unknown) {
+  const tx = new OverlayTransaction(new Overlay(createManualLog().machine), 0, 1, 2 ** 20);
+  tx.table("t").set("a", stored);
+  tx.deviations = new StoredDeviations();
+  return tx.table<unknown>("t", table(schema));
+}
+
+const item = z.object({ sku: z.string(), count: z.number() });
+const items = z.object({ items: z.array(item) });
+const tea = { sku: "tea", count: 1 };
+const wrapped = { ...tea, isWrapped: true };
+const mug = { sku: "mug", count: 1 };
+const nested = z.object({ item: item.optional() });
+const byName = z.map(z.string(), item);
+const status = z.object({ state: z.enum(["open"]), count: z.number(), extra: z.any().optional() });
+
+describe("an update of a row that other code wrote", () => {
+  it.each<[string, z.ZodType, stored: unknown, written: unknown, expected?: unknown]>([
+    ["a field that it passes back", item, wrapped, { ...wrapped, count: 2 }],
+    ["a field that it leaves out", item, wrapped, { ...tea, count: 2 }, { ...wrapped, count: 2 }],
+    ["a field that a strict schema rejects", item.strict(), wrapped, { ...wrapped, count: 2 }],
+    ["such a field if it leaves it out", item.strict(), wrapped, tea, wrapped],
+    ["a nested field", nested, { item: wrapped }, { item: tea }, { item: wrapped }],
+    ["no field of an object that it removes", nested, { item: wrapped }, {}],
+    [
+      "a field in a map",
+      byName,
+      new Map([["k", wrapped]]),
+      new Map([["k", tea]]),
+      new Map([["k", wrapped]]),
+    ],
+    ["the field of a moved item", items, { items: [wrapped, mug] }, { items: [mug, wrapped] }],
+    [
+      "the field of a rebuilt item",
+      items,
+      { items: [mug, wrapped] },
+      { items: [{ ...tea, count: 2 }] },
+      { items: [{ ...wrapped, count: 2 }] },
+    ],
+    ["no field of a replaced item", items, { items: [wrapped] }, { items: [mug] }],
+    [
+      "a value that its schema lacks",
+      status,
+      { state: "held", count: 1 },
+      { state: "held", count: 2 },
+    ],
+    ["a required field missing", status, { count: 1 }, { count: 2, extra: { any: 1 } }],
+  ])("keeps %s", (_, schema, stored, written, expected = written) => {
+    const rows = open(schema, stored);
+    const copy = structuredClone(written);
+    rows.set("a", written);
+    expect([rows.get("a"), written]).toEqual([expected, copy]);
+  });
+
+  it.each<[string, z.ZodType, unknown, unknown]>([
+    ["typo: Unknown field", item, wrapped, { ...wrapped, typo: 1 }],
+    ["typo", item.strict(), wrapped, { ...wrapped, typo: 1 }],
+    ["state:", status, { state: "held", count: 1 }, { state: "other", count: 1 }],
+    ["count:", status, { state: "held", count: 1 }, { state: "held", count: "1" }],
+    ["typo: Unknown field", status, { count: 1 }, { count: 1, typo: 1 }],
+  ])("still fails for a new mistake: %s", (message, schema, stored, written) => {
+    expect(() => open(schema, stored).set("a", written)).toThrow(message);
+  });
+
+  it("drops unknown fields after a deletion", () => {
+    const rows = open(item, wrapped);
+    rows.delete("a");
+    rows.set("a", tea);
+    expect(rows.get("a")).toEqual(tea);
+  });
+});
+
+it("keeps a newer release's field through a rollback and a move, until a migration", async () => {
+  const define = (row: z.ZodType<typeof tea>) =>
+    defineStore({
+      name: "shop",
+      tables: { cart: table(row), archive: table(row) },
+      commands: {
+        add: ({ db }, value: typeof tea) => db.cart.set("tea", value),
+        archive({ db }) {
+          const value = db.cart.get("tea") as typeof tea;
+          db.cart.delete("tea");
+          db.archive.set("tea", value);
+        },
+      },
+      queries: { archived: ({ db }) => db.archive.get("tea") },
+    });
+  const next = define(item.extend({ isWrapped: z.boolean().default(true) }));
+  const { run, leader, restart } = await startCluster(next, { size: 1 });
+  await run(leader().commands.add(tea));
+  const old = await restart(1, define(item));
+  await run(old.commands.archive());
+  expect(await run(old.queries.archived())).toEqual(wrapped);
+  await expect(run(old.commands.add(wrapped))).rejects.toThrow("Unknown field");
+  const migrated = defineStore({
+    name: "shop",
+    version: 2,
+    include: [define(item)],
+    migrations: { 2: ({ db }) => db.archive.set("tea", tea) },
+  });
+  expect(await run((await restart(1, migrated)).queries.archived())).toEqual(tea);
+});
