@@ -20,7 +20,7 @@ export async function listTables(includesSystem: boolean, call: ReadCall): Promi
   const showSize = ({ rows, bytes }: Partial<TableSize>): string[] =>
     bytes === undefined ? ["-", "-"] : [String(rows), formatSize(bytes)];
   const lines = tables.flatMap((table) => [
-    [table.name, "", ...showSize(table), ""],
+    [table.name, "", ...showSize(table), "", ""],
     ...table.indexes.map((index) => [
       table.name,
       index.name,
@@ -28,12 +28,13 @@ export async function listTables(includesSystem: boolean, call: ReadCall): Promi
       index.fields.join(", ") +
         (index.isUnique ? " (unique)" : "") +
         (index.state === "ready" ? "" : ` (${index.state})`),
+      index.declaredBy.join(", "),
     ]),
   ]);
   const problems = tables.flatMap(({ name, indexes }) =>
     indexes.flatMap((one) => one.problems.map(({ message }) => `${name}.${one.name}: ${message}`)),
   );
-  const cells = [["table", "index", "rows", "size", "fields"], ...lines];
+  const cells = [["table", "index", "rows", "size", "fields", "declared by"], ...lines];
   const notes = [...problems, `Store ${name} at revision ${revision}.`].map(escapeText);
   const text = renderColumns(
     cells.map((line) => line.map(escapeText)),

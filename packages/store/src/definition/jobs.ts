@@ -6,7 +6,10 @@ export interface RateLimit {
   readonly durationMs: number;
 }
 
-/** The settings of a job type. If the nodes' definitions differ, the leader's settings apply. */
+/**
+ * The settings of a job type. If the members' definitions differ, the leader's settings apply,
+ * except that the longest retention does.
+ */
 export interface JobSettings {
   /** The attempts before a job becomes a dead letter. Default: 10. */
   readonly maxAttempts?: number;
