@@ -7,17 +7,19 @@ const { request, response } = commandMethod;
 const header = ["a", 1, [[0, "put"]]];
 
 describe("the batch format", () => {
-  it("keeps the name, input and idempotency key of each call", () => {
+  it("keeps the name, input, idempotency key and lease of each call", () => {
     const calls: Call[] = [
       ["put", Uint8Array.of(1, 2), "first"],
       ["put", 1.5],
       ["get", null],
       ["get", true, "second"],
       ["put", undefined],
+      ["put", 2, undefined, ["job", 7]],
       ["put", false],
     ];
     const decoded = request.decode(request.encode({ id: "a", time: 1, calls }));
-    expect(decoded.calls).toEqual(calls.map(([name, input, key]) => [name, input, key]));
+    const expected = calls.map(([name, input, key, lease]) => [name, input, key, lease]);
+    expect(decoded.calls).toEqual(expected);
   });
 
   it.each([
