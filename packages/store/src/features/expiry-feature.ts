@@ -1,6 +1,6 @@
 import { catalogKey } from "../data/machine/catalog.js";
 import { decodeExpiry, expiriesTable, findRowExpiry } from "../data/tables/expiries.js";
-import { deleteExpiredRows } from "../data/tables/write-row.js";
+import { deleteExpiredRows, maxRowsPerSweep } from "../data/tables/write-row.js";
 import { isStoreError } from "../definition/errors.js";
 import type { ReadTransaction, Transaction } from "../execution/executor/transaction.js";
 import { deleteExpiredKeys, findKeyExpiry } from "../execution/requests/idempotency.js";
@@ -12,7 +12,6 @@ import { DueWorkLoop } from "./due-work-loop.js";
 const requestSweepIntervalMs = 10_000;
 /** Lets many expired rows share a log entry. Watches report the deletions up to this much later. */
 const minSleepMs = 100;
-const maxRowsPerSweep = 512;
 /** An upper bound of the entry bytes that delete one idempotency key and one batch record. */
 const maxDeletionBytes = 4_096;
 

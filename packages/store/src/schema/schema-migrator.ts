@@ -3,7 +3,9 @@ import type { NodeEvent } from "@octopii/core";
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
 import type { CheckedRows } from "../data/machine/checked-rows.js";
-import { StoreError } from "../definition/errors.js";
+import { findRowExpiry } from "../data/tables/expiries.js";
+import { deleteExpiredRows, maxRowsPerSweep } from "../data/tables/write-row.js";
+import { isExpiryBacklog, StoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { Announcer } from "./announcer.js";
 import type { Manifest } from "./manifest.js";
@@ -290,6 +292,7 @@ export class SchemaMigrator {
       if (result === "done") logger.info({ version: this.#version }, "Migration finished");
       if (result === "done") break;
       if (result === "more") this.#blockingError = null;
+      else if (isExpiryBacklog(result.cause)) await this.#deleteBacklog(signal);
       else {
         if (result.message !== this.#migrationError?.message)
           logger.error({ error: result }, "Migration failed");
@@ -298,6 +301,16 @@ export class SchemaMigrator {
       }
     }
     return true;
+  }
+
+  /** Deletes the expired rows, because the leader's own sweep starts only after a migration. */
+  async #deleteBacklog(signal: AbortSignal): Promise<void> {
+    const sweep = (tx: Transaction): boolean => {
+      deleteExpiredRows(tx, maxRowsPerSweep, () => tx.isLarge);
+      return findRowExpiry(tx) <= tx.now;
+    };
+    for (let hasMore = true; hasMore && !signal.aborted; )
+      hasMore = await this.#parts.executor.submit(sweep);
   }
 
   /**

@@ -26,12 +26,32 @@ const store = defineStore({
   },
 });
 
-it("lets calls, live queries and timers wait for the deletion of a backlog", async () => {
-  const { run, world, leader } = await startCluster(store, { size: 1 });
-  const { commands, queries, live } = leader();
-  const expiresAt = await run(commands.start());
+async function startFilled() {
+  const cluster = await startCluster(store, { size: 1 });
+  const { commands } = cluster.leader();
+  const expiresAt = await cluster.run(commands.start());
   for (let from = 0; from < 220_000; from += rowsPerFill)
-    await run(commands.fill([from, expiresAt]));
+    await cluster.run(commands.fill([from, expiresAt]));
+  return { ...cluster, expiresAt };
+}
+
+it("deletes a backlog that a migration scans", async () => {
+  const { run, leader, powerCycle } = await startFilled();
+  const migrated = defineStore({
+    name: store.name,
+    version: 2,
+    include: [store],
+    migrations: { 2: ({ db }) => void db.notes.set("migrated", db.rows.count()) },
+    queries: { migrated: ({ db }) => db.notes.get("migrated") },
+  });
+  await powerCycle([1], 61_000, migrated as never);
+  const query = Reflect.get(leader().queries, "migrated") as () => Promise<number>;
+  expect(await run(query())).toBe(1);
+}, 180_000);
+
+it("lets calls, live queries and timers wait for the deletion of a backlog", async () => {
+  const { run, world, leader, expiresAt } = await startFilled();
+  const { commands, queries, live } = leader();
   await world.runFor(expiresAt - (await run(queries.now())) + 1);
   const hasty = queries.keys(undefined, { timeoutMs: 100 });
   const results = Promise.all([queries.keys(), commands.count(), live.keys().next()]);

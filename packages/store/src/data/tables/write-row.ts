@@ -125,6 +125,7 @@ export function addEntry(
  * but the leader decodes the value to update indexes, and every node hashes it for its checksum.
  */
 const maxDeletedBytes = 4 * 1024 * 1024;
+export const maxRowsPerSweep = 512;
 
 /**
  * Deletes up to `limit` expired rows. Stops early after large rows, or once `isFull` is true. After
