@@ -176,6 +176,22 @@ it("follows deploys that add, change and remove a job", async () => {
   expect(await getRunsAt(18_000)).toEqual([8, 11]);
 });
 
+it.each([
+  ["its schedule", withCron(app, {})],
+  ["its command", withCron(defineStore({ name: "app", tables: app.tables }), {})],
+])("skips no run of a job while a canary that lacks %s leads", async (_, canary) => {
+  const original = withCron(app, { job: { schedule: "*/2 * * * * *", missed: "all" } });
+  const { world, run, node, leader, restart, elect, getRunsAt } = await start(original);
+  await world.runUntil(3_000);
+  await restart(1, canary as typeof app);
+  await elect();
+  if (!node(1).isExecuting) await run(leader().cluster.transferLeadership(1));
+  await world.runUntil(11_000);
+  expect(node(1).isExecuting).toBe(true);
+  await restart(1, original);
+  expect(await getRunsAt(17_000)).toEqual([2, 4, 6, 8, 10, 12, 14, 16]);
+});
+
 it("rolls back a run that throws and continues the schedule", async () => {
   const { getRunsAt } = await start(withCron(app, { flaky: { schedule: "*/2 * * * * *" } }));
   expect(await getRunsAt(7_000)).toEqual([4, 6]);

@@ -324,6 +324,22 @@ it("applies a deployed retention to a full store", async () => {
   expect(await getOffsets()).toMatchObject({ first: 90, end: 100 });
 });
 
+it("trims only the messages that every member's retention would", async () => {
+  const { run, world, node, leader, publish, getOffsets, restart, elect } = await start({
+    maxAgeMs: dayMs,
+  });
+  await publish(10);
+  const { app } = define({ maxAgeMs: 1_000 });
+  await restart(1, app);
+  await elect();
+  if (!node(1).isExecuting) await run(leader().cluster.transferLeadership(1));
+  await world.runFor(5_000);
+  expect(await getOffsets()).toMatchObject({ first: 0 });
+  for (const id of [2, 3]) await restart(id, app);
+  await world.runFor(5_000);
+  expect(await getOffsets()).toMatchObject({ first: 10 });
+});
+
 it("trims by age after a reset of the store time", async () => {
   const { run, world, leader, publish, getOffsets, stepClocks } = await start({ maxAgeMs: 5_000 });
   await stepClocks(30 * dayMs);

@@ -49,6 +49,8 @@ const manifest = {
   ]),
   commands: new Map([["signUp", "0123456789abcdef"]]),
   jobs: new Map(),
+  settings: new Map([["topic.events", { maxAgeMs: 1_000, maxBytes: Infinity }]]),
+  maxHistoryBytes: 1_048_576,
 };
 
 const report = { ...release, id: 1, migratesFrom: 2, hasFailed: false, isReady: true };

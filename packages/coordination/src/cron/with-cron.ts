@@ -98,6 +98,8 @@ interface JobRow {
 
 type CronTables = { cronJobs: TableDefinition<JobRow, string> };
 type Context = CommandContext<CronTables>;
+/** Returns a job, unless no member declares it or this node lacks its handler. */
+type FindJob = (context: Context, name: string) => ParsedJob | undefined;
 
 /**
  * An empty period in the distant past. Its numbers encode to as many bytes as real times, so
@@ -105,6 +107,8 @@ type Context = CommandContext<CronTables>;
  */
 const nothingMissed: StoredPeriod = [-(2 ** 40), -(2 ** 40)];
 const maxLatenessMs = 60_000;
+/** How often a leader that cannot run a job checks whether a member still declares it. */
+const suspendedCheckMs = 10_000;
 const jobRules = { schedule: aString, timeZone: aString, missed: oneOf("latest", "all", "skip") };
 
 /**
@@ -123,19 +127,26 @@ export function withCron<D extends StoreDefinition>(
   for (const [name, job] of Object.entries(jobs as Record<string, CronJob | undefined>))
     if (job !== undefined) byName.set(name, parseJob(definition, name, job));
   const tables: CronTables = { cronJobs: { ...table(), isSystem: true } };
+  // A job lasts while any member declares it. This node runs another's if it has the handler.
+  const findJob: FindJob = (context, name) => {
+    const declared = byName.has(name) ? undefined : findDeclared(context, name);
+    const hasHandler = name in definition.commands || name in definition.jobs;
+    return declared && hasHandler ? parseJob(definition, name, declared) : byName.get(name);
+  };
   const module = defineModule({
     tables,
+    settings: { cronJobs: Object.entries(jobs).map(([name, job]) => [name, job && { ...job }]) },
     commands: {
       cronTick: {
         input: toSchema<string>(aString),
-        run: (context, name) => tick(context, byName.get(name)),
+        run: (context, name) => tick(context, name, findJob(context, name)),
         protectsTimers: true,
       },
       cronEnqueue(context: Context, [name, scheduledAt]: [string, number]) {
-        if (byName.has(name)) startRun(scheduledAt, (run) => context.enqueue(name, run));
+        if (findJob(context, name)) startRun(scheduledAt, (run) => context.enqueue(name, run));
       },
     },
-    onElected: (context) => reconcile(context, byName),
+    onElected: (context) => reconcile(context, [...byName.keys()], findJob),
   });
   return { ...definition, ...defineModule({ include: [definition, module] }) };
 }
@@ -158,6 +169,24 @@ function parseJob(definition: StoreDefinition, name: string, job: CronJob): Pars
   }
 }
 
+/** Returns a job as the first member that has it declares it. */
+function findDeclared(context: Context, name: string): CronJob | undefined {
+  const declared = context.getSettings("cronJobs").flat() as ([string, CronJob?] | undefined)[];
+  return declared.find((entry) => entry?.[0] === name && entry[1] !== undefined)?.[1];
+}
+
+/**
+ * Handles a job that this node cannot run. While a member declares it, its progress is kept, so
+ * that the times in between count as missed after a rollback. Then the job is deleted.
+ */
+function suspend(context: Context, name: string): void {
+  const key = getTimerKey(name);
+  if (findDeclared(context, name) === undefined) {
+    context.db.cronJobs.delete(name);
+    context.cancel(key);
+  } else context.schedule({ key, afterMs: suspendedCheckMs }, "cronTick", name);
+}
+
 const getTimerKey = (name: string): string => `coordination/cron/${name}`;
 
 /** Stores `time` as the next run and sets the timer. A time within `row.done` moves past it. */
@@ -173,16 +202,17 @@ function setNext(context: Context, job: ParsedJob, row: JobRow, time: number | n
 const includes = ({ from, to }: Period, time: number): boolean => from <= time && time < to;
 
 /**
- * Adds, updates and deletes stored cron jobs to match this node's definition. It runs after each
- * election, which is enough because new code takes effect only when a node that has it is elected.
+ * Adds, updates and deletes stored cron jobs after each election. If members declare a job
+ * differently, the leader's definition applies.
  */
-function reconcile(context: Context, jobs: ReadonlyMap<string, ParsedJob>): void {
+function reconcile(context: Context, ownNames: readonly string[], findJob: FindJob): void {
   const { db, now } = context;
-  for (const key of db.cronJobs.keys().filter((key) => !jobs.has(key))) {
-    db.cronJobs.delete(key);
-    context.cancel(getTimerKey(key));
-  }
-  for (const job of jobs.values()) {
+  for (const name of new Set([...ownNames, ...db.cronJobs.keys()])) {
+    const job = findJob(context, name);
+    if (job === undefined) {
+      suspend(context, name);
+      continue;
+    }
     const initial = { source: "", next: null, startedAt: now, missed: nothingMissed };
     const row = rewind(db.cronJobs.get(job.name) ?? initial, job, now);
     // A changed schedule resumes just before the pending run, or now if that is earlier. All
@@ -231,11 +261,12 @@ function addMissed(row: JobRow, missed: Period): JobRow {
  * Handles a cron job's timer: starts the run that is due, and schedules the next tick. The run gets
  * a timer and thus a transaction of its own, so a command that throws cannot stop the schedule.
  */
-function tick(context: Context, job: ParsedJob | undefined): void {
+function tick(context: Context, name: string, job: ParsedJob | undefined): void {
+  if (job === undefined) return suspend(context, name);
   const { db, now } = context;
-  const row = job && db.cronJobs.get(job.name);
-  if (job === undefined || row === undefined || row.next === null) return;
-  const { name, schedule, missed } = job;
+  const row = db.cronJobs.get(name);
+  if (row === undefined || row.next === null) return;
+  const { schedule, missed } = job;
   const due = row.next;
   if (due > now) return setNext(context, job, row, due);
   if (missed === "skip" && due < now - maxLatenessMs) {

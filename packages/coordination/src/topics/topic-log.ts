@@ -43,6 +43,14 @@ function decodeHeader([offset, totalBytes, time]: MessageKey): MessageHeader {
  */
 type StateKey = "first" | "resetEnd" | "resetAt";
 
+/** The limits of a topic in one member's definition. Infinity stands for no limit. */
+interface Retention {
+  readonly maxAgeMs: number;
+  readonly maxBytes: number;
+}
+
+const keepAll: Retention = { maxAgeMs: Infinity, maxBytes: Infinity };
+
 /** A page, and the start of the page after it. */
 export interface FollowedPage<Value> extends TopicPage<Value> {
   readonly rest: TopicStart;
@@ -70,9 +78,8 @@ export class TopicLog {
   /** The name of the table of messages, and the prefix of all other names. */
   readonly id: string;
   readonly tables: Tables;
+  readonly retention: Retention;
   readonly #topic: string;
-  readonly #maxAgeMs: number;
-  readonly #maxBytes: number;
   /** An append trims only when the total size crosses a multiple of this, to trim in batches. */
   readonly #trimStepBytes: number;
 
@@ -84,8 +91,7 @@ export class TopicLog {
       [`${this.id}.state`]: table(),
     };
     this.#topic = topic;
-    this.#maxAgeMs = maxAgeMs ?? Infinity;
-    this.#maxBytes = maxBytes ?? Infinity;
+    this.retention = { maxAgeMs: maxAgeMs ?? Infinity, maxBytes: maxBytes ?? Infinity };
     this.#trimStepBytes =
       maxBytes === undefined ? Infinity : Math.min(maxBytes / 16, maxTrimStepBytes);
   }
@@ -109,7 +115,7 @@ export class TopicLog {
     });
     const step = this.#trimStepBytes;
     if (Math.floor(after / step) > Math.floor(before / step)) this.trim(context);
-    else if (last === undefined) this.#scheduleTrim(context, this.#maxAgeMs);
+    else if (last === undefined) this.#scheduleTrim(context, this.retention.maxAgeMs);
     return offsets;
   }
 
@@ -167,8 +173,9 @@ export class TopicLog {
   }
 
   /**
-   * Deletes a batch of the messages that exceed `maxAgeMs` or `maxBytes`, and schedules the next
-   * trim. It never grows the data, so it also works when the store is at its size quota.
+   * Deletes a batch of the messages that exceed `maxAgeMs` or `maxBytes` in every member's
+   * definition, and schedules the next trim. It never grows the data, so it also works when the
+   * store is at its size quota.
    */
   trim(context: CommandContext): void {
     const last = this.#getLast(context);
@@ -176,17 +183,22 @@ export class TopicLog {
     const [messages, state] = [this.#messages(context), this.#state(context)];
     const [resetEnd, resetAt] = [state.get("resetEnd") ?? 0, state.get("resetAt") ?? 0];
     const first = this.#getFirst(context);
+    const declared = context.getSettings(this.id).map((one = keepAll) => one as Retention);
     let next = first;
     let trimmed = 0;
     let startBytes: number | undefined;
     let afterMs = Infinity;
     for (const key of iterateKeys(messages, first)) {
       const { offset, totalBytes, time } = decodeHeader(key);
-      const dueAt = (offset < resetEnd ? Math.min(time, resetAt) : time) + this.#maxAgeMs;
-      const isKept = dueAt > context.now && last.totalBytes - totalBytes < this.#maxBytes;
+      const ageMs = context.now - (offset < resetEnd ? Math.min(time, resetAt) : time);
+      const keeps = ({ maxAgeMs, maxBytes }: Retention): boolean =>
+        ageMs < maxAgeMs && last.totalBytes - totalBytes < maxBytes;
+      // If only other members keep the message, check again soon, because a deploy is under way.
+      const keptMs = keeps(this.retention) ? this.retention.maxAgeMs - ageMs : 0;
+      const isKept = keptMs > 0 || declared.some(keeps);
       startBytes ??= totalBytes;
       if (isKept || trimmed >= maxTrimmedMessages || totalBytes - startBytes >= maxTrimmedBytes) {
-        afterMs = isKept ? Math.max(dueAt - context.now, minTrimIntervalMs) : 0;
+        afterMs = isKept ? Math.max(keptMs, minTrimIntervalMs) : 0;
         break;
       }
       messages.delete(key);
@@ -208,7 +220,8 @@ export class TopicLog {
       this.#state(context).set("resetEnd", last.offset + 1);
       this.#state(context).set("resetAt", context.now);
     }
-    if (Math.min(this.#maxAgeMs, this.#maxBytes) < Infinity) this.#scheduleTrim(context, 0);
+    if (Math.min(this.retention.maxAgeMs, this.retention.maxBytes) < Infinity)
+      this.#scheduleTrim(context, 0);
   }
 
   /** Rejects a position that is beyond the end, or that follows a lost message. */

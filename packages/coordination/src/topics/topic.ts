@@ -71,6 +71,7 @@ export function topic<Value>(name: string, options: TopicOptions<Value> = {}): T
   const getOffsets = { input: consumerSchema, run: log.getOffsets.bind(log) };
   const module = defineModule({
     tables: log.tables,
+    settings: { [id]: log.retention },
     commands: {
       [`${id}.append`]: { ...append, runAll: log.appendAll.bind(log) },
       [`${id}.commit`]: commit,

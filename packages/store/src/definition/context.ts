@@ -36,6 +36,11 @@ export interface QueryContext<T = Tables> {
    * counter that continues from there does not repeat the numbers that the lost writes had used.
    */
   readonly getRecoveryRevision: () => number;
+  /**
+   * Returns each member's value of one of the definition's `settings`, which is undefined for a
+   * member that lacks it. The values differ during a deploy. A member that is down still counts.
+   */
+  readonly getSettings: (name: string) => unknown[];
   /** The jobs, including the dead letters of jobs and timers. */
   readonly jobs: ReadonlyJobTable;
   /**

@@ -127,6 +127,11 @@ export interface ModuleOptions<M, T, C, Q, CN extends string, CS, QS, JN extends
     Record<JN, unknown> &
     Jobs<NoInfer<JobContext<C & Included<M, "commands">, Q & Included<M, "queries">>>, JS>;
   /**
+   * Small values of plain data, by name. The cluster stores each member's, so that a handler can
+   * respect all of them during a deploy. See `getSettings` of the context.
+   */
+  readonly settings?: Readonly<Record<string, unknown>>;
+  /**
    * A transaction that each new leader commits before any timer or command. It also runs when an
    * operator resets the store's time.
    */
@@ -254,6 +259,15 @@ const checks = {
   },
   commands: checkHandler,
   queries: checkHandler,
+  settings(path: string, value: unknown): void {
+    const isPlain = (part: unknown): boolean =>
+      typeof part === "object" && part !== null
+        ? [Object.prototype, Array.prototype].includes(Object.getPrototypeOf(part)) &&
+          Object.values(part).every(isPlain)
+        : typeof part !== "function" && typeof part !== "symbol" && typeof part !== "bigint";
+    if (!isPlain(value))
+      throw invalid(`${path} must have only strings, numbers, booleans, arrays and plain objects`);
+  },
   jobs(path: string, job: unknown): void {
     if (typeof job === "function") return;
     const error = findOptionsError("Invalid definition", job ?? null, jobRules, path);
@@ -300,6 +314,7 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
     commands: merge("commands"),
     queries: merge("queries"),
     jobs: merge("jobs"),
+    settings: merge("settings"),
     onElected: [
       ...new Set([
         ...include.flatMap((module) => module.onElected),

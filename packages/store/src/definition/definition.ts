@@ -49,6 +49,7 @@ export interface ModuleDefinition<Types extends ModuleTypes = ModuleTypes> {
   readonly commands: Readonly<Record<string, Handler<CommandContext>>>;
   readonly queries: Readonly<Record<string, Handler<QueryContext>>>;
   readonly jobs: Readonly<Record<string, JobDefinition>>;
+  readonly settings: Readonly<Record<string, unknown>>;
   readonly onElected: readonly ((context: CommandContext) => unknown)[];
   /** Carries the types. It does not exist at run time. */
   readonly types?: Types;

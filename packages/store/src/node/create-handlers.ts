@@ -6,6 +6,7 @@ import { getRecoveryRevision } from "../features/feed/recovery.js";
 import { Enqueuer, JobCommands, type JobHost, JobQueries } from "../features/jobs/job-table.js";
 import { cancelTimer } from "../features/timers/queue.js";
 import { retryTimer, scheduleTimer } from "../features/timers/schedule.js";
+import { readSettings } from "../schema/manifest.js";
 import type { ReleaseGate } from "../schema/release-gate.js";
 
 /** How much one call of a worker may write, which keeps its transaction short. */
@@ -38,6 +39,7 @@ export function createHandlers(
       forQuery: (view) => ({
         jobs: new JobQueries(view, jobHost),
         getRecoveryRevision: () => getRecoveryRevision(view),
+        getSettings: (name) => readSettings(view, name),
       }),
       withCommand: (tx, run) =>
         Enqueuer.run(tx, jobHost, (enqueuer) =>
@@ -51,6 +53,7 @@ export function createHandlers(
               scheduleTimer(tx, random, timer, command, input);
             },
             getRecoveryRevision: () => getRecoveryRevision(tx),
+            getSettings: (name) => readSettings(tx, name),
             cancel: (key) => cancelTimer(tx, key),
             enqueue: (name, input, options) => enqueuer.enqueue(name, input, options),
             jobs: new JobCommands(tx, jobHost, enqueuer),

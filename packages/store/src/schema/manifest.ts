@@ -1,4 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
+import { getPrefixRange } from "../data/encoding/keys.js";
+import { decodeValue } from "../data/encoding/values.js";
 import type { IndexDefinition } from "../definition/define-table.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { getPolicy, type JobPolicy } from "../definition/job-settings.js";
@@ -12,6 +14,9 @@ export interface Manifest extends Release {
   readonly commands: ReadonlyMap<string, string>;
   /** For each job type, the hash of its input schema and its settings. */
   readonly jobs: ReadonlyMap<string, { readonly input: string; readonly policy: JobPolicy }>;
+  /** The `settings` of its modules. */
+  readonly settings: ReadonlyMap<string, unknown>;
+  readonly maxHistoryBytes: number;
 }
 
 export interface TableManifest {
@@ -35,6 +40,8 @@ export function createManifest(definition: StoreDefinition): Manifest {
       indexes,
       ttlMs: Math.ceil(ttlMs),
     })),
+    settings: new Map(Object.entries(definition.settings)),
+    maxHistoryBytes: definition.maxHistoryBytes,
     commands: describe(definition.commands, (command) => hashSchema(Object(command).input)),
     jobs: describe(definition.jobs, (job) => {
       const { input, run, ...policy }: JobPolicy & Record<string, unknown> = getPolicy(job);
@@ -50,4 +57,10 @@ export const readManifests = (view: ReadTransaction): Manifests =>
       .table<Manifest, NodeId>(manifestsTable)
       .range()
       .map(({ key, value }) => [key, value]),
+  );
+
+/** Implements `QueryContext.getSettings`. It does not count toward the handler's read limit. */
+export const readSettings = ({ reader }: ReadTransaction, name: string): unknown[] =>
+  Array.from(reader.range(...getPrefixRange(manifestsTable), false), ([, row]) =>
+    (decodeValue(row) as Manifest).settings.get(name),
   );

@@ -41,7 +41,7 @@ export function getRelease(definition: StoreDefinition): Release {
       .sort()
       .map((name) => [name, describeHandler(Reflect.get(part, name))]),
   );
-  const settings = [version, definition.minCallerVersion];
+  const settings = [version, definition.minCallerVersion, definition.settings];
   const onElected = definition.onElected.map(String);
   const declarations = Object.entries(tables)
     .sort(([a], [b]) => (a < b ? -1 : 1))

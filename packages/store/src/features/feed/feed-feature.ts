@@ -1,4 +1,5 @@
 import { writesAny } from "../../data/machine/entry.js";
+import { readManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
 import { Feed } from "./feed.js";
@@ -60,7 +61,11 @@ export function createFeedFeature(
       if (reads.read((view) => hasClusterIdChanged(view, cluster)))
         await executor.submit((tx) => skipLostRevisions(tx, cluster));
     },
-    prepare: (tx) => setHistoryLimit(tx, definition.maxHistoryBytes),
+    prepare(tx) {
+      // Keep the longest history that a member declares, so that a canary cannot shorten it.
+      const limits = [...readManifests(tx).values()].map((one) => one.maxHistoryBytes);
+      setHistoryLimit(tx, Math.max(definition.maxHistoryBytes, ...limits));
+    },
     close() {
       for (const client of [watches, live]) client.close("The node is closed.");
     },
