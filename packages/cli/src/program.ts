@@ -17,6 +17,7 @@ import { addReceiveCommand } from "./commands/receive.js";
 import { addRecoverCommand } from "./commands/recover.js";
 import { addResetTimeCommand } from "./commands/reset-time.js";
 import { addRestoreCommand } from "./commands/restore.js";
+import { addSchemaCommand } from "./commands/schema.js";
 import { addSendCommand } from "./commands/send.js";
 import { addSkipCommand } from "./commands/skip.js";
 import { addSnapshotCommand } from "./commands/snapshot.js";
@@ -34,6 +35,7 @@ const commands = [
   addNodeCommand,
   addStatusCommand,
   addDataCommand,
+  addSchemaCommand,
   addCallCommand,
   addJobsCommand,
   addTimersCommand,

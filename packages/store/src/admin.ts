@@ -26,6 +26,13 @@ export type {
   TimerSelection,
   TimerStatus,
 } from "./definition/operations.js";
+export type {
+  RowCounts,
+  SchemaCheck,
+  SchemaFinding,
+  SchemaFindingKind,
+} from "./definition/schema-check.js";
 export { decodeRow, readTables } from "./execution/executor/inspect.js";
+export { checkSchema, type SchemaCheckOptions } from "./node/admin/check/check-schema.js";
 export { connectAdmin } from "./node/admin/connect-admin.js";
 export { openBackup } from "./node/admin/open-backup.js";

@@ -197,4 +197,47 @@ describe("create-app", () => {
     }
     expect(dev.exitCode).toBe(0);
   });
+
+  it("checks a change before it deploys it", { timeout: 180_000 }, async () => {
+    const cwd = createDirectory();
+    copyStarter({ directory: cwd, manager: "npm" });
+    symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
+    const { scripts } = JSON.parse(readFileSync(join(cwd, "package.json"), "utf8"));
+    const runScript = (name: string, ...args: string[]) =>
+      spawn(process.execPath, [cli, ...scripts[name].split(" ").slice(1), ...args], { cwd });
+    const runCheck = async () => (await once(runScript("check:deploy"), "exit"))[0];
+    const dev = runScript("dev", "--port=auto", "--http=0", "--nodes=1");
+    const closed = once(dev, "close");
+    let output = "";
+    dev.stdout.on("data", (chunk) => {
+      output += chunk;
+    });
+    const waitFor = (text: RegExp) => expect.poll(() => output, { timeout: 90_000 }).toMatch(text);
+    const path = join(cwd, "src/store.ts");
+    const source = readFileSync(path, "utf8");
+    const change = (fields: string) =>
+      writeFileSync(path, source.replace('name: "bank",', `$& ${fields},`));
+    try {
+      await waitFor(/listening.*process/);
+      // A command waits for the first leader, which records the schema version.
+      const url = /listening on (\S+)/.exec(output)?.[1];
+      const body = JSON.stringify({ account: "ann", amount: 1 });
+      expect((await fetch(`${url}/deposits`, { method: "POST", body })).status).toBe(200);
+      change("version: 2");
+      expect(await runCheck()).toBe(1);
+      dev.stdin.write("deploy\n");
+      await waitFor(/HARM migration.*No node was restarted/s);
+      change("version: 2, migrations: { 2: () => undefined }");
+      expect(await runCheck()).toBe(0);
+      expect(output.match(/listening/g)).toHaveLength(1);
+      dev.stdin.write("deploy\n");
+      await waitFor(/Safe to deploy.*deployed to all nodes/s);
+      change("version: 3");
+      dev.stdin.write("deploy force\n");
+      await waitFor(/(listening.*){3}/s);
+    } finally {
+      dev.kill();
+      await closed;
+    }
+  });
 });

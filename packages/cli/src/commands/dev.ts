@@ -31,6 +31,7 @@ With --app, each node runs your script, which calls startNode() and may listen
 on 127.0.0.1 at $PORT. TypeScript runs through your project's tsx. Node options
 come from the script and from OCTOPII_* variables, not from config.json. The
 prompt has "deploy", a rolling restart, in place of put, get and del.
+With --schema, it runs "octopii schema check" first; "deploy force" skips that.
 NODE_ENV is "development" unless you set it.
 
 --port forwards HTTP requests to the nodes that are up, and node N has that port
@@ -52,6 +53,7 @@ interface DevOptions {
   readonly nodes?: number;
   readonly basePort?: number | "auto";
   readonly app?: string;
+  readonly schema?: string;
   readonly port?: number | "auto";
   readonly fresh?: boolean;
   /** The etcd port of node 1, or true if `--etcd` was given without a port. */
@@ -74,6 +76,7 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
     .command("dev")
     .description("Run a development cluster on this machine")
     .option("--app <script>", "run this application on each node", parsePath)
+    .option("--schema <module>", "check this definition before each deploy of --app", parsePath)
     .option("--port <port>", 'port of --app, or "auto" (default: 3000, or a free port)', parsePort)
     .option("--directory <dir>", "where to keep all files", parsePath, ".octopii/dev")
     .option("--fresh", "delete the nodes' data first")
@@ -102,6 +105,8 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
       if (json && !once) throw usageError("--json requires --once");
       if (options.port !== undefined && options.app === undefined)
         throw usageError("--port requires --app");
+      if (options.schema !== undefined && options.app === undefined)
+        throw usageError("--schema requires --app");
       if (options.etcd && options.app)
         throw usageError(
           "--etcd cannot be combined with --app. Call serveEtcd() in the application",
@@ -115,7 +120,7 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
 }
 
 async function runDev(
-  { once = false, json = false, http, etcd, etcdInsecure, ...clusterOptions }: DevOptions,
+  { once = false, json = false, http, etcd, etcdInsecure, schema, ...clusterOptions }: DevOptions,
   io: Io,
 ): Promise<void> {
   let cluster: DevCluster | null = null;
@@ -157,7 +162,7 @@ async function runDev(
     if (etcd) printEtcdHint(cluster, etcd, etcdInsecure, view);
     dashboard = await serveDashboard(cluster, http);
     view.printMessage(` The dashboard is at ${dashboard.url}`);
-    await serve(cluster, view, commands, stopper, interactive ? null : io.stdin);
+    await serve(cluster, view, commands, stopper, interactive ? null : io.stdin, schema);
   } catch (error) {
     if (!stopper.signal.aborted) throw error;
   } finally {
@@ -182,6 +187,7 @@ async function serve(
   commands: CommandQueue,
   stopper: Stopper,
   piped: NodeJS.ReadStream | null,
+  schema: string | undefined,
 ) {
   view.update();
   const directory = shortPath(cluster.directory);
@@ -193,7 +199,7 @@ async function serve(
     await waitForFollowers(cluster, stopper.signal);
     view.status();
   }
-  const shell = new Shell(cluster, view, () => stopper.request(), stopper.signal);
+  const shell = new Shell(cluster, view, () => stopper.request(), stopper.signal, schema);
   commands.attach(shell);
   const lines = piped === null ? null : createInterface({ input: piped, terminal: false });
   lines?.on("line", (text) => commands.push(text));

@@ -33,22 +33,32 @@ process.once("disconnect", () => {
 process.channel?.unref();`;
 
 /**
- * Returns the arguments that run a script. TypeScript runs through the project's own tsx, or else
- * through the type stripping of Node.js.
- * @throws `OCTOPII_CLI_INVALID_INPUT` if the script does not exist or cannot be run.
+ * Returns the arguments that run an application's script.
+ * @throws as {@link resolveLoaderArguments}.
  */
 export function resolveAppArguments(script: string): string[] {
   const path = resolve(script);
+  const preload = ["--import", `data:text/javascript,${encodeURIComponent(stopWithSupervisor)}`];
+  const loader = resolveLoaderArguments(path, "Name the script that calls startNode().");
+  return [...preload, ...loader, path];
+}
+
+/**
+ * Returns the options that Node.js needs to load the file at an absolute path. TypeScript runs
+ * through the project's own tsx, or else through the type stripping of Node.js.
+ * @param remedy - Ends the message if the file does not exist.
+ * @throws `OCTOPII_CLI_INVALID_INPUT` if the file does not exist or cannot be run.
+ */
+export function resolveLoaderArguments(path: string, remedy: string): string[] {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
-    const message = `The application ${path} is not a file. Name the script that calls startNode().`;
+    const message = `The application ${path} is not a file. ${remedy}`;
     throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
   }
-  const preload = ["--import", `data:text/javascript,${encodeURIComponent(stopWithSupervisor)}`];
-  if (!/\.[cm]?tsx?$/.test(path)) return [...preload, path];
+  if (!/\.[cm]?tsx?$/.test(path)) return [];
   try {
-    return [...preload, "--import", pathToFileURL(createRequire(path).resolve("tsx")).href, path];
+    return ["--import", pathToFileURL(createRequire(path).resolve("tsx")).href];
   } catch (cause) {
-    if (Reflect.get(process.features, "typescript")) return [...preload, path];
+    if (Reflect.get(process.features, "typescript")) return [];
     const message = `Node.js ${process.versions.node} cannot run ${path}. Install tsx in its project, or name a JavaScript file.`;
     throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause });
   }

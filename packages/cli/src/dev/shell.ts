@@ -1,7 +1,10 @@
 import type { CallOptions } from "@octopii/store";
 import { toBytes } from "../coordination-client.js";
+import { escapeText } from "../data/json.js";
 import { describeError, isCliError } from "../errors.js";
 import { runChange, runQuery } from "../requests.js";
+import { formatCheck } from "../schema/format-check.js";
+import { runCheck } from "../schema/run-check.js";
 import { suggest } from "../suggest.js";
 import {
   formatDuration,
@@ -40,12 +43,16 @@ export class Shell {
   readonly #signal: AbortSignal;
   readonly #commands: ReadonlyMap<string, ShellCommand>;
 
-  /** @param signal - Aborts commands that are waiting for the cluster. */
+  /**
+   * @param signal - Aborts commands that are waiting for the cluster.
+   * @param schema - The module with the definition that `deploy` checks first. Default: no check.
+   */
   constructor(
     cluster: DevCluster,
     output: ShellOutput,
     quit: () => void,
     signal: AbortSignal = new AbortController().signal,
+    schema?: string,
   ) {
     this.#cluster = cluster;
     this.#output = output;
@@ -68,7 +75,7 @@ export class Shell {
       {
         usage: "deploy",
         description: "restart the nodes one at a time, with the current code",
-        run: () => this.#deploy(),
+        run: (rest) => this.#deploy(rest === "force" ? undefined : schema),
       },
     ];
     const commands: ShellCommand[] = [
@@ -213,15 +220,33 @@ export class Shell {
     }
   }
 
-  async #deploy(): Promise<void> {
+  async #deploy(schema: string | undefined): Promise<void> {
     const started = performance.now();
     try {
+      if (schema !== undefined && !(await this.#checkSchema(schema)))
+        return this.#printWarning('No node was restarted. To skip the check, type "deploy force"');
       await deploy(this.#cluster, this.#signal);
       this.#printResult("deployed to all nodes", started);
     } catch (error) {
       if (this.#signal.aborted) return;
       this.#printWarning(describeError(error));
       this.#printWarning('The deploy has stopped. Fix the cause, and type "deploy" again');
+    }
+  }
+
+  /** Prints the report of `octopii schema check`, and returns whether the deploy is safe. */
+  async #checkSchema(module: string): Promise<boolean> {
+    const signal = this.#signal;
+    const print = (line: string) => this.#output.print(wrap(`  ${line}`, this.#output.columns()));
+    const backup = (path: string) => this.#cluster.client.backup(path, { signal });
+    try {
+      const result = await runCheck({ module, backup }, signal, (line) => print(escapeText(line)));
+      for (const line of formatCheck(result)) print(line);
+      return result.isSafe;
+    } catch (error) {
+      signal.throwIfAborted();
+      this.#printWarning(`Cannot check ${module}: ${escapeText(describeError(error))}`);
+      return false;
     }
   }
 

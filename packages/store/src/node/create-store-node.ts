@@ -7,6 +7,7 @@ import {
   createDefaultLogger,
   defaultMaxEntryBytes,
   optional,
+  type Rule,
   rule,
   withMethods,
 } from "@octopii/common";
@@ -261,11 +262,11 @@ function createFailureLog(
   };
 }
 
-const aDefinition = rule(
+export const aDefinition: Rule = rule(
   "the result of defineStore()",
   (value) => Array.isArray(Object(value).onElected) && "name" in Object(value),
 );
-const anEngine = withMethods(
+export const anEngine: Rule = withMethods(
   "an engine",
   "get",
   "range",

@@ -152,17 +152,22 @@ export function isPresent(access: RowAccess, rowKey: string): boolean {
   return stored !== undefined && getRowExpiry(access, getTableName(rowKey), stored) > access.now;
 }
 
-/** Returns the keys of up to `limit` rows that the build recorded as not indexable. */
+/** Yields the keys of the rows that the build recorded as not indexable. */
+export function* readProblems(access: RowAccess, table: string, id: number): Generator<string> {
+  const prefix = getProblemPrefix(id);
+  for (const [, pointer] of access.reader.range(prefix, prefix + endOfKeys, false))
+    yield toRowKey(table, pointer);
+}
+
+/** Returns the first `limit` keys of {@link readProblems}. */
 export function listProblems(
   access: RowAccess,
   table: string,
   id: number,
   limit: number,
 ): string[] {
-  const prefix = getProblemPrefix(id);
   const rowKeys: string[] = [];
-  for (const [, pointer] of access.reader.range(prefix, prefix + endOfKeys, false))
-    if (rowKeys.push(toRowKey(table, pointer)) === limit) break;
+  for (const rowKey of readProblems(access, table, id)) if (rowKeys.push(rowKey) === limit) break;
   return rowKeys;
 }
 
@@ -198,7 +203,7 @@ export function getIndexStatus(access: RowAccess, table: string, index: StoredIn
   return { state, scannedRows: progress?.scannedRows ?? 0, problems, declaredBy };
 }
 
-const formatRowKey = (rowKey: string): string => JSON.stringify(decodeKey(rowKey));
+export const formatRowKey = (rowKey: string): string => JSON.stringify(decodeKey(rowKey));
 
 const createTooLargeError = (table: string, { name }: StoredIndex): StoreError =>
   new StoreError(

@@ -1,0 +1,231 @@
+import {
+  checkArgument,
+  checkOptions,
+  defaultMaxEntryBytes,
+  getErrorMessage,
+  integer,
+} from "@octopii/common";
+import { type StorageDependencies, verifyBackup } from "@octopii/core";
+import { readBackupState } from "@octopii/core/embedding";
+import type { Clock } from "@octopii/interfaces";
+import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import type { Engine } from "../../../data/engine/engine.js";
+import { memoryEngine } from "../../../data/engine/memory-engine.js";
+import { readSnapshot } from "../../../data/machine/snapshot.js";
+import { updateCatalog } from "../../../data/tables/row-access.js";
+import type { StoreDefinition } from "../../../definition/definition.js";
+import type { SchemaCheck, SchemaFinding } from "../../../definition/schema-check.js";
+import { runContained } from "../../../execution/executor/adapters/run-contained.js";
+import type { Handlers } from "../../../execution/executor/handlers.js";
+import { buildIndexes, hasIndexWork } from "../../../schema/build-indexes.js";
+import { applyIndexes, applyTtls, deriveSchema } from "../../../schema/derive-schema.js";
+import {
+  createManifest,
+  type Manifest,
+  manifestsTable,
+  readManifests,
+} from "../../../schema/manifest.js";
+import { MigrationRun } from "../../../schema/migration-run.js";
+import { ReleaseGate } from "../../../schema/release-gate.js";
+import { readSchema, type StoredSchema, setSchema } from "../../../schema/stored-schema.js";
+import { createHandlers } from "../../create-handlers.js";
+import { aDefinition, anEngine } from "../../create-store-node.js";
+import { checkIndexes, checkTable, countTables } from "./check-tables.js";
+import { checkRollback, checkWork } from "./check-work.js";
+import { createHarm, createNote, formatCount } from "./findings.js";
+import { StoreCopy } from "./store-copy.js";
+
+/** Options of {@link checkSchema}. */
+export interface SchemaCheckOptions {
+  /** An open engine for the copy. Its rows are replaced. Default: one in memory. */
+  readonly engine?: Engine | undefined;
+  /** The nodes' option of this name, which limits a migration step. Default: as on a node. */
+  readonly maxEntryBytes?: number | undefined;
+  /** A migration that takes longer is stopped, and counts as harm. Default: 600,000. */
+  readonly maxMigrationMs?: number | undefined;
+}
+
+/** A deploy on a copy. */
+interface Rehearsal {
+  readonly copy: StoreCopy;
+  readonly definition: StoreDefinition;
+  readonly handlers: Handlers;
+  readonly clock: Clock;
+  readonly maxMigrationMs: number;
+}
+
+const optionRules = {
+  engine: anEngine,
+  maxEntryBytes: integer(1_024),
+  maxMigrationMs: integer(1, 2 ** 30),
+};
+/** Stands for the first node with the new code. No member has this ID. */
+const canaryId = 0;
+/** Lets the clock pass the time limit before the watchdog, whose timer is coarser, fires. */
+const watchdogMarginMs = 100;
+
+/**
+ * Reports what deploying a definition would do to the data in a backup. It runs the migrations and
+ * `onElected` on a copy, and no command, job or timer. It blocks the event loop for long periods.
+ * @throws {CoreError} `BACKUP_INVALID`.
+ */
+export async function checkSchema(
+  definition: StoreDefinition,
+  backupPath: string,
+  options: SchemaCheckOptions = {},
+  dependencies: StorageDependencies = {},
+): Promise<SchemaCheck> {
+  checkArgument("checkSchema()", "definition", definition, aDefinition);
+  checkOptions("checkSchema()", options, optionRules);
+  const { engine = memoryEngine(), maxEntryBytes = defaultMaxEntryBytes } = options;
+  const { maxMigrationMs = 600_000 } = options;
+  const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
+  const { stateMachine, createdAt } = await verifyBackup(backupPath, dependencies);
+  if (stateMachine !== `store/${definition.name}`) {
+    const owner = stateMachine?.replace(/^store\//, "the store ") ?? "an unnamed state machine";
+    const message = `The definition is named ${definition.name}, but the data belongs to ${owner}. A store cannot be renamed.`;
+    return refuse(createHarm("version", message));
+  }
+  await engine.restore(readSnapshot(readBackupState(backupPath, dependencies), scheduler));
+  const manifest = createManifest(definition);
+  const { handlers } = createHandlers(
+    definition,
+    { random, maxEntryBytes, releaseGate: new ReleaseGate(manifest, engine) },
+    // Replace the guard's usual time limit, so that a busy machine does not fail a sound step.
+    {
+      clock: { now: () => 0, wallTime: () => 0 },
+      runContained: (run) => runContained(run, maxMigrationMs + watchdogMarginMs),
+    },
+  );
+  const copy = new StoreCopy(engine, createdAt, maxEntryBytes);
+  return rehearse({ copy, definition, handlers, clock, maxMigrationMs }, manifest);
+}
+
+/** The result if the definition never gets to serve, so that no other check applies. */
+const refuse = (finding: SchemaFinding): SchemaCheck => ({
+  isSafe: false,
+  canRollBack: false,
+  migration: null,
+  tables: [],
+  findings: [finding],
+});
+
+/** Takes the copy through the stages of a rollout, and compares it with its earlier state. */
+async function rehearse(rehearsal: Rehearsal, manifest: Manifest): Promise<SchemaCheck> {
+  const { copy, definition } = rehearsal;
+  const { version } = definition;
+  const start = copy.view();
+  const stored = readSchema(start.reader) ?? { version };
+  const mismatch = findMismatch(definition, stored);
+  if (mismatch !== undefined) return refuse(mismatch);
+  const [members, countsBefore] = [readManifests(start), countTables(start)];
+  await startCanary(copy, manifest, stored.version);
+  const findings: SchemaFinding[] = [];
+  let migration: SchemaCheck["migration"] = null;
+  if (stored.version < version) {
+    const subject = `The migration from version ${stored.version} to ${version}`;
+    try {
+      migration = await migrate(rehearsal, stored.version);
+    } catch (error) {
+      return refuse(createHarm("migration", `${subject} fails. ${getErrorMessage(error)}`));
+    }
+    const message = `${subject} took ${migration.durationMs} ms on the copy, in ${formatCount(migration.steps, "step")}. Calls wait while it runs.`;
+    findings.push(createNote("migration", message));
+  }
+  await finishRollout(copy, manifest);
+  findings.push(...(await runOnElected(rehearsal)));
+  const end = copy.view();
+  const countsAfter = countTables(end);
+  const names = new Set([...countsBefore.keys(), ...countsAfter.keys(), ...manifest.tables.keys()]);
+  const tables = [...names].sort().map((name) => ({
+    name,
+    before: countsBefore.get(name) ?? { rows: 0, expiring: 0 },
+    after: countsAfter.get(name) ?? { rows: 0, expiring: 0 },
+  }));
+  const running = deriveSchema(members, stored.version);
+  findings.push(
+    ...checkIndexes(end, start.catalog),
+    ...tables.flatMap((one) =>
+      checkTable(end, one, definition.tables[one.name], running.get(one.name)?.ttlMs),
+    ),
+    ...checkWork(end, rehearsal, members),
+    checkRollback(manifest, members, migration !== null),
+  );
+  const isSafe = findings.every(({ isHarmful }) => !isHarmful);
+  return { isSafe, canRollBack: migration === null, migration, tables, findings };
+}
+
+/** Adds the new code to what the members declare, which is the state in which a migration runs. */
+function startCanary(copy: StoreCopy, manifest: Manifest, storedVersion: number): Promise<void> {
+  return copy.submit((tx) => {
+    tx.table<Manifest, number>(manifestsTable).set(canaryId, manifest);
+    const schema = deriveSchema(readManifests(tx), storedVersion);
+    updateCatalog(tx, (catalog) => applyTtls(catalog, schema, tx.now));
+  });
+}
+
+/** Applies the schema of the new code alone, and builds its indexes as far as possible. */
+async function finishRollout(copy: StoreCopy, manifest: Manifest): Promise<void> {
+  const schema = deriveSchema(new Map([[canaryId, manifest]]), manifest.version);
+  await copy.submit((tx) =>
+    updateCatalog(tx, (catalog) => {
+      applyTtls(catalog, schema, tx.now);
+      applyIndexes(catalog, schema);
+    }),
+  );
+  while (hasIndexWork(copy.view())) await copy.submit(buildIndexes);
+}
+
+function findMismatch(
+  { version, migrations }: StoreDefinition,
+  stored: StoredSchema,
+): SchemaFinding | undefined {
+  const needed = stored.version + (stored.cursor === undefined ? 0 : 1);
+  if (version < needed) {
+    const message = `Version ${version} is older than the data, and a migration cannot be undone. Deploy version ${needed} or later.`;
+    return createHarm("version", message);
+  }
+  for (let next = stored.version + 1; next <= version; next++) {
+    if (migrations[next] !== undefined) continue;
+    const message = `The data has version ${stored.version}, but the definition has no migrations[${next}]. Add it.`;
+    return createHarm("migration", message);
+  }
+  return undefined;
+}
+
+/** @throws if a step fails or makes no progress, or the time limit passes. */
+async function migrate(
+  { copy, definition, handlers, clock, maxMigrationMs }: Rehearsal,
+  from: number,
+): Promise<NonNullable<SchemaCheck["migration"]>> {
+  const startedAt = clock.now();
+  const checkDeadline = (): void => {
+    if (clock.now() - startedAt > maxMigrationMs)
+      throw new Error(`It did not finish within ${maxMigrationMs} ms.`);
+  };
+  const readCursor = () => readSchema(copy.view().reader)?.cursor;
+  let steps = 0;
+  for (let version = from + 1; version <= definition.version; version++) {
+    const run = await copy.submit((tx) => new MigrationRun(tx, version, definition, handlers));
+    do {
+      const step = copy.submit((tx) => {
+        const save = (cursor: unknown) =>
+          setSchema(tx, cursor === undefined ? { version } : { version: version - 1, cursor });
+        handlers.guard(() => run.step(tx, readCursor(), save));
+      });
+      await step.finally(checkDeadline);
+      steps++;
+    } while (readCursor() !== undefined);
+  }
+  return { steps, durationMs: Math.ceil(clock.now() - startedAt) };
+}
+
+/** A new leader runs these before any timer, and modules use them to cancel obsolete timers. */
+async function runOnElected({ copy, definition, handlers }: Rehearsal): Promise<SchemaFinding[]> {
+  const findings: SchemaFinding[] = [];
+  for (const handler of definition.onElected)
+    await copy
+      .submit((tx) => handlers.guard(() => handlers.run(tx, "onElected", handler)))
+      .catch((error: unknown) => findings.push(createHarm("work", getErrorMessage(error))));
+  return findings;
+}

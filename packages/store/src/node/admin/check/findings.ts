@@ -1,0 +1,28 @@
+import type { SchemaFinding, SchemaFindingKind } from "../../../definition/schema-check.js";
+
+const maxExamples = 3;
+const maxTextChars = 500;
+
+/** Counts the rows, jobs or timers that share a finding, and describes the first few. */
+export class Tally {
+  count = 0;
+  readonly examples: string[] = [];
+
+  add(describe: () => string): void {
+    if (this.count++ < maxExamples) this.examples.push(describe().slice(0, maxTextChars));
+  }
+}
+
+export const createNote = (
+  kind: SchemaFindingKind,
+  message: string,
+  tally?: Tally,
+): SchemaFinding => ({ kind, isHarmful: false, message: message.slice(0, maxTextChars), ...tally });
+
+export const createHarm: typeof createNote = (...parts) => ({
+  ...createNote(...parts),
+  isHarmful: true,
+});
+
+export const formatCount = (count: number, noun: string): string =>
+  `${count} ${noun}${count === 1 ? "" : "s"}`;

@@ -1,0 +1,61 @@
+import { readValue } from "../../../data/encoding/values.js";
+import type { Engine } from "../../../data/engine/engine.js";
+import { catalogKey, decodeCatalog } from "../../../data/machine/catalog.js";
+import { maxEntryHeaderBytes, transactionHeaderBytes } from "../../../data/machine/entry.js";
+import { type Head, headKey } from "../../../data/machine/store-machine.js";
+import { Overlay, type RowSource } from "../../../execution/executor/overlay.js";
+import {
+  OverlayTransaction,
+  ReadView,
+  type Transaction,
+  timeOffsetKey,
+} from "../../../execution/executor/transaction.js";
+
+/** An engine on disk holds writes in memory until they are persisted. */
+const maxBufferedBytes = 8 * 1024 * 1024;
+
+/** Runs transactions on a private copy of a store, without a log. Its time stands still. */
+export class StoreCopy {
+  readonly #engine: Engine;
+  readonly #maxBytes: number;
+  readonly #now: number;
+  #revision: number;
+  #bufferedBytes = 0;
+
+  /** @param copiedAt - When the rows were copied, in milliseconds since the epoch. */
+  constructor(engine: Engine, copiedAt: number, maxEntryBytes: number) {
+    const { time = 0, revision = 0 } = readValue<Head>(engine, headKey) ?? {};
+    this.#engine = engine;
+    this.#maxBytes = maxEntryBytes - maxEntryHeaderBytes - transactionHeaderBytes;
+    // The last entry of an idle store can be old.
+    this.#now = Math.max(time, copiedAt + (readValue<number>(engine, timeOffsetKey) ?? 0));
+    this.#revision = revision;
+  }
+
+  /** Returns a view that is valid until the next transaction. */
+  view(): ReadView {
+    return new ReadView(this.#getSource(), this.#now, this.#revision);
+  }
+
+  /** Runs `work`, and applies its writes unless it throws. */
+  async submit<T>(work: (tx: Transaction) => T): Promise<T> {
+    const engine = this.#engine;
+    const overlay = new Overlay(this.#getSource());
+    const tx = new OverlayTransaction(overlay, this.#now, this.#revision + 1, this.#maxBytes);
+    const result = work(tx);
+    tx.close();
+    this.#revision = tx.split().at(-1)?.revision ?? this.#revision;
+    for (const { key, value } of tx.writes)
+      if (value === undefined) engine.delete(key);
+      else engine.put(key, value);
+    this.#bufferedBytes += tx.bytes;
+    if (this.#bufferedBytes < maxBufferedBytes) return result;
+    this.#bufferedBytes = 0;
+    await engine.persistence?.persist(new Uint8Array(0));
+    return result;
+  }
+
+  #getSource(): RowSource {
+    return { rows: this.#engine, catalog: decodeCatalog(this.#engine.get(catalogKey)) };
+  }
+}
