@@ -10,19 +10,23 @@ import {
 } from "../../packages/simulator/src/plan/kinds.js";
 import { noBackgroundFaults } from "../../packages/simulator/src/plan/plan.js";
 import {
+  deployProfile,
   type Profile,
   storeProfile,
   swarmProfile,
 } from "../../packages/simulator/src/plan/profile.js";
+import { createRandom } from "../../packages/testing/src/index.js";
 
 /** A profile that `--profile` can select, with the service that it runs. */
 interface ServiceProfile extends Profile {
   /** One line for `--help`. */
   readonly summary: string;
   /** `keyValue` is the key-value state machine of core. The others are stores. */
-  readonly service: "keyValue" | "bank" | "locks" | "crashes" | "tables" | "jobs";
+  readonly service: "keyValue" | "bank" | "locks" | "crashes" | "tables" | "jobs" | "deploys";
   /** Makes the key-value state machine asynchronous. */
   readonly isAsync?: boolean;
+  /** Returns ranges that replace the profile's for one seed. */
+  vary?(seed: number): Partial<Profile>;
 }
 
 const everything: ServiceProfile = {
@@ -248,6 +252,20 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     operations: [60, 150],
     tuning: { snapshotThreshold: 10, trailingEntries: 0 },
     fixed: { faults: ["rowRot", "isolate", "kill"], meanMsBetweenFaults: 100 },
+  },
+  deploys: {
+    ...deployProfile,
+    summary: "generated edits of a store: rollouts, canaries, rollbacks",
+    service: "deploys",
+    // Only a run without faults shows that a deploy repeats no job. Only fixed voters can end with
+    // one old node, or with one worker.
+    vary: (seed) =>
+      createRandom(`${seed}/variant`).pick<Partial<Profile>>([
+        { faults: [], changes: [], fixed: { ...deployProfile.fixed, ...noBackgroundFaults } },
+        { changes: nonMembershipChanges },
+        {},
+        {},
+      ]),
   },
   "no-faults": {
     ...everything,

@@ -9,6 +9,7 @@ import { getProfile } from "./profiles.js";
 import { createAsyncMachine } from "./workloads/async-machine.js";
 import { bankService } from "./workloads/bank-service.js";
 import { crashService } from "./workloads/crash-service.js";
+import { deployService } from "./workloads/deploys/deploy-service.js";
 import { jobService } from "./workloads/job-service.js";
 import { keyValueService } from "./workloads/key-value-service.js";
 import { lockService } from "./workloads/lock-service.js";
@@ -21,6 +22,7 @@ const services = {
   jobs: jobService,
   crashes: crashService,
   tables: tableService,
+  deploys: deployService,
 };
 
 /**
@@ -28,7 +30,8 @@ const services = {
  * @throws {RangeError} if the profile is unknown or the overrides are invalid.
  */
 export function createPlan({ seed, profile = "swarm", plan }: ClusterRunOptions): ClusterPlan {
-  return drawPlan(seed, getProfile(profile), plan);
+  const selected = getProfile(profile);
+  return drawPlan(seed, { ...selected, ...selected.vary?.(seed) }, plan);
 }
 
 /**
@@ -39,7 +42,7 @@ export async function runCluster(options: ClusterRunOptions): Promise<ClusterRun
   const plan = createPlan(options);
   const { service, isAsync } = getProfile(options.profile ?? "swarm");
   return runService<unknown, unknown>(options, plan, {
-    ...services[service](plan),
+    ...services[service](plan, options.seed),
     ...(isAsync && { source: createAsyncMachine }),
   });
 }

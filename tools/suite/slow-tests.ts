@@ -96,6 +96,7 @@ export const slowTests: readonly string[] = [
   "packages/simulator/test/simulate/simulate",
   "packages/simulator/test/simulate/state-machine",
   "packages/simulator/test/simulate/workload",
+  "packages/simulator/test/store/simulate-deploy",
   "packages/simulator/test/store/simulate-store-time",
   "packages/simulator/test/trace",
   "packages/simulator/test/viewer/browser",

@@ -15,6 +15,7 @@ export type { ClusterRunResult, RunFailure } from "./run/options.js";
 export type { RunRecord } from "./run/tracer.js";
 export type { GeneratorContext, Workload } from "./service/service.js";
 export { type SimulateOptions, simulate } from "./simulate.js";
+export { type SimulateDeployOptions, simulateDeploy } from "./simulate-deploy.js";
 export {
   type SimulateStoreOptions,
   type StoreWorkloadContext,

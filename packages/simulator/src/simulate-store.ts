@@ -5,6 +5,7 @@ import {
   checkOptions,
   defineErrorGuard,
   integer,
+  type Rule,
   rule,
   sleep,
 } from "@octopii/common";
@@ -21,11 +22,11 @@ import { createRandom } from "@octopii/testing";
 import { getStack, OracleViolation } from "./oracles/violation.js";
 import { drawPlan } from "./plan/draw.js";
 import type { ClusterPlan } from "./plan/plan.js";
-import { storeProfile } from "./plan/profile.js";
+import { type Profile, storeProfile } from "./plan/profile.js";
 import { runService } from "./run/cluster-run.js";
 import type { ClusterRunResult } from "./run/options.js";
 import type { GeneratorContext } from "./service/service.js";
-import { createStoreService } from "./store/store-service.js";
+import { createStoreService, type StoreScenario } from "./store/store-service.js";
 
 /** Matches by name, so that a store without locks need not install `@octopii/coordination`. */
 const isCoordinationError = defineErrorGuard("CoordinationError");
@@ -83,12 +84,34 @@ export async function simulateStore<D extends StoreDefinition>(
   definition: D,
   options: SimulateStoreOptions<D>,
 ): Promise<ClusterRunResult[]> {
-  const aStore = rule("the result of defineStore()", (it) => Array.isArray(Object(it).onElected));
   checkArgument("simulateStore()", "definition", definition, aStore);
-  checkArgument("simulateStore()", "options", options, anObject);
-  checkArgument("simulateStore()", "options.workload", options.workload, aFunction);
-  checkOptions("simulateStore()", options, {
+  return runSeeds("simulateStore()", options, {}, (seed) =>
+    runSeed(seed, storeProfile, options, { definition }),
+  );
+}
+
+/** Accepts a store's definition. */
+export const aStore: Rule = rule("the result of defineStore()", (it) =>
+  Array.isArray(Object(it).onElected),
+);
+
+/**
+ * Validates the options, and calls `run` for each of their seeds.
+ * @param otherRules - For the options that {@link simulateStore} does not have.
+ * @param describeSeed - Returns what the error says after the number of the seed.
+ */
+export async function runSeeds(
+  call: string,
+  options: Pick<SimulateStoreOptions<never>, "seed" | "seeds"> & { readonly workload: unknown },
+  otherRules: Record<string, Rule>,
+  run: (seed: number) => Promise<ClusterRunResult>,
+  describeSeed: (seed: number) => string = () => "",
+): Promise<ClusterRunResult[]> {
+  checkArgument(call, "options", options, anObject);
+  checkArgument(call, "options.workload", options.workload, aFunction);
+  checkOptions(call, options, {
     workload: aFunction,
+    ...otherRules,
     invariant: aFunction,
     finalCheck: aFunction,
     timeJumpMs: integer(1),
@@ -99,24 +122,31 @@ export async function simulateStore<D extends StoreDefinition>(
   const { seed: first = 1, seeds = options.seed === undefined ? 5 : 1 } = options;
   const results: ClusterRunResult[] = [];
   for (let seed = first; seed < first + seeds; seed++) {
-    const result = await runSeed(definition, options, seed);
+    const result = await run(seed);
     results.push(result);
     if (result.failure === null) continue;
     const { oracle, message } = result.failure;
-    const replay = `To replay this run, pass { seed: ${seed} } to simulateStore().`;
+    const replay = `To replay this run, pass { seed: ${seed} } to ${call}.`;
     const problem = message.startsWith(`${oracle}: `) ? message : `${oracle}: ${message}`;
-    throw new Error(`Seed ${seed} failed: ${problem}\n${replay}`, { cause: result });
+    throw new Error(`Seed ${seed}${describeSeed(seed)} failed: ${problem}\n${replay}`, {
+      cause: result,
+    });
   }
   return results;
 }
 
-function runSeed<D extends StoreDefinition>(
-  definition: D,
-  { workload, invariant, finalCheck, timeJumpMs, plan = {} }: SimulateStoreOptions<D>,
+/**
+ * Runs one seed with the user's workload and checks.
+ * @param scenario - The code of the nodes, and further checks.
+ */
+export function runSeed<D extends StoreDefinition>(
   seed: number,
+  profile: Profile,
+  { workload, invariant, finalCheck, timeJumpMs, plan = {} }: SimulateStoreOptions<D>,
+  scenario: Omit<StoreScenario<D, number, null>, "workload" | "call" | "checkState">,
 ): Promise<ClusterRunResult> {
   const service = createStoreService<D, number, null>({
-    definition,
+    ...scenario,
     workload: { next: ({ number }) => number },
     call: async (store, number) => {
       const { time } = store;
@@ -139,18 +169,19 @@ function runSeed<D extends StoreDefinition>(
       const problem = findProblem(invariant, { db }, isIndexNotReady);
       if (problem !== null) throw new OracleViolation("invariant", problem);
     },
-    checkFinalState: (db) => {
+    checkFinalState: (db, rows) => {
+      scenario.checkFinalState?.(db, rows);
       const problem = findProblem(finalCheck, { db });
       if (problem !== null) throw new OracleViolation("final check", problem);
     },
   });
-  const drawn = drawPlan(seed, storeProfile, plan);
+  const drawn = drawPlan(seed, profile, plan);
   // Wrong wall clocks can put the store time so far ahead that a jump would not move it.
   const faults = drawn.faults.filter(
     (kind) => timeJumpMs === undefined || (kind !== "wallStep" && kind !== "wrongClock"),
   );
   return runService(
-    { seed, profile: storeProfile.name },
+    { seed, profile: profile.name },
     { ...drawn, faults },
     { ...service, timeJumpMs },
   );

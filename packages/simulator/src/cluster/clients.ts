@@ -64,6 +64,8 @@ export class Clients<Input, Output> {
   /** The newest leader until its first commit, otherwise 0. */
   #newLeader = 0;
   #limit = 0;
+  /** The mean pause during the fault phase. */
+  #pauseMs = 0;
 
   constructor(deps: ClientDependencies<Input, Output>) {
     this.#deps = deps;
@@ -73,9 +75,13 @@ export class Clients<Input, Output> {
     );
   }
 
-  /** Starts the clients, which share the planned operations. */
-  start(): void {
-    const { clients, remoteClients } = this.#deps.plan;
+  /**
+   * Starts the clients, which share the planned operations.
+   * @param minDurationMs - Slows the clients, so that their operations last about this long.
+   */
+  start(minDurationMs = 0): void {
+    const { clients, remoteClients, operations } = this.#deps.plan;
+    this.#pauseMs = Math.max(pauseMs.underFaults, (minDurationMs * clients) / operations);
     for (let number = 1; number <= clients; number++)
       this.#clients.push(this.#client(number, number <= remoteClients));
     const { source } = this.#deps;
@@ -194,7 +200,7 @@ export class Clients<Input, Output> {
    * bursts see as many faults per operation as single calls do.
    */
   #scheduleBurst(client: ClientState, wanted: number): void {
-    const meanMs = wanted * (this.#healed === null ? pauseMs.underFaults : pauseMs.afterwards);
+    const meanMs = wanted * (this.#healed === null ? this.#pauseMs : pauseMs.afterwards);
     this.#scheduler.setTimer(client.random.exponential(meanMs), () => {
       if (this.started >= this.#limit) {
         this.#active--;

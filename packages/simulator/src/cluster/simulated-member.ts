@@ -1,5 +1,6 @@
 import { noopLogger } from "@octopii/common";
 import {
+  type ApplyContext,
   createNode,
   type Member,
   type MessageTap,
@@ -51,7 +52,7 @@ export interface MemberObserver {
   /** Wraps a new state machine before the node runs it. */
   guarded(id: number, machine: StateMachine): StateMachine;
   /** The member's state machine was given a command. */
-  applied(id: number, command: Uint8Array, index: number): void;
+  applied(id: number, command: Uint8Array, context: ApplyContext): void;
   event(id: number, event: NodeEvent): void;
   sent(message: Message): void;
   /** The node has started and has not processed anything yet. */
@@ -331,7 +332,7 @@ export class SimulatedMember {
    */
   #observeApply(machine: StateMachine): StateMachine {
     return withApply(machine, (command, context) => {
-      const report = (): void => this.#observer.applied(this.id, command, context.index);
+      const report = (): void => this.#observer.applied(this.id, command, context);
       const reportUnlessDiscarded = (error: unknown): void => {
         // If the entry hit a damaged row, the node discards what it wrote.
         if (!isStoreError(error, "OCTOPII_UNAVAILABLE")) report();

@@ -1,4 +1,11 @@
-import { type ChangeKind, changeKinds, type FaultKind, faultKinds, storeFaults } from "./kinds.js";
+import {
+  type ChangeKind,
+  causesDataLoss,
+  changeKinds,
+  type FaultKind,
+  faultKinds,
+  storeFaults,
+} from "./kinds.js";
 import type { ClusterPlan, PlanTuning } from "./plan.js";
 
 /** The ranges from which a seed draws its plan. */
@@ -32,4 +39,19 @@ export const storeProfile: Profile = {
   name: "store",
   faults: [...faultKinds, ...storeFaults],
   operations: [60, 200],
+};
+
+/**
+ * The profile of `simulateDeploy()`. No member loses its log, because a member that never returns
+ * would declare its old code forever. Nor must a bare quorum serve, because it may mix versions.
+ */
+export const deployProfile: Profile = {
+  ...storeProfile,
+  name: "deploys",
+  sizes: [1, 3, 3, 3, 3, 3, 3, 5],
+  faults: storeProfile.faults.filter((kind) => !causesDataLoss(kind)),
+  operations: [100, 160],
+  fixed: { coreFirst: false, meanMsBetweenFaults: 1_500, meanMsBetweenShipments: 0 },
+  // Rollouts take long in virtual time, so avoid frequent heartbeats and slow snapshots.
+  tuning: { tickMs: 60, electionTicks: 4, heartbeatTicks: 1, snapshotBytesPerSecond: 0 },
 };

@@ -43,6 +43,8 @@ const faultLimitMsPerOperation = 30;
 /** The same limit in events, for a cluster that is busy but makes no progress. */
 const faultLimitEvents = 12_000;
 const faultLimitEventsPerOperation = 60;
+/** Longer than any rollout takes, because each of its steps has a timeout. */
+const rolloutLimitMs = 600_000;
 /** More events than any run needs. */
 const maxEvents = 5_000_000;
 
@@ -195,8 +197,12 @@ class ClusterRun<Input, Output> {
     for (const member of this.#fleet.members) member.start();
     this.#nemesis.start();
     this.#operator.start();
-    this.#clients.start();
+    this.#clients.start(this.#service.rollout?.estimateDurationMs(this.#plan.nodes));
     this.#shipments.start();
+    const { rollout } = this.#service;
+    rollout?.start(this.#context);
+    if (rollout !== undefined)
+      await this.#until("the rollout", () => rollout.isDone, rolloutLimitMs);
     const limitMs = Math.max(faultLimitMs, this.#plan.operations * faultLimitMsPerOperation);
     const limitEvents = Math.max(
       faultLimitEvents,

@@ -61,12 +61,13 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
   };
   return {
     guarded: (id, machine) => deps.guard?.machine(id, machine) ?? machine,
-    applied: (id, command, index) =>
+    applied: (id, command, context) =>
       runCheck(deps, () => {
+        const { index } = context;
         ledger.applied(id, command, index);
         withDigest(id, (state) => digests.applied(id, index, state));
         const machine = fleet().find(id)?.stateMachine;
-        if (machine !== undefined) service.checkState?.(machine);
+        if (machine !== undefined) service.checkState?.(machine, context);
       }),
     event: (id, event) => {
       if (event.type === "stopped") return handleFailure(deps, id, event.error, "stop");

@@ -1,5 +1,6 @@
-import type { Consistency, Rejection, Replicated, StateMachine } from "@octopii/core";
+import type { ApplyContext, Consistency, Rejection, Replicated, StateMachine } from "@octopii/core";
 import type { SeededRandom } from "@octopii/testing";
+import type { Rollout } from "../cluster/rollout.js";
 import type { NodeSource } from "../cluster/service-host.js";
 import type { Model } from "../linearizability/index.js";
 
@@ -68,11 +69,13 @@ export interface SimulatedService<Input, Output> {
   readonly isGuarded?: boolean;
   /** How far all wall clocks jump, halfway through the operations and after them. Default: 0. */
   readonly timeJumpMs?: number | undefined;
+  /** Restarts the nodes with other code. The fault phase lasts until it is done. Default: none. */
+  readonly rollout?: Rollout<unknown> | undefined;
   /**
    * Called after each command on each node.
    * @throws {OracleViolation} if the state is invalid.
    */
-  checkState?(machine: StateMachine): void;
+  checkState?(machine: StateMachine, context: ApplyContext): void;
   /** The same for each member, after the healed cluster has converged. */
   checkFinalState?(machine: StateMachine): void;
   /**

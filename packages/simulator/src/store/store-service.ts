@@ -19,6 +19,7 @@ import {
 } from "@octopii/store";
 import { readTables } from "@octopii/store/admin";
 import type { Calls } from "../cluster/calls.js";
+import type { Rollout } from "../cluster/rollout.js";
 import type { Endpoint, ServiceHost } from "../cluster/service-host.js";
 import { getStack, OracleViolation } from "../oracles/violation.js";
 import type { SimulatedService, Workload } from "../service/service.js";
@@ -42,13 +43,15 @@ type TrackedStore<D extends StoreDefinition> = Store<D> & {
   readonly time: ProcessTime;
 };
 
-type NodeParts<D> = { readonly definition: D } & Pick<StoreNodeOptions, "timers"> &
+type NodeParts<D> = { readonly definition: D } & Pick<StoreNodeOptions, "timers" | "worker"> &
   Pick<StoreNodeDependencies, "runContained">;
 
 /** A store, its workload and its checks. Each check throws an {@link OracleViolation} to fail. */
 export interface StoreScenario<D extends StoreDefinition, Input, Output> {
   /** Read each time a node starts, so changing it begins a rolling deploy. */
   readonly definition: D;
+  /** Chooses the code of each node, in place of `definition`. */
+  readonly rollout?: Rollout<D>;
   /** Default: that of a node. */
   readonly maxEntryBytes?: number;
   /** See {@link ServiceHost.workerProcesses}. */
@@ -57,7 +60,7 @@ export interface StoreScenario<D extends StoreDefinition, Input, Output> {
    * Gives a new node its own copy of `definition`, and other settings.
    * @param endProcess - See {@link ServiceHost.createNode}.
    */
-  createNodeParts?(endProcess: () => boolean, time: ProcessTime): NodeParts<D>;
+  createNodeParts?(endProcess: () => boolean, time: ProcessTime, id: number): NodeParts<D>;
   /** Called when the fault phase ends. `definition` must not change afterwards. */
   endDeploy?(): void;
   readonly workload: Omit<Workload<Input, Output>, "call">;
@@ -71,8 +74,13 @@ export interface StoreScenario<D extends StoreDefinition, Input, Output> {
    * @param crash - Ends the replica's process in the next turn.
    */
   checkState?(db: TablesOf<D>, rows: EngineReader, crash: () => void): void;
+  /**
+   * Called once for each entry, in the order of the log, on the first replica that applies it.
+   * @param writer - The code of the leader that wrote the entry.
+   */
+  checkEntry?(rows: EngineReader, writer: D): void;
   /** Called for each member, after the cluster has converged. */
-  checkFinalState?(db: TablesOf<D>): void;
+  checkFinalState?(db: TablesOf<D>, rows: EngineReader): void;
   /** See {@link SimulatedService.findUnfinished}. */
   findUnfinished?(db: TablesOf<D>, node: Store<D>, rows: EngineReader): string | null;
   /** Called for each new client, and for each node that has started. */
@@ -90,6 +98,7 @@ const bugCodes: readonly StoreErrorCode[] = [
 ];
 
 interface Replica<D extends StoreDefinition> {
+  readonly id: number;
   readonly definition: D;
   readonly engine: EngineReader;
   readonly rows: StoreReplica;
@@ -104,8 +113,11 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
 ): SimulatedService<Input, Output> {
   const replicas = new WeakMap<StateMachine, Replica<D>>();
   const find = (machine: StateMachine): Replica<D> => replicas.get(machine) as Replica<D>;
+  const leaders = new Map<number, D>();
+  let checkedIndex = 0;
   return {
-    source: createHost(scenario, replicas),
+    source: createHost(scenario, replicas, leaders),
+    rollout: scenario.rollout,
     workload: {
       ...scenario.workload,
       call: async (store, input, consistency) => {
@@ -117,10 +129,12 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
       },
     },
     digest: (machine) => find(machine).rows.digest(),
-    checkState: (machine) => {
+    checkState: (machine, { index, term }) => {
       const { db, engine, rows, crash } = find(machine);
       try {
         scenario.checkState?.(db, engine, crash);
+        if (index > checkedIndex) scenario.checkEntry?.(engine, leaders.get(term) as D);
+        checkedIndex = Math.max(checkedIndex, index);
       } catch (error) {
         if (!(error instanceof OracleViolation)) throw error;
         const changes = rows.describeLastChange() || " none";
@@ -131,9 +145,11 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
     },
     endDeploy: (machine) => {
       scenario.endDeploy?.();
-      return find(machine).definition !== scenario.definition;
+      const { id, definition } = find(machine);
+      return definition !== getDefinition(scenario, id);
     },
-    checkFinalState: (machine) => scenario.checkFinalState?.(find(machine).db),
+    checkFinalState: (machine) =>
+      scenario.checkFinalState?.(find(machine).db, find(machine).engine),
     findUnfinished: (machine) => {
       const { db, engine, node } = find(machine);
       const { alarms } = node().cluster.status();
@@ -143,27 +159,33 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
   };
 }
 
+const getDefinition = <D>(scenario: { definition: D; rollout?: Rollout<D> }, id: number): D =>
+  scenario.rollout?.getCode(id) ?? scenario.definition;
+
+/** @param leaders - Receives the code of each term's leader. */
 function createHost<D extends StoreDefinition>(
   scenario: Omit<StoreScenario<D, unknown, unknown>, "workload" | "call">,
   replicas: WeakMap<StateMachine, Replica<D>>,
+  leaders: Map<number, D>,
 ): ServiceHost {
   const commits: Commits = new Map();
   return {
     workerProcesses: scenario.workerProcesses ?? 0,
     createNode: (options, dependencies, observe, endProcess) => {
-      const { definition, maxEntryBytes } = scenario;
+      const { maxEntryBytes } = scenario;
+      const id = Number(options.id);
+      const definition = getDefinition(scenario, id);
       const files = dependencies.fileSystem as FileSystem;
-      const engine =
-        Number(options.id) % 2 === 1 ? persistentEngine(files, commits) : memoryEngine();
+      const engine = id % 2 === 1 ? persistentEngine(files, commits) : memoryEngine();
       const rowRot = new RowRot(engine);
       const wrapStateMachine = (machine: StateMachine): StateMachine => {
         const db = readTables(definition, engine);
         const rows = new StoreReplica(engine);
         const crash = (): void => void (dependencies as ProcessTime).scheduler.nextTurn(endProcess);
-        replicas.set(machine, { definition, engine, rows, db, node: () => node, crash });
+        replicas.set(machine, { id, definition, engine, rows, db, node: () => node, crash });
         return observe(machine);
       };
-      const parts = scenario.createNodeParts?.(endProcess, dependencies as ProcessTime);
+      const parts = scenario.createNodeParts?.(endProcess, dependencies as ProcessTime, id);
       const node = createStoreNode(
         parts?.definition ?? definition,
         {
@@ -171,12 +193,18 @@ function createHost<D extends StoreDefinition>(
           ...(maxEntryBytes && { maxEntryBytes }),
           engine: rowRot.engine,
           timers: parts?.timers ?? {},
+          worker: parts?.worker ?? {},
           recordStacks: false,
         },
         // A timeout in real time would make runs depend on the machine's speed.
         {
           ...dependencies,
           wrapStateMachine,
+          onEvent: (event) => {
+            if (event.type === "role" && event.role === "leader")
+              leaders.set(event.term, definition);
+            dependencies.onEvent?.(event);
+          },
           runContained: parts?.runContained ?? ((run) => run()),
         },
       );

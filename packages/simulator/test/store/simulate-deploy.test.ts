@@ -1,0 +1,138 @@
+import { type CommandContext, defineStore, type TableDefinition, table } from "@octopii/store";
+import { describe, expect, it } from "vitest";
+import { simulateDeploy } from "../../src/index.js";
+import type { StoreWorkloadContext } from "../../src/simulate-store.js";
+
+interface User {
+  readonly email: string;
+  readonly plan?: string;
+}
+
+/** Strips unknown fields, as zod does. */
+const createSchema = (known: (keyof User)[], required: keyof User) => ({
+  "~standard": {
+    version: 1 as const,
+    validate: (input: unknown) => {
+      const user = input as User;
+      if (user[required] === undefined) return { issues: [{ message: `${required} is required` }] };
+      const entries = known.map((name) => [name, user[name]]).filter(([, field]) => field);
+      return { value: Object.fromEntries(entries) as User };
+    },
+  },
+});
+
+interface Changes {
+  readonly users?: TableDefinition<User, number>;
+  readonly plan?: string;
+  readonly job?: string;
+  readonly version?: number;
+  readonly migrate?: (user: User) => User;
+}
+
+function define(changes: Changes = {}) {
+  const { plan, job = "welcome", version = 1, migrate } = changes;
+  const tables = { users: changes.users ?? table<User, number>() };
+  type Context = CommandContext<typeof tables>;
+  const convert = ({ db }: Context): void => {
+    for (const { key, value } of db.users.range()) db.users.set(key, migrate?.(value) ?? value);
+  };
+  return defineStore({
+    name: "people",
+    version,
+    release: plan || migrate || job !== "welcome" ? 2 : 1,
+    tables,
+    commands: {
+      save: ({ db, enqueue }, id: number) => {
+        db.users.set(id, { email: `${id % 2}@example.com`, ...(plan && { plan }) });
+        enqueue(job as "welcome", null, { delayMs: 2_000 });
+      },
+    },
+    jobs: { [job]: () => undefined } as { welcome: () => undefined },
+    migrations: version === 1 ? {} : { 2: (context) => convert(context as Context) },
+  });
+}
+
+type People = ReturnType<typeof define>;
+
+const options = {
+  workload: (
+    store: { commands: { save(id: number): unknown } },
+    { random }: StoreWorkloadContext,
+  ) => store.commands.save(random.below(20)) as Promise<unknown>,
+  plan: { nodes: 3, operations: 60 },
+};
+const calm = { ...options, plan: { ...options.plan, faults: [], changes: [] } };
+const withSchema = (known: (keyof User)[], required: keyof User = "email") =>
+  table<User, number>(createSchema(known, required));
+
+describe("simulateDeploy", { timeout: 120_000 }, () => {
+  it("passes a new field and a new index in every kind of rollout, under faults", async () => {
+    const before = define({ users: withSchema(["email"]) });
+    const users = withSchema(["email", "plan"]).index("plan", ["plan"]);
+    const results = await simulateDeploy(before, define({ users, plan: "free" }), {
+      ...options,
+      seeds: 4,
+    });
+    expect(results.map(({ acknowledged }) => acknowledged > 0)).toEqual([true, true, true, true]);
+  });
+
+  it("passes a required field that a migration adds, and runs newWorkload on new nodes", async () => {
+    const migrate = (user: User): User => ({ ...user, plan: "free" });
+    const users = withSchema(["email", "plan"], "plan");
+    let newCalls = 0;
+    await simulateDeploy(define(), define({ users, plan: "free", version: 2, migrate }), {
+      ...calm,
+      newWorkload: (store) => store.commands.save(100 + newCalls++),
+      finalCheck: ({ db }) => db.users.range().every(({ value }) => value.plan === "free"),
+      seeds: 2,
+    });
+    expect(newCalls).toBeGreaterThan(0);
+  });
+
+  const failingMigration = (): User => {
+    throw new Error("no such column");
+  };
+  it.each<[string, People, number, RegExp]>([
+    [
+      "a field that the old code erases",
+      define({ plan: "free" }),
+      3,
+      /^Seed 3 \(a full rollout that is rolled back\) failed: lost field: .* users\.plan in users\[/,
+    ],
+    [
+      "a required field without a migration",
+      define({ users: withSchema(["email", "plan"], "plan"), plan: "free" }),
+      1,
+      /rejected row: the new schema rejects users\[\d+\] .* plan is required/,
+    ],
+    [
+      "a unique index over duplicates",
+      define({ users: table<User, number>().unique("email", ["email"]) }),
+      1,
+      /unique index: the index email of table users cannot be built/,
+    ],
+    [
+      "a renamed job type",
+      define({ job: "greet" }),
+      1,
+      /dead letter: a pending welcome cannot run/,
+    ],
+    [
+      "a migration that throws",
+      define({ version: 2, migrate: failingMigration }),
+      1,
+      /MIGRATION_FAILED.*no such column/,
+    ],
+  ])("fails for %s", async (_, after, seed, message) => {
+    await expect(simulateDeploy(define(), after, { ...calm, seed })).rejects.toThrow(message);
+  });
+
+  it("rejects definitions in the wrong order, and those of different stores", async () => {
+    await expect(simulateDeploy(define({ version: 2 }), define(), options)).rejects.toThrow(
+      /after\.version.*at least the old code's 2/,
+    );
+    await expect(simulateDeploy(define(), { ...define(), name: "other" }, options)).rejects.toThrow(
+      /after\.name.*"people"/,
+    );
+  });
+});

@@ -1,0 +1,209 @@
+import { coordination } from "../../../../packages/coordination/src/index.js";
+import {
+  type CommandContext,
+  defineStore,
+  isStoreRejection,
+  type JobContext,
+  type QueryContext,
+  type StoreDefinition,
+  type Table,
+  table,
+} from "../../../../packages/store/src/index.js";
+import type { Build, InputKind, TableName } from "./generate-deploys.js";
+import { getTtl, type Input, type ModelRow, type Order } from "./model.js";
+import {
+  createField,
+  createSchema,
+  createValue,
+  type Fields,
+  getInputShape,
+  getRowShape,
+  pickKnown,
+} from "./schemas.js";
+
+/** A write to one row. The code that runs it decides what the choices select. */
+export interface Write {
+  readonly number: number;
+  /** `spread` passes the stored row back. `rebuild` passes only the fields that the code knows. */
+  readonly style: "spread" | "rebuild" | "reverse" | "delete";
+  readonly table: TableName;
+  readonly key: string;
+  readonly fieldChoice: number;
+  readonly email: string;
+  readonly ttlMs: number | undefined;
+}
+
+/** A request for a job or a timer of some type that the running code has. */
+export interface Request {
+  readonly number: number;
+  readonly kind: Order["kind"];
+  readonly delayMs: number;
+  readonly group: string | undefined;
+}
+
+export type JobHandler = (input: Input, context: JobContext) => Promise<void>;
+
+/** A generated definition. Its types are erased, because they differ between builds. */
+export type Code = StoreDefinition & { readonly build: Build };
+
+const modelTables = {
+  /** By table and key. */
+  model: table<ModelRow, [string, string]>(),
+  /** The rows that the last write found to have expired. */
+  expired: table<ModelRow, number>(),
+  /** The time (`now`) and the `operation` of the last write, and the number of `writes`. */
+  counters: table<number>(),
+  orders: table<Order, number>(),
+  /** The numbers of the orders whose command has committed. */
+  completions: table<true, number>(),
+  /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
+  violations: table<string>(),
+};
+
+type Context = CommandContext<typeof modelTables>;
+
+/** Every build has an empty table of this name, which identifies it in a member's manifest. */
+export const getMarker = ({ number }: Build): string => `build${number}marker`;
+
+const getTable = ({ db }: Context, name: TableName): Table<Fields> | undefined =>
+  Reflect.get(db, name);
+
+/** Moves the rows that handlers no longer see out of the model, for the checks to judge. */
+function recordExpired(context: Context, build: Build): void {
+  const { db, now } = context;
+  db.counters.set("now", now);
+  for (const { key, value: row } of db.model.range()) {
+    if (!(row.table in build.tables) || getTable(context, row.table)?.get(row.key)) continue;
+    db.expired.set(row.write, row);
+    db.model.delete(key);
+  }
+}
+
+/** Changes one field that the code knows, or the order of the lines. */
+function edit(row: Fields, { number, style, fieldChoice, email }: Write, build: Build): Fields {
+  const copy = structuredClone(row) as Fields & { lines: Fields[]; address: Fields };
+  if (style === "reverse") return { ...copy, lines: copy.lines.reverse() };
+  // A line that is rebuilt and also changed cannot be told from a new one.
+  const choices = Object.entries(build.fields).filter(
+    ([path]) => style !== "rebuild" || !path.startsWith("lines."),
+  );
+  const choice = choices[fieldChoice % (choices.length + 1)];
+  if (choice === undefined) return { ...copy, email };
+  const [first = "", nested] = choice[0].split(".");
+  const parent = nested === undefined ? copy : first === "lines" ? copy.lines[0] : copy.address;
+  Object.assign(parent as Fields, { [nested ?? first]: createField(choice[1], number) });
+  return copy;
+}
+
+function write(context: Context, input: Write, build: Build): void {
+  const { db, now } = context;
+  const { number, key, style, email, ttlMs } = input;
+  const name = input.table in build.tables ? input.table : "items";
+  const rows = getTable(context, name) as Table<Fields>;
+  recordExpired(context, build);
+  db.counters.set("operation", number);
+  db.counters.set("writes", (db.counters.get("writes") ?? 0) + 1);
+  const [stored, old] = [rows.get(key), db.model.get([name, key])];
+  if (stored !== undefined && old === undefined)
+    return db.violations.set("expiry", `row ${key} of ${name} has returned after it expired`);
+  if (style === "delete") {
+    rows.delete(key);
+    return void db.model.delete([name, key]);
+  }
+  const shape = getRowShape(build);
+  const created = { ...createValue(shape, number), email, team: `<t${number % 3}>` };
+  const passed = stored && style === "rebuild" ? (pickKnown(shape, stored) as Fields) : stored;
+  try {
+    rows.set(key, passed ? edit(passed, input, build) : created, ttlMs ? { ttlMs } : undefined);
+  } catch (error) {
+    if (isStoreRejection(error)) return;
+    return db.violations.set("update", `build ${build.number} cannot write ${key}: ${error}`);
+  }
+  const value = old ? edit(old.value, input, build) : created;
+  const ttl = getTtl(old, now, ttlMs, build.tables[name] as number);
+  db.model.set([name, key], { table: name, key, write: number, value, ...ttl });
+}
+
+/** Rewrites a few rows, as the guide's migration does. The model keeps their TTLs. */
+function migrate(context: Context, cursor: [string, string] | undefined, format: number) {
+  const page = context.db.model.page({ limit: 4, cursor });
+  for (const { key, value: row } of page.entries) {
+    const rows = getTable(context, row.table);
+    const stored = rows?.get(row.key);
+    if (stored === undefined) continue;
+    rows?.set(row.key, { ...stored, format });
+    context.db.model.set(key, { ...row, value: { ...row.value, format } });
+  }
+  return page.cursor;
+}
+
+function order(context: Context, { number, kind, delayMs, group }: Request, build: Build): void {
+  const types = Object.entries(build[kind]);
+  const [name, inputKind] = types[number % types.length] ?? [];
+  if (name === undefined) return;
+  const input = createValue(getInputShape(inputKind as InputKind), number) as Input;
+  let id = `timer ${number}`;
+  if (kind === "jobs") id = context.enqueue(name, input, { delayMs, group });
+  else context.schedule({ key: id, afterMs: delayMs }, name, input);
+  context.db.orders.set(number, { kind, name, id, input });
+}
+
+function finish({ db }: Context, { number }: Input): void {
+  if (db.completions.get(number)) db.violations.set("job", `order ${number} was completed twice`);
+  db.completions.set(number, true);
+}
+
+function retryDeadLetters({ db, jobs }: Context, build: Build): void {
+  for (const { value } of db.orders.range())
+    if (value.kind === "jobs" && value.name in build.jobs) jobs.retry(value.id);
+}
+
+function defineTables(build: Build) {
+  const schema = createSchema(getRowShape(build), build.isStrict);
+  return mapValues(build.tables, (ttlMs, name) => {
+    let definition = table<Fields>(schema, ttlMs < Infinity ? { ttlMs } : undefined);
+    for (const [index, { fields, isUnique }] of Object.entries(
+      name === "items" ? build.indexes : {},
+    ))
+      definition = definition[isUnique ? "unique" : "index"](index, fields as [string]);
+    return definition;
+  });
+}
+
+const mapValues = <From, To>(record: Record<string, From>, map: (from: From, name: string) => To) =>
+  Object.fromEntries(Object.entries(record).map(([name, value]) => [name, map(value, name)]));
+
+/**
+ * Returns the definition of a build.
+ * @param bundle - Stands for a bundler's choice of names. It changes only the text of a handler.
+ */
+export function defineBuild(build: Build, runJob: JobHandler, bundle = "web"): Code {
+  const toSchema = (kind: InputKind) => createSchema(getInputShape(kind), build.isStrict);
+  const countWrites = ({ db }: QueryContext<typeof modelTables>) => db.counters.get("writes") ?? 0;
+  const versions = Array.from({ length: build.version - 1 }, (_, index) => index + 2);
+  const options = {
+    name: "deploys",
+    version: build.version,
+    minCallerVersion: build.minCallerVersion,
+    release: build.hasRelease ? build.number + 1 : 0,
+    include: [coordination()],
+    tables: { ...modelTables, ...defineTables(build), [getMarker(build)]: table() },
+    commands: {
+      write: (context: Context, input: Write) => write(context, input, build),
+      order: (context: Context, input: Request) => order(context, input, build),
+      retry: (context: Context) => retryDeadLetters(context, build),
+      finish,
+      ...mapValues(build.timers, (kind) => ({ input: toSchema(kind), run: finish })),
+    },
+    queries: { writes: Object.assign(countWrites, { toString: () => `${bundle} bundle` }) },
+    jobs: mapValues(build.jobs, (kind) => ({
+      ...{ maxAttempts: 1_000, retryDelayMs: 10, retentionMs: 86_400_000 },
+      input: toSchema(kind),
+      run: runJob,
+    })),
+    migrations: Object.fromEntries(
+      versions.map((to) => [to, (context: Context, cursor: never) => migrate(context, cursor, to)]),
+    ),
+  };
+  return { ...(defineStore as (options: object) => StoreDefinition)(options), build };
+}
