@@ -1173,6 +1173,9 @@ importers:
       pino:
         specifier: 'catalog:'
         version: 9.14.0
+      valibot:
+        specifier: 'catalog:'
+        version: 1.6.0(typescript@6.0.3)
       zod:
         specifier: 'catalog:'
         version: 4.6.7

@@ -41,23 +41,25 @@ export interface Inspection {
   readonly unknownFields: readonly Path[];
 }
 
+const toIssue = ({ message, path = [] }: { message: string; path?: Path | undefined }): Issue => ({
+  path: path.map((at) => (typeof at === "object" ? Object(at).key : at)),
+  message,
+});
+
 /** Runs a schema without throwing for an invalid value. `subject` names its owner in errors. */
 export function inspectValue(subject: string, schema: StandardSchema, value: unknown): Inspection {
   const pending = schema["~standard"].validate(value);
   const result = expectSynchronous<Awaited<typeof pending>>(`${subject}'s schema`, pending);
   if (!result.issues) {
-    const unknownFields = isKept(value, result.value) ? [] : findUnknownFields(schema, value);
+    const unknownFields = isKept(value, result.value) ? [] : findUnknownFields(schema, value, true);
     return { output: result.value, issues: [], unknownFields };
   }
   return {
     output: value,
-    issues: result.issues.map(({ message, path = [] }) => ({
-      path: path.map((at) => (typeof at === "object" ? at.key : at)),
-      message,
-    })),
+    issues: result.issues.map(toIssue),
     // A caller that rejects the value does not need them, and finding them is slow.
     get unknownFields() {
-      return findUnknownFields(schema, value);
+      return findUnknownFields(schema, value, false);
     },
   };
 }
@@ -105,30 +107,52 @@ export const hasFields = (value: unknown): value is Fields =>
 
 /** The fields of one object in a value, and those of them that a schema has not read. */
 interface TrackedObject {
+  readonly source: Fields;
   readonly path: Path;
   readonly fieldCount: number;
   readonly unread: Set<string>;
+}
+
+/** How {@link track} copies a value. */
+interface Tracking {
+  /** Receives each object of the value. */
+  readonly objects: TrackedObject[];
+  /**
+   * Starts each object with a field that no schema knows. Valibot reads the first unknown field of
+   * a strict object for its message, which would make that field look known.
+   */
+  readonly hasDecoy?: boolean;
+  /** The objects to replace with a number. */
+  readonly replaced?: ReadonlySet<Fields>;
 }
 
 /**
  * Returns the paths of the fields that a schema does not read. A field that is missing from the
  * output but that the schema did read, for example to rename it, is not among them.
  */
-function findUnknownFields(schema: StandardSchema, input: unknown): Path[] {
+function findUnknownFields(schema: StandardSchema, input: unknown, isValid: boolean): Path[] {
   // Standard Schema cannot list a schema's fields, so validate a copy that records each read.
-  const objects: TrackedObject[] = [];
-  let isValid: boolean;
+  const run = (tracking: Tracking) =>
+    Object(schema["~standard"].validate(track(input, [], tracking)));
+  let objects: TrackedObject[] = [];
   try {
-    const { issues, value } = Object(schema["~standard"].validate(track(input, [], objects)));
-    isValid = !issues;
-    if (isValid) readAll(value, new Set());
+    const { issues, value } = run({ objects, hasDecoy: !isValid });
+    if (!issues) readAll(value, new Set());
+    // An invalid value has no output, so an object that the schema passes through looks unread.
+    // Unlike a schema for an object, one that passes it through also accepts a number.
+    const unread = issues ? objects.filter((one) => one.unread.size === one.fieldCount) : [];
+    if (unread.length > 0) {
+      const replaced = new Set(unread.map(({ source }) => source));
+      const found: Issue[] = run({ objects: [], replaced }).issues?.map(toIssue) ?? [];
+      const rejected = new Set(found.map(({ path }) => String(path)));
+      objects = objects.filter(
+        (one) => !replaced.has(one.source) || rejected.has(String(one.path)),
+      );
+    }
   } catch {
     return [];
   }
-  // An invalid value has no output, so an object that the schema would pass through looks unread.
-  return objects
-    .filter(({ fieldCount, unread }) => isValid || unread.size < fieldCount)
-    .flatMap(({ path, unread }) => [...unread].map((key) => [...path, key]));
+  return objects.flatMap(({ path, unread }) => [...unread].map((key) => [...path, key]));
 }
 
 /** Whether every field of `input`, at any depth, is also present in `output`. */
@@ -146,16 +170,18 @@ export function isKept(input: unknown, output: unknown): boolean {
   return true;
 }
 
-/** Copies `value` as far as it is read, and adds each of its objects to `objects`. */
-function track(value: unknown, path: Path, objects: TrackedObject[]): unknown {
-  const trackAt = (item: unknown, key: unknown) => track(item, [...path, key], objects);
+/** Copies `value` as far as it is read, and records the reads. */
+function track(value: unknown, path: Path, tracking: Tracking): unknown {
+  const trackAt = (item: unknown, key: unknown) => track(item, [...path, key], tracking);
   if (value instanceof Map) return new Map([...value].map(([k, item]) => [k, trackAt(item, k)]));
   if (value instanceof Set) return new Set([...value].map(trackAt));
   if (Array.isArray(value)) return value.map(trackAt);
   if (!hasFields(value)) return value;
+  if (tracking.replaced?.has(value)) return 0;
   const unread = new Set(Object.keys(value).filter((key) => value[key] !== undefined));
-  objects.push({ path, fieldCount: unread.size, unread });
-  const copy = {};
+  if (unread.size > 0)
+    tracking.objects.push({ source: value, path, fieldCount: unread.size, unread });
+  const copy = tracking.hasDecoy ? { "\0": undefined } : {};
   for (const key of Object.keys(value)) {
     let field: unknown;
     Object.defineProperty(copy, key, {

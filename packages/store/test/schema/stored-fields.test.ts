@@ -1,3 +1,5 @@
+import type { StandardSchema } from "@octopii/rpc";
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
@@ -8,7 +10,7 @@ import { defineStore, table } from "../../src/index.js";
 import { createManualLog } from "../support/manual-log.js";
 
 /** Returns a table with `schema` whose row "a" was written by other code. */
-function open(schema: z.ZodType, stored: unknown) {
+function open(schema: StandardSchema, stored: unknown) {
   const tx = new OverlayTransaction(new Overlay(createManualLog().machine), 0, 1, 2 ** 20);
   tx.table("t").set("a", stored);
   tx.deviations = new StoredDeviations();
@@ -25,11 +27,38 @@ const byName = z.map(z.string(), item);
 const status = z.object({ state: z.enum(["open"]), count: z.number(), extra: z.any().optional() });
 
 describe("an update of a row that other code wrote", () => {
-  it.each<[string, z.ZodType, stored: unknown, written: unknown, expected?: unknown]>([
+  it.each<[string, StandardSchema, stored: unknown, written: unknown, expected?: unknown]>([
     ["a field that it passes back", item, wrapped, { ...wrapped, count: 2 }],
     ["a field that it leaves out", item, wrapped, { ...tea, count: 2 }, { ...wrapped, count: 2 }],
     ["a field that a strict schema rejects", item.strict(), wrapped, { ...wrapped, count: 2 }],
     ["such a field if it leaves it out", item.strict(), wrapped, tea, wrapped],
+    [
+      "each field that a strict schema of Valibot rejects",
+      v.strictObject({ sku: v.string(), count: v.number() }),
+      { ...wrapped, note: "gift" },
+      tea,
+      { ...wrapped, note: "gift" },
+    ],
+    [
+      "such a field, and applies the defaults",
+      item.extend({ tax: z.number().default(7) }).strict(),
+      wrapped,
+      wrapped,
+      { ...wrapped, tax: 7 },
+    ],
+    [
+      "the fields of an object that has no known one",
+      z.object({ count: z.number(), address: z.object({ zip: z.string().optional() }) }),
+      { address: { city: "Oslo" } },
+      { address: {} },
+      { address: { city: "Oslo" } },
+    ],
+    [
+      "no field of a value of any type",
+      status,
+      { count: 1, extra: { a: 1 } },
+      { count: 1, extra: {} },
+    ],
     ["a nested field", nested, { item: wrapped }, { item: tea }, { item: wrapped }],
     ["no field of an object that it removes", nested, { item: wrapped }, {}],
     [
@@ -109,4 +138,30 @@ it("keeps a newer release's field through a rollback and a move, until a migrati
     migrations: { 2: ({ db }) => db.archive.set("tea", tea) },
   });
   expect(await run((await restart(1, migrated)).queries.archived())).toEqual(tea);
+});
+
+it("lets a migration rewrite a row that other code wrote", async () => {
+  const { run, leader, restart } = await startCluster(
+    defineStore({
+      name: "shop",
+      tables: { cart: table<object>() },
+      commands: { add: ({ db }, value: object) => db.cart.set("tea", value) },
+    }),
+    { size: 1 },
+  );
+  await run(leader().commands.add({ sku: "tea", isWrapped: true, color: "red" }));
+  const migrated = defineStore({
+    name: "shop",
+    version: 2,
+    tables: { cart: table(item.strict()) },
+    queries: { get: ({ db }) => db.cart.get("tea") },
+    migrations: {
+      2({ db }) {
+        const { color: _, ...rest } = Object(db.cart.get("tea"));
+        db.cart.set("tea", { ...rest, sku: "TEA" });
+      },
+    },
+  });
+  const node = await restart(1, migrated as never);
+  expect(await run(Reflect.get(node.queries, "get")())).toEqual({ sku: "TEA", isWrapped: true });
 });

@@ -1,6 +1,7 @@
 import type { StandardSchema } from "@octopii/rpc";
-import { hasFields, type Issue, inspectValue, type Path } from "../../definition/validate.js";
+import { hasFields, type Issue, type Path } from "../../definition/validate.js";
 import { decodeStored } from "../encoding/expiry.js";
+import { getAt, inspectRow } from "./inspect-row.js";
 
 /**
  * The ways in which the rows that one command has read deviate from their tables' schemas, because
@@ -30,7 +31,7 @@ export class StoredDeviations {
     this.#ids ??= new Set();
     for (const [schema, stored] of this.#uninspected.splice(0)) {
       const row = decodeStored(stored);
-      const { issues, unknownFields } = inspectValue("A table", schema, row);
+      const { issues, unknownFields } = inspectRow("", schema, row);
       for (const issue of issues) this.#ids.add(identifyIssue(row, issue));
       for (const path of unknownFields) this.#ids.add(String(path.at(-1)));
     }
@@ -43,15 +44,4 @@ function identifyIssue(row: unknown, { path, message }: Issue): string {
   const value = getAt(row, path);
   const field = path.findLast((key) => typeof key !== "number") ?? "";
   return `${String(field)}\0${message}\0${hasFields(value) ? "" : String(value)}`;
-}
-
-/** Returns the part of a value at `path`, or undefined. */
-export function getAt(root: unknown, path: Path): unknown {
-  let value = root;
-  for (const key of path) {
-    if (value instanceof Map) value = value.get(key);
-    else if (value instanceof Set) value = [...value][key as number];
-    else value = hasFields(value) ? value[key as string] : undefined;
-  }
-  return value;
 }

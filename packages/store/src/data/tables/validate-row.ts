@@ -1,18 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
 import type { StandardSchema } from "@octopii/rpc";
-import {
-  createIssuesError,
-  hasFields,
-  inspectValue,
-  isKept,
-  type Path,
-  toUnknownIssue,
-} from "../../definition/validate.js";
+import { createIssuesError, hasFields, isKept, toUnknownIssue } from "../../definition/validate.js";
 import { decodeStored } from "../encoding/expiry.js";
-import { decodeValue, encodeValue } from "../encoding/values.js";
 import { getRowExpiry } from "./expiries.js";
+import { copyRow, getAt, getParent, inspectRow } from "./inspect-row.js";
 import type { RowAccess } from "./row-access.js";
-import { getAt, StoredDeviations } from "./stored-deviations.js";
+import { StoredDeviations } from "./stored-deviations.js";
 
 /** The row that a write replaces, and the schema of the running code. */
 interface Target {
@@ -25,46 +18,34 @@ interface Target {
 /**
  * Returns the value to store in a table with a schema. Another release may have written the stored
  * row, so the result keeps the fields that this schema does not know, as Protocol Buffers does. An
- * issue that the row already has is tolerated too, except in a migration, whose task is to fix it.
+ * issue that the row already has is tolerated too. A migration keeps only the fields that it
+ * writes.
  * @throws {StoreError} `INVALID_VALUE` for a new issue or a new unknown field.
  */
 export function validateRow(access: RowAccess, target: Target, value: unknown): unknown {
   const { table, rowKey, schema, isMigration } = target;
   const subject = `Table ${table}`;
-  const { output, issues, unknownFields } = inspectValue(subject, schema, value);
+  const { output, issues, unknownFields } = inspectRow(table, schema, value);
   let stored = access.reader.get(rowKey, true);
   if (stored && getRowExpiry(access, table, stored) <= access.now) stored = undefined;
   const previous = stored && !isMigration ? decodeStored(stored) : undefined;
   if (issues.length > 0 || unknownFields.length > 0) {
     const deviations = access.deviations ?? new StoredDeviations();
     if (stored !== undefined) deviations.add(schema, stored);
-    let added = issues.filter((issue) => isMigration || !deviations.hasIssue(value, issue));
+    let added = issues.filter((issue) => !deviations.hasIssue(value, issue));
     if (added.length === 0)
       added = unknownFields.filter((path) => !deviations.hasUnknownField(path)).map(toUnknownIssue);
     if (added.length > 0) throw createIssuesError(subject, "INVALID_VALUE", added);
   }
-  const omitted = isKept(previous, output)
-    ? []
-    : inspectValue(subject, schema, previous).unknownFields;
+  const omitted = isKept(previous, output) ? [] : inspectRow(table, schema, previous).unknownFields;
   if (output === undefined || unknownFields.length + omitted.length === 0) return output;
   // The output may share objects with the handler's value, which must not change.
-  const row = copy(output, table);
-  if (omitted.length > 0) {
-    const known = copy(previous, table);
-    for (const path of omitted)
-      Reflect.deleteProperty(getParent(known, path), path.at(-1) as string);
-    keepFields(previous, known, row);
-  }
+  const row = copyRow(table, output);
+  if (omitted.length > 0) keepFields(previous, copyRow(table, previous, omitted), row);
   for (const path of unknownFields)
     getParent(row, path)[path.at(-1) as string] = getAt(value, path);
   return row;
 }
-
-const copy = (value: unknown, table: string): unknown =>
-  decodeValue(encodeValue(value, `A value of table ${table}`));
-
-const getParent = (root: unknown, path: Path): Record<string, unknown> =>
-  Object(getAt(root, path.slice(0, -1)));
 
 /** Adds to `row` the fields that `stored` has and `known` lacks, wherever their object remains. */
 function keepFields(stored: unknown, known: unknown, row: unknown): void {

@@ -4,9 +4,10 @@ import { getPrefixRange } from "../../../data/encoding/keys.js";
 import { type Catalog, findIndex, type StoredIndex } from "../../../data/machine/catalog.js";
 import { getRowExpiry } from "../../../data/tables/expiries.js";
 import { findProblem, formatRowKey, readProblems } from "../../../data/tables/index-entries.js";
+import { inspectRow } from "../../../data/tables/inspect-row.js";
 import type { TableDefinition } from "../../../definition/define-table.js";
 import type { RowCounts, SchemaCheck, SchemaFinding } from "../../../definition/schema-check.js";
-import { type Inspection, inspectValue, type Path } from "../../../definition/validate.js";
+import type { Inspection, Path } from "../../../definition/validate.js";
 import type { ReadTransaction } from "../../../execution/executor/transaction.js";
 import { listStoredTables } from "../read-rows.js";
 import { createHarm, createNote, formatCount, Tally } from "./findings.js";
@@ -77,7 +78,7 @@ function* checkRows(view: ReadTransaction, name: string, { schema }: TableDefini
   const [rejected, extended] = [new Tally(), new Tally()];
   const inspect = (value: unknown): Omit<Inspection, "output"> => {
     try {
-      return inspectValue(`Table ${name}`, schema, value);
+      return inspectRow(name, schema, value);
     } catch (error) {
       return { issues: [{ path: [], message: getErrorMessage(error) }], unknownFields: [] };
     }
