@@ -22,6 +22,8 @@ const sessionOperationTimeoutMs = sessionTimeoutMs + 1_000;
 const remoteTimeoutMs = 1_000;
 /** Mean pause between two operations of a client, during and after the fault phase. */
 const pauseMs = { underFaults: 16, afterwards: 1 };
+/** Keeps a pause shorter than the time for which a run waits for its clients to stop. */
+const maxPauseMs = 4_000;
 
 /** The dependencies of {@link Clients}. */
 export interface ClientDependencies<Input, Output> extends RunContext {
@@ -201,7 +203,7 @@ export class Clients<Input, Output> {
    */
   #scheduleBurst(client: ClientState, wanted: number): void {
     const meanMs = wanted * (this.#healed === null ? this.#pauseMs : pauseMs.afterwards);
-    this.#scheduler.setTimer(client.random.exponential(meanMs), () => {
+    this.#scheduler.setTimer(Math.min(client.random.exponential(meanMs), maxPauseMs), () => {
       if (this.started >= this.#limit) {
         this.#active--;
         return;
