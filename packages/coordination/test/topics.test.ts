@@ -186,6 +186,20 @@ it("lets no consumer commit a lost message, or skip a new one, after each restor
   }
 });
 
+it("takes a consumer back to the start if a restore has lost its first commit", async () => {
+  const { run, events, client, publish, node, restore } = await start();
+  const consumer = "c";
+  await publish(2, "kept");
+  await run(node(1).backup("/a.backup"));
+  const messages = events.follow(client, { consumer });
+  for (const offset of [0, 1]) expect((await run(messages.next())).value).toMatchObject({ offset });
+  await run(events.commit(client, { consumer, offset: 0 }));
+  await restore("/a.backup", "/restored");
+  const conflict = { code: "OFFSET_CONFLICT", data: { position: 0 } };
+  await expect(run(events.commit(client, { consumer, offset: 1 }))).rejects.toMatchObject(conflict);
+  expect((await run(messages.next())).value).toMatchObject({ offset: 0 });
+});
+
 it("trims across the offsets that it skipped after a restore", async () => {
   const cluster = await start({ maxAgeMs: 60_000 });
   const { run, world, events, client, publish, node, restore, getOffsets } = cluster;
@@ -320,7 +334,8 @@ it("applies a deployed retention to a full store", async () => {
   const { world, publish, getOffsets, powerCycle } = await start({}, { maxDataBytes: 50_000 });
   await publish(100, "x".repeat(928));
   await powerCycle([1, 2, 3], 100, define({ maxBytes: 10_000 }).app);
-  await world.runFor(1_000);
+  // The first trim runs before the followers have declared the new limit.
+  await world.runFor(2_000);
   expect(await getOffsets()).toMatchObject({ first: 90, end: 100 });
 });
 

@@ -54,6 +54,13 @@ const keepAll: Retention = { maxAgeMs: Infinity, maxBytes: Infinity };
 /** A page, and the start of the page after it. */
 export interface FollowedPage<Value> extends TopicPage<Value> {
   readonly rest: TopicStart;
+  readonly recoveryRevision: number;
+}
+
+/** What a reader waits for: more messages, or a restore or a forced recovery. */
+export interface TopicTail {
+  readonly end: number;
+  readonly recoveryRevision: number;
 }
 
 // The most that one transaction trims. A timer continues with the rest.
@@ -148,7 +155,13 @@ export class TopicLog {
     return {
       ...page,
       rest: time === undefined ? { from: page.next } : { after: { offset, time } },
+      recoveryRevision: context.getRecoveryRevision(),
     };
+  }
+
+  getTail(context: QueryContext): TopicTail {
+    const end = this.#getEnd(context, this.#getLast(context));
+    return { end, recoveryRevision: context.getRecoveryRevision() };
   }
 
   getOffsets(context: QueryContext, consumer: string | undefined): TopicOffsets {
@@ -159,7 +172,7 @@ export class TopicLog {
   }
 
   commit(context: CommandContext, { consumer, offset, count = 1 }: TopicCommit): void {
-    const position = this.#consumers(context).get(consumer) ?? offset;
+    const position = this.#consumers(context).get(consumer) ?? this.#getStart(context, offset);
     if (count > 0) for (const one of [offset, offset + count - 1]) this.#checkNotLost(context, one);
     if (position !== offset && !this.#isNext(context, position, offset))
       throw context.reject("OFFSET_CONFLICT", { topic: this.#topic, position });
@@ -222,6 +235,15 @@ export class TopicLog {
     }
     if (Math.min(this.retention.maxAgeMs, this.retention.maxBytes) < Infinity)
       this.#scheduleTrim(context, 0);
+  }
+
+  /**
+   * Returns where a consumer without a position starts if it commits `offset`. A restore may have
+   * lost its position and its work, so it must not pass a message from before the restore.
+   */
+  #getStart(context: QueryContext, offset: number): number {
+    const first = this.#getFirst(context);
+    return first < Math.min(offset, context.getRecoveryRevision()) ? first : offset;
   }
 
   /** Rejects a position that is beyond the end, or that follows a lost message. */

@@ -11,11 +11,10 @@ import {
 import { defineModule, type LiveOptions, type LiveResult } from "@octopii/store";
 import { aName, objectOf, toSchema } from "../module/inputs.js";
 import { aModuleName, getCaller, toOperation } from "../module/operation.js";
-import { type FollowedPage, TopicLog } from "./topic-log.js";
+import { type FollowedPage, TopicLog, type TopicTail } from "./topic-log.js";
 import type {
   Topic,
   TopicCommit,
-  TopicOffsets,
   TopicOptions,
   TopicRange,
   TopicSeek,
@@ -82,6 +81,7 @@ export function topic<Value>(name: string, options: TopicOptions<Value> = {}): T
       [`${id}.read`]: read,
       [`${id}.follow`]: { input: rangeSchema, run: log.follow.bind(log) },
       [`${id}.getOffsets`]: getOffsets,
+      [`${id}.getTail`]: { input: anyInput, run: log.getTail.bind(log) },
     },
     onElected: log.resume.bind(log),
   } as object);
@@ -98,7 +98,7 @@ export function topic<Value>(name: string, options: TopicOptions<Value> = {}): T
 
 /**
  * Yields the stored messages page by page, and then waits for more. A live query of the topic's
- * offsets signals new messages, which are fetched with ordinary queries at the reader's pace.
+ * tail signals new messages, which are fetched with ordinary queries at the reader's pace.
  */
 async function* follow<Value>(id: string, store: object, options: TopicStart & LiveOptions) {
   checkOptions("follow()", options, startRules);
@@ -107,20 +107,25 @@ async function* follow<Value>(id: string, store: object, options: TopicStart & L
   const read = getCaller(store, "queries", `${id}.follow`);
   let rest: TopicStart = start;
   let next = 0;
+  let recoveryRevision: number | undefined;
+  const readFrom = async (from: TopicStart) =>
+    (await read({ ...from, limit: maxPageMessages }, call)) as FollowedPage<Value>;
   async function* readPage() {
-    const page = (await read({ ...rest, limit: maxPageMessages }, call)) as FollowedPage<Value>;
-    ({ next, rest } = page);
+    let page = await readFrom(rest);
+    // A restore has rolled a consumer's position back, so continue from there.
+    const isRestored = page.recoveryRevision !== (recoveryRevision ?? page.recoveryRevision);
+    if (isRestored && start.consumer !== undefined) page = await readFrom(start);
+    ({ next, rest, recoveryRevision } = page);
     for (const message of page.messages) {
       signal?.throwIfAborted();
       yield message;
     }
   }
   yield* readPage();
-  const bounds = getCaller(store, "live", `${id}.getOffsets`)(undefined, call);
-  for await (const { result } of bounds as AsyncIterable<LiveResult<TopicOffsets>>) {
-    // The topic appears to end before the reader's position. Either this live result is stale and
-    // the read is harmless, or a restore lost messages and the read rejects to report that.
-    if (result.end < next) yield* readPage();
+  const tails = getCaller(store, "live", `${id}.getTail`)(undefined, call);
+  for await (const { result } of tails as AsyncIterable<LiveResult<TopicTail>>) {
+    // After a restore, the read rejects if the reader has seen a message that was lost.
+    if (result.recoveryRevision !== recoveryRevision) yield* readPage();
     while (next < result.end) yield* readPage();
   }
 }

@@ -124,6 +124,7 @@ export interface Topic<Value> extends ModuleDefinition<TopicTypes> {
   ): AsyncGenerator<TopicMessage<Value>, void, void>;
   /**
    * Moves a consumer's position past the given messages. A new consumer can start at any offset.
+   * After a restore, it must `seek` to pass the restored messages.
    * @throws {StoreRejection} `OFFSET_CONFLICT` if `offset` is not the consumer's next message,
    *   `OFFSET_LOST` if a restore has lost a message, or `OFFSET_AHEAD`.
    *   The command then rolls back, even if its handler catches the rejection.
