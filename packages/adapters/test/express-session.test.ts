@@ -99,6 +99,17 @@ describe("SessionStore", () => {
     },
   );
 
+  it("adds no grace period for a touch that leaves the cookie's expiry alone", async () => {
+    const { node, run, world } = await startSimulatedNode();
+    const store = open(node);
+    await run(store.set("id", createSession("ada", 100_000)));
+    const loaded = (await run(store.load("id"))) as SessionData;
+    await world.runFor(1_000);
+    await run(store.touch("id", loaded));
+    await world.runFor(99_500);
+    expect(await run(store.length())).toBe(0);
+  });
+
   it("shortens a session whose cookie now ends sooner", async () => {
     const { node, run, world } = await startSimulatedNode();
     const store = open(node, { ttlMs: 10_000 });

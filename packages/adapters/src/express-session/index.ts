@@ -30,8 +30,8 @@ export class SessionStore extends session.Store {
   readonly #rows: Namespace;
   readonly #ttlMs: number;
   readonly #graceMs: number | undefined;
-  /** The ids of the sessions that requests have loaded. */
-  readonly #loadedIds = new WeakMap<SessionData, string>();
+  /** The id and the cookie's expiry of each session that a request has loaded. */
+  readonly #loaded = new WeakMap<SessionData, { id: string; expiresAt: number | undefined }>();
 
   /** Throws a `TypeError` if an argument is invalid. */
   constructor(backend: AdapterBackend, options: SessionStoreOptions = {}) {
@@ -57,7 +57,7 @@ export class SessionStore extends session.Store {
     ...args: Parameters<session.Store["createSession"]>
   ): session.Session & SessionData {
     const loaded = super.createSession(...args);
-    this.#loadedIds.set(loaded, loaded.id);
+    this.#loaded.set(loaded, { id: loaded.id, expiresAt: getExpiry(loaded) });
     return loaded;
   }
 
@@ -66,7 +66,7 @@ export class SessionStore extends session.Store {
    * session has ended since the request loaded it, so that a slow request cannot undo a logout.
    */
   override set(id: string, data: SessionData, callback?: Callback): void {
-    const mustExist = this.#loadedIds.get(data) === id;
+    const mustExist = this.#loaded.get(data)?.id === id;
     settle(callback, async () =>
       this.#rows.set(id, JSON.stringify(data), this.#getTtlMs(data), mustExist),
     );
@@ -75,6 +75,9 @@ export class SessionStore extends session.Store {
   /** Changes only the expiry of a session, and does nothing if the session does not exist. */
   override touch(id: string, data: SessionData, callback?: Callback): void {
     settle(callback, async () => {
+      // An unchanged expiry is that of the row, which already includes the grace period.
+      const expiresAt = getExpiry(data);
+      if (expiresAt !== undefined && expiresAt === this.#loaded.get(data)?.expiresAt) return;
       const ttlMs = this.#getTtlMs(data);
       await this.#rows.expire(id, ttlMs, this.#graceMs ?? ttlMs / 20);
     });
@@ -106,10 +109,14 @@ export class SessionStore extends session.Store {
   }
 
   /** Uses `Date`, because express-session computed the expiry with it. */
-  #getTtlMs({ cookie }: SessionData): number {
-    return cookie?.expires ? new Date(cookie.expires).getTime() - Date.now() : this.#ttlMs;
+  #getTtlMs(data: SessionData): number {
+    const expiresAt = getExpiry(data);
+    return expiresAt === undefined ? this.#ttlMs : expiresAt - Date.now();
   }
 }
+
+const getExpiry = ({ cookie }: SessionData): number | undefined =>
+  cookie?.expires ? new Date(cookie.expires).getTime() : undefined;
 
 function parseSession({ value, ttlMs }: LiveRow): SessionData {
   const data = JSON.parse(value as string);
