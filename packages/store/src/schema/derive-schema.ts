@@ -53,9 +53,10 @@ export function applyTtls(catalog: Catalog, schema: DerivedSchema, now: number):
   for (const [name, { ttlMs }] of schema) if (ttlMs < Infinity) addTable(catalog, name);
   for (const [name, table] of catalog.tables) {
     const { ttlMs = Infinity } = schema.get(name) ?? {};
-    const { ttlMs: previousTtlMs = Infinity } = table;
-    if (table.hasExpiry && ttlMs > previousTtlMs)
-      catalog.ttlChanges.push({ table: name, at: now, previousTtlMs });
+    const { ttlMs: previousMs = Infinity, ttlSince = 0 } = table;
+    if (table.hasExpiry && ttlMs > previousMs)
+      catalog.ttlChanges.push({ table: name, at: now, previous: { ttlMs: previousMs, ttlSince } });
+    if (table.hasExpiry && ttlMs < Infinity && previousMs === Infinity) table.ttlSince = now;
     if (ttlMs < Infinity) table.ttlMs = ttlMs;
     else delete table.ttlMs;
   }

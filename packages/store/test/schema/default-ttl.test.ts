@@ -82,7 +82,9 @@ describe("a default TTL", () => {
     expect(await keysAfter(2_000)).toEqual(["idle", "updated"]);
     await add("updated");
     await deploy(2_000, 1);
-    expect(await keysAfter(0)).toEqual(["updated"]);
+    // The other row gets its whole TTL again, so that the deploy deletes nothing at once.
+    expect(await keysAfter(0)).toEqual(["idle", "updated"]);
+    expect(await keysAfter(2_000)).toEqual(["updated"]);
     expect(countStored()).toEqual([1, 0, 0]);
   });
 

@@ -61,7 +61,10 @@ export class DeployChecker {
     const stored = { items: readRows(rows, "items"), notes: readRows(rows, "notes") };
     const expired = [...readRows<ModelRow>(rows, "expired").values()];
     for (const row of [...readRows<ModelRow>(rows, "model").values(), ...expired]) {
-      const bounds = this.#updateBounds(row, now, getExpiry(row, surely), getExpiry(row, possibly));
+      // While no member declares a table, its default TTL does not apply.
+      const mayBeKept = !row.isExplicit && !surely.some(({ tables }) => row.table in tables);
+      const latest = mayBeKept ? Infinity : getExpiry(row, possibly);
+      const bounds = this.#updateBounds(row, now, getExpiry(row, surely), latest);
       const subject = `row ${row.key} of ${row.table}, from write ${row.write},`;
       const value = stored[row.table].get(row.key);
       const isGone = expired.includes(row) || (value === undefined && row.ttlMs === Infinity);

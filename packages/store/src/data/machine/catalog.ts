@@ -20,7 +20,14 @@ export interface StoredTable {
   hasExpiry: boolean;
   /** The longest default TTL that a member declares. Absent if one of them declares none. */
   ttlMs?: number;
+  /**
+   * The log time at which the table last got a default TTL after having none. Rows that did not
+   * expire until then get their whole TTL from this time, so that the deploy deletes none at once.
+   */
+  ttlSince?: number;
 }
+
+export type DefaultTtl = Pick<StoredTable, "ttlMs" | "ttlSince">;
 
 /**
  * Lists the indexes of each table, and which tables use TTLs. It is stored as one replicated row.
@@ -37,7 +44,7 @@ export interface Catalog {
    * had expired at the log time of a change stays expired, because a caller may have seen it
    * absent.
    */
-  readonly ttlChanges: { table: string; at: number; previousTtlMs: number }[];
+  readonly ttlChanges: { table: string; at: number; previous: DefaultTtl }[];
 }
 
 export const catalogKey: string = encodeKey("$settings", "catalog");

@@ -1,7 +1,7 @@
 import { StoreError } from "../../definition/errors.js";
 import { type Expiry, readExpiry } from "../encoding/expiry.js";
 import { decodeKey, encodeKey, encodePart, getPrefixRange, maxKeyBytes } from "../encoding/keys.js";
-import type { Catalog } from "../machine/catalog.js";
+import type { Catalog, DefaultTtl } from "../machine/catalog.js";
 import { addTable, type RowAccess, updateCatalog } from "./row-access.js";
 
 // A row with its table's default TTL expires only when the code that wrote it and the definitions
@@ -32,11 +32,14 @@ export function getRowExpiry(
   if (writtenAt === undefined) return at;
   const { tables, ttlChanges } = access.catalog;
   for (const change of ttlChanges) {
-    const earlier = Math.max(at, writtenAt + change.previousTtlMs);
+    const earlier = Math.max(at, applyTtl(change.previous, writtenAt));
     if (change.table === table && earlier <= change.at) return earlier;
   }
-  return Math.max(at, writtenAt + (tables.get(table)?.ttlMs ?? Infinity));
+  return Math.max(at, applyTtl(tables.get(table) ?? {}, writtenAt));
 }
+
+const applyTtl = ({ ttlMs = Infinity, ttlSince = 0 }: DefaultTtl, writtenAt: number): number =>
+  Math.max(writtenAt, ttlSince) + ttlMs;
 
 /** Moves a row's entry in the index of expiries, for a write that replaces its header. */
 export function moveExpiry(
@@ -80,10 +83,11 @@ export const decodeExpiry = (expiryKey: string): number =>
   decodeKey(expiryKey.slice(0, expiryPrefixBytes)) as number;
 
 /** Returns the tables whose default TTL is finite, as they were before the pending changes. */
-function listSweptTtls({ tables, ttlChanges }: Catalog): [table: string, ttlMs: number][] {
-  return [...tables].flatMap(([table, { ttlMs = Infinity }]) => {
-    const swept = ttlChanges.find((change) => change.table === table)?.previousTtlMs ?? ttlMs;
-    return swept === Infinity ? [] : [[table, swept]];
+function listSweptTtls({ tables, ttlChanges }: Catalog): [string, Required<DefaultTtl>][] {
+  return [...tables].flatMap(([table, current]) => {
+    const change = ttlChanges.find((one) => one.table === table);
+    const { ttlMs, ttlSince = 0 } = change?.previous ?? current;
+    return ttlMs === undefined ? [] : [[table, { ttlMs, ttlSince }]];
   });
 }
 
@@ -96,7 +100,8 @@ export function listDueRows({ reader, catalog }: RowAccess, at: number, limit: n
   const [from] = getPrefixRange(expiriesTable);
   for (const [key] of reader.range(from, encodeKey(expiriesTable, at + 1), false))
     if (rowKeys.push(key.slice(expiryPrefixBytes)) === limit) return rowKeys;
-  for (const [table, ttlMs] of listSweptTtls(catalog)) {
+  for (const [table, { ttlMs, ttlSince }] of listSweptTtls(catalog)) {
+    if (at < ttlSince + ttlMs) continue;
     const prefix = getExtendedPrefix(table);
     for (const [key] of reader.range(prefix, prefix + encodePart(table, at - ttlMs + 1), false))
       if (rowKeys.push(`${table}\0${key.slice(prefix.length + timeBytes)}`) === limit)
@@ -112,11 +117,11 @@ export function findRowExpiry({ reader, catalog }: RowAccess): number {
     first ? decodeExpiry(first[0]) : Infinity,
     catalog.ttlChanges[0]?.at ?? Infinity,
   );
-  for (const [table, ttlMs] of listSweptTtls(catalog)) {
+  for (const [table, ttl] of listSweptTtls(catalog)) {
     const prefix = getExtendedPrefix(table);
     const [oldest] = reader.range(prefix, `${prefix}\xff`, false);
     const time = oldest?.[0].slice(prefix.length - 1, prefix.length + timeBytes);
-    if (time !== undefined) at = Math.min(at, (decodeKey(time) as number) + ttlMs);
+    if (time !== undefined) at = Math.min(at, applyTtl(ttl, decodeKey(time) as number));
   }
   return at;
 }
