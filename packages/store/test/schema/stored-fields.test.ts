@@ -76,6 +76,61 @@ describe("an update of a row that other code wrote", () => {
       { items: [{ ...tea, count: 2 }] },
       { items: [{ ...wrapped, count: 2 }] },
     ],
+    [
+      "the fields of rebuilt items that share an ID",
+      items,
+      { items: [wrapped, { ...wrapped, count: 5, note: "gift" }] },
+      { items: [tea, { ...tea, count: 6 }] },
+      { items: [wrapped, { ...wrapped, count: 6, note: "gift" }] },
+    ],
+    [
+      "a field with its own item when the first field changes",
+      z.array(z.object({ rank: z.number(), name: z.string() })),
+      [
+        { rank: 1, name: "ann", iban: "A" },
+        { rank: 2, name: "bob" },
+      ],
+      [
+        { rank: 1, name: "bob" },
+        { rank: 2, name: "ann" },
+      ],
+      [
+        { rank: 1, name: "bob" },
+        { rank: 2, name: "ann", iban: "A" },
+      ],
+    ],
+    [
+      "no field of a replaced item that has no ID",
+      z.array(z.object({ role: z.string(), person: z.string() })),
+      [{ role: "owner", person: "ann", iban: "A" }],
+      [{ role: "owner", person: "carl" }],
+    ],
+    [
+      "a field that another branch of a union reads",
+      z.union([z.object({ card: z.string(), fee: z.number() }), z.object({ iban: z.string() })]),
+      { iban: "A", fee: 1 },
+      { iban: "B" },
+      { iban: "B", fee: 1 },
+    ],
+    [
+      "a field that its schema copies",
+      z.preprocess((row) => ({ ...Object(row) }), item),
+      wrapped,
+      { ...wrapped, count: 2 },
+    ],
+    [
+      "no field that its schema converts",
+      z.preprocess(({ name, ...row }: { name?: string }) => ({ sku: name, ...row }), item),
+      { name: "tea", count: 1 },
+      { name: "tea", count: 1 },
+      tea,
+    ],
+    [
+      "its own value if the schema throws on the stored one",
+      z.object({ url: z.string().refine((text) => new URL(text)) }),
+      { url: "none", note: 1 },
+      { url: "a:b" },
+    ],
     ["no field of a replaced item", items, { items: [wrapped] }, { items: [mug] }],
     [
       "a value that its schema lacks",
@@ -149,7 +204,7 @@ it("lets a migration rewrite a row that other code wrote", async () => {
     }),
     { size: 1 },
   );
-  await run(leader().commands.add({ sku: "tea", isWrapped: true, color: "red" }));
+  await run(leader().commands.add({ sku: "tea", count: "many", isWrapped: true, color: "red" }));
   const migrated = defineStore({
     name: "shop",
     version: 2,
@@ -163,5 +218,9 @@ it("lets a migration rewrite a row that other code wrote", async () => {
     },
   });
   const node = await restart(1, migrated as never);
-  expect(await run(Reflect.get(node.queries, "get")())).toEqual({ sku: "TEA", isWrapped: true });
+  expect(await run(Reflect.get(node.queries, "get")())).toEqual({
+    sku: "TEA",
+    count: "many",
+    isWrapped: true,
+  });
 });

@@ -12,6 +12,7 @@ import {
 import type { Build, InputKind, TableName } from "./generate-deploys.js";
 import { getTtl, type Input, type ModelRow, type Order } from "./model.js";
 import {
+  addRequired,
   createField,
   createSchema,
   createValue,
@@ -125,13 +126,18 @@ function write(context: Context, input: Write, build: Build): void {
 }
 
 /** Rewrites a few rows, as the guide's migration does. The model keeps their TTLs. */
-function migrate(context: Context, cursor: [string, string] | undefined, format: number) {
+function migrate(
+  context: Context,
+  cursor: [string, string] | undefined,
+  format: number,
+  build: Build,
+) {
   const page = context.db.model.page({ limit: 4, cursor });
   for (const { key, value: row } of page.entries) {
     const rows = getTable(context, row.table);
     const stored = rows?.get(row.key);
     if (stored === undefined) continue;
-    rows?.set(row.key, { ...stored, format });
+    rows?.set(row.key, addRequired(getRowShape(build), { ...stored, format }) as Fields);
     context.db.model.set(key, { ...row, value: { ...row.value, format } });
   }
   return page.cursor;
@@ -202,7 +208,10 @@ export function defineBuild(build: Build, runJob: JobHandler, bundle = "web"): C
       run: runJob,
     })),
     migrations: Object.fromEntries(
-      versions.map((to) => [to, (context: Context, cursor: never) => migrate(context, cursor, to)]),
+      versions.map((to) => [
+        to,
+        (context: Context, cursor: never) => migrate(context, cursor, to, build),
+      ]),
     ),
   };
   return { ...(defineStore as (options: object) => StoreDefinition)(options), build };

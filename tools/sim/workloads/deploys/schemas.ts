@@ -79,6 +79,17 @@ export function pickKnown(shape: Shape[string], value: unknown): unknown {
   return Object.fromEntries(known.map(([name, one]) => [name, pickKnown(shape[name] ?? {}, one)]));
 }
 
+/** Copies a value, and adds the required fields that it lacks. */
+export function addRequired(shape: Shape[string], value: unknown): unknown {
+  if (shape === "required") return value ?? "added";
+  if (typeof shape === "string") return value;
+  if (Array.isArray(shape)) return (value as unknown[]).map((item) => addRequired(shape[0], item));
+  const fields = { ...(value as Fields) };
+  for (const [name, field] of Object.entries(shape))
+    if (name in fields || field === "required") fields[name] = addRequired(field, fields[name]);
+  return fields;
+}
+
 /** Creates a value that has every field of `shape`, except for optional ones. */
 export function createValue(shape: Shape, number: number): Fields {
   const fields: Fields = {};

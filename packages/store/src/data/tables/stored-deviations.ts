@@ -1,7 +1,7 @@
 import type { StandardSchema } from "@octopii/rpc";
 import { hasFields, type Issue, type Path } from "../../definition/validate.js";
 import { decodeStored } from "../encoding/expiry.js";
-import { getAt, inspectRow } from "./inspect-row.js";
+import { getAt, inspectStoredRow } from "./inspect-row.js";
 
 /**
  * The ways in which the rows that one command has read deviate from their tables' schemas, because
@@ -31,7 +31,7 @@ export class StoredDeviations {
     this.#ids ??= new Set();
     for (const [schema, stored] of this.#uninspected.splice(0)) {
       const row = decodeStored(stored);
-      const { issues, unknownFields } = inspectRow("", schema, row);
+      const { issues, unknownFields } = inspectStoredRow("", schema, row);
       for (const issue of issues) this.#ids.add(identifyIssue(row, issue));
       for (const path of unknownFields) this.#ids.add(String(path.at(-1)));
     }

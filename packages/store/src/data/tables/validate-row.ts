@@ -3,7 +3,7 @@ import type { StandardSchema } from "@octopii/rpc";
 import { createIssuesError, hasFields, isKept, toUnknownIssue } from "../../definition/validate.js";
 import { decodeStored } from "../encoding/expiry.js";
 import { getRowExpiry } from "./expiries.js";
-import { copyRow, getAt, getParent, inspectRow } from "./inspect-row.js";
+import { copyRow, getAt, getParent, inspectRow, inspectStoredRow } from "./inspect-row.js";
 import type { RowAccess } from "./row-access.js";
 import { StoredDeviations } from "./stored-deviations.js";
 
@@ -19,7 +19,7 @@ interface Target {
  * Returns the value to store in a table with a schema. Another release may have written the stored
  * row, so the result keeps the fields that this schema does not know, as Protocol Buffers does. An
  * issue that the row already has is tolerated too. A migration keeps only the fields that it
- * writes.
+ * writes, and must supply the required ones.
  * @throws {StoreError} `INVALID_VALUE` for a new issue or a new unknown field.
  */
 export function validateRow(access: RowAccess, target: Target, value: unknown): unknown {
@@ -32,12 +32,18 @@ export function validateRow(access: RowAccess, target: Target, value: unknown): 
   if (issues.length > 0 || unknownFields.length > 0) {
     const deviations = access.deviations ?? new StoredDeviations();
     if (stored !== undefined) deviations.add(schema, stored);
-    let added = issues.filter((issue) => !deviations.hasIssue(value, issue));
+    let added = issues.filter(
+      (issue) =>
+        !deviations.hasIssue(value, issue) ||
+        (isMigration && getAt(value, issue.path) === undefined),
+    );
     if (added.length === 0)
       added = unknownFields.filter((path) => !deviations.hasUnknownField(path)).map(toUnknownIssue);
     if (added.length > 0) throw createIssuesError(subject, "INVALID_VALUE", added);
   }
-  const omitted = isKept(previous, output) ? [] : inspectRow(table, schema, previous).unknownFields;
+  const omitted = isKept(previous, output)
+    ? []
+    : inspectStoredRow(table, schema, previous).unknownFields;
   if (output === undefined || unknownFields.length + omitted.length === 0) return output;
   // The output may share objects with the handler's value, which must not change.
   const row = copyRow(table, output);
@@ -62,24 +68,33 @@ function keepFields(stored: unknown, known: unknown, row: unknown): void {
     }
 }
 
+/** The fields by which an item of an array is recognized, in order of preference. */
+const idPatterns = [/^_?(id|uuid|key|sku|code|slug)$/i, /(Id|ID|_id)$/, /^(name|email|title)$/];
+
 /**
- * Pairs the index of each stored item with the item that it has become. An item is recognized by
- * its first field, such as an ID, if that is unique. Otherwise it must be unchanged and in place.
+ * Pairs the index of each stored item with the item that it has become: an equal one, or else the
+ * only one with its ID. Other items count as new, because a guess could move fields between items.
  */
 function* matchItems(before: unknown[], after: unknown[]): Generator<[number, unknown]> {
-  const [sample] = after.filter(isObject);
-  const [idField = ""] = Object.keys(sample ?? {});
-  const getId = (item: unknown): unknown => (isObject(item) ? item[idField] : undefined);
-  const findUnique = (items: unknown[]): Map<unknown, unknown> => {
-    const byId = new Map<unknown, unknown>();
-    for (const item of items) byId.set(getId(item), byId.has(getId(item)) ? undefined : item);
-    return byId;
-  };
-  const [uniqueBefore, uniqueAfter] = [findUnique(before), findUnique(after)];
+  const fields = Object.keys(after.find(isObject) ?? {});
+  const [idField] = idPatterns.flatMap((pattern) => fields.filter((name) => pattern.test(name)));
+  const getId = (item: unknown): unknown => idField && Object(item)[idField];
+  // Comparing the items of one ID avoids a quadratic search in most arrays.
+  const groups = new Map<unknown, { stored: number[]; written: unknown[] }>();
   for (const [index, item] of before.entries()) {
-    const match = uniqueBefore.get(getId(item)) && uniqueAfter.get(getId(item));
-    if (match !== undefined) yield [index, match];
-    else if (isDeepStrictEqual(item, after[index])) yield [index, after[index]];
+    if (!groups.has(getId(item))) groups.set(getId(item), { stored: [], written: [] });
+    groups.get(getId(item))?.stored.push(index);
+  }
+  for (const item of after) groups.get(getId(item))?.written.push(item);
+  for (const [id, { stored, written }] of groups) {
+    const changed: number[] = [];
+    for (const index of stored) {
+      const at = written.findIndex((item) => isDeepStrictEqual(item, before[index]));
+      if (at < 0) changed.push(index);
+      else yield [index, written.splice(at, 1)[0]];
+    }
+    if (id !== undefined && changed.length === 1 && written.length === 1)
+      yield [changed[0] as number, written[0]];
   }
 }
 
