@@ -64,9 +64,35 @@ it("stores an input once if the schema only reorders it or builds class instance
   );
   const jobs = withSchema(z.object({ a: z.number(), links }));
   const stored = encodeJobInput(jobs, "work", { links: new Map([["home", "a:b"]]), a: 1 });
-  expect(stored).toBeInstanceOf(Uint8Array);
+  expect([...stored].filter((part) => part instanceof Uint8Array)).toHaveLength(1);
   expect(readJobInput(jobs, "work", stored)).toEqual({
     a: 1,
     links: new Map([["home", new URL("a:b")]]),
   });
+});
+
+it("keeps a default or a check that depends on the moment of the enqueue", () => {
+  let now = 1;
+  const defaults = withSchema(
+    z.object({
+      coupon: z
+        .string()
+        .nullable()
+        .default(() => (now > 1 ? "XMAS" : null)),
+      seen: z.record(z.string(), z.boolean()).default(() => ({ [`at${now}`]: true })),
+    }),
+  );
+  const future = withSchema(z.number().refine((sendAt) => sendAt > now));
+  const [first, second] = [encodeJobInput(defaults, "work", {}), encodeJobInput(future, "work", 2)];
+  now = 3;
+  expect(readJobInput(defaults, "work", first)).toEqual({ coupon: null, seen: { at1: true } });
+  expect(readJobInput(future, "work", second)).toBe(2);
+});
+
+it("lets a newer schema convert what the older one left unchanged", () => {
+  const older = z.object({ amount: z.number(), id: z.number().default(1) });
+  const stored = encodeJobInput(withSchema(older), "work", { amount: 5 });
+  const newer = older.transform(({ amount }) => ({ amount: amount * 100, unit: "cents", id: 2 }));
+  const expected = { amount: 500, unit: "cents", id: 1 };
+  expect(readJobInput(withSchema(newer), "work", stored)).toEqual(expected);
 });

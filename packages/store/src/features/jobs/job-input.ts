@@ -4,7 +4,8 @@ import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
 import type { JobDefinition } from "../../definition/jobs.js";
-import { validate } from "../../definition/validate.js";
+import { hasFields, validate } from "../../definition/validate.js";
+import { hashSchema } from "../../schema/release.js";
 
 // A job's input is decided when it is enqueued: the schema's output is stored, so a generated
 // default is the same on every attempt. A worker validates the raw input again, never the output,
@@ -13,17 +14,27 @@ import { validate } from "../../definition/validate.js";
 type Jobs = ModuleDefinition["jobs"];
 type Fields = Record<string, unknown>;
 
-/** The encoded input of a job. The schema's output is stored only if it differs. */
-export type StoredInput = Uint8Array | readonly [raw: Uint8Array, output: Uint8Array];
+/**
+ * The encoded input of a job. With a schema, it has the schema's hash, and its output if that
+ * differs. `isPartial` says that the output lacks parts that cannot be stored.
+ */
+export type StoredInput =
+  | Uint8Array
+  | readonly [raw: Uint8Array, schemaHash: string, output?: Uint8Array | null, isPartial?: boolean];
 
-const getRaw = (stored: StoredInput) => (stored instanceof Uint8Array ? stored : stored[0]);
-const getOutput = (stored: StoredInput) => (stored instanceof Uint8Array ? stored : stored[1]);
+const toParts = (stored: StoredInput): Exclude<StoredInput, Uint8Array> =>
+  stored instanceof Uint8Array ? [stored, ""] : stored;
 
-export const getInputBytes = (stored: StoredInput): number =>
-  stored instanceof Uint8Array ? stored.length : stored[0].length + stored[1].length;
+export function getInputBytes(stored: StoredInput): number {
+  const [raw, , output] = toParts(stored);
+  return raw.length + (output?.length ?? 0);
+}
 
 /** Returns the input as `jobs.get()` shows it. */
-export const decodeJobInput = (stored: StoredInput): unknown => decodeValue(getOutput(stored));
+export function decodeJobInput(stored: StoredInput): unknown {
+  const [raw, , output] = toParts(stored);
+  return decodeValue(output ?? raw);
+}
 
 /** @throws {StoreError} `UNKNOWN_NAME`, `INVALID_INPUT` or `INVALID_VALUE`. */
 export function encodeJobInput(jobs: Jobs, name: string, input: unknown): StoredInput {
@@ -33,8 +44,11 @@ export function encodeJobInput(jobs: Jobs, name: string, input: unknown): Stored
   const bytes = encodeValue(input, subject);
   if (schema === undefined) return bytes;
   const raw = decodeValue(bytes);
-  const output = toStorable(validate(`Job ${name}`, schema, input), raw);
-  return isDeepStrictEqual(output, raw) ? bytes : [bytes, encodeValue(output, subject)];
+  const whole = validate(`Job ${name}`, schema, input);
+  if (isDeepStrictEqual(whole, raw)) return [bytes, hashSchema(schema)];
+  const output = toStorable(whole, raw);
+  const encoded = isDeepStrictEqual(output, raw) ? null : encodeValue(output, subject);
+  return [bytes, hashSchema(schema), encoded, output !== whole];
 }
 
 /**
@@ -43,9 +57,18 @@ export function encodeJobInput(jobs: Jobs, name: string, input: unknown): Stored
  */
 export function readJobInput(jobs: Jobs, name: string, stored: StoredInput): unknown {
   const schema = findSchema(jobs, name);
-  const decided = decodeJobInput(stored);
-  if (schema === undefined) return decided;
-  return merge(decided, validate(`Job ${name}`, schema, decodeValue(getRaw(stored))));
+  if (schema === undefined) return decodeJobInput(stored);
+  const [raw, schemaHash, output, isPartial] = toParts(stored);
+  const isSameSchema = schemaHash !== "" && schemaHash === hashSchema(schema);
+  let own: unknown;
+  try {
+    own = validate(`Job ${name}`, schema, decodeValue(raw));
+  } catch (error) {
+    // The schema has accepted this input before. A refinement may depend on the time.
+    if (isSameSchema && !isPartial) return decodeJobInput(stored);
+    throw error;
+  }
+  return output ? merge(decodeValue(output), own, decodeValue(raw), isSameSchema) : own;
 }
 
 /** Returns why a definition does not accept a stored job, or undefined if it does. */
@@ -67,27 +90,31 @@ function findSchema(jobs: Jobs, name: string) {
 /** Replaces each part that cannot be stored, such as a URL, by the raw input at that path. */
 function toStorable(output: unknown, raw: unknown): unknown {
   if (isStorable(output)) return output;
-  const convert = (item: unknown, key: string | number) => toStorable(item, Object(raw)[key]);
+  const convert = (item: unknown, key: string | number) => toStorable(item, getPart(raw, key));
   if (Array.isArray(output)) return output.map(convert);
   if (!isRecord(output)) return raw;
   return Object.fromEntries(Object.entries(output).map(([key, one]) => [key, convert(one, key)]));
 }
 
 /**
- * Returns the stored output, completed from the output of the worker's own schema. That supplies
- * new fields, the parts that cannot be stored, and those whose type the schema has changed.
+ * Returns the output of the worker's own schema, with the values that the enqueuing schema has
+ * generated or transformed, unless they cannot be stored or their type has changed.
  */
-function merge(stored: unknown, own: unknown): unknown {
-  if (own === undefined || own === stored) return stored;
-  if (Array.isArray(stored) && Array.isArray(own))
-    return stored.map((item, index) => merge(item, own[index]));
-  if (isRecord(stored) && isRecord(own)) {
-    const fields = new Map(Object.entries(stored));
-    for (const [key, one] of Object.entries(own)) fields.set(key, merge(fields.get(key), one));
-    return Object.fromEntries(fields);
-  }
+function merge(stored: unknown, own: unknown, raw: unknown, isSameSchema: boolean): unknown {
+  if (own === undefined) return stored;
+  if (isDeepStrictEqual(stored, raw)) return own;
+  // A default of the same schema has no new fields to add.
+  if (isSameSchema && raw === undefined && isStorable(own)) return stored;
+  const mergeAt = (key: string | number): unknown =>
+    merge(getPart(stored, key), getPart(own, key), getPart(raw, key), isSameSchema);
+  if (Array.isArray(stored) && Array.isArray(own)) return stored.map((_, index) => mergeAt(index));
+  if (isRecord(stored) && isRecord(own))
+    return Object.fromEntries(Object.keys({ ...stored, ...own }).map((key) => [key, mergeAt(key)]));
   return getKind(stored) === getKind(own) && isStorable(own) ? stored : own;
 }
+
+const getPart = (value: unknown, key: string | number): unknown =>
+  hasFields(value) && Object.hasOwn(value, key) ? value[key] : undefined;
 
 const getKind = (value: unknown): string => Object.prototype.toString.call(value);
 
