@@ -31,6 +31,26 @@ describe("the context of an attempt", () => {
     },
   );
 
+  it.each(["commands", "complete"] as const)(
+    "aborts when the leader refuses one of its %s, even if that is not awaited",
+    async (kind) => {
+      const { world, run, jobs, add, handler, starts, sleep } = await startShop({
+        leaseMs: 60_000,
+      });
+      handler.run = async (_, context) => {
+        await sleep(1_000);
+        // An unhandled rejection would fail the test run.
+        void context[kind].pay("late");
+        return hang();
+      };
+      const id = await add("a");
+      await world.runFor(500);
+      await run(jobs.cancel(id));
+      await world.runFor(1_000);
+      expect(starts[0]?.signal.reason).toMatchObject(leaseLost);
+    },
+  );
+
   it("cannot commit a call that was in flight when its lease expired", async () => {
     const shop = await startShop({}, { worker: false });
     const { world, run, jobs, client, add, handler, sleep, startWorker } = shop;

@@ -114,12 +114,14 @@ export class JobAttempt {
     this.#controller.abort(reason);
   }
 
-  /** Handles a refused renewal. The attempt keeps its slot until its handler has stopped. */
-  revoke(isCancelled: boolean): void {
+  /**
+   * Handles a refused renewal or call. The attempt keeps its slot until its handler has stopped.
+   */
+  revoke(reason: StoreError): void {
     // Ignore the refusal after `complete`, which itself ends the lease.
     if (this.#completions > 0 || this.ending !== null) return;
     this.#isRevoked = true;
-    this.#controller.abort(createLeaseLostError(this.id, isCancelled));
+    this.#controller.abort(reason);
   }
 
   /** Logs the leader's response to the report, unless the job simply completed. */
@@ -164,7 +166,9 @@ export class JobAttempt {
     const { queries, bindCommands, onProgress } = this.#host;
     const controller = this.#controller;
     const complete: Call = (name, input, options) =>
-      this.#hasEnded ? this.#refuse(name) : this.#complete(name, input, options);
+      this.#hasEnded
+        ? this.#refuse(name)
+        : this.#watchLease(name, this.#complete(name, input, options));
     const command: Call = (name, input, options) => this.#send(name, input, options);
     let commands: object | undefined;
     return {
@@ -203,18 +207,36 @@ export class JobAttempt {
   /** Sends a command with the lease, so that the leader also refuses a call that is in flight. */
   #send(name: string, input: unknown, options?: CommandOptions): Promise<unknown> {
     if (this.#hasEnded) return this.#refuse(name);
-    return this.#host.command(name, input, options, [this.id, this.claim.token]);
+    const lease: CallLease = [this.id, this.claim.token];
+    return this.#watchLease(name, this.#host.command(name, input, options, lease));
+  }
+
+  /** Treats the leader's refusal of a call like a local one, and aborts the signal at once. */
+  #watchLease(command: string, call: Promise<unknown>): Promise<unknown> {
+    const watched = call.catch((error: unknown) => {
+      if (isStoreError(error, "OCTOPII_STORE_LEASE_LOST")) {
+        watched.catch(() => undefined);
+        this.#logRefusal(command);
+        this.revoke(error);
+      }
+      throw error;
+    });
+    return watched;
   }
 
   /** Logs the refusal and marks it as handled, because the handler may not await the call. */
   #refuse(command: string): Promise<never> {
+    this.#logRefusal(command);
+    const refusal = Promise.reject(createLeaseLostError(this.id, false));
+    refusal.catch(() => undefined);
+    return refusal;
+  }
+
+  #logRefusal(command: string): void {
     const fields = { id: this.id, job: this.claim.name, command };
     if (!this.#hasRefused)
       this.#host.logger.warn(fields, "Job's command was refused, because its attempt ended");
     this.#hasRefused = true;
-    const refusal = Promise.reject(createLeaseLostError(this.id, false));
-    refusal.catch(() => undefined);
-    return refusal;
   }
 
   async #complete(command: string, input: unknown, options?: CommandOptions): Promise<unknown> {

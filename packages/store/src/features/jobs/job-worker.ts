@@ -23,6 +23,7 @@ import { type AttemptHost, JobAttempt } from "./job-attempt.js";
 import type { StoredInput } from "./job-input.js";
 import {
   type Claim,
+  createLeaseLostError,
   createResultError,
   maxJobsPerCall,
   type Renewal,
@@ -405,7 +406,8 @@ export class JobWorker implements Worker {
       for (const [index, renewal] of renewals.entries()) {
         const attempt = attempts[index] as JobAttempt;
         if (attempt.progress === leases[index]?.progress) attempt.progress = undefined;
-        if (renewal !== "renewed") attempt.revoke(renewal === "cancelled");
+        if (renewal !== "renewed")
+          attempt.revoke(createLeaseLostError(attempt.id, renewal === "cancelled"));
       }
       if (renewals.length < attempts.length) await this.#renew(attempts.slice(renewals.length));
     } catch (error) {
