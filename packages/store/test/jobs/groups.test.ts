@@ -43,6 +43,18 @@ describe("groups", () => {
     expect(starts[4]?.input).toBe("fast");
   });
 
+  it("start the jobs that are queued when a merged enqueue raises their limits", async () => {
+    const { world, add, handler, starts } = await startShop();
+    handler.run = hang;
+    const daily = { id: "g", concurrency: 2, rateLimit: { max: 1, durationMs: 86_400_000 } };
+    for (let i = 0; i < 14; i++) await add("a", { group: daily, deduplicationKey: `${i}` });
+    await world.runFor(500);
+    expect(starts).toHaveLength(1);
+    await add("a", { group: { id: "g", concurrency: 12 }, deduplicationKey: "13" });
+    await world.runFor(1_000);
+    expect(starts).toHaveLength(12);
+  });
+
   it("get their limits back from a retried dead letter", async () => {
     const { world, run, jobs, add, handler, starts } = await startShop();
     handler.run = () => Promise.reject(new UnrecoverableError("Down"));

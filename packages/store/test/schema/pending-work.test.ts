@@ -68,6 +68,12 @@ describe("work that a release cannot run", () => {
     await world.runUntil(() => done.length > 0);
     const dead = { error: { message: expect.stringContaining("No member declares") } };
     expect([done, await run(leader().queries.dead())]).toMatchObject([["charge"], [dead, dead]]);
+    // A retry does not run the delayed job early.
+    const { jobs } = await restart(1, define(strict, { survey: record }));
+    await world.runFor(1_000);
+    for (const { id } of await run(leader().queries.dead())) await run(jobs.retry(id));
+    await world.runFor(2_000);
+    expect((await run(jobs.list({ name: "survey", state: "delayed" }))).jobs).toHaveLength(1);
   });
 
   it.each([0, 2])(

@@ -71,6 +71,7 @@ export function claimJobs(
     const attempts = job.attempts + 1;
     const at = now + Math.ceil(leaseMs);
     writer.update(id, job, { state: "active", at, token, attempts, startedAt: now });
+    if (job.group !== undefined) writer.admit(job.group[0]);
     const input = writer.getInput(id) as StoredInput;
     jobs.push([id, attempts, getInputBytes(input) <= maxInlineInputBytes ? input : null]);
   }

@@ -31,6 +31,13 @@ const startBytes = 24;
 export const countFreeSlots = ({ limits, admitted }: GroupRow): number =>
   (limits.concurrency ?? 1) - admitted;
 
+/** Returns the earliest log time at which a group's rate limit allows a claim. */
+export function findNextStart(group: GroupRow, now: number): number {
+  const { rateLimit } = group.limits;
+  if (countStartsLeft(group, rateLimit, now) > 0) return now;
+  return Math.min(...listOpenings(group, rateLimit, now));
+}
+
 /** The groups of one transaction. Each is written once, by {@link flush}. */
 export class JobGroups {
   /** An estimate of what {@link flush} writes. */
@@ -57,9 +64,8 @@ export class JobGroups {
   }
 
   /** Returns the position of a new job. It is admitted at once if no earlier job is blocked. */
-  join(id: string, limits: GroupLimits | undefined): number {
+  join(id: string): number {
     const group = this.edit(id);
-    if (limits !== undefined) group.limits = limits;
     if (group.next === group.end && countFreeSlots(group) > 0) {
       group.next++;
       group.admitted++;
@@ -72,8 +78,8 @@ export class JobGroups {
     const { now } = this.#tx;
     const group = this.get(id) as GroupRow;
     const { rateLimit } = group.limits;
-    if (countStartsLeft(group, rateLimit, now) === 0)
-      return Math.min(...listOpenings(group, rateLimit, now));
+    const nextAt = findNextStart(group, now);
+    if (nextAt > now) return nextAt;
     if (rateLimit !== undefined) recordStarts(this.edit(id), rateLimit, now, 1);
     return undefined;
   }

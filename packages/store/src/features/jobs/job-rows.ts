@@ -1,10 +1,17 @@
+import { isDeepStrictEqual } from "node:util";
 import { encodeKey } from "../../data/encoding/keys.js";
 import { encodeValue, readValue } from "../../data/encoding/values.js";
 import type { JobPolicy } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import type { ReadonlyTable } from "../../definition/table.js";
 import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
-import { countFreeSlots, type GroupLimits, type GroupRow, JobGroups } from "./job-groups.js";
+import {
+  countFreeSlots,
+  findNextStart,
+  type GroupLimits,
+  type GroupRow,
+  JobGroups,
+} from "./job-groups.js";
 import type { StoredInput } from "./job-input.js";
 import { countStartsLeft, type RateState } from "./rate-limit.js";
 import { inputsTable } from "./shared.js";
@@ -59,6 +66,8 @@ export interface JobRow {
   isCancelled?: true;
   /** When its handler first threw `RetryAfterError`. */
   postponedAt?: number;
+  /** When a dead letter that has never run was due, so that a retry does not run it early. */
+  dueAt?: number;
   progress?: Uint8Array;
   result?: Uint8Array;
   error?: JobFailure;
@@ -68,6 +77,7 @@ export interface JobRow {
 const jobFields = [
   ...["name", "state", "at", "sequence", "batch", "attempts", "token", "startedAt", "priority"],
   ...["group", "key", "result", "progress", "error", "interruptions", "isCancelled", "postponedAt"],
+  "dueAt",
 ] as readonly (keyof JobRow)[];
 
 function encodeJob(job: JobRow): Uint8Array {
@@ -130,8 +140,10 @@ const finishedJobBytes = 200;
 /** Removing a job rewrites its batch, so a batch stays near 1 KiB. */
 export const maxBatchJobs = 32;
 const idBytes = 38;
-/** Bounds one transaction. After its concurrency was raised, a group fills up in several steps. */
+/** Bounds one transaction. After its concurrency was raised, each claim admits more jobs. */
 const maxAdmissions = 4;
+/** Bounds the transaction that raises a rate limit. Further jobs keep their earlier delay. */
+const maxReleases = 256;
 
 export const isFinished = ({ state }: { state: JobState }): boolean =>
   state === "completed" || state === "cancelled" || state === "failed";
@@ -267,21 +279,35 @@ export class JobWriter extends JobReader {
     return type;
   }
 
-  /**
-   * Queues a job that has no rows but its input. It is due at `job.at`.
-   * @param limits - Replace those of the group.
-   */
-  add(id: string, job: NewJob, groupId?: string, limits?: GroupLimits): void {
+  /** Replaces a group's limits, also for the jobs that the old ones hold back. */
+  setLimits(groupId: string, limits: GroupLimits): void {
+    const { now } = this.tx;
+    if (isDeepStrictEqual(this.groups.get(groupId)?.limits, limits)) return;
+    const group = this.groups.edit(groupId);
+    const heldUntil = findNextStart(group, now);
+    group.limits = limits;
+    const nextAt = findNextStart(group, now);
+    const prefix: [string, number] = [groupId, jobStates.indexOf("delayed")];
+    const delayed = nextAt < heldUntil ? this.members.keys({ prefix, limit: maxReleases }) : [];
+    for (const [, , , id] of delayed) {
+      const job = this.get(id) as JobRow;
+      if (job.at === heldUntil) this.requeue(id, job, nextAt);
+    }
+    this.admit(groupId);
+  }
+
+  /** Queues a job that has no rows but its input. It is due at `job.at`. */
+  add(id: string, job: NewJob, groupId?: string): void {
     const { tx } = this;
     const { name, key, at } = job;
     const sequence = this.editType(name).sequence++;
     const row: JobRow = { state: at > tx.now ? "delayed" : "waiting", sequence, batch: 0, ...job };
     if (key !== undefined) tx.write(encodeKey(keysTable, [name, key, sequence]), encodeValue(id));
-    if (groupId !== undefined) row.group = [groupId, this.groups.join(groupId, limits)];
+    if (groupId !== undefined) row.group = [groupId, this.groups.join(groupId)];
     if (this.#isHeld(id, row)) row.state = "blocked";
     this.insert(id, row);
     this.#setMember(id, row, true);
-    if (groupId !== undefined) this.#admit(groupId);
+    if (groupId !== undefined) this.admit(groupId);
   }
 
   /** Writes a job that is in no queue. */
@@ -329,7 +355,7 @@ export class JobWriter extends JobReader {
     if (group === undefined) return;
     const [groupId] = group;
     if (this.#isAdmitted(group)) groups.edit(groupId).admitted--;
-    this.#admit(groupId);
+    this.admit(groupId);
   }
 
   /** Deletes a finished job. Only a failed one still has its input. */
@@ -341,11 +367,12 @@ export class JobWriter extends JobReader {
   }
 
   /** Admits the next blocked jobs of a group, while it has fewer than its concurrency. */
-  #admit(groupId: string): void {
+  admit(groupId: string): void {
+    const stored = this.groups.get(groupId) as GroupRow;
+    const limit = Math.min(countFreeSlots(stored), maxAdmissions);
+    if (limit <= 0 || stored.next === stored.end) return;
     const group = this.groups.edit(groupId);
     const prefix: [string, number] = [groupId, jobStates.indexOf("blocked")];
-    const limit = Math.min(countFreeSlots(group), maxAdmissions);
-    if (limit <= 0 || group.next === group.end) return;
     const keys = this.members.keys({ prefix, gte: [...prefix, group.next], limit });
     for (const [, , position, id] of keys) {
       group.next = position + 1;

@@ -112,6 +112,14 @@ function findDuplicate(
   return isCancelled || (until === "started" && startedAt !== undefined) ? undefined : id;
 }
 
+/** Gives a group the limits that an `enqueue` has passed, if any, and returns its id. */
+function applyLimits(writer: JobWriter, group: EnqueueOptions["group"]): string | undefined {
+  if (typeof group !== "object") return group;
+  const { id, ...limits } = group;
+  writer.setLimits(id, limits);
+  return id;
+}
+
 /** Implements `CommandContext.enqueue`. It buffers jobs, so that they can share a queue row. */
 export class Enqueuer {
   readonly #tx: Transaction;
@@ -148,6 +156,8 @@ export class Enqueuer {
     if (key !== undefined || this.#pending.length === maxBatchJobs) this.flush();
     const existing =
       key === undefined ? undefined : findDuplicate(new JobReader(tx), name, key, deduplicateUntil);
+    if (existing !== undefined && typeof group === "object")
+      JobWriter.run(tx, this.#host.policies, (writer) => applyLimits(writer, group));
     if (existing !== undefined) return existing;
     const id = createId(tx.now, this.#host.random);
     tx.write(encodeKey(inputsTable, id), encodeValue(stored));
@@ -166,13 +176,8 @@ export class Enqueuer {
   flush(): void {
     if (this.#pending.length === 0) return;
     JobWriter.run(this.#tx, this.#host.policies, (writer) => {
-      for (const { id, job, group } of this.#pending) {
-        if (typeof group !== "object") writer.add(id, job, group);
-        else {
-          const { id: groupId, ...limits } = group;
-          writer.add(id, job, groupId, limits);
-        }
-      }
+      for (const { id, job, group } of this.#pending)
+        writer.add(id, job, applyLimits(writer, group));
     });
     this.#pending = [];
   }
@@ -253,7 +258,7 @@ export class JobCommands extends JobQueries implements JobTable {
   retry(id: string): boolean {
     return this.#change("retry", id, (writer, job) => {
       if (job.state !== "failed") return false;
-      const { name, priority, key } = job;
+      const { name, priority, key, dueAt = 0 } = job;
       const [group, , limits] = job.group ?? [];
       const { tx } = writer;
       writer.remove(id, job, true);
@@ -261,9 +266,9 @@ export class JobCommands extends JobQueries implements JobTable {
       if (name.startsWith(timerPrefix))
         this.host.retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
       else {
-        const hasLimits = group !== undefined && writer.groups.get(group) !== undefined;
-        const retried = { name, at: tx.now, attempts: 0, ...kept };
-        writer.add(id, retried, group, hasLimits ? undefined : limits);
+        if (group !== undefined && limits !== undefined && !writer.groups.get(group))
+          writer.setLimits(group, limits);
+        writer.add(id, { name, at: Math.max(tx.now, dueAt), attempts: 0, ...kept }, group);
       }
       return true;
     });
