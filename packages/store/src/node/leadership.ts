@@ -1,5 +1,6 @@
 import { sleep } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
+import { isExpiryBacklog } from "../definition/errors.js";
 import { beginAttempt, endAttempt, maxInterruptions } from "../execution/executor/attempts.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
 import type { Transaction } from "../execution/executor/transaction.js";
@@ -129,7 +130,12 @@ export class Leadership {
       return definition.onElected.length === 0 ? null : beginAttempt(tx, "onElected");
     });
     if (interruptions === null || signal.aborted) return;
-    await executor.submit((tx) => runOnElected(tx, this.#parts, interruptions));
+    const run = () => executor.submit((tx) => runOnElected(tx, this.#parts, interruptions));
+    await run().catch(async (error: unknown) => {
+      if (!isExpiryBacklog(error)) throw error;
+      await this.#schema.deleteBacklog(signal);
+      await run();
+    });
   }
 }
 
@@ -137,6 +143,7 @@ export class Leadership {
  * Runs the `onElected` handlers. One that throws is rolled back and logged, so that it cannot keep
  * the cluster from serving.
  * @param interruptions - How many earlier leaders stopped while running them, from `beginAttempt`.
+ * @throws {StoreError} if a handler's scan must wait for the deletion of expired rows.
  */
 function runOnElected(tx: Transaction, parts: StoreParts, interruptions: number): void {
   const { definition, handlers, logger } = parts;
@@ -150,6 +157,7 @@ function runOnElected(tx: Transaction, parts: StoreParts, interruptions: number)
       if (interruptions === 0) run();
       else handlers.guard(run);
     } catch (error) {
+      if (isExpiryBacklog(error)) throw error;
       hasFailed = true;
       logger.error({ error }, "onElected failed");
     }

@@ -292,7 +292,7 @@ export class SchemaMigrator {
       if (result === "done") logger.info({ version: this.#version }, "Migration finished");
       if (result === "done") break;
       if (result === "more") this.#blockingError = null;
-      else if (isExpiryBacklog(result.cause)) await this.#deleteBacklog(signal);
+      else if (isExpiryBacklog(result.cause)) await this.deleteBacklog(signal);
       else {
         if (result.message !== this.#migrationError?.message)
           logger.error({ error: result }, "Migration failed");
@@ -303,8 +303,8 @@ export class SchemaMigrator {
     return true;
   }
 
-  /** Deletes the expired rows, because the leader's own sweep starts only after a migration. */
-  async #deleteBacklog(signal: AbortSignal): Promise<void> {
+  /** Deletes the expired rows, because the leader's own sweep starts only once it serves. */
+  async deleteBacklog(signal: AbortSignal): Promise<void> {
     const sweep = (tx: Transaction): boolean => {
       deleteExpiredRows(tx, maxRowsPerSweep, () => tx.isLarge);
       return findRowExpiry(tx) <= tx.now;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { defineStore, table } from "../../src/index.js";
+import { type CommandContext, defineStore, table } from "../../src/index.js";
 
 const rowsPerFill = 10_000;
 const store = defineStore({
@@ -23,6 +23,7 @@ const store = defineStore({
     now: ({ now }) => now,
     keys: ({ db }) => db.rows.keys(),
     note: ({ db }) => db.notes.get("count"),
+    early: ({ db }) => db.notes.get("early"),
   },
 });
 
@@ -35,19 +36,17 @@ async function startFilled() {
   return { ...cluster, expiresAt };
 }
 
-it("deletes a backlog that a migration scans", async () => {
+const countRows = ({ db }: CommandContext) => void db.notes?.set("early", db.rows?.count());
+
+it.each([
+  ["a migration", { version: 2, migrations: { 2: countRows } }],
+  ["onElected", { onElected: countRows }],
+])("deletes a backlog that %s scans", { timeout: 180_000 }, async (_, changes) => {
   const { run, leader, powerCycle } = await startFilled();
-  const migrated = defineStore({
-    name: store.name,
-    version: 2,
-    include: [store],
-    migrations: { 2: ({ db }) => void db.notes.set("migrated", db.rows.count()) },
-    queries: { migrated: ({ db }) => db.notes.get("migrated") },
-  });
-  await powerCycle([1], 61_000, migrated as never);
-  const query = Reflect.get(leader().queries, "migrated") as () => Promise<number>;
-  expect(await run(query())).toBe(1);
-}, 180_000);
+  const next = defineStore({ name: store.name, include: [store], ...changes } as never);
+  await powerCycle([1], 61_000, next as never);
+  expect(await run(leader().queries.early())).toBe(1);
+});
 
 it("lets calls, live queries and timers wait for the deletion of a backlog", async () => {
   const { run, world, leader, expiresAt } = await startFilled();
