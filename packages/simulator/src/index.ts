@@ -16,8 +16,5 @@ export type { RunRecord } from "./run/tracer.js";
 export type { GeneratorContext, Workload } from "./service/service.js";
 export { type SimulateOptions, simulate } from "./simulate.js";
 export { type SimulateDeployOptions, simulateDeploy } from "./simulate-deploy.js";
-export {
-  type SimulateStoreOptions,
-  type StoreWorkloadContext,
-  simulateStore,
-} from "./simulate-store.js";
+export { simulateStore } from "./simulate-store.js";
+export type { SimulateStoreOptions, StoreWorkloadContext } from "./store/options.js";

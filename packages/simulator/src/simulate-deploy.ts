@@ -3,9 +3,10 @@ import type { Store, StoreDefinition } from "@octopii/store";
 import { listStages, listStrategies, Rollout, type Strategy } from "./cluster/rollout.js";
 import { deployProfile } from "./plan/profile.js";
 import type { ClusterRunResult } from "./run/options.js";
-import { aStore, runSeed, runSeeds, type SimulateStoreOptions } from "./simulate-store.js";
 import { findDeployWork, IndexChecker, isDeclared } from "./store/deploy-checks.js";
 import { HarmChecker } from "./store/harm-checker.js";
+import type { SimulateStoreOptions } from "./store/options.js";
+import { aStore, runSeed, runSeeds } from "./store/run-seeds.js";
 
 /**
  * Options of {@link simulateDeploy}. `invariant` and `finalCheck` get the tables of the replica's
@@ -15,7 +16,7 @@ export interface SimulateDeployOptions<
   Before extends StoreDefinition,
   After extends StoreDefinition,
 > extends Omit<SimulateStoreOptions<Before | After>, "workload"> {
-  /** Runs one operation of the old application, as in {@link simulateStore}. */
+  /** Runs one operation of the old application, as in `simulateStore`. */
   readonly workload: SimulateStoreOptions<Before>["workload"];
   /** Runs one operation on a node that has the new code. Default: `workload`. */
   readonly newWorkload?: SimulateStoreOptions<After>["workload"];
@@ -29,7 +30,7 @@ const descriptions: Record<Strategy, string> = {
 };
 
 /**
- * Like {@link simulateStore}, and restarts the nodes one at a time from `before` to `after`. Four
+ * Like `simulateStore`, and restarts the nodes one at a time from `before` to `after`. Four
  * consecutive seeds cover a full rollout, a canary, and a rollback of each. A deploy that raises
  * `version` is not rolled back.
  *

@@ -34,5 +34,6 @@ export type {
 } from "./definition/schema-check.js";
 export { decodeRow, readTables } from "./execution/executor/inspect.js";
 export { checkSchema, type SchemaCheckOptions } from "./node/admin/check/check-schema.js";
+export { checkPendingWork } from "./node/admin/check/check-work.js";
 export { connectAdmin } from "./node/admin/connect-admin.js";
 export { openBackup } from "./node/admin/open-backup.js";

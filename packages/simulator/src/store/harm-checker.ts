@@ -1,4 +1,5 @@
 import type { EngineReader, Key, StoreDefinition } from "@octopii/store";
+import { checkPendingWork } from "@octopii/store/admin";
 import { formatValue } from "../linearizability/format-value.js";
 import { OracleViolation } from "../oracles/violation.js";
 import { describeIndex } from "./deploy-checks.js";
@@ -27,8 +28,9 @@ export class HarmChecker {
   record(rows: EngineReader, writer: StoreDefinition): void {
     const previous = this.#rows;
     this.#rows = new Map();
-    for (const [table, { isSystem }] of Object.entries(this.#before.tables))
-      for (const [key, value] of isSystem ? [] : readRows(rows, table)) {
+    // With a schema, the store keeps unknown fields, so a field is only removed on purpose.
+    for (const [table, { isSystem, schema }] of Object.entries(this.#before.tables))
+      for (const [key, value] of isSystem || schema ? [] : readRows(rows, table)) {
         const [row, fields] = [describeRow(table, key), new Set(listFields(value, table))];
         this.#rows.set(row, fields);
         if (writer !== this.#before) continue;
@@ -59,6 +61,8 @@ export class HarmChecker {
     for (const { name, state, error } of readJobs(rows))
       if (state === "failed" && unacceptedCodes.test(error?.code ?? ""))
         throw new OracleViolation("dead letter", `a pending ${name} cannot run: ${error?.message}`);
+    for (const { message } of checkPendingWork(running, rows))
+      throw new OracleViolation("dead letter", message);
   }
 }
 

@@ -1,7 +1,7 @@
 import { type CommandContext, defineStore, type TableDefinition, table } from "@octopii/store";
 import { describe, expect, it } from "vitest";
+import type { StoreWorkloadContext } from "../../src/index.js";
 import { simulateDeploy } from "../../src/index.js";
-import type { StoreWorkloadContext } from "../../src/simulate-store.js";
 
 interface User {
   readonly email: string;
@@ -58,7 +58,7 @@ const options = {
   workload: (
     store: { commands: { save(id: number): unknown } },
     { random }: StoreWorkloadContext,
-  ) => store.commands.save(random.below(20)) as Promise<unknown>,
+  ) => store.commands.save(random.below(random.pick([5, 10_000]))) as Promise<unknown>,
   plan: { nodes: 3, operations: 60 },
 };
 const calm = { ...options, plan: { ...options.plan, faults: [], changes: [] } };
@@ -125,6 +125,20 @@ describe("simulateDeploy", { timeout: 120_000 }, () => {
     ],
   ])("fails for %s", async (_, after, seed, message) => {
     await expect(simulateDeploy(define(), after, { ...calm, seed })).rejects.toThrow(message);
+  });
+
+  it("fails for a timer that loses its command long before it is due", async () => {
+    const withTimer = (name: string) =>
+      defineStore({
+        name: "timers",
+        commands: {
+          save: ({ schedule }, id: number) =>
+            schedule({ key: `${name}${id}`, afterMs: 86_400_000 }, name),
+          [name]: () => undefined,
+        },
+      }) as unknown as People;
+    const run = simulateDeploy(withTimer("remind"), withTimer("nudge"), { ...calm, seed: 1 });
+    await expect(run).rejects.toThrow(/dead letter: .* of command remind/);
   });
 
   it("rejects definitions in the wrong order, and those of different stores", async () => {

@@ -7,9 +7,6 @@ import {
   createDefaultLogger,
   defaultMaxEntryBytes,
   optional,
-  type Rule,
-  rule,
-  withMethods,
 } from "@octopii/common";
 import type { NodeEvent, NodeOptions } from "@octopii/core";
 import { createEmbeddedNode, type EmbeddedNode } from "@octopii/core/embedding";
@@ -46,6 +43,7 @@ import { ReleaseGate } from "../schema/release-gate.js";
 import { announceMethod, reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
 import type { Feature, StoreParts } from "../schema/store-parts.js";
 import { createAdminFeature } from "./admin/admin-feature.js";
+import { aDefinition, anEngine } from "./argument-rules.js";
 import { createHandlers } from "./create-handlers.js";
 import { Leadership } from "./leadership.js";
 import { serveCalls } from "./serve-calls.js";
@@ -87,11 +85,8 @@ export function createStoreNode<D extends StoreDefinition>(
     },
   });
   const { cluster, handlers, clock, scheduler, logger, releaseGate } = parts;
-  const feed = createFeedFeature(
-    parts,
-    options.requestTimeoutMs ?? defaultRequestTimeoutMs,
-    forwardLiveQueries,
-  );
+  const { requestTimeoutMs = defaultRequestTimeoutMs } = options;
+  const feed = createFeedFeature(parts, requestTimeoutMs, forwardLiveQueries);
   const recorder: ManifestRecorder = new ManifestRecorder(parts, () => {
     for (const feature of features) feature.onMembersChanged?.();
   });
@@ -261,21 +256,6 @@ function createFailureLog(
     return error;
   };
 }
-
-export const aDefinition: Rule = rule(
-  "the result of defineStore()",
-  (value) => Array.isArray(Object(value).onElected) && "name" in Object(value),
-);
-export const anEngine: Rule = withMethods(
-  "an engine",
-  "get",
-  "range",
-  "put",
-  "delete",
-  "snapshot",
-  "restore",
-  "close",
-);
 
 function checkArguments(
   definition: StoreDefinition,

@@ -125,6 +125,44 @@ describe("checkSchema", () => {
     ]);
   });
 
+  it("reports rows that the schema accepts only by changing them", async () => {
+    const { check } = await start();
+    const changed = user.extend({ age: z.number().default(0) });
+    const notes = await check(withTables({ users: table(changed) }));
+    expect(notes.isSafe).toBe(true);
+    expect(notes.findings).toContainEqual(finding("rows", "adds or changes", { count: 700 }));
+    const converted = await check(withTables({ sessions: table(z.coerce.string()) }));
+    expect(listHarm(converted)).toEqual([finding("rows", "converts a type", { count: 2 })]);
+  });
+
+  it("reports the rows that a shorter TTL deletes at once", async () => {
+    const [brief, longer] = [3_000, hourMs].map((ttlMs) =>
+      withTables({ users: table(user, { ttlMs }) }),
+    ) as [StoreDefinition, StoreDefinition];
+    const { cluster, check } = await start(brief);
+    await cluster.powerCycle([1, 2, 3], 0, longer);
+    await cluster.elect();
+    await cluster.world.runFor(4_000);
+    const result = await check(brief);
+    expect(listHarm(result)).toEqual([finding("expiry", "users changes")]);
+    expect(result.findings).toContainEqual(finding("rows", "deletes 700 rows of users"));
+  });
+
+  it("counts a shorter retention of a module or of dead letters as harm", async () => {
+    const { check } = await start(define({ settings: { log: { maxAgeMs: hourMs } } }));
+    const jobs = { mail: { ...mail, deadLetterRetentionMs: hourMs } };
+    expect(listHarm(await check(define({ jobs, settings: { log: { maxAgeMs: 1 } } })))).toEqual([
+      finding("expiry", "deadLetterRetentionMs of mail"),
+      finding("expiry", "maxAgeMs of log"),
+    ]);
+  });
+
+  it("says what a rollback would cost", async () => {
+    const { check } = await start(withTables({ spare: table(user).unique("email", ["email"]) }));
+    const { findings } = await check(withTables({ spare: table(user), sessions: table() }));
+    expect(findings.at(-1)?.message).toMatch(/rows of sessions .* expire.* index spare\.email/);
+  });
+
   it("ignores finished jobs, and timers that onElected cancels", async () => {
     const { cluster, check } = await start();
     const { jobs } = cluster.leader();

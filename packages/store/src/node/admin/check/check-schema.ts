@@ -28,10 +28,11 @@ import {
 import { MigrationRun } from "../../../schema/migration-run.js";
 import { ReleaseGate } from "../../../schema/release-gate.js";
 import { readSchema, type StoredSchema, setSchema } from "../../../schema/stored-schema.js";
+import { aDefinition, anEngine } from "../../argument-rules.js";
 import { createHandlers } from "../../create-handlers.js";
-import { aDefinition, anEngine } from "../../create-store-node.js";
+import { checkManifest, checkRollback } from "./check-manifest.js";
 import { checkIndexes, checkTable, countTables } from "./check-tables.js";
-import { checkRollback, checkWork } from "./check-work.js";
+import { checkPendingWork } from "./check-work.js";
 import { createHarm, createNote, formatCount } from "./findings.js";
 import { StoreCopy } from "./store-copy.js";
 
@@ -145,11 +146,12 @@ async function rehearse(rehearsal: Rehearsal, manifest: Manifest): Promise<Schem
   const running = deriveSchema(members, stored.version);
   findings.push(
     ...checkIndexes(end, start.catalog),
-    ...tables.flatMap((one) =>
-      checkTable(end, one, definition.tables[one.name], running.get(one.name)?.ttlMs),
-    ),
-    ...checkWork(end, rehearsal, members),
-    checkRollback(manifest, members, migration !== null),
+    ...tables.flatMap((one) => [
+      ...checkTable(end, one, definition.tables[one.name], running.get(one.name)?.ttlMs),
+    ]),
+    ...checkPendingWork(definition, copy.rows),
+    ...checkManifest(manifest, [...members.values()]),
+    checkRollback(manifest, [...members.values()], migration !== null),
   );
   const isSafe = findings.every(({ isHarmful }) => !isHarmful);
   return { isSafe, canRollBack: migration === null, migration, tables, findings };

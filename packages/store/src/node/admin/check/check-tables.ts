@@ -1,13 +1,14 @@
-import { getErrorMessage } from "@octopii/common";
+import { isDeepStrictEqual } from "node:util";
+import { formatValue } from "@octopii/common";
 import { decodeStored } from "../../../data/encoding/expiry.js";
 import { getPrefixRange } from "../../../data/encoding/keys.js";
 import { type Catalog, findIndex, type StoredIndex } from "../../../data/machine/catalog.js";
 import { getRowExpiry } from "../../../data/tables/expiries.js";
 import { findProblem, formatRowKey, readProblems } from "../../../data/tables/index-entries.js";
-import { inspectRow } from "../../../data/tables/inspect-row.js";
+import { inspectStoredRow } from "../../../data/tables/inspect-row.js";
 import type { TableDefinition } from "../../../definition/define-table.js";
 import type { RowCounts, SchemaCheck, SchemaFinding } from "../../../definition/schema-check.js";
-import type { Inspection, Path } from "../../../definition/validate.js";
+import { hasFields, type Path } from "../../../definition/validate.js";
 import type { ReadTransaction } from "../../../execution/executor/transaction.js";
 import { listStoredTables } from "../read-rows.js";
 import { createHarm, createNote, formatCount, Tally } from "./findings.js";
@@ -59,48 +60,90 @@ export function* checkIndexes(view: ReadTransaction, earlier: Catalog): Generato
 }
 
 /** @param runningTtlMs - The default TTL that the members declare, if they have the table. */
-export function checkTable(
+export function* checkTable(
   view: ReadTransaction,
   counts: TableCounts,
   table: TableDefinition | undefined,
   runningTtlMs: number = Infinity,
-): SchemaFinding[] {
-  const { name, after } = counts;
-  if (after.rows === 0) return [];
-  if (table === undefined)
-    return [createNote("rows", `The table ${name} is not declared. Its rows are kept.`)];
-  const ttlMs = Math.ceil(table.ttlMs ?? Infinity);
-  return [...checkRows(view, name, table), ...checkExpiry(counts, runningTtlMs, ttlMs)];
+): Generator<SchemaFinding> {
+  const { name, before, after } = counts;
+  const ttlMs = Math.ceil(table?.ttlMs ?? Infinity);
+  if (after.rows < before.rows)
+    yield createNote(
+      "rows",
+      `The deploy deletes ${formatCount(before.rows - after.rows, "row")} of ${name}.`,
+    );
+  if (table === undefined && after.rows > 0)
+    yield createNote("rows", `The table ${name} is not declared. Its rows are kept.`);
+  if (table === undefined || before.rows + after.rows === 0) return;
+  yield* checkRows(view, name, table);
+  yield* checkExpiry(counts, runningTtlMs, ttlMs);
 }
+
+/** The ways in which a stored row can differ from a schema's output, and what each means. */
+const deviations = {
+  rejected: [createHarm, "rejects", "Add a migration, or relax the schema."],
+  converted: [createHarm, "converts a type in", "Reads return the stored type. Add a migration."],
+  changed: [
+    createNote,
+    "adds or changes values in",
+    "Reads return a row as it is stored, until its next write.",
+  ],
+  extended: [createNote, "lacks fields of", "They are kept."],
+} as const;
 
 function* checkRows(view: ReadTransaction, name: string, { schema }: TableDefinition) {
   if (schema === undefined) return;
-  const [rejected, extended] = [new Tally(), new Tally()];
-  const inspect = (value: unknown): Omit<Inspection, "output"> => {
-    try {
-      return inspectRow(name, schema, value);
-    } catch (error) {
-      return { issues: [{ path: [], message: getErrorMessage(error) }], unknownFields: [] };
-    }
-  };
+  const tallies = new Map<keyof typeof deviations, Tally>();
   for (const { rowKey, stored } of scanTable(view, name)) {
-    const describe = (path: Path, message: string): string =>
-      `Row ${formatRowKey(rowKey)}: ${path.map(String).join(".") || "value"}: ${message}`;
-    const inspection = inspect(decodeStored(stored));
-    const [issue] = inspection.issues;
-    const [field] = issue === undefined ? inspection.unknownFields : [];
-    if (issue !== undefined) rejected.add(() => describe(issue.path, issue.message));
-    if (field !== undefined) extended.add(() => describe(field, "Unknown field"));
+    const add = (kind: keyof typeof deviations, path: Path, message: string): void => {
+      const tally = tallies.get(kind) ?? new Tally();
+      tallies.set(kind, tally);
+      tally.add(
+        () => `Row ${formatRowKey(rowKey)}: ${path.map(String).join(".") || "value"}: ${message}`,
+      );
+    };
+    const {
+      output,
+      issues: [issue],
+      unknownFields: [field],
+    } = inspectStoredRow(name, schema, decodeStored(stored));
+    if (issue !== undefined) {
+      add("rejected", issue.path, issue.message);
+      continue;
+    }
+    if (field !== undefined) add("extended", field, "Unknown field");
+    // Decode the row again, because a schema may change its argument in place.
+    const changes = [...listChanges(decodeStored(stored), output, [])];
+    const converted = changes.find(
+      ({ from, to }) => from !== undefined && getType(from) !== getType(to),
+    );
+    const change = converted ?? changes[0];
+    if (change !== undefined)
+      add(
+        converted ? "converted" : "changed",
+        change.path,
+        `${formatValue(change.from)} becomes ${formatValue(change.to)}`,
+      );
   }
-  const subject = `The schema of ${name}`;
-  if (rejected.count > 0) {
-    const message = `${subject} rejects ${formatCount(rejected.count, "row")}. Add a migration, or relax the schema.`;
-    yield createHarm("rows", message, rejected);
+  for (const [kind, tally] of tallies) {
+    const [create, verb, advice] = deviations[kind];
+    const rows = formatCount(tally.count, "row");
+    yield create("rows", `The schema of ${name} ${verb} ${rows}. ${advice}`, tally);
   }
-  if (extended.count > 0) {
-    const message = `${subject} lacks fields of ${formatCount(extended.count, "row")}. They are kept.`;
-    yield createNote("rows", message, extended);
-  }
+}
+
+const getType = (value: unknown): string => Object.prototype.toString.call(value);
+
+/** Yields the parts of a schema's output that differ from the stored row. */
+function* listChanges(
+  from: unknown,
+  to: unknown,
+  path: Path,
+): Generator<{ path: Path; from: unknown; to: unknown }> {
+  if (hasFields(from) && hasFields(to) && getType(from) === getType(to))
+    for (const key of Object.keys(to)) yield* listChanges(from[key], to[key], [...path, key]);
+  else if (!isDeepStrictEqual(from, to)) yield { path, from, to };
 }
 
 function* checkExpiry({ name, before, after }: TableCounts, runningTtlMs: number, ttlMs: number) {

@@ -1,5 +1,5 @@
 import { readValue } from "../../../data/encoding/values.js";
-import type { Engine } from "../../../data/engine/engine.js";
+import type { Engine, EngineReader } from "../../../data/engine/engine.js";
 import { catalogKey, decodeCatalog } from "../../../data/machine/catalog.js";
 import { maxEntryHeaderBytes, transactionHeaderBytes } from "../../../data/machine/entry.js";
 import { type Head, headKey } from "../../../data/machine/store-machine.js";
@@ -30,6 +30,10 @@ export class StoreCopy {
     // The last entry of an idle store can be old.
     this.#now = Math.max(time, copiedAt + (readValue<number>(engine, timeOffsetKey) ?? 0));
     this.#revision = revision;
+  }
+
+  get rows(): EngineReader {
+    return this.#engine;
   }
 
   /** Returns a view that is valid until the next transaction. */
