@@ -227,6 +227,28 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store-rows",
   },
   {
+    name: "apply the shortest TTL that a member declares",
+    file: "packages/store/src/schema/derive-schema.ts",
+    patches: [{ find: "Math.max(table.ttlMs, ttlMs)", replace: "Math.min(table.ttlMs, ttlMs)" }],
+    profile: "deploys",
+  },
+  {
+    name: "drop the stored fields that a write leaves out",
+    file: "packages/store/src/data/tables/validate-row.ts",
+    patches: [
+      { find: "if (omitted.length > 0) keepFields", replace: "if (omitted.length < 0) keepFields" },
+    ],
+    profile: "deploys",
+  },
+  {
+    name: "leave the jobs of an undeclared type in their queue",
+    file: "packages/store/src/features/jobs/job-scheduler.ts",
+    patches: [
+      { find: "this.#isUndeclared(name) ? queuedStates : []", replace: "queuedStates.slice(3)" },
+    ],
+    profile: "deploys",
+  },
+  {
     name: "keep a row's old index entry",
     file: "packages/store/src/data/tables/write-row.ts",
     patches: [{ find: "access.write(old.key, undefined);", replace: "void 0;" }],
