@@ -196,7 +196,7 @@ export const memberMessages: Format = defineSamples({
     {
       id: "batch",
       time: 1_700_000_000_000,
-      calls: [["add", 1.5, "key"]],
+      calls: [["add", 1.5, "key", undefined]],
       store: "ledger",
       release,
       consistency: "lease",
