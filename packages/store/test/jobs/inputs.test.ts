@@ -96,3 +96,30 @@ it("lets a newer schema convert what the older one left unchanged", () => {
   const expected = { amount: 500, unit: "cents", id: 1 };
   expect(readJobInput(withSchema(newer), "work", stored)).toEqual(expected);
 });
+
+it("keeps the result of a transform that differs on each call", () => {
+  let now = 0;
+  const rotate = z.array(z.string()).transform((all) => (now > 0 ? [...all].reverse() : all));
+  const jobs = withSchema(z.object({ rotate, at: z.number().transform((at) => at + now) }));
+  const input = { rotate: ["a", "b", "c"], at: 5 };
+  const stored = encodeJobInput(jobs, "work", input);
+  now = 100;
+  expect(readJobInput(jobs, "work", stored)).toEqual(input);
+});
+
+it("does not mix the items of an array that a newer schema sorts", () => {
+  const item = z.object({ rank: z.number(), name: z.string().trim() });
+  const input = [
+    { rank: 2, name: "bob " },
+    { rank: 1, name: "ann" },
+  ];
+  const stored = encodeJobInput(withSchema(z.array(item)), "work", input);
+  const sorted = z
+    .array(item)
+    .min(1)
+    .transform((items) => items.sort((a, b) => a.rank - b.rank));
+  expect(readJobInput(withSchema(sorted), "work", stored)).toEqual([
+    { rank: 1, name: "ann" },
+    { rank: 2, name: "bob" },
+  ]);
+});

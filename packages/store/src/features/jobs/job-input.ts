@@ -57,18 +57,21 @@ export function encodeJobInput(jobs: Jobs, name: string, input: unknown): Stored
  */
 export function readJobInput(jobs: Jobs, name: string, stored: StoredInput): unknown {
   const schema = findSchema(jobs, name);
-  if (schema === undefined) return decodeJobInput(stored);
-  const [raw, schemaHash, output, isPartial] = toParts(stored);
+  const decided = decodeJobInput(stored);
+  if (schema === undefined) return decided;
+  const [raw, schemaHash, , isPartial] = toParts(stored);
   const isSameSchema = schemaHash !== "" && schemaHash === hashSchema(schema);
   let own: unknown;
   try {
     own = validate(`Job ${name}`, schema, decodeValue(raw));
   } catch (error) {
     // The schema has accepted this input before. A refinement may depend on the time.
-    if (isSameSchema && !isPartial) return decodeJobInput(stored);
+    if (isSameSchema && !isPartial) return decided;
     throw error;
   }
-  return output ? merge(decodeValue(output), own, decodeValue(raw), isSameSchema) : own;
+  // The hash does not cover transforms, so a deploy may have changed the output's types.
+  if (isSameSchema && !isPartial && hasSameShape(decided, own)) return decided;
+  return keepGenerated(decided, own, decodeValue(raw), isSameSchema);
 }
 
 /** Returns why a definition does not accept a stored job, or undefined if it does. */
@@ -96,21 +99,36 @@ function toStorable(output: unknown, raw: unknown): unknown {
   return Object.fromEntries(Object.entries(output).map(([key, one]) => [key, convert(one, key)]));
 }
 
+/** Whether two values have the same fields and types. Arrays may differ in length. */
+function hasSameShape(stored: unknown, own: unknown): boolean {
+  if (Array.isArray(stored) && Array.isArray(own))
+    return stored.slice(0, own.length).every((item, index) => hasSameShape(item, own[index]));
+  if (!isRecord(stored) || !isRecord(own)) return hasSameType(stored, own);
+  return Object.keys({ ...stored, ...own }).every((key) => hasSameShape(stored[key], own[key]));
+}
+
+const hasSameType = (stored: unknown, own: unknown): boolean =>
+  stored === own || (getKind(stored) === getKind(own) && isStorable(own));
+
 /**
  * Returns the output of the worker's own schema, with the values that the enqueuing schema has
- * generated or transformed, unless they cannot be stored or their type has changed.
+ * generated. It takes nothing else from the stored output, so that it cannot mix two conversions.
  */
-function merge(stored: unknown, own: unknown, raw: unknown, isSameSchema: boolean): unknown {
-  if (own === undefined) return stored;
-  if (isDeepStrictEqual(stored, raw)) return own;
+function keepGenerated(
+  stored: unknown,
+  own: unknown,
+  raw: unknown,
+  isSameSchema: boolean,
+): unknown {
+  if (stored === undefined) return own;
   // A default of the same schema has no new fields to add.
-  if (isSameSchema && raw === undefined && isStorable(own)) return stored;
-  const mergeAt = (key: string | number): unknown =>
-    merge(getPart(stored, key), getPart(own, key), getPart(raw, key), isSameSchema);
-  if (Array.isArray(stored) && Array.isArray(own)) return stored.map((_, index) => mergeAt(index));
-  if (isRecord(stored) && isRecord(own))
-    return Object.fromEntries(Object.keys({ ...stored, ...own }).map((key) => [key, mergeAt(key)]));
-  return getKind(stored) === getKind(own) && isStorable(own) ? stored : own;
+  if (raw === undefined && isSameSchema && isStorable(own)) return stored;
+  const keepAt = (item: unknown, key: string | number): unknown =>
+    keepGenerated(getPart(stored, key), item, getPart(raw, key), isSameSchema);
+  if (Array.isArray(own)) return own.length === Object(stored).length ? own.map(keepAt) : own;
+  if (isRecord(own))
+    return Object.fromEntries(Object.entries(own).map(([key, item]) => [key, keepAt(item, key)]));
+  return raw === undefined && hasSameType(stored, own) ? stored : own;
 }
 
 const getPart = (value: unknown, key: string | number): unknown =>
