@@ -131,6 +131,50 @@ describe("an update of a row that other code wrote", () => {
       { url: "none", note: 1 },
       { url: "a:b" },
     ],
+    [
+      "a field with its item when the schema sorts them",
+      z.array(item).transform((all) => all.sort((a, b) => a.count - b.count)),
+      [wrapped, mug],
+      [{ ...wrapped, count: 2 }, mug],
+      [mug, { ...wrapped, count: 2 }],
+    ],
+    [
+      "the fields of items with one ID in their order",
+      z.array(item),
+      [wrapped, { ...tea, count: 2 }],
+      [
+        { ...tea, count: 2 },
+        { ...tea, count: 3 },
+      ],
+      [
+        { ...wrapped, count: 2 },
+        { ...tea, count: 3 },
+      ],
+    ],
+    [
+      "no field of an item that shares only a foreign key",
+      z.array(z.object({ bankId: z.string(), name: z.string() })),
+      [{ bankId: "ing", name: "ann", iban: "A" }],
+      [{ bankId: "ing", name: "carl" }],
+    ],
+    [
+      "the field of an unchanged item that gets a default",
+      z.array(z.object({ text: z.string(), isDone: z.boolean().default(false) })),
+      [{ text: "a", color: "red" }],
+      [{ text: "a" }],
+      [{ text: "a", isDone: false, color: "red" }],
+    ],
+    [
+      "no entry that its schema prunes",
+      z
+        .record(z.string(), z.number())
+        .transform((all) =>
+          Object.fromEntries(Object.entries(all).filter(([, count]) => count > 0)),
+        ),
+      { tea: 0 },
+      { tea: 0, mug: 0, pot: 1 },
+      { pot: 1 },
+    ],
     ["no field of a replaced item", items, { items: [wrapped] }, { items: [mug] }],
     [
       "a value that its schema lacks",
@@ -154,6 +198,17 @@ describe("an update of a row that other code wrote", () => {
     ["typo: Unknown field", status, { count: 1 }, { count: 1, typo: 1 }],
   ])("still fails for a new mistake: %s", (message, schema, stored, written) => {
     expect(() => open(schema, stored).set("a", written)).toThrow(message);
+  });
+
+  it("keeps a field that a union reads beside a generated default", () => {
+    let ids = 0;
+    const bank = z.object({ iban: z.string(), id: z.number().default(() => ++ids) });
+    const rows = open(z.union([z.object({ card: z.string(), fee: z.number() }), bank]), {
+      iban: "A",
+      fee: 1,
+    });
+    rows.set("a", { iban: "B", fee: 1 });
+    expect(rows.get("a")).toMatchObject({ iban: "B", fee: 1 });
   });
 
   it("drops unknown fields after a deletion", () => {

@@ -13,27 +13,42 @@ import { decodeValue, encodeValue } from "../encoding/values.js";
 /** Bounds the validations of one row, for a schema that drops many keys of a record. */
 const maxProbes = 64;
 
+/** How a row compares with its table's schema. */
+export interface RowInspection extends Inspection {
+  /**
+   * The fields that the schema reads, but neither checks nor uses. The other branches of a union
+   * read such fields, and so does a step that copies the input.
+   */
+  readonly unusedFields: readonly Path[];
+}
+
 /**
  * Compares a row with its table's schema. A strict schema gives the same result as one that strips
  * unknown fields: they are not among the issues, and the output has the defaults.
  */
-export function inspectRow(table: string, schema: StandardSchema, value: unknown): Inspection {
-  const subject = `Table ${table}`;
-  const { output, issues, unknownFields } = inspectValue(subject, schema, value);
-  if (issues.length === 0 && isKept(value, output)) return { output, issues, unknownFields };
-  let known: Inspection = { output, issues, unknownFields: [] };
-  if (unknownFields.length > 0 && issues.length > 0)
-    known = inspectValue(subject, schema, copyRow(table, value, unknownFields));
-  const unread = [...unknownFields, ...known.unknownFields];
-  if (known.issues.length > 0) return { ...known, unknownFields: unread };
-  const unused = findUnusedFields(table, schema, copyRow(table, value, unread), known.output);
-  return { ...known, unknownFields: [...unread, ...unused] };
+export function inspectRow(table: string, schema: StandardSchema, value: unknown): RowInspection {
+  const inspect = (row: unknown): Inspection => inspectValue(`Table ${table}`, schema, row);
+  let { output, issues, unknownFields } = inspect(value);
+  if (issues.length > 0 && unknownFields.length > 0) {
+    const known = inspect(copyRow(table, value, unknownFields));
+    ({ output, issues } = known);
+    unknownFields = [...unknownFields, ...known.unknownFields];
+  }
+  const unusedFields =
+    issues.length > 0 || isKept(value, output)
+      ? []
+      : findUnusedFields(table, inspect, copyRow(table, value, unknownFields), output);
+  return { output, issues, unknownFields, unusedFields };
 }
 
-/** Like {@link inspectRow}. A refinement may throw on what other code wrote, which is an issue. */
+/**
+ * Like {@link inspectRow}, and counts unused fields as unknown. A refinement may throw on what
+ * other code wrote, which is an issue.
+ */
 export function inspectStoredRow(table: string, schema: StandardSchema, row: unknown): Inspection {
   try {
-    return inspectRow(table, schema, row);
+    const { output, issues, unknownFields, unusedFields } = inspectRow(table, schema, row);
+    return { output, issues, unknownFields: [...unknownFields, ...unusedFields] };
   } catch (error) {
     const issues = [{ path: [], message: getErrorMessage(error) }];
     return { output: row, issues, unknownFields: [] };
@@ -41,25 +56,44 @@ export function inspectStoredRow(table: string, schema: StandardSchema, row: unk
 }
 
 /**
- * Returns the fields that a schema reads, but that have no effect on its output. The other branches
- * of a union read such fields, and so does a step that copies the input.
+ * Returns the fields that the output lacks, and whose removal or replacement does not change it.
  */
 function findUnusedFields(
   table: string,
-  schema: StandardSchema,
+  inspect: (row: unknown) => Inspection,
   value: unknown,
   output: unknown,
 ): Path[] {
-  // Each name costs a validation, so try the fields of all items of an array together.
+  // Each name costs validations, so try the fields of all items of an array together.
   const byName = new Map<unknown, Path[]>();
   for (const path of listMissing(value, output, [])) {
     if (!byName.has(path.at(-1))) byName.set(path.at(-1), []);
     byName.get(path.at(-1))?.push(path);
   }
+  if (byName.size === 0) return [];
+  const repeated = inspect(copyRow(table, value)).output;
+  const hasSameOutput = (row: unknown): boolean => {
+    try {
+      const probe = inspect(row);
+      return probe.issues.length === 0 && isSameWhereStable(probe.output, output, repeated);
+    } catch {
+      return false;
+    }
+  };
   return [...byName.values()].slice(0, maxProbes).flatMap((paths) => {
-    const probe = inspectValue(`Table ${table}`, schema, copyRow(table, value, paths));
-    return probe.issues.length === 0 && isDeepStrictEqual(probe.output, output) ? paths : [];
+    // A field that the schema declares and then drops on purpose does not accept a symbol.
+    const replaced = copyRow(table, value);
+    for (const path of paths) getParent(replaced, path)[path.at(-1) as string] = Symbol();
+    return hasSameOutput(replaced) && hasSameOutput(copyRow(table, value, paths)) ? paths : [];
   });
+}
+
+/** Compares `probe` with two outputs for one value, except where those differ, as random IDs do. */
+function isSameWhereStable(probe: unknown, first: unknown, second: unknown): boolean {
+  if (!hasFields(probe) || !hasFields(first) || !hasFields(second))
+    return isDeepStrictEqual(probe, first) || !isDeepStrictEqual(first, second);
+  const keys = Object.keys({ ...probe, ...first });
+  return keys.every((key) => isSameWhereStable(probe[key], first[key], second[key]));
 }
 
 /** Yields the paths of the fields that an object of `input` has, and that of `output` lacks. */
@@ -79,7 +113,7 @@ export function copyRow(table: string, value: unknown, omitted: readonly Path[] 
   return copy;
 }
 
-export const getParent = (root: unknown, path: Path): Record<string, unknown> =>
+const getParent = (root: unknown, path: Path): Record<string, unknown> =>
   Object(getAt(root, path.slice(0, -1)));
 
 /** Returns the part of a value at `path`, or undefined. */

@@ -152,7 +152,10 @@ function* checkExpiry({ name, before, after }: TableCounts, runningTtlMs: number
   if (ttlMs > runningTtlMs)
     yield createNote("expiry", `${change} That extends the rows that have the default.`);
   if (ttlMs < runningTtlMs && before.rows > 0)
-    yield createHarm("expiry", `${change} Each row gets it with its next write.`);
+    yield createHarm(
+      "expiry",
+      `${change} It applies to each row from its next write, and to the rows that an earlier deploy has extended.`,
+    );
   const added = after.rows - after.expiring - (before.rows - before.expiring);
   if (added > 0 && ttlMs < Infinity) {
     const message = `${formatCount(added, "more row")} of ${name} will never expire. A migration applies no default TTL, so pass ttlMs to set().`;
