@@ -77,11 +77,11 @@ describe("an update of a row that other code wrote", () => {
       { items: [{ ...wrapped, count: 2 }] },
     ],
     [
-      "the fields of rebuilt items that share an ID",
+      "the field of an unchanged item that shares its ID",
       items,
       { items: [wrapped, { ...wrapped, count: 5, note: "gift" }] },
       { items: [tea, { ...tea, count: 6 }] },
-      { items: [wrapped, { ...wrapped, count: 6, note: "gift" }] },
+      { items: [wrapped, { ...tea, count: 6 }] },
     ],
     [
       "a field with its own item when the first field changes",
@@ -114,7 +114,7 @@ describe("an update of a row that other code wrote", () => {
     ],
     [
       "a field that its schema copies",
-      z.preprocess((row) => ({ ...Object(row) }), item),
+      z.preprocess((row) => structuredClone(row), item),
       wrapped,
       { ...wrapped, count: 2 },
     ],
@@ -139,17 +139,19 @@ describe("an update of a row that other code wrote", () => {
       [mug, { ...wrapped, count: 2 }],
     ],
     [
-      "the fields of items with one ID in their order",
+      "each field with its item in a capped list whose items share an ID",
       z.array(item),
       [wrapped, { ...tea, count: 2 }],
       [
         { ...tea, count: 2 },
         { ...tea, count: 3 },
       ],
-      [
-        { ...wrapped, count: 2 },
-        { ...tea, count: 3 },
-      ],
+    ],
+    [
+      "no field of a removed item that another one extends",
+      z.array(z.object({ scopes: z.array(z.string()) })),
+      [{ scopes: [], isAdmin: true }, { scopes: ["read"] }],
+      [{ scopes: ["read"] }],
     ],
     [
       "no field of an item that shares only a foreign key",

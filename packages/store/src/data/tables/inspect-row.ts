@@ -8,7 +8,6 @@ import {
   isKept,
   type Path,
 } from "../../definition/validate.js";
-import { decodeValue, encodeValue } from "../encoding/values.js";
 
 /** Bounds the validations of one row, for a schema that drops many keys of a record. */
 const maxProbes = 64;
@@ -30,14 +29,14 @@ export function inspectRow(table: string, schema: StandardSchema, value: unknown
   const inspect = (row: unknown): Inspection => inspectValue(`Table ${table}`, schema, row);
   let { output, issues, unknownFields } = inspect(value);
   if (issues.length > 0 && unknownFields.length > 0) {
-    const known = inspect(copyRow(table, value, unknownFields));
+    const known = inspect(copyRow(value, unknownFields));
     ({ output, issues } = known);
     unknownFields = [...unknownFields, ...known.unknownFields];
   }
   const unusedFields =
     issues.length > 0 || isKept(value, output)
       ? []
-      : findUnusedFields(table, inspect, copyRow(table, value, unknownFields), output);
+      : findUnusedFields(inspect, copyRow(value, unknownFields), output);
   return { output, issues, unknownFields, unusedFields };
 }
 
@@ -59,7 +58,6 @@ export function inspectStoredRow(table: string, schema: StandardSchema, row: unk
  * Returns the fields that the output lacks, and whose removal or replacement does not change it.
  */
 function findUnusedFields(
-  table: string,
   inspect: (row: unknown) => Inspection,
   value: unknown,
   output: unknown,
@@ -70,21 +68,20 @@ function findUnusedFields(
     if (!byName.has(path.at(-1))) byName.set(path.at(-1), []);
     byName.get(path.at(-1))?.push(path);
   }
-  if (byName.size === 0) return [];
-  const repeated = inspect(copyRow(table, value)).output;
   const hasSameOutput = (row: unknown): boolean => {
     try {
       const probe = inspect(row);
+      const repeated = inspect(copyRow(value)).output;
       return probe.issues.length === 0 && isSameWhereStable(probe.output, output, repeated);
     } catch {
       return false;
     }
   };
   return [...byName.values()].slice(0, maxProbes).flatMap((paths) => {
-    // A field that the schema declares and then drops on purpose does not accept a symbol.
-    const replaced = copyRow(table, value);
-    for (const path of paths) getParent(replaced, path)[path.at(-1) as string] = Symbol();
-    return hasSameOutput(replaced) && hasSameOutput(copyRow(table, value, paths)) ? paths : [];
+    // A field that the schema declares and then drops on purpose does not accept just any value.
+    const replaced = copyRow(value);
+    for (const path of paths) getParent(replaced, path)[path.at(-1) as string] = new ArrayBuffer(0);
+    return hasSameOutput(replaced) && hasSameOutput(copyRow(value, paths)) ? paths : [];
   });
 }
 
@@ -106,11 +103,19 @@ function* listMissing(input: unknown, output: unknown, path: Path): Generator<Pa
   }
 }
 
-/** Returns a deep copy of a row, without the fields at the paths `omitted`. */
-export function copyRow(table: string, value: unknown, omitted: readonly Path[] = []): unknown {
-  const copy = decodeValue(encodeValue(value, `A value of table ${table}`));
+/** Copies the containers of a row, without the fields at the paths `omitted`. */
+export function copyRow(value: unknown, omitted: readonly Path[] = []): unknown {
+  const copy = copyContainers(value);
   for (const path of omitted) Reflect.deleteProperty(getParent(copy, path), path.at(-1) as string);
   return copy;
+}
+
+function copyContainers(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(copyContainers);
+  if (value instanceof Set) return new Set([...value].map(copyContainers));
+  const copyEntry = ([key, item]: [unknown, unknown]) => [key, copyContainers(item)] as const;
+  if (value instanceof Map) return new Map([...value].map(copyEntry));
+  return hasFields(value) ? Object.fromEntries(Object.entries(value).map(copyEntry)) : value;
 }
 
 const getParent = (root: unknown, path: Path): Record<string, unknown> =>

@@ -1,14 +1,11 @@
-import { isDeepStrictEqual } from "node:util";
+import { inspect, isDeepStrictEqual } from "node:util";
 import { hasFields } from "../../definition/validate.js";
-import { encodeValue } from "../encoding/values.js";
 
 /** How a row relates to an earlier value: it is a schema's output for it, or a handler's update. */
 type Relation = "output" | "update";
 
-/** A field that identifies an item of an array by itself. */
-const idPattern = /^_?(id|uuid|key|sku|code|slug)$/i;
-/** The fields that identify an item together, if it has no such field. */
-const partPattern = /(Id|ID|_id)$|^(name|email|title)$/;
+/** The fields that identify an item of an array: all those of the first pattern that has any. */
+const idPatterns = [/^_?id$/i, /^(uuid|key|sku|code|slug)$/i, /(Id|ID|_id)$|^(name|email|title)$/];
 
 /** Adds to `row` the fields that `whole` has and `known` lacks, wherever their object remains. */
 export function keepFields(whole: unknown, known: unknown, row: unknown, relation: Relation): void {
@@ -17,7 +14,7 @@ export function keepFields(whole: unknown, known: unknown, row: unknown, relatio
   else if (isList(whole) && isList(known) && isList(row)) {
     const [wholeItems, knownItems, rowItems] = [[...whole], [...known], [...row]];
     if (!knownItems.some((item) => typeof item === "object")) return;
-    for (const [from, to] of matchItems(knownItems, rowItems, relation))
+    for (const [from, to] of matchItems(wholeItems, knownItems, rowItems, relation))
       keepFields(wholeItems[from], knownItems[from], rowItems[to], relation);
   } else if (isObject(whole) && isObject(known) && isObject(row))
     for (const [key, field] of Object.entries(whole)) {
@@ -27,62 +24,73 @@ export function keepFields(whole: unknown, known: unknown, row: unknown, relatio
 }
 
 /**
- * Maps the index of each item to that of the item that it has become: one with its values, or with
- * its ID. Other items of an update count as new, because a guess could move fields between items.
+ * Maps the index of each item to that of the item that it has become: an equal one, or the only one
+ * with its ID. Other items of an update count as new, because a guess could move their fields.
  */
-function matchItems(before: unknown[], after: unknown[], relation: Relation): Map<number, number> {
-  const getId = createIdReader(before, after);
-  const [earlier, later] = [groupIndexes(before, getId), groupIndexes(after, getId)];
+function matchItems(
+  whole: unknown[],
+  known: unknown[],
+  after: unknown[],
+  relation: Relation,
+): Map<number, number> {
   const pairs = new Map<number, number>();
-  for (const [id, sources] of earlier) {
-    const targets = later.get(id) ?? [];
-    const free = [...targets];
-    for (const from of sources) {
-      const at = free.findIndex((to) => isContained(before[from], after[to]));
-      if (at >= 0) pairs.set(from, free.splice(at, 1)[0] as number);
-    }
-    // If some items of an ID have changed and none was added or removed, they are still in order.
-    if (id !== undefined && free.length > 0 && sources.length === targets.length)
-      for (const [at, from] of sources.entries()) pairs.set(from, targets[at] as number);
-  }
-  if (relation === "update" || before.length !== after.length) return pairs;
-  // A schema has transformed the remaining items in place.
-  const taken = new Set(pairs.values());
-  for (const index of before.keys())
-    if (!pairs.has(index) && !taken.has(index)) pairs.set(index, index);
+  const taken = new Set<number>();
+  const pair = (from: number, to: number | undefined): void => {
+    if (to === undefined || pairs.has(from) || taken.has(to)) return;
+    pairs.set(from, to);
+    taken.add(to);
+  };
+  const byValue = groupIndexes(after, describe);
+  for (const items of [whole, known])
+    for (const [from, item] of items.entries())
+      if (!pairs.has(from)) pair(from, byValue.get(describe(item))?.shift());
+  const byId = groupIndexes(after, describeId);
+  for (const [id, [from, ...others]] of groupIndexes(known, describeId))
+    if (id !== "" && others.length === 0 && byId.get(id)?.length === 1)
+      pair(from as number, byId.get(id)?.[0]);
+  if (relation === "output" && known.length === after.length)
+    for (const [at, item] of known.entries()) if (isTransformed(item, after, at)) pair(at, at);
   return pairs;
 }
 
-/** Returns a function that encodes the ID of an item, from the fields that both arrays have. */
-function createIdReader(
-  before: unknown[],
-  after: unknown[],
-): (item: unknown) => string | undefined {
-  const sample = after.find(isObject) ?? {};
-  const shared = Object.keys(before.find(isObject) ?? {}).filter((name) => name in sample);
-  const id =
-    shared.find((name) => /^_?id$/i.test(name)) ?? shared.find((name) => idPattern.test(name));
-  const names = id === undefined ? shared.filter((name) => partPattern.test(name)) : [id];
-  return (item) => {
-    const parts = names.map((name) => Object(item)[name]);
-    if (parts.every((part) => part === undefined)) return undefined;
-    return Buffer.from(encodeValue(parts)).toString("latin1");
-  };
+/** Whether a schema has left an item at its index, as far as its unchanged fields show. */
+function isTransformed(item: unknown, output: unknown[], index: number): boolean {
+  if (output.length === 1 || !isObject(item)) return true;
+  const fields = Object.entries(item);
+  const countSame = (other: unknown): number =>
+    fields.filter(([name, field]) => isDeepStrictEqual(field, Object(other)[name])).length;
+  const same = countSame(output[index]);
+  // Comparing the neighbors detects most reorderings, and keeps the work linear.
+  return [index - 1, index + 1].every((at) => countSame(output[at]) <= same);
 }
 
-function groupIndexes<Id>(items: unknown[], getId: (item: unknown) => Id): Map<Id, number[]> {
-  const groups = new Map<Id, number[]>();
-  for (const [index, id] of items.map(getId).entries()) {
-    if (!groups.has(id)) groups.set(id, []);
-    groups.get(id)?.push(index);
+/** Returns a text that is the same for equal values, whatever the order of their fields. */
+function describe(value: unknown): string {
+  if (!hasFields(value))
+    return inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null });
+  const names = Object.keys(value).filter((name) => value[name] !== undefined);
+  return `{${names.sort().map((name) => `${JSON.stringify(name)}:${describe(value[name])}`)}}`;
+}
+
+/** Describes the fields that identify an item, or returns "" if it has none. */
+function describeId(item: unknown): string {
+  if (!isObject(item)) return "";
+  const names = Object.keys(item).filter((name) => item[name] !== undefined);
+  const ids = idPatterns.map((pattern) => names.filter((name) => pattern.test(name)));
+  const [found = []] = ids.filter(({ length }) => length > 0);
+  return found
+    .sort()
+    .map((name) => `${name}:${describe(item[name])}`)
+    .join();
+}
+
+function groupIndexes(items: unknown[], getKey: (item: unknown) => string): Map<string, number[]> {
+  const groups = new Map<string, number[]>();
+  for (const [index, key] of items.map(getKey).entries()) {
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key)?.push(index);
   }
   return groups;
-}
-
-/** Whether `later` has all values of `earlier`. It may have further fields, such as defaults. */
-function isContained(earlier: unknown, later: unknown): boolean {
-  if (!hasFields(earlier) || !hasFields(later)) return isDeepStrictEqual(earlier, later);
-  return Object.entries(earlier).every(([key, field]) => isContained(field, later[key]));
 }
 
 const isList = (value: unknown): value is Iterable<unknown> =>

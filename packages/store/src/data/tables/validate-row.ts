@@ -52,9 +52,10 @@ export function validateRow(access: RowAccess, target: Target, value: unknown): 
     ? []
     : inspectStoredRow(table, schema, previous).unknownFields;
   if (output === undefined || passed.length + omitted.length === 0) return output;
-  // The output may share objects with the handler's value, which must not change.
-  const row = copyRow(table, output);
-  if (passed.length > 0) keepFields(value, copyRow(table, value, passed), row, "output");
-  if (omitted.length > 0) keepFields(previous, copyRow(table, previous, omitted), row, "update");
+  // Work on copies, because the handler's value must not change, and the output may share its
+  // parts.
+  const [whole, row] = [copyRow(value), copyRow(output)];
+  if (omitted.length > 0) keepFields(previous, copyRow(previous, omitted), whole, "update");
+  keepFields(whole, copyRow(value, passed), row, "output");
   return row;
 }
