@@ -71,6 +71,15 @@ export function hashSchema(schema: StandardSchema | undefined): string {
   return schemaHashes.get(schema) as string;
 }
 
+const jobHashes = new WeakMap<object, string>();
+
+/** Returns a hash of a job's input schema, then a colon, then a hash of its handler's text. */
+export function hashJob(job: Exclude<JobDefinition, (...args: never[]) => unknown>): string {
+  if (!jobHashes.has(job))
+    jobHashes.set(job, `${hashSchema(job.input).slice(0, 8)}:${hash(String(job.run)).slice(0, 8)}`);
+  return jobHashes.get(job) as string;
+}
+
 /** Uses Standard JSON Schema if the library has it, and otherwise the schema's own properties. */
 function describeSchema(schema: StandardSchema): string {
   const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } };

@@ -9,6 +9,7 @@ import {
 import { defineStore } from "../../src/index.js";
 
 const withSchema = (input: z.ZodType) => ({ work: { input, run: () => undefined } });
+const withNewHandler = (input: z.ZodType) => ({ work: { input, run: () => "changed" } });
 
 it.each([1, 1_000])("gives every attempt the input of the enqueue (%i bytes)", async (bytes) => {
   let references = 0;
@@ -86,7 +87,8 @@ it("keeps a default or a check that depends on the moment of the enqueue", () =>
   const [first, second] = [encodeJobInput(defaults, "work", {}), encodeJobInput(future, "work", 2)];
   now = 3;
   expect(readJobInput(defaults, "work", first)).toEqual({ coupon: null, seen: { at1: true } });
-  expect(readJobInput(future, "work", second)).toBe(2);
+  for (const jobs of [future, withNewHandler(future.work.input)])
+    expect(readJobInput(jobs, "work", second)).toBe(2);
 });
 
 it("lets a newer schema convert what the older one left unchanged", () => {
@@ -94,7 +96,7 @@ it("lets a newer schema convert what the older one left unchanged", () => {
   const stored = encodeJobInput(withSchema(older), "work", { amount: 5 });
   const newer = older.transform(({ amount }) => ({ amount: amount * 100, unit: "cents", id: 2 }));
   const expected = { amount: 500, unit: "cents", id: 1 };
-  expect(readJobInput(withSchema(newer), "work", stored)).toEqual(expected);
+  expect(readJobInput(withNewHandler(newer), "work", stored)).toEqual(expected);
 });
 
 it("keeps the result of a transform that differs on each call", () => {
@@ -122,4 +124,21 @@ it("does not mix the items of an array that a newer schema sorts", () => {
     { rank: 1, name: "ann" },
     { rank: 2, name: "bob" },
   ]);
+});
+
+it("keeps a key that replaced null, beside a class instance and across a deploy", () => {
+  let keys = 0;
+  const input = z.object({
+    key: z
+      .number()
+      .nullable()
+      .transform((key) => key ?? ++keys),
+    url: z.string().transform((text) => new URL(text)),
+  });
+  const stored = encodeJobInput(withSchema(input), "work", { key: null, url: "a:b" });
+  for (const schema of [input, input.extend({ note: z.string().optional() })])
+    expect(readJobInput(withSchema(schema), "work", stored)).toEqual({
+      key: 1,
+      url: new URL("a:b"),
+    });
 });

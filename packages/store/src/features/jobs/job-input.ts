@@ -5,7 +5,7 @@ import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
 import type { JobDefinition } from "../../definition/jobs.js";
 import { hasFields, validate } from "../../definition/validate.js";
-import { hashSchema } from "../../schema/release.js";
+import { hashJob } from "../../schema/release.js";
 
 // A job's input is decided when it is enqueued: the schema's output is stored, so a generated
 // default is the same on every attempt. A worker validates the raw input again, never the output,
@@ -15,12 +15,12 @@ type Jobs = ModuleDefinition["jobs"];
 type Fields = Record<string, unknown>;
 
 /**
- * The encoded input of a job. With a schema, it has the schema's hash, and its output if that
+ * The encoded input of a job. With a schema, it has the result of `hashJob`, and its output if that
  * differs. `isPartial` says that the output lacks parts that cannot be stored.
  */
 export type StoredInput =
   | Uint8Array
-  | readonly [raw: Uint8Array, schemaHash: string, output?: Uint8Array | null, isPartial?: boolean];
+  | readonly [raw: Uint8Array, jobHash: string, output?: Uint8Array | null, isPartial?: boolean];
 
 const toParts = (stored: StoredInput): Exclude<StoredInput, Uint8Array> =>
   stored instanceof Uint8Array ? [stored, ""] : stored;
@@ -38,17 +38,17 @@ export function decodeJobInput(stored: StoredInput): unknown {
 
 /** @throws {StoreError} `UNKNOWN_NAME`, `INVALID_INPUT` or `INVALID_VALUE`. */
 export function encodeJobInput(jobs: Jobs, name: string, input: unknown): StoredInput {
-  const schema = findSchema(jobs, name);
+  const { schema, hash } = findSchema(jobs, name);
   const subject = `The input of ${name}`;
   // Encode first, because a schema may change its argument in place.
   const bytes = encodeValue(input, subject);
   if (schema === undefined) return bytes;
   const raw = decodeValue(bytes);
   const whole = validate(`Job ${name}`, schema, input);
-  if (isDeepStrictEqual(whole, raw)) return [bytes, hashSchema(schema)];
+  if (isDeepStrictEqual(whole, raw)) return [bytes, hash];
   const output = toStorable(whole, raw);
   const encoded = isDeepStrictEqual(output, raw) ? null : encodeValue(output, subject);
-  return [bytes, hashSchema(schema), encoded, output !== whole];
+  return [bytes, hash, encoded, output !== whole];
 }
 
 /**
@@ -56,11 +56,12 @@ export function encodeJobInput(jobs: Jobs, name: string, input: unknown): Stored
  * @throws {StoreError} `UNKNOWN_NAME` or `INVALID_INPUT` if the definition does not accept the job.
  */
 export function readJobInput(jobs: Jobs, name: string, stored: StoredInput): unknown {
-  const schema = findSchema(jobs, name);
+  const { schema, hash } = findSchema(jobs, name);
   const decided = decodeJobInput(stored);
   if (schema === undefined) return decided;
-  const [raw, schemaHash, , isPartial] = toParts(stored);
-  const isSameSchema = schemaHash !== "" && schemaHash === hashSchema(schema);
+  const [raw, jobHash, , isPartial] = toParts(stored);
+  if (jobHash === hash && !isPartial) return decided;
+  const isSameSchema = jobHash.split(":")[0] === hash.split(":")[0];
   let own: unknown;
   try {
     own = validate(`Job ${name}`, schema, decodeValue(raw));
@@ -69,8 +70,9 @@ export function readJobInput(jobs: Jobs, name: string, stored: StoredInput): unk
     if (isSameSchema && !isPartial) return decided;
     throw error;
   }
-  // The hash does not cover transforms, so a deploy may have changed the output's types.
-  if (isSameSchema && !isPartial && hasSameShape(decided, own)) return decided;
+  if (isSameSchema && isPartial) return addUnstorable(decided, own);
+  // The hash does not cover transforms, so a new handler may expect other types from them.
+  if (isSameSchema && hasSameShape(decided, own)) return decided;
   return keepGenerated(decided, own, decodeValue(raw), isSameSchema);
 }
 
@@ -87,16 +89,31 @@ export function findJobInputError(jobs: Jobs, name: string, stored: StoredInput)
 function findSchema(jobs: Jobs, name: string) {
   const job: JobDefinition | undefined = typeof name === "string" ? jobs[name] : undefined;
   if (job === undefined) throw createUnknownJobError(name);
-  return typeof job === "function" ? undefined : job.input;
+  if (typeof job === "function") return { schema: undefined, hash: "" };
+  return { schema: job.input, hash: hashJob(job) };
 }
 
 /** Replaces each part that cannot be stored, such as a URL, by the raw input at that path. */
 function toStorable(output: unknown, raw: unknown): unknown {
   if (isStorable(output)) return output;
   const convert = (item: unknown, key: string | number) => toStorable(item, getPart(raw, key));
-  if (Array.isArray(output)) return output.map(convert);
-  if (!isRecord(output)) return raw;
-  return Object.fromEntries(Object.entries(output).map(([key, one]) => [key, convert(one, key)]));
+  return hasFields(output) ? mapParts(output, convert) : raw;
+}
+
+/** Returns the stored output, with the parts of `own` that could not be stored. */
+function addUnstorable(stored: unknown, own: unknown): unknown {
+  if (stored !== undefined && isStorable(own)) return stored;
+  return mapParts(own, (item, key) => addUnstorable(getPart(stored, key), item));
+}
+
+/** Copies an array or a plain object with converted parts, and returns any other value as it is. */
+function mapParts(
+  value: unknown,
+  convert: (item: unknown, key: string | number) => unknown,
+): unknown {
+  if (Array.isArray(value)) return value.map(convert);
+  if (!isRecord(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, convert(item, key)]));
 }
 
 /** Whether two values have the same fields and types. Arrays may differ in length. */
@@ -121,15 +138,23 @@ function keepGenerated(
   isSameSchema: boolean,
 ): unknown {
   if (stored === undefined) return own;
+  const isGenerated = raw === undefined || (raw === null && stored !== null);
   // A default of the same schema has no new fields to add.
-  if (raw === undefined && isSameSchema && isStorable(own)) return stored;
-  const keepAt = (item: unknown, key: string | number): unknown =>
-    keepGenerated(getPart(stored, key), item, getPart(raw, key), isSameSchema);
-  if (Array.isArray(own)) return own.length === Object(stored).length ? own.map(keepAt) : own;
-  if (isRecord(own))
-    return Object.fromEntries(Object.entries(own).map(([key, item]) => [key, keepAt(item, key)]));
-  return raw === undefined && hasSameType(stored, own) ? stored : own;
+  if (isGenerated && isSameSchema && isStorable(own)) return stored;
+  if (!hasFields(own)) return isGenerated && hasSameType(stored, own) ? stored : own;
+  return mapParts(own, (item, key) => {
+    const [storedItem, rawItem] = [getPart(stored, key), getPart(raw, key)];
+    // Either schema may have reordered an array, so compare the fields that the caller passed.
+    const passed = Object.keys(Object(rawItem)).filter((name) => getPart(rawItem, name) !== null);
+    const isMoved =
+      Array.isArray(own) &&
+      passed.some((name) => isChanged(getPart(storedItem, name), getPart(item, name)));
+    return isMoved ? item : keepGenerated(storedItem, item, rawItem, isSameSchema);
+  });
 }
+
+const isChanged = (stored: unknown, own: unknown): boolean =>
+  !hasFields(own) && hasSameType(stored, own) && !isDeepStrictEqual(stored, own);
 
 const getPart = (value: unknown, key: string | number): unknown =>
   hasFields(value) && Object.hasOwn(value, key) ? value[key] : undefined;
