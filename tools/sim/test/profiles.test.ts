@@ -20,7 +20,7 @@ it.each([
       "worker killed",
     ],
   ],
-  ["deploys", ["deploy: canaryRollback", "deploy: migration", "dead letter after a deploy"]],
+  ["deploys", ["deploy: canaryRollback", "deploy: migration", "deploy: job"]],
   ["store-rows", ["damaged rows repaired"]],
   ["store-tables", ["duplicate fixed", "index build resumed", "index removed"]],
   [

@@ -6,11 +6,14 @@ import {
   storeModel,
 } from "../../../packages/simulator/src/linearizability/index.js";
 import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
+import { isMembershipChange } from "../../../packages/simulator/src/plan/kinds.js";
+import type { ClusterPlan } from "../../../packages/simulator/src/plan/plan.js";
 import type { SimulatedService } from "../../../packages/simulator/src/service/service.js";
 import {
   createStoreService,
   type TablesOf,
 } from "../../../packages/simulator/src/store/store-service.js";
+import { readRows } from "../../../packages/simulator/src/store/stored-rows.js";
 import {
   defineStore,
   isStoreRejection,
@@ -55,6 +58,9 @@ const tables = {
   violations: table<string>(),
 };
 
+const isTooNew = (caller: number, build: number, order: { isIgnored: boolean }): boolean =>
+  caller > build && (caller === lastBuild || !order.isIgnored);
+
 /**
  * Each write also transfers money, schedules a timer, enqueues a job and feeds the watchers, so
  * that a fault at any commit tests all of them.
@@ -63,10 +69,12 @@ const defineBank = (
   build: number,
   deliver: (number: number, id: string) => void,
   version: number,
+  order: { readonly hasRelease: boolean; isIgnored: boolean },
 ) =>
   defineStore({
     name: "bank",
     version,
+    release: order.hasRelease ? build : 0,
     // Clients and their watches outlive the deploy.
     minCallerVersion: 1,
     tables: {
@@ -79,7 +87,7 @@ const defineBank = (
         const { number, key, value } = write;
         const mismatch = findMismatch(db.accounts, version);
         if (mismatch !== null) return db.violations.set("migration", mismatch);
-        if (write.build > build)
+        if (isTooNew(write.build, build, order))
           return db.violations.set(
             "release",
             `a write of build ${write.build} ran on build ${build}`,
@@ -116,7 +124,7 @@ const defineBank = (
     },
     queries: {
       read: ({ db }, [key, callerBuild]: [string, number]) => {
-        if (callerBuild > build)
+        if (isTooNew(callerBuild, build, order))
           throw new Error(`a read of build ${callerBuild} ran on build ${build}`);
         const mismatch = findMismatch(db.accounts, version);
         if (mismatch !== null) throw new Error(mismatch);
@@ -149,14 +157,20 @@ type Bank = ReturnType<typeof defineBank>;
 type BankInput = StoreInput & { readonly number?: number };
 
 /** Creates the service of the `store` profiles. Its history is that of a key-value store. */
-export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, StoreOutput> {
+export function bankService(
+  sizes: KeyValueSizes & Pick<ClusterPlan, "learners" | "changes">,
+): SimulatedService<StoreInput, StoreOutput> {
   const keys = Array.from({ length: sizes.keys }, (_, i) => `key ${i}`);
   const padding = "-".repeat(sizes.valueBytes);
   const audit = new Audit();
   const feeds = new FeedChecker();
   const deliver = audit.deliver.bind(audit);
+  // Without `release`, the leader serves newer code that cannot take over: that of a learner, or
+  // code that has lost the leadership five times.
+  const hasRelease = sizes.learners > 0 || sizes.changes.some(isMembershipChange);
+  const order = { hasRelease, isIgnored: false };
   const builds = [0, 1, lastBuild].map((build) =>
-    defineBank(build, deliver, build < lastBuild ? 1 : 2),
+    defineBank(build, deliver, build < lastBuild ? 1 : 2, order),
   );
   let deployed = 0;
   let mayDeploy = true;
@@ -189,7 +203,9 @@ export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, 
         : audit.write(store, input, build);
     },
     onOpen: (store, { scheduler }) => feeds.watch(store, scheduler),
-    checkState: (db) => {
+    checkState: (db, rows) => {
+      const releases = readRows<[string, number][]>(rows, "$settings").get("releases") ?? [];
+      order.isIgnored ||= !hasRelease && releases.some(([, handovers]) => handovers >= 5);
       feeds.check();
       checkInvariants(db);
     },

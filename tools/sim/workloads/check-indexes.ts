@@ -1,5 +1,6 @@
 import { sometimes } from "../../../packages/simulator/src/adapters/current-run.js";
 import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
+import { isSameIndex, readRows } from "../../../packages/simulator/src/store/stored-rows.js";
 import { decodeRow } from "../../../packages/store/src/admin.js";
 import type { EngineReader, IndexDefinition } from "../../../packages/store/src/index.js";
 
@@ -70,13 +71,16 @@ export function findIndexWork(
   rows: EngineReader,
   table: string,
   declared: readonly IndexDefinition[],
-  mayHaveOthers: boolean,
 ): string | null {
   const { indexes, dropped } = readCatalog(rows, table);
   for (const { name, fields } of declared) {
     const state = indexes.find((index) => String(index.fields) === String(fields))?.state;
     if (state !== "ready") return `the ${state ?? "missing"} index ${name}`;
   }
-  const hasOthers = indexes.length > declared.length && !mayHaveOthers;
+  // A member that has lost its log for good still declares the indexes of its last build.
+  type Manifest = { tables: Map<string, { indexes: IndexDefinition[] }> };
+  const manifests = [...readRows<Manifest>(rows, "$manifests").values()];
+  const kept = manifests.flatMap(({ tables }) => tables.get(table)?.indexes ?? []);
+  const hasOthers = indexes.some((index) => !kept.some((one) => isSameIndex(one, index)));
   return hasOthers || dropped.length > 0 ? "the deletion of a removed index" : null;
 }

@@ -168,7 +168,7 @@ function drawWrite(random: SeededRandom): Write {
 export function tableService(): SimulatedService<Write[], null> {
   const builds = [0, 1, 2].map(defineUsers);
   const live = createLiveChecker();
-  let [deployed, newest, rowCount, mostScannedRows] = [0, 0, 0, 0];
+  let [deployed, rowCount, mostScannedRows] = [0, 0, 0];
   let mayDeploy = true;
   return createStoreService<Users, Write[], null>({
     get definition() {
@@ -183,7 +183,6 @@ export function tableService(): SimulatedService<Write[], null> {
         // From then on, each node that a fault restarts runs that build.
         if (random.chance(1, 10) && mayDeploy && rowCount > 2 * maxStepRows && deployed < 2)
           deployed = random.chance(1, 6) ? 2 : 1 - deployed;
-        newest = Math.max(newest, deployed);
         return Array.from({ length: random.between(1, writesPerOperation) }, () =>
           drawWrite(random),
         );
@@ -217,10 +216,8 @@ export function tableService(): SimulatedService<Write[], null> {
       const users = db.users.range().map(({ value }) => value);
       const expiring = users.find(({ expiresAt }) => expiresAt < Infinity);
       if (expiring !== undefined) return `the deletion of user ${expiring.id}`;
-      // After a rollback, the newer indexes stay for longer than a run lasts.
       const declared = userTables[deployed]?.indexes ?? [];
-      const mayHaveOthers = deployed < newest;
-      return findIndexWork(rows, "users", declared, mayHaveOthers) ?? live.findLag(node, users);
+      return findIndexWork(rows, "users", declared) ?? live.findLag(node, users);
     },
   });
 }
