@@ -84,7 +84,7 @@ describe("octopii data", () => {
     await octopii("backup", backup, ...app.admin);
     for (const source of [app.reader, ["--backup", backup]]) {
       const run = (line: string) => octopii("data", ...source, ...line.split(" ").filter(Boolean));
-      expect((await run("")).stdout).toMatch(/^users +byEmail +2 +\d+ B +email \(unique\)$/m);
+      expect((await run("")).stdout).toMatch(/^users +byEmail +2 +\d+ B +email \(unique\) +1$/m);
       expect((await run("scan users --index byEmail")).stdout).toBe(
         [
           "key  email  joined                    age",
