@@ -105,6 +105,8 @@ it("applies a lower maxHistoryBytes to a table that is no longer written", async
   const cluster = await startCluster(board);
   for (let i = 0; i < 20; i++) await cluster.run(cluster.leader().commands.fill(i));
   for (const { id } of members) await cluster.restart(id, { ...board, maxHistoryBytes: 2_000 });
+  // The limit applies once the last member has declared it.
+  await cluster.world.runFor(1_000);
   const leader = await cluster.elect();
   await expect(
     cluster.run(leader.watch("filler", { afterRevision: 0 }).next()),

@@ -1,4 +1,5 @@
 import { writesAny } from "../../data/machine/entry.js";
+import type { Transaction } from "../../execution/executor/transaction.js";
 import { readManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
@@ -52,6 +53,11 @@ export function createFeedFeature(
   const createClient = () => new FeedClient({ clock, scheduler, timeoutMs, open, release });
   const watches: FeedClient = createClient();
   const live = createClient();
+  /** Keeps the longest history that a member declares, so that a canary cannot shorten it. */
+  const updateHistoryLimit = (tx: Transaction): void => {
+    const limits = [...readManifests(tx).values()].map((one) => one.maxHistoryBytes);
+    setHistoryLimit(tx, Math.max(definition.maxHistoryBytes, ...limits));
+  };
   return {
     open,
     watches,
@@ -61,11 +67,9 @@ export function createFeedFeature(
       if (reads.read((view) => hasClusterIdChanged(view, cluster)))
         await executor.submit((tx) => skipLostRevisions(tx, cluster));
     },
-    prepare(tx) {
-      // Keep the longest history that a member declares, so that a canary cannot shorten it.
-      const limits = [...readManifests(tx).values()].map((one) => one.maxHistoryBytes);
-      setHistoryLimit(tx, Math.max(definition.maxHistoryBytes, ...limits));
-    },
+    prepare: updateHistoryLimit,
+    // If this fails, the leadership has ended, and the next leader sets the limit.
+    onMembersChanged: () => void executor.submit(updateHistoryLimit).catch(() => undefined),
     close() {
       for (const client of [watches, live]) client.close("The node is closed.");
     },
