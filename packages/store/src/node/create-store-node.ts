@@ -81,15 +81,13 @@ export function createStoreNode<D extends StoreDefinition>(
       if (event.type === "stopped") jobs.abandon();
       leadership.observe(event);
       schema.observe(event);
-      recorder.observe(event);
+      if (event.type === "configuration") recorder.onConfiguration();
     },
   });
   const { cluster, handlers, clock, scheduler, logger, releaseGate } = parts;
   const { requestTimeoutMs = defaultRequestTimeoutMs } = options;
   const feed = createFeedFeature(parts, requestTimeoutMs, forwardLiveQueries);
-  const recorder: ManifestRecorder = new ManifestRecorder(parts, () => {
-    for (const feature of features) feature.onMembersChanged?.();
-  });
+  const recorder: ManifestRecorder = new ManifestRecorder(parts, () => features);
   const features: Feature[] = [
     feed,
     recorder,

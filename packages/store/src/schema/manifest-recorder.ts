@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import { sleep } from "@octopii/common";
-import type { NodeEvent } from "@octopii/core";
 import type { NodeId } from "@octopii/interfaces";
 import { encodeKey } from "../data/encoding/keys.js";
 import { encodeValue, readValue } from "../data/encoding/values.js";
@@ -20,14 +19,14 @@ const retryDelayMs = 1_000;
  */
 export class ManifestRecorder implements Feature {
   readonly #parts: StoreParts;
-  readonly #onChange: () => void;
+  readonly #getFeatures: () => readonly Feature[];
   /** Aborted unless this node serves as the leader. */
   #leading = AbortSignal.abort();
 
-  /** @param onChange - Called on the leader after `releaseGate.members` has changed. */
-  constructor(parts: StoreParts, onChange: () => void) {
+  /** @param getFeatures - Returns those to notify after `releaseGate.members` has changed. */
+  constructor(parts: StoreParts, getFeatures: () => readonly Feature[]) {
     this.#parts = parts;
-    this.#onChange = onChange;
+    this.#getFeatures = getFeatures;
   }
 
   /** A leader declares its own definition first, unless its code is too old to change anything. */
@@ -50,9 +49,9 @@ export class ManifestRecorder implements Feature {
     this.#forgetRemoved();
   }
 
-  observe(event: NodeEvent): void {
-    // Defer the work. Raft emits this event while it applies an entry, and is not reentrant.
-    if (event.type === "configuration") this.#parts.scheduler.nextTurn(() => this.#forgetRemoved());
+  onConfiguration(): void {
+    // Defer the work. Raft reports a configuration while it applies an entry, and is not reentrant.
+    this.#parts.scheduler.nextTurn(() => this.#forgetRemoved());
   }
 
   /** Stores a follower's manifest on a serving leader, and applies what it changes. */
@@ -96,7 +95,7 @@ export class ManifestRecorder implements Feature {
     const { reads, releaseGate } = this.#parts;
     if (this.#leading.aborted) return;
     reads.readIfIntact((view) => releaseGate.setMembers(readManifests(view)));
-    this.#onChange();
+    for (const feature of this.#getFeatures()) feature.onMembersChanged?.();
   }
 
   #listRemoved(view: ReadTransaction): NodeId[] {

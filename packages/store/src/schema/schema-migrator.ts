@@ -215,6 +215,11 @@ export class SchemaMigrator {
     const isGuess = report.version === release.version && report.number === release.number;
     if (!isGuess || signal.aborted) return false;
     if (this.#getVoters().includes(report.id) && this.#hasHandoversLeft(report)) return false;
+    if (!releaseGate.passedOver.has(report.fingerprint))
+      this.#parts.logger.warn(
+        { member: report.id, release: report.fingerprint },
+        "A member's code seems newer but cannot lead, so its calls run here; set release to order the code",
+      );
     releaseGate.passedOver.add(report.fingerprint);
     return true;
   }
