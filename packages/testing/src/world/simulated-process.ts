@@ -13,7 +13,9 @@ import type { Machine } from "./machine.js";
 import { ProcessClock } from "./machine-clock.js";
 import { ProcessScheduler } from "./process-scheduler.js";
 import type { LifetimeState } from "./simulated-event.js";
-import { Lifetime } from "./simulated-event.js";
+import { createEventKind, Lifetime } from "./simulated-event.js";
+
+const slowTurn = createEventKind("slowTurn");
 
 /**
  * One incarnation of a process, with all the dependencies that its code needs. The machine (name,
@@ -186,6 +188,34 @@ export class SimulatedProcess {
     if (this.#lifetime.state !== "running") return;
     this.#lifetime.state = "paused";
     this.#note("pause", 0);
+  }
+
+  /**
+   * Makes each turn of the event loop take `turnMs`, as an application does that computes between
+   * the turns. Events that arrive meanwhile run in the next one.
+   * @returns A function that ends the load after the current turn.
+   */
+  slowDown(turnMs: number): () => void {
+    const { loop } = this.#machine.context;
+    const timeline = new Lifetime(this.name, 0);
+    let isBusy = true;
+    const block = (): void => {
+      if (!isBusy) return;
+      this.pause();
+      loop.post(Math.round(1_000 * turnMs), timeline, slowTurn, 0, () => {
+        this.resume();
+        blockAfterTurn();
+      });
+    };
+    // An event without a delay that a turn's callback posts runs after all callbacks of that turn.
+    const blockAfterTurn = (): void =>
+      void loop.postTurn(this.#lifetime, slowTurn, () =>
+        loop.post(0, this.#lifetime, slowTurn, 0, block),
+      );
+    blockAfterTurn();
+    return () => {
+      isBusy = false;
+    };
   }
 
   /**
