@@ -203,4 +203,9 @@ export interface ResumePoint {
   readonly index: Index;
   /** The log's membership entries, in order: at least those between the snapshot and `index`. */
   readonly membershipEntries: readonly Entry[];
+  /**
+   * The size of the entries between the newest snapshot and `index`. It counts toward
+   * `snapshotBytes`, so that restarts do not postpone the next snapshot. Default: 0.
+   */
+  readonly bytesSinceSnapshot?: number;
 }

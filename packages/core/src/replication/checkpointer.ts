@@ -17,11 +17,11 @@ const batchBytes = 1024 * 1024;
 /** Applying pauses while this much waits for a running `persist()`. */
 const maxPendingBytes = 4 * batchBytes;
 /**
- * `checksum u32, index u64, term u64, count u32`, little-endian. `count` control indexes (u64) and
- * core's replicated state follow.
+ * `checksum u32, index u64, term u64, count u32, snapshot index u64, bytes since u64`,
+ * little-endian. `count` control indexes (u64) and core's replicated state follow.
  */
-const headerBytes = 24;
-const formatVersion = 2;
+const headerBytes = 40;
+const formatVersion = 3;
 
 /** A checkpoint that this node wrote for its current log. */
 export interface StoredCheckpoint {
@@ -29,6 +29,9 @@ export interface StoredCheckpoint {
   readonly term: Term;
   /** The log's membership and skip entries, in order. A restart reads no other applied entries. */
   readonly controlIndexes: readonly Index[];
+  /** The index at which the last snapshot began, and the size of the commands since then. */
+  readonly snapshotIndex: Index;
+  readonly bytesSinceSnapshot: number;
   /** Core's replicated state, encoded as in a snapshot. */
   readonly state: Uint8Array;
 }
@@ -61,6 +64,8 @@ export class Checkpointer {
   /** The index in the latest call of `persist()`. */
   #submittedIndex: Index = 0;
   #pendingBytes = 0;
+  #snapshotIndex: Index = 0;
+  #bytesSinceSnapshot = 0;
   /** The state is changing and matches no index. */
   #isApplying = false;
   #isDue = false;
@@ -93,7 +98,9 @@ export class Checkpointer {
     const length = readU32(bytes, 20);
     const controlIndexes = Array.from({ length }, (_, i) => readU64(bytes, headerBytes + 8 * i));
     const state = bytes.subarray(headerBytes + 8 * length);
-    return { index: readU64(bytes, 4), term: readU64(bytes, 12), controlIndexes, state };
+    const [index, term] = [readU64(bytes, 4), readU64(bytes, 12)];
+    const [snapshotIndex, bytesSinceSnapshot] = [readU64(bytes, 24), readU64(bytes, 32)];
+    return { index, term, controlIndexes, snapshotIndex, bytesSinceSnapshot, state };
   }
 
   /** Records a membership or skip entry that was loaded or applied. */
@@ -121,9 +128,17 @@ export class Checkpointer {
   }
 
   /** Records that the node continues from a stored checkpoint. */
-  resumeAt({ index, term }: StoredCheckpoint): void {
+  resumeAt({ index, term, snapshotIndex, bytesSinceSnapshot }: StoredCheckpoint): void {
     this.#index = this.#submittedIndex = index;
     this.#term = term;
+    this.#snapshotIndex = snapshotIndex;
+    this.#bytesSinceSnapshot = bytesSinceSnapshot;
+  }
+
+  /** Records that a snapshot of the applied state begins. */
+  beginSnapshot(): void {
+    this.#snapshotIndex = this.#index;
+    this.#bytesSinceSnapshot = 0;
   }
 
   /** Call before a batch is applied. Returns a promise if the batch must wait for the disk. */
@@ -132,7 +147,9 @@ export class Checkpointer {
     const running = mustWait ? this.#persisting : null;
     if (running !== null) return running.then(() => this.beforeApply(commands) ?? undefined);
     this.#isApplying = true;
-    for (const { data } of commands) this.#pendingBytes += data.length;
+    const bytes = commands.reduce((sum, { data }) => sum + data.length, 0);
+    this.#pendingBytes += bytes;
+    this.#bytesSinceSnapshot += bytes;
     return null;
   }
 
@@ -160,7 +177,7 @@ export class Checkpointer {
     if (!this.#isSuspended) this.#isApplying = true;
     await this.#persisting;
     await this.#persist(new Uint8Array(0));
-    this.#submittedIndex = 0;
+    this.#submittedIndex = this.#snapshotIndex = this.#bytesSinceSnapshot = 0;
     this.#isDue = true;
   }
 
@@ -224,6 +241,8 @@ export class Checkpointer {
     for (const [i, index] of indexes.entries()) writeU64(bytes, headerBytes + 8 * i, index);
     writeU64(bytes, 4, this.#index);
     writeU64(bytes, 12, this.#term);
+    writeU64(bytes, 24, this.#snapshotIndex);
+    writeU64(bytes, 32, this.#bytesSinceSnapshot);
     writeU32(bytes, 0, this.#computeChecksum(bytes));
     this.#submittedIndex = this.#index;
     return this.#persist(bytes);

@@ -351,6 +351,7 @@ export class ReplicatedStateMachine {
     this.expectWorking();
     const damaged = this.damage.signal;
     const head = this.#encodeOwnState();
+    this.#checkpointer?.beginSnapshot();
     const flushed = machine.persistence?.concurrent ? undefined : this.#checkpointer?.flush();
     const captured = andThen(flushed, () => {
       signal?.throwIfAborted();

@@ -70,8 +70,8 @@ export class StateLoader {
     const checkpoint = this.#checkpoint;
     this.#checkpoint = null;
     // Corruption must be found before the state machine has received a part of the snapshot.
-    const snapshotIndex = checkpoint === null ? await this.#findSnapshot(log) : 0;
-    if (snapshotIndex > 0)
+    const snapshotIndex = await this.#findSnapshot(log);
+    if (checkpoint === null && snapshotIndex > 0)
       for await (const _ of this.#deps.snapshots.read(this.#group, snapshotIndex));
     // The stored commit index may lag behind the checkpoint.
     const commitIndex = Math.max(log.hardState?.commitIndex ?? 0, checkpoint?.index ?? 0);
@@ -82,7 +82,13 @@ export class StateLoader {
     if (checkpoint === null) return replicated.initialize();
     await replicated.resume(checkpoint.state);
     checkpointer.resumeAt(checkpoint);
-    this.resumePoint = { index: checkpoint.index, membershipEntries: this.#membershipEntries };
+    this.resumePoint = {
+      index: checkpoint.index,
+      membershipEntries: this.#membershipEntries,
+      // If the restart has interrupted a snapshot, another one is due.
+      bytesSinceSnapshot:
+        checkpoint.snapshotIndex > snapshotIndex ? Infinity : checkpoint.bytesSinceSnapshot,
+    };
   }
 
   /** Returns the index of the newest snapshot within the log; 0 for none. */

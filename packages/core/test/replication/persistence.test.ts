@@ -320,3 +320,14 @@ it("rebuilds the state after recoverCluster()", async () => {
   await cluster.start(1);
   await expectRows(1);
 });
+
+it("counts the log's bytes toward snapshotBytes across restarts", async () => {
+  const options = { snapshotThreshold: 0, snapshotBytes: 10_000, trailingEntries: 0 };
+  const { cluster, world, resume } = await setUp(1, options);
+  for (let restarts = 0; restarts < 4; restarts++) {
+    await resume(1, 2, 3);
+    await world.runUntilSettled((await cluster.elect()).propose(new Uint8Array(3_000).fill(65)));
+  }
+  await world.runFor(1_000);
+  expect([...cluster.image(1).keys()].filter((name) => name.endsWith(".snapshot"))).toHaveLength(1);
+});

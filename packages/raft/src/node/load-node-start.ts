@@ -29,6 +29,8 @@ export interface NodeStart {
   readonly snapshot: SnapshotMetadata | null;
   readonly configuration: RaftNodeIdentity["configuration"];
   readonly log: LogStart;
+  /** The size of the entries after the snapshot that the state machine has already applied. */
+  readonly resumedBytes?: number | undefined;
 }
 
 const initialHardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
@@ -96,6 +98,7 @@ export async function loadNodeStart<Result>(
     snapshot,
     configuration,
     log: { compactedIndex, lastIndex, terms, commitIndex, appliedIndex },
+    resumedBytes: resumed?.bytesSinceSnapshot,
   };
 }
 
@@ -114,7 +117,7 @@ function getResumePoint(
   }
   const isNeeded = (entry: { index: number }): boolean =>
     entry.index > snapshotIndex && entry.index <= index;
-  return { index, membershipEntries: point.membershipEntries.filter(isNeeded) };
+  return { ...point, membershipEntries: point.membershipEntries.filter(isNeeded) };
 }
 
 /**

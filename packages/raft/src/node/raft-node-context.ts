@@ -80,7 +80,7 @@ export class RaftNodeContext<Result> {
     );
     this.calls.restored(start.log.appliedIndex);
     this.#snapshots = this.#createSnapshots(group, start.snapshot?.index ?? 0);
-    this.#snapshots?.resumedAt(start.log.appliedIndex);
+    this.#snapshots?.resumedAt(start.log.appliedIndex, start.resumedBytes ?? 0);
     this.snapshotCalls = new SnapshotCalls(this.#snapshots, dependencies.logger, (error) =>
       this.#emit({ type: "snapshotFailed", error }),
     );

@@ -73,8 +73,10 @@ export class Snapshots {
   }
 
   /** Counts the entries that a resumed state machine applied before the restart. */
-  resumedAt(appliedIndex: Index): void {
+  resumedAt(appliedIndex: Index, bytes: number): void {
     this.#entriesSince = appliedIndex - this.#lastIndex;
+    this.#bytesSince = Math.min(bytes, this.#context.config.snapshotBytes);
+    this.#retained.applied(this.#bytesSince);
   }
 
   /** Makes the next snapshot compact the whole log before it. */
