@@ -9,6 +9,7 @@ import {
 import { adminMethod } from "../../../packages/core/src/protocol/admin-request.js";
 import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/envelope.js";
 import { leaderMethod, serialNumbersMethod } from "../../../packages/core/src/protocol/methods.js";
+import { idleMethod } from "../../../packages/core/src/server/busy-leader.js";
 import { diskLowMethod } from "../../../packages/core/src/server/disk/disk-monitor.js";
 import { handoverMethod } from "../../../packages/core/src/server/handover.js";
 import { memberReportMethod } from "../../../packages/core/src/server/monitoring/exchange-reports.js";
@@ -160,6 +161,7 @@ export const memberMessages: Format = defineSamples({
     { own: "A1", caller: null },
     serialNumbersMethod.response,
   ),
+  [idleMethod.name]: createSample(true, idleMethod.response),
   [handoverMethod.name]: createSample(true, handoverMethod.response),
   [diskLowMethod.name]: createSample(true, diskLowMethod.message),
   [memberReportMethod.name]: createSample(
@@ -172,6 +174,7 @@ export const memberMessages: Format = defineSamples({
         wantsReply: false,
       },
       hashes: { skips: 1, results: [[4, 9, 77]], digests: [[4, 9, 78]], hasMajority: true },
+      turnMs: 3,
     },
     memberReportMethod.message,
   ),

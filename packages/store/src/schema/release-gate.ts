@@ -20,6 +20,7 @@ export class ReleaseGate {
   readonly passedOver: Set<string> = new Set();
   readonly #engine: EngineReader;
   #members: readonly Manifest[] = [];
+  #manifests: Manifests = new Map();
 
   constructor(manifest: Manifest, engine: EngineReader) {
     const { version, number, fingerprint } = manifest;
@@ -34,7 +35,15 @@ export class ReleaseGate {
   }
 
   setMembers(manifests: Manifests): void {
+    this.#manifests = manifests;
     this.#members = [...manifests.values()].filter((one) => this.findObsoleteError(one) === null);
+  }
+
+  /**
+   * Whether a member runs this leader's code. One with older code would hand the leadership back.
+   */
+  isRunBy(id: number): boolean {
+    return this.#manifests.get(id)?.fingerprint === this.release.fingerprint;
   }
 
   /** Whether a member that may lead declares a command with another schema than this node does. */

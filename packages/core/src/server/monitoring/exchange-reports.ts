@@ -5,6 +5,7 @@ import { toCallerError } from "../../protocol/error-mapping.js";
 import { statusMethod } from "../../protocol/methods.js";
 import type { HashReport } from "../../replication/divergence/divergence-detector.js";
 import { isCoreError } from "../../types/errors.js";
+import { BusyLeaderRelief } from "../busy-leader.js";
 import type { StateRepairer } from "../disk/state-repairer.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { Timekeeper, type TimeReport } from "../time/timekeeper.js";
@@ -19,6 +20,8 @@ export interface MemberReport {
   readonly time: TimeReport;
   /** Null between rounds, and while the sender has no state to compare. */
   readonly hashes: HashReport | null;
+  /** How long a turn of the sender's event loop takes, in milliseconds. */
+  readonly turnMs: number;
 }
 
 export const memberReportMethod: OneWayMethod<MemberReport> = defineOneWay(
@@ -27,8 +30,8 @@ export const memberReportMethod: OneWayMethod<MemberReport> = defineOneWay(
 );
 
 /**
- * Sends this replica's hashes and clock to the other members once per round, and compares theirs
- * with its own, until the node closes. A lost report is made up for by the next one.
+ * Sends this replica's hashes, clock and load to the other members once per round, and compares
+ * theirs with its own, until the node closes. A lost report is made up for by the next one.
  */
 export function exchangeReports(
   context: NodeContext,
@@ -40,15 +43,22 @@ export function exchangeReports(
   const { polls } = dependencies;
   const { raft, stateMachine, alarms } = group;
   const { detector } = repairer;
+  const relief = new BusyLeaderRelief(context, { rpc, group, memberCalls });
   const send = (member: NodeId, time: TimeReport, hashes: HashReport | null = null): void =>
-    void memberCalls.notify(member, memberReportMethod, { time, hashes }, {});
+    void memberCalls.notify(
+      member,
+      memberReportMethod,
+      { time, hashes, turnMs: relief.turnMs },
+      {},
+    );
   const timekeeper = new Timekeeper(context, group, send);
   const removal = new RemovalDetector(context, { memberCalls, group });
-  rpc.router.onOneWay(memberReportMethod, ({ time, hashes }, { peer }) => {
+  rpc.router.onOneWay(memberReportMethod, ({ time, hashes, turnMs }, { peer }) => {
     const { configuration } = raft.status();
     const from = listMembers(configuration).find((member) => member === peer.nodeId);
     if (from === undefined || (peer.cluster ?? cluster) !== cluster) return;
     timekeeper.receive(from, time);
+    relief.receive(from, turnMs);
     const own = stateMachine.getHashes();
     if (own === null || hashes === null) return;
     detector.compare(own, from, hashes);
@@ -69,6 +79,7 @@ export function exchangeReports(
     detector.updateAlarm(configuration);
     const own = stateMachine.getHashes();
     timekeeper.runRound();
+    if (configuration.voters.length > 1) void relief.runRound();
     for (const member of listMembers(configuration)) {
       if (member === id) continue;
       const hashes = own && { ...own, hasMajority: detector.outvotes(member) };

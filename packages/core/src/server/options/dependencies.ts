@@ -144,6 +144,8 @@ export interface EmbeddedNodeDependencies extends NodeDependencies {
    * stale then also wait until `clusterTime` is current. Default: none.
    */
   readonly replicatedTime?: ReplicatedTime;
+  /** Whether a leader whose process is busy may hand over to a voter. Default: to any. */
+  readonly mayHandOverTo?: (id: number) => boolean;
 }
 
 /** {@link EmbeddedNodeDependencies} with defaults filled in. */
@@ -164,6 +166,7 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly remoteProposals: boolean;
   readonly beforeClose: ((signal: AbortSignal) => Promise<void>) | null;
   readonly replicatedTime: ReplicatedTime | null;
+  readonly mayHandOverTo: (id: number) => boolean;
   readonly faults: NetworkFaults | null;
   /** The node's timers and its periodic work, such as scheduled backups. */
   readonly tasks: TaskGroup;
@@ -206,6 +209,7 @@ export function validateDependencies(
       serviceOperations: withMethods("a Map", "get"),
       remoteProposals: boolean,
       beforeClose: aFunction,
+      mayHandOverTo: aFunction,
       replicatedTime: withMethods("a replicated time", "measureLead", "reset"),
       faults: withMethods("a fault table", "of"),
       runtime: withMethods("a runtime", "group"),
@@ -283,6 +287,7 @@ export function resolveDependencies(
     remoteProposals: provided.remoteProposals ?? true,
     beforeClose: provided.beforeClose ?? null,
     replicatedTime: provided.replicatedTime ?? null,
+    mayHandOverTo: provided.mayHandOverTo ?? (() => true),
     faults: provided.faults ?? null,
     tasks,
     closeTasks: async () => {
