@@ -75,4 +75,5 @@ export { runDetached } from "./run-detached.js";
 export { Semaphore } from "./semaphore.js";
 export { settlesWithin } from "./settles-within.js";
 export { getParentDirectory, sanitizeText } from "./text.js";
+export { TimeShare } from "./time-share.js";
 export { getIdentityRejection, hasTransportCode, TransportError } from "./transport-error.js";

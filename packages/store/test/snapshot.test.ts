@@ -11,7 +11,10 @@ const dump = (engine: EngineReader) =>
 
 function createMachine(rows: number) {
   const scheduler = { ...systemScheduler, nextTurn: vi.fn(setImmediate) };
-  const machine = new StoreMachine("test", memoryEngine(), scheduler);
+  const machine = new StoreMachine("test", memoryEngine(), {
+    clock: { now: () => 0, wallTime: () => 0 },
+    scheduler,
+  });
   for (let i = 0; i < rows; i++) machine.rows.write(encodeKey("t", i), new Uint8Array(100).fill(i));
   return { machine, turns: scheduler.nextTurn.mock.calls };
 }

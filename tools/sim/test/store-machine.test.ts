@@ -5,7 +5,7 @@ import { memoryEngine } from "../../../packages/store/src/data/engine/memory-eng
 import { encodeEntry } from "../../../packages/store/src/data/machine/entry.js";
 import { headKey, StoreMachine } from "../../../packages/store/src/data/machine/store-machine.js";
 import { lmdbEngine } from "../../../packages/store-lmdb/src/index.js";
-import { systemScheduler } from "../../../packages/system/src/index.js";
+import { systemClock, systemScheduler } from "../../../packages/system/src/index.js";
 
 it.each([
   ["memory", memoryEngine],
@@ -14,7 +14,8 @@ it.each([
   let revision = 0;
   const { rejected } = await testStateMachine({
     commands: 60,
-    create: () => new StoreMachine("test", createEngine(), systemScheduler),
+    create: () =>
+      new StoreMachine("test", createEngine(), { clock: systemClock, scheduler: systemScheduler }),
     write(target, random) {
       if (random.chance(1, 10)) return target.propose(random.bytes(5));
       const predecessor = revision === 0 ? "" : `${revision}`;

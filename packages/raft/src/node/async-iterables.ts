@@ -1,4 +1,4 @@
-import { orAborted } from "@octopii/common";
+import { orAborted, TimeShare } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 
 /** Yields the chunks of `source`. Throws the signal's reason on abort, even while waiting. */
@@ -34,14 +34,12 @@ export const maxHoldMs = 10;
  */
 export async function* yieldPeriodically(
   chunks: AsyncIterable<Uint8Array>,
-  { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
+  time: { readonly clock: Clock; readonly scheduler: Scheduler },
 ): AsyncGenerator<Uint8Array, void, void> {
-  let turnedAt = clock.now();
+  const share = new TimeShare(time, maxHoldMs);
   for await (const chunk of chunks) {
     yield chunk;
-    if (clock.now() - turnedAt < maxHoldMs) continue;
-    await new Promise<void>((resolve) => scheduler.nextTurn(resolve));
-    turnedAt = clock.now();
+    await share.step();
   }
 }
 

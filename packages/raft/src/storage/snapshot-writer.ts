@@ -19,6 +19,12 @@ import {
 export const maxUnsyncedBytes: number = 8 * 1024 * 1024;
 
 /**
+ * Chunks queue behind a running write, up to this size, and then share one. In a busy process each
+ * write takes a turn of the event loop, however small it is.
+ */
+const maxQueuedBytes = 4 * 1024 * 1024;
+
+/**
  * Starts writing a snapshot to a temporary file.
  * @throws {RangeError} if the configuration is invalid; or the file system's error.
  */
@@ -65,6 +71,11 @@ class FileSnapshotWriter implements SnapshotWriter {
    */
   #block: Uint8Array = new Uint8Array(0);
   #filled = 0;
+  #queued: Uint8Array[] = [];
+  /** The blocks of chunks that have been written, for reuse. */
+  readonly #spareBlocks: Uint8Array[] = [];
+  /** Writes the queued chunks. It stays set after a failure, which it then reports. */
+  #flushing: Promise<void> | null = null;
   #position = 0;
   #unsynced = 0;
   #checksum: Uint8Array;
@@ -86,7 +97,7 @@ class FileSnapshotWriter implements SnapshotWriter {
   }
 
   begin(): Promise<void> {
-    return this.#next(() => this.#append(this.#options.header));
+    return this.#next(() => this.#append([this.#options.header]));
   }
 
   write(chunk: Uint8Array): Promise<void> {
@@ -105,9 +116,10 @@ class FileSnapshotWriter implements SnapshotWriter {
   commit(): Promise<void> {
     return this.#next(async () => {
       if (this.#filled > 0) await this.#appendChunk();
-      await this.#append(
+      await this.#flushing;
+      await this.#append([
         encodeFooter({ chunks: this.#chunks, bytes: this.#bytes }, this.#checksum),
-      );
+      ]);
       await this.#file.sync();
       await this.#file.close();
       await this.#directory.publish(this.#path, this.#options.group, this.#options.metadata);
@@ -127,6 +139,8 @@ class FileSnapshotWriter implements SnapshotWriter {
   async #abort(): Promise<void> {
     if (this.#state === "committed") return;
     this.#state = "aborted";
+    this.#queued = [];
+    await this.#flushing?.catch(() => undefined);
     await this.#file.close().catch((error: unknown) => {
       this.#options.logger.warn(
         { path: this.#path, error },
@@ -157,16 +171,33 @@ class FileSnapshotWriter implements SnapshotWriter {
     new DataView(this.#block.buffer).setUint32(0, this.#filled, true);
     this.#checksum = computeChecksum(this.#checksum, this.#block.subarray(0, end));
     this.#block.set(this.#checksum, end);
-    await this.#append(this.#block.subarray(0, end + checksumBytes));
+    this.#queued.push(this.#block.subarray(0, end + checksumBytes));
     this.#chunks += 1;
     this.#bytes += this.#filled;
     this.#filled = 0;
+    this.#block = this.#spareBlocks.pop() ?? new Uint8Array(0);
+    if (this.#flushing === null) {
+      this.#flushing = this.#flush();
+      // A later call reports the failure.
+      this.#flushing.catch(() => undefined);
+    }
+    if (this.#queued.length * maxChunkBytes >= maxQueuedBytes) await this.#flushing;
   }
 
-  async #append(bytes: Uint8Array): Promise<void> {
-    await this.#file.write([bytes], this.#position);
-    this.#position += bytes.length;
-    this.#unsynced += bytes.length;
+  async #flush(): Promise<void> {
+    while (this.#queued.length > 0) {
+      const chunks = this.#queued.splice(0);
+      await this.#append(chunks);
+      for (const { buffer } of chunks) this.#spareBlocks.push(new Uint8Array(buffer));
+    }
+    this.#flushing = null;
+  }
+
+  async #append(parts: readonly Uint8Array[]): Promise<void> {
+    await this.#file.write(parts, this.#position);
+    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
+    this.#position += bytes;
+    this.#unsynced += bytes;
     if (this.#unsynced < maxUnsyncedBytes) return;
     await this.#file.sync();
     this.#unsynced = 0;

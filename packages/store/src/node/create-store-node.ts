@@ -155,7 +155,7 @@ function createParts(
   const clock = runtime?.clock ?? dependencies.clock ?? systemClock;
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(options.id, printToStderr));
   const scheduler = runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler;
-  const machine = new StoreMachine(definition.name, engine, scheduler);
+  const machine = new StoreMachine(definition.name, engine, { clock, scheduler });
   const { wrapStateMachine, runContained = runInVm, ...coreDependencies } = dependencies;
   const router = createRouter();
   const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
@@ -167,6 +167,7 @@ function createParts(
     // Reject entries that clients propose directly, because they would bypass the handlers.
     remoteProposals: false,
     beforeClose: callbacks.beforeClose,
+    mayHandOverTo: (id) => releaseGate.isRunBy(id),
     replicatedTime: {
       measureLead: () => storeClock.measureLead(),
       reset: callbacks.resetTime,

@@ -20,7 +20,10 @@ export function createManualLog(maxEntryBytes = 1 << 20) {
     nextTurn: (callback: () => void) => void turns.push(callback),
     setTimer: () => ({ cancel: () => undefined }),
   };
-  const machine = new StoreMachine("test", memoryEngine(), scheduler);
+  const machine = new StoreMachine("test", memoryEngine(), {
+    clock: { now: () => 0, wallTime: () => 0 },
+    scheduler,
+  });
   const storeClock = new StoreClock(machine, clock, () => time.wall);
   const proposals: Proposal[] = [];
   const createExecutor = (): Executor => {

@@ -1,4 +1,5 @@
-import type { Scheduler } from "@octopii/interfaces";
+import { TimeShare } from "@octopii/common";
+import type { Clock, Scheduler } from "@octopii/interfaces";
 import {
   asBuffer,
   measureRow,
@@ -16,14 +17,18 @@ export interface StoreSnapshot {
   release(): void;
 }
 
-/** How much of a snapshot is processed per event-loop turn: a few thousand small rows. */
+/** How much of a snapshot is processed in one step: a few thousand small rows. */
 const chunkBytes = 64 * 1024;
 
-const nextTurn = (scheduler: Scheduler): Promise<void> =>
-  new Promise((resolve) => scheduler.nextTurn(resolve));
+/** What a snapshot needs to share the event loop. */
+export interface SnapshotTime {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+}
 
-/** Streams a view, one chunk per event-loop turn, until it is released. */
-export function writeSnapshot(view: RowsSnapshot, scheduler: Scheduler): StoreSnapshot {
+/** Streams a view in the background, until it is released. */
+export function writeSnapshot(view: RowsSnapshot, time: SnapshotTime): StoreSnapshot {
+  const share = new TimeShare(time);
   let isReleased = false;
   async function* readChunks(): AsyncGenerator<Uint8Array, void, void> {
     while (!isReleased) {
@@ -33,7 +38,7 @@ export function writeSnapshot(view: RowsSnapshot, scheduler: Scheduler): StoreSn
       const buffer = asBuffer(chunk);
       rows.reduce((at, row) => writeRow(buffer, at, row), 0);
       yield chunk;
-      await nextTurn(scheduler);
+      await share.step();
     }
   }
   const release = (): void => {
@@ -46,8 +51,9 @@ export function writeSnapshot(view: RowsSnapshot, scheduler: Scheduler): StoreSn
 /** Parses a snapshot into small batches of rows, whatever the sizes of its chunks. */
 export async function* readSnapshot(
   chunks: AsyncIterable<Uint8Array>,
-  scheduler: Scheduler,
+  time: SnapshotTime,
 ): AsyncGenerator<[string, Uint8Array][], void, void> {
+  const share = new TimeShare(time);
   let pending: Uint8Array[] = [];
   let pendingBytes = 0;
   let neededBytes = rowHeaderBytes;
@@ -70,7 +76,7 @@ export async function* readSnapshot(
         batch.push([key, value]);
       }
       yield batch;
-      await nextTurn(scheduler);
+      await share.step();
     }
     pending = [buffer.subarray(at)];
     pendingBytes = buffer.length - at;

@@ -1,7 +1,7 @@
 import { concatBytes, describeCause, readU32, writeU32 } from "@octopii/common";
 import { Rejection, type StatePersistence } from "@octopii/core";
 import type { EmbeddedStateMachine, StateIntegrity } from "@octopii/core/embedding";
-import type { Logger, Scheduler } from "@octopii/interfaces";
+import type { Logger } from "@octopii/interfaces";
 import { encodeKey } from "../encoding/keys.js";
 import { encodeValue, readValue } from "../encoding/values.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
@@ -9,7 +9,7 @@ import { type Catalog, catalogKey, decodeCatalog } from "./catalog.js";
 import { CheckedRows, hashRow } from "./checked-rows.js";
 import { measureChange } from "./data-size.js";
 import { decodeEntry, type RequestSummary, type StoreEntry } from "./entry.js";
-import { readSnapshot, type StoreSnapshot, writeSnapshot } from "./snapshot.js";
+import { readSnapshot, type SnapshotTime, type StoreSnapshot, writeSnapshot } from "./snapshot.js";
 
 /**
  * The store's metadata as of the last applied entry. Because it changes with every entry, it is
@@ -71,7 +71,7 @@ export class StoreMachine implements EmbeddedStateMachine {
   readonly rows: CheckedRows;
   readonly integrity: StateIntegrity;
   readonly persistence?: StatePersistence;
-  readonly #scheduler: Scheduler;
+  readonly #time: SnapshotTime;
   readonly #listeners = new Set<MachineListener>();
   #head = createEmptyHead();
   /** The head that was last written to the engine. `#headRow` is its encoded form. */
@@ -82,7 +82,7 @@ export class StoreMachine implements EmbeddedStateMachine {
   #catalog: Catalog | null = null;
 
   /** @param storeName - The name of the store's definition. */
-  constructor(storeName: string, engine: Engine, scheduler: Scheduler) {
+  constructor(storeName: string, engine: Engine, time: SnapshotTime) {
     this.name = `store/${storeName}`;
     const rows = new CheckedRows(engine);
     this.rows = rows;
@@ -92,7 +92,7 @@ export class StoreMachine implements EmbeddedStateMachine {
       },
       scrub: () => rows.scrub(),
     };
-    this.#scheduler = scheduler;
+    this.#time = time;
     const { persistence } = engine;
     if (persistence === undefined) return;
     this.persistence = {
@@ -175,7 +175,7 @@ export class StoreMachine implements EmbeddedStateMachine {
 
   snapshot(): StoreSnapshot {
     this.#saveHead();
-    return writeSnapshot(this.rows.snapshot(), this.#scheduler);
+    return writeSnapshot(this.rows.snapshot(), this.#time);
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
@@ -183,7 +183,7 @@ export class StoreMachine implements EmbeddedStateMachine {
     this.#isRestoring = true;
     this.#catalog = null;
     try {
-      await this.rows.restore(readSnapshot(chunks, this.#scheduler));
+      await this.rows.restore(readSnapshot(chunks, this.#time));
     } finally {
       this.#isRestoring = false;
     }

@@ -1,6 +1,6 @@
 import { CoreError, type StorageDependencies, verifyBackup } from "@octopii/core";
 import { readBackupState } from "@octopii/core/embedding";
-import { systemScheduler } from "@octopii/system";
+import { systemClock, systemScheduler } from "@octopii/system";
 import { decodeStored } from "../../data/encoding/expiry.js";
 import { decodeKey, encodeKey, getTableName, indexTablePrefix } from "../../data/encoding/keys.js";
 import { readValue } from "../../data/encoding/values.js";
@@ -36,8 +36,8 @@ export async function openBackup(
     const message = `${path} is a backup of ${stateMachine ?? "an unnamed state machine"}, which has no tables. Use a backup of a store.`;
     throw new CoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
   }
-  const { scheduler = systemScheduler } = dependencies;
-  const readRows = () => readSnapshot(readBackupState(path, dependencies), scheduler);
+  const { clock = systemClock, scheduler = systemScheduler } = dependencies;
+  const readRows = () => readSnapshot(readBackupState(path, dependencies), { clock, scheduler });
   const backup = new Backup(readRows, await summarize(readRows));
   return {
     describe: async () => ({

@@ -87,7 +87,9 @@ export async function checkSchema(
     const message = `The definition is named ${definition.name}, but the data belongs to ${owner}. A store cannot be renamed.`;
     return refuse(createHarm("version", message));
   }
-  await engine.restore(readSnapshot(readBackupState(backupPath, dependencies), scheduler));
+  await engine.restore(
+    readSnapshot(readBackupState(backupPath, dependencies), { clock, scheduler }),
+  );
   const manifest = createManifest(definition);
   const { handlers } = createHandlers(
     definition,

@@ -1,0 +1,53 @@
+import type { Clock, Scheduler } from "@octopii/interfaces";
+
+/** Keeps a long slice from delaying heartbeats and calls further. */
+const maxSliceMs = 100;
+
+/**
+ * Divides long work into slices, one in each turn of the event loop. A slice lasts as long as the
+ * rest of the previous turn, so the work gets up to half of a busy process. With a fixed amount for
+ * each turn, it would starve when turns are long.
+ */
+export class TimeShare {
+  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
+  readonly #minSliceMs: number;
+  #sliceEndsAt = 0;
+  /** When the work last finished a step. */
+  #steppedAt: number;
+  /** Resolves when the turn of the current slice has ended. Null from then on. */
+  #turn: Promise<void> | null = null;
+
+  /** @param minSliceMs - The slice in an idle process. With 0, it is about one step. */
+  constructor(
+    { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
+    minSliceMs = 0,
+  ) {
+    this.#clock = clock;
+    this.#scheduler = scheduler;
+    this.#minSliceMs = minSliceMs;
+    this.#steppedAt = clock.now();
+    void this.#startSlice();
+  }
+
+  /** Call it after each step. Returns a promise if the work must wait for the next turn. */
+  step(): Promise<void> | null {
+    // The turn may also have ended while the work waited for I/O, or for another time share.
+    const turn = this.#turn ?? this.#startSlice();
+    this.#steppedAt = this.#clock.now();
+    return this.#steppedAt < this.#sliceEndsAt ? null : turn.then(() => void this.#startSlice());
+  }
+
+  #startSlice(): Promise<void> {
+    const now = this.#clock.now();
+    const otherMs = Math.min(now - this.#steppedAt, maxSliceMs);
+    this.#sliceEndsAt = now + Math.max(this.#minSliceMs, otherMs);
+    this.#turn = new Promise((resolve) =>
+      this.#scheduler.nextTurn(() => {
+        this.#turn = null;
+        resolve();
+      }),
+    );
+    return this.#turn;
+  }
+}
