@@ -28,6 +28,8 @@ class Member {
   /** The newest term that was known when the last answered ping was sent. */
   expectedTerm = 0;
   roundTripMs: number = Number.POSITIVE_INFINITY;
+  /** How long the last answered ping took. It is long if the member's process is busy. */
+  lastPingMs = 0;
   isPinging = false;
   pingedAt: number = never;
   /**
@@ -133,7 +135,8 @@ export class LeaderTracker {
     member.isPinging = false;
     if (view !== "silent") member.silentMs = 0;
     if (typeof view === "string") return;
-    member.roundTripMs = Math.min(member.roundTripMs, this.#clock.now() - member.pingedAt);
+    member.lastPingMs = this.#clock.now() - member.pingedAt;
+    member.roundTripMs = Math.min(member.roundTripMs, member.lastPingMs);
     member.expectedTerm = term;
     this.#learn(member, view);
   }
@@ -208,7 +211,9 @@ export class LeaderTracker {
     if (silentMs <= travelMs) return false;
     if (this.#isReplaced(member)) return true;
     const isReportFresh = this.#clock.now() - reporter.viewedAt <= 2 * quietMs;
-    return isReportFresh && silentMs >= followerSilenceMs + member.requestBytes / bytesPerMs;
+    // If the reporter is slow too, the whole cluster is busy, and moving the calls gains nothing.
+    const patienceMs = followerSilenceMs + 4 * reporter.lastPingMs;
+    return isReportFresh && silentMs >= patienceMs + member.requestBytes / bytesPerMs;
   }
 
   #abandonIfLost(member: Member): void {

@@ -121,6 +121,8 @@ export class Batcher {
   #responseBytes = 0;
   /** The leader's log time minus the local monotonic clock, as of the last response. */
   #timeOffset: number;
+  /** How long the slowest recent response took. In a busy cluster, attempts get more time. */
+  #latencyMs = 0;
   #isClosed = false;
 
   /**
@@ -189,7 +191,7 @@ export class Batcher {
       isSending: false,
       retries: new RetryState(true),
       lostAttempts: 0,
-      attemptTimeoutMs: firstAttemptTimeoutMs,
+      attemptTimeoutMs: Math.max(firstAttemptTimeoutMs, 3 * this.#latencyMs),
       backlogDelayMs: firstBacklogDelayMs,
     };
     this.#open.set(timeoutMs, group);
@@ -233,15 +235,29 @@ export class Batcher {
     group.batch ??= this.#createBatch(group, startedAt);
     if (group.calls.length === 0) return this.#end(group, null);
     const timeoutMs = Math.min(group.attemptTimeoutMs, group.deadline - startedAt);
-    const batch = group.lostAttempts > 0 ? { ...group.batch, isSuspect: true } : group.batch;
+    const { batch } = group;
+    // An earlier attempt may still get the response while this one is in flight.
+    const isCurrent = (): boolean => this.#groups.has(group) && group.batch === batch;
+    const receive = (response: BatchResponse): void => {
+      this.#latencyMs = Math.max(this.#clock.now() - startedAt, 0.8 * this.#latencyMs);
+      if (!isCurrent()) return;
+      group.isSending = false;
+      group.retryTimer?.cancel();
+      this.#waiting.delete(group);
+      this.#receive(group, response);
+    };
     group.isSending = true;
     try {
-      const response = await this.#send(batch, timeoutMs);
-      group.isSending = false;
-      if (this.#groups.has(group)) this.#receive(group, response);
+      const sent = group.lostAttempts > 0 ? { ...batch, isSuspect: true } : batch;
+      if (this.#isReadOnly) receive(await this.#send(sent, timeoutMs));
+      else
+        await this.#limitWait(
+          this.#send(sent, group.deadline - startedAt).then(receive),
+          timeoutMs,
+        );
     } catch (error) {
+      if (!isCurrent()) return;
       group.isSending = false;
-      if (!this.#groups.has(group)) return;
       const delayMs = group.retries.recordFailure(error);
       if (!group.retries.mayHaveRun && isStoreError(error, "OCTOPII_TOO_LARGE"))
         return this.#rejectFirst(group, error);
@@ -255,6 +271,20 @@ export class Batcher {
       if (this.#clock.now() - startedAt >= 0.75 * timeoutMs) group.attemptTimeoutMs *= 2;
       this.#retry(group, delayMs);
     }
+  }
+
+  /**
+   * Rejects if an attempt takes longer than `timeoutMs`, so that the batch is sent again. It does
+   * not cancel the attempt, because a leader that is only slow responds to that one first.
+   */
+  #limitWait(attempt: Promise<void>, timeoutMs: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#scheduler.setTimer(timeoutMs, () => {
+        const message = `There was no response within ${Math.round(timeoutMs)} ms.`;
+        reject(new StoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" }));
+      });
+      void attempt.then(resolve, reject).then(() => timer.cancel());
+    });
   }
 
   #rejectFirst(group: Group, error: unknown): void {
