@@ -82,6 +82,8 @@ export class JobAttempt {
   async run(inlineInput: StoredInput | null): Promise<void> {
     const { jobs, query, scheduler } = this.#host;
     const { name, timeoutMs } = this.claim;
+    // The attempt may have ended, or lost its lease, while it waited for its start.
+    if (this.#hasEnded) return this.stop("released", null);
     this.#timer = scheduler.setTimer(timeoutMs, () => {
       const message = `Job ${name} did not finish within ${timeoutMs} ms. Raise its timeoutMs if it needs longer.`;
       this.stop("failed", new StoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" }));

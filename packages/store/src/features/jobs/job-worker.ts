@@ -21,6 +21,7 @@ import type { LiveOptions, LiveResult } from "../../definition/live.js";
 import type { CallerRelease } from "../../schema/release.js";
 import { type AttemptHost, JobAttempt } from "./job-attempt.js";
 import type { StoredInput } from "./job-input.js";
+import { JobStarter } from "./job-starter.js";
 import {
   type Claim,
   createLeaseLostError,
@@ -93,6 +94,7 @@ export class JobWorker implements Worker {
   readonly #stopped = new AbortController();
   readonly #closeTimeoutMs: number;
   #closing: Promise<void> | null = null;
+  readonly #starter: JobStarter;
   #isSyncing = false;
   #maxReports = maxJobsPerCall;
   #renewal: { readonly timer: Timer; readonly at: number } | null = null;
@@ -121,6 +123,7 @@ export class JobWorker implements Worker {
       this.#types.set(name, { name, free, mayHaveJobs: false, isRefused: false, version: 0 });
     }
     this.#connection = connection;
+    this.#starter = new JobStarter(connection);
     this.#release = release;
     this.#closeTimeoutMs = closeTimeoutMs;
     this.#host = {
@@ -339,7 +342,7 @@ export class JobWorker implements Worker {
       this.#attempts.add(attempt);
       this.#work.begin();
       if (this.#stopping.signal.aborted) attempt.stop("released", null);
-      else if (now - sentAt < claim.leaseMs) void attempt.run(input);
+      else if (now - sentAt < claim.leaseMs) this.#starter.start(attempt, input);
       else void this.#runIfLeased(attempt, input);
     }
   }
@@ -352,7 +355,7 @@ export class JobWorker implements Worker {
     const renewal = this.#connection.command("$jobs.renew", [attempt.lease], { reserved: true });
     const [state] = (await renewal.catch(() => [])) as Renewal[];
     if (state !== "renewed") attempt.stop("released", null);
-    else if (attempt.ending === null) await attempt.run(input);
+    else this.#starter.start(attempt, input);
   }
 
   #onEnded(attempt: JobAttempt): void {
