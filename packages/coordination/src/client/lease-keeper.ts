@@ -30,6 +30,10 @@ export class LeaseKeeper {
   readonly #controller = new AbortController();
   /** When the last acknowledged keep-alive or the grant was sent, on the monotonic clock. */
   #sentAt: number;
+  /** How long the last acknowledgement took. */
+  #latencyMs: number;
+  /** Counts the scheduled keep-alives. */
+  #renewals = 0;
   /**
    * Ends the lease locally when no keep-alive was acknowledged within the TTL. Not set while the
    * lease waits for a lock, so that the waiter keeps its place in the queue during an outage.
@@ -45,6 +49,7 @@ export class LeaseKeeper {
     this.#subject = subject;
     this.#ttlMs = ttlMs;
     this.#sentAt = sentAt;
+    this.#latencyMs = host.clock.now() - sentAt;
   }
 
   /**
@@ -132,28 +137,39 @@ export class LeaseKeeper {
     if (this.#deadlineTimer !== undefined && this.#getRemainingMs() <= 0) this.end("expired");
   }
 
+  /** Does not wait for a slow keep-alive, because the next one would then be too late. */
   async #renewRepeatedly(): Promise<void> {
-    const { store, clock, scheduler } = this.#host;
+    const { clock, scheduler } = this.#host;
     const { signal } = this;
-    const intervalMs = Math.floor(this.#ttlMs / 3);
-    let delayMs = this.#sentAt + intervalMs - clock.now();
-    while (!signal.aborted) {
-      await sleep(scheduler, delayMs, signal);
+    for (let sentAt = this.#sentAt; !signal.aborted; ) {
+      // The keep-alive must be acknowledged within the TTL, so send it earlier if calls are slow.
+      const intervalMs = Math.max(this.#ttlMs / 3 - this.#latencyMs / 2, this.#ttlMs / 10);
+      await sleep(scheduler, sentAt + Math.floor(intervalMs) - clock.now(), signal);
       this.#checkDeadline();
       if (signal.aborted) return;
+      sentAt = clock.now();
+      void this.#renew(++this.#renewals);
+    }
+  }
+
+  /** Sends a keep-alive, and repeats it after a failure until a later one replaces it. */
+  async #renew(number: number): Promise<void> {
+    const { store, clock, scheduler } = this.#host;
+    const { signal } = this;
+    while (!signal.aborted && number === this.#renewals) {
       const sentAt = clock.now();
       try {
-        const options = { signal, timeoutMs: intervalMs, reserved: true };
+        const options = { signal, timeoutMs: this.#ttlMs, reserved: true };
         const grant = await store.commands.leaseKeepAlive(this.id, options);
         this.#checkDeadline();
-        this.#sentAt = sentAt;
-        this.onRenewed?.(grant);
-        delayMs = sentAt + intervalMs - clock.now();
+        this.#latencyMs = clock.now() - sentAt;
+        this.#sentAt = Math.max(this.#sentAt, sentAt);
+        return this.onRenewed?.(grant);
       } catch (error) {
         if (isLeaseNotFound(error)) this.end("revoked");
         else if (!isTransient(error)) this.end("failed", error);
-        delayMs = sentAt + Math.min(retryDelayMs, intervalMs) - clock.now();
       }
+      await sleep(scheduler, sentAt + retryDelayMs - clock.now(), signal);
     }
   }
 
