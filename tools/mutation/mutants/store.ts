@@ -147,7 +147,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "send keep-alives behind the application's commands",
     file: "packages/coordination/src/client/lease-keeper.ts",
-    patches: [{ find: "intervalMs, reserved: true", replace: "intervalMs" }],
+    patches: [{ find: "this.#ttlMs, reserved: true", replace: "this.#ttlMs" }],
     tests: ["overload"],
   },
   {
