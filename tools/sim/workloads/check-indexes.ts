@@ -77,7 +77,7 @@ export function findIndexWork(
     const state = indexes.find((index) => String(index.fields) === String(fields))?.state;
     if (state !== "ready") return `the ${state ?? "missing"} index ${name}`;
   }
-  // A member that has lost its log for good still declares the indexes of its last build.
+  // A member that stays down after losing its log still declares the indexes of its last build.
   type Manifest = { tables: Map<string, { indexes: IndexDefinition[] }> };
   const manifests = [...readRows<Manifest>(rows, "$manifests").values()];
   const kept = manifests.flatMap(({ tables }) => tables.get(table)?.indexes ?? []);

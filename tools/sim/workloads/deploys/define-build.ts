@@ -84,7 +84,7 @@ function recordExpired(context: Context, build: Build): void {
 function edit(row: Fields, { number, style, fieldChoice, email }: Write, build: Build): Fields {
   const copy = structuredClone(row) as Fields & { lines: Fields[]; address: Fields };
   if (style === "reverse") return { ...copy, lines: copy.lines.reverse() };
-  // A line that is rebuilt and also changed cannot be told from a new one.
+  // A line that is rebuilt and also changed is indistinguishable from a new one.
   const choices = Object.entries(build.fields).filter(
     ([path]) => style !== "rebuild" || !path.startsWith("lines."),
   );

@@ -92,7 +92,10 @@ export class DeployChecker {
     return bounds;
   }
 
-  /** No handler fails for good, so only an order that no member can run becomes a dead letter. */
+  /**
+   * Every handler succeeds in the end, so only an order that no member can run becomes a dead
+   * letter.
+   */
   #checkDeadLetters(rows: EngineReader, builds: Build[]): void {
     const failed = readJobs(rows).filter(({ state }) => state === "failed");
     for (const { id, key, name, error } of failed) {
