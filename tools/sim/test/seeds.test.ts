@@ -6,7 +6,7 @@ import { chooseProfile, mixes, profiles } from "../profiles.js";
 it.each([...mixes])(
   "runs every store profile and async-machine once in each cycle of %s",
   (mix, { keyValue, period }) => {
-    const stores = Object.keys(profiles).filter((name) => /^(store|async)/.test(name));
+    const stores = Object.keys(profiles).filter((name) => /^(store|deploys|async)/.test(name));
     const chosen = Array.from({ length: period * stores.length }, (_, i) =>
       chooseProfile(mix, 4_000_000_003 + i),
     );
