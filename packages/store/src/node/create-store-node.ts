@@ -175,7 +175,8 @@ function createParts(
     onEvent(event) {
       if (event.type === "alarm" && event.alarm.type === "stateDamaged")
         machine.rows.isRepairing = event.isActive;
-      callbacks.onEvent(event);
+      // Every write causes these events, and no part of the store needs them.
+      if (event.type !== "append" && event.type !== "commit") callbacks.onEvent(event);
       onEvent?.(event);
     },
   });
