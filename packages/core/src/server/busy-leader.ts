@@ -99,6 +99,7 @@ export class BusyLeaderRelief {
       const answers = [idleMethod, handoverMethod].map(async (method) =>
         memberCalls.callNow(id, method, undefined, options),
       );
+      // A voter that fails to respond is not a candidate. The next round asks again.
       return (await Promise.all(answers).catch(() => [false])).every(Boolean);
     });
     for (const [index, { id: target }] of candidates.entries()) {

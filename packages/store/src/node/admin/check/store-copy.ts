@@ -32,6 +32,7 @@ export class StoreCopy {
     this.#revision = revision;
   }
 
+  /** The committed rows of the copy. */
   get rows(): EngineReader {
     return this.#engine;
   }
