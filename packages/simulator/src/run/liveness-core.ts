@@ -100,7 +100,8 @@ function findAbsence(
  * @returns a function that undoes it.
  */
 export function keepOut(world: World, member: SimulatedMember, how: Absence): () => void {
-  if (how === "dead") {
+  // A member may have died since `how` was drawn. Pausing it would not block its restart.
+  if (how === "dead" || (how === "paused" && member.process.state === "dead")) {
     member.kill();
     // Block restarts that earlier faults have scheduled.
     const service = member.outOfService;

@@ -8,8 +8,8 @@ import {
 } from "../../src/cluster/simulated-member.js";
 import { keepOut } from "../../src/run/liveness-core.js";
 
-// Found by seed 1797740281040.
-it("keeps a node outside the core down despite a scheduled restart", () => {
+// Found by seeds 1797740281040 and 3587281765.
+it.each(["dead", "paused"] as const)("blocks the restart of a node that must be %s", (how) => {
   const world = createSimulation({ seed: 1 });
   const observer = { guarded: (_id, machine) => machine } as MemberObserver;
   const member = new SimulatedMember(
@@ -19,7 +19,8 @@ it("keeps a node outside the core down despite a scheduled restart", () => {
     keyValueStore,
     observer,
   );
-  const release = keepOut(world, member, "dead");
+  if (how === "paused") member.kill();
+  const release = keepOut(world, member, how);
   member.start();
   expect(member.process.state).toBe("dead");
   release();
