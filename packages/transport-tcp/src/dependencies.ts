@@ -47,6 +47,8 @@ export interface TlsFailure {
 export interface TlsSocket {
   /** The peer's address as `host:port`, with an IPv6 host in brackets. */
   readonly remoteAddress: string;
+  /** Whether the peer has sent nothing yet, not even the start of its handshake. */
+  readonly isSilent: boolean;
   /**
    * Called once when the handshake completes: the peer has proven that it owns its certificate's
    * key, and the version and protocol are agreed.

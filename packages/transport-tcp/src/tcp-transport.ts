@@ -173,18 +173,20 @@ export class TcpTransport
   }
 
   /**
-   * At the limit, drops the oldest handshake rather than the new one. A legitimate peer finishes
-   * quickly, so stalled handshakes cannot lock it out.
+   * At the limit, drops an old handshake rather than the new one, so that stalled handshakes cannot
+   * lock out a legitimate peer. Silent peers go first, except in the newer half, whose first bytes
+   * may still be on their way.
    */
   #limitHandshakes({ pending }: ListenerState): void {
-    const [oldest] = pending;
-    if (oldest === undefined || pending.size < this.context.config.maxPendingHandshakes) return;
+    if (pending.size < this.context.config.maxPendingHandshakes) return;
+    const older = [...pending].slice(0, Math.ceil(pending.size / 2));
+    const dropped = older.find(({ isSilent }) => isSilent) ?? (older[0] as TcpConnection);
     this.context.logger.debug(
-      { remote: oldest.remoteAddress },
-      "Oldest handshake dropped: maxPendingHandshakes reached",
+      { remote: dropped.remoteAddress },
+      "Handshake dropped: maxPendingHandshakes reached",
     );
-    pending.delete(oldest);
-    oldest.evict();
+    pending.delete(dropped);
+    dropped.evict();
   }
 
   #getTlsContext(): TlsContext {

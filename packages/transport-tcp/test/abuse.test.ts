@@ -120,6 +120,17 @@ describe("a TCP listener under attack", () => {
     expect(attempts).toBeGreaterThan(100);
   });
 
+  it("keeps a handshake that has begun, however many silent peers arrive", async () => {
+    const { address, accepted } = await listening({ maxPendingHandshakes: 4 });
+    // The TLS handshake completes, but the listener still waits for the peer's hello.
+    const slow = await RawPeer.open(address, (await getNodeOptions(cluster, 9)).credentials);
+    toClose.push(() => slow.destroy());
+    const silent = Array.from({ length: 20 }, () => plainSocket(address));
+    await until(() => silent.filter(({ closed }) => closed).length >= 17);
+    expect(slow.socket.closed).toBe(false);
+    expect(accepted).toEqual([]);
+  });
+
   it("does not let rejected peers that stay connected use up maxConnections", async () => {
     // The timer that would close a rejected peer's socket never fires.
     const { scheduler } = holdTimers(1_000);

@@ -17,6 +17,7 @@ const microtasks = async (): Promise<void> => {
 function idleSocket(overrides: Partial<TlsSocket> = {}): TlsSocket {
   return {
     remoteAddress: "10.0.0.2:7001",
+    isSilent: false,
     onSecure: null,
     onDrain: null,
     onData: null,

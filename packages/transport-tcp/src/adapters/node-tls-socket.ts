@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
-import type { Duplex } from "node:stream";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { markAsUntransferable } from "node:worker_threads";
 import { formatAddress } from "@octopii/common";
 import type { TlsFailure, TlsSocket } from "../dependencies.js";
+import type { RawSocket } from "./handshake-queue.js";
 
 /** The most writes in flight: one in the kernel and a few queued behind it. */
 const maxWrites = 4;
@@ -28,19 +28,23 @@ export class NodeTlsSocket implements TlsSocket {
   onData: ((bytes: Uint8Array) => void) | null = null;
   onClose: ((failure: TlsFailure | null) => void) | null = null;
   readonly #options: SocketOptions;
-  #tcp: Duplex;
+  #tcp: RawSocket;
   #tls: TLSSocket | null = null;
   #writes = 0;
   #needsDrain = false;
   #failure: TlsFailure | null = null;
 
   /** @param socket - the TCP socket of an accepted connection, or the TLS socket of a dial. */
-  constructor(socket: Duplex, options: SocketOptions) {
+  constructor(socket: RawSocket, options: SocketOptions) {
     this.#options = options;
     this.#tcp = socket;
     this.remoteAddress = options.remoteAddress;
     socket.on("error", (error) => this.fail(error));
     socket.on("close", () => this.#closed());
+  }
+
+  get isSilent(): boolean {
+    return this.#tcp.bytesRead === 0;
   }
 
   /** Records why the socket will close. The first failure wins. */

@@ -95,6 +95,11 @@ export class TcpConnection
       );
   }
 
+  /** Whether the peer has sent nothing yet. */
+  get isSilent(): boolean {
+    return this.#socket.isSilent;
+  }
+
   stats(): ConnectionStats {
     return {
       bytesSent: this.#sender.bytesSent,

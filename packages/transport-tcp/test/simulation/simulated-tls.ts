@@ -97,6 +97,7 @@ class Pipe {
 
 class SimulatedTlsSocket implements TlsSocket {
   readonly remoteAddress: string;
+  readonly isSilent = false;
   onSecure: TlsSocket["onSecure"] = null;
   onDrain: TlsSocket["onDrain"] = null;
   onData: TlsSocket["onData"] = null;
