@@ -133,6 +133,7 @@ export class PeerLink {
       return;
     const attempt: Attempt = { address, abort: new AbortController(), handshake: null };
     this.#attempt = attempt;
+    this.#monitor?.mark();
     connectToPeer(this.#dependencies, address, attempt.abort.signal, this.#stallTimeoutMs).then(
       (connection) => {
         const dialed = (): void => this.#dialed(attempt, connection);

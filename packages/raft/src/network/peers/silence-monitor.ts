@@ -12,6 +12,7 @@ export class SilenceMonitor {
   readonly #connection: Connection;
   #timer: Timer;
   #bytesReceived = -1;
+  #markedBytes = -1;
   #isPinging = false;
 
   constructor(
@@ -37,9 +38,17 @@ export class SilenceMonitor {
     this.#timer = polls.setTimer(intervalMs, check);
   }
 
-  /** Whether a ping is unanswered and nothing has arrived since the last check. */
+  /** Whether nothing has arrived since {@link mark}. */
   get isSilent(): boolean {
-    return this.#isPinging && this.#connection.stats().bytesReceived === this.#bytesReceived;
+    return this.#connection.stats().bytesReceived === this.#markedBytes;
+  }
+
+  /**
+   * Records the start of a redial. A busy peer is silent during each of its turns, so only a
+   * silence that lasts for the whole dial counts against the connection.
+   */
+  mark(): void {
+    this.#markedBytes = this.#connection.stats().bytesReceived;
   }
 
   stop(): void {
