@@ -28,6 +28,8 @@ export interface Link {
   isAbandoned: boolean;
   /** When the last successful call was sent, or null if there was none. */
   usedAt: number | null;
+  /** The number of successful calls. It keeps growing on a server that is only slow. */
+  responses: number;
   close: ConnectionClose | null;
 }
 
@@ -194,6 +196,7 @@ export class ConnectionPool {
         keptCalls: new WeakSet(),
         isAbandoned: false,
         usedAt: null,
+        responses: 0,
         close: null,
       };
       this.#wasAccepted = true;

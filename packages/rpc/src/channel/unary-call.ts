@@ -25,6 +25,8 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   readonly #payload: Uint8Array;
   #link: Link | null = null;
   #bytesReceived: number | null = null;
+  /** The link's count of responses at the last check. */
+  #responses = 0;
 
   constructor(
     channel: ChannelState,
@@ -52,16 +54,19 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     );
   }
 
-  /** Fails over, unless the server is sending data, as it is during a large response. */
+  /** Fails over, unless the server responds to other calls or is sending a large response. */
   expire(): void {
-    const { address, client } = this.#link as Link;
-    const before = this.#bytesReceived;
-    this.#bytesReceived = client.connection.stats().bytesReceived;
-    if (before === null || this.#bytesReceived - before >= minTransferBytes) {
-      this.#watch(this.channel.clock.now());
-      return;
-    }
-    this.channel.pool.failOverFrom(address);
+    const { address, client, responses } = this.#link as Link;
+    const { bytesReceived } = client.connection.stats();
+    const isAlive =
+      this.#bytesReceived === null ||
+      responses > this.#responses ||
+      bytesReceived - this.#bytesReceived >= minTransferBytes;
+    // The first check leaves the count, so that a server has a whole timeout for one response.
+    if (this.#bytesReceived !== null) this.#responses = responses;
+    this.#bytesReceived = bytesReceived;
+    if (isAlive) this.#watch(this.channel.clock.now());
+    else this.channel.pool.failOverFrom(address);
   }
 
   /** The slow path: connects, probes and retries. */
@@ -94,6 +99,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     if (address === undefined && this.channel.pool.addresses.length > 1) {
       this.#link = link;
       this.#bytesReceived = null;
+      this.#responses = link.responses;
       this.#watch(now);
     }
     const response = link.client.callEncoded(this.method, this.#payload, {
@@ -120,6 +126,7 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   #finish(response: Uint8Array, link: Link, sentAt: number): Response {
     this.channel.watched.remove(this);
     link.usedAt = sentAt;
+    link.responses++;
     if (this.options.address === undefined)
       this.channel.policy.onResponse?.(link.address, this.method);
     try {
