@@ -105,6 +105,19 @@ it("reaches a peer that changes from TCP to QUIC", async () => {
   expect(await dial()).toEqual(["quic", 21]);
 });
 
+it("returns to QUIC at once if TCP is dropped instead of UDP", async () => {
+  const network: { quic: Behavior; tcp: Behavior } = { quic: silent, tcp: [10] };
+  const { dial, wait, open } = setUp(network);
+  await dial();
+  Object.assign(network, { quic: [20], tcp: silent });
+  expect([await dial(), await dial()]).toEqual([
+    ["quic", 270],
+    ["quic", 20],
+  ]);
+  await wait(10_000);
+  expect(open.size).toBe(3);
+});
+
 it("reaches a slow peer without TCP on a later dial", async () => {
   const { dial, wait, open } = setUp({ quic: [1_500], tcp: refused });
   expect(await dial()).toEqual(["tcp_CONNECT_REFUSED", 253]);

@@ -1,4 +1,4 @@
-import { describeCause, getErrorCode } from "@octopii/common";
+import { describeCause, getErrorCode, onAbort } from "@octopii/common";
 import type {
   Connection,
   ConnectOptions,
@@ -77,12 +77,12 @@ export class DualDialer {
   }
 
   async connect(address: string, options: ConnectOptions): Promise<Connection> {
-    const { tcp, clock } = this.#dependencies;
+    const { clock } = this.#dependencies;
     const route = this.#getRoute(address);
     if (clock.now() < route.tcpUntil) {
-      const attempt = await toAttempt(tcp.connect(address, options));
+      const attempt = await this.#preferTcp(address, route, options);
       if ("connection" in attempt) {
-        this.#warn(address, "QUIC connections time out");
+        if (clock.now() < route.tcpUntil) this.#warn(address, "QUIC connections time out");
         return attempt.connection;
       }
       options.signal?.throwIfAborted();
@@ -90,15 +90,43 @@ export class DualDialer {
       if (!isRefused(attempt)) throw attempt.error;
     }
     const aborts = { quic: new AbortController(), tcp: new AbortController() };
-    const onAbort = (): void => {
+    const abortBoth = (): void => {
       for (const one of Object.values(aborts)) one.abort(options.signal?.reason);
     };
-    options.signal?.addEventListener("abort", onAbort);
+    options.signal?.addEventListener("abort", abortBoth);
     try {
       return await this.#race(address, route, options, aborts);
     } finally {
-      options.signal?.removeEventListener("abort", onAbort);
+      options.signal?.removeEventListener("abort", abortBoth);
     }
+  }
+
+  /** Dials TCP, and QUIC too if TCP is silent, as it is if a firewall now blocks that instead. */
+  async #preferTcp(address: string, route: Route, options: ConnectOptions): Promise<Attempt> {
+    const { scheduler, quic, tcp } = this.#dependencies;
+    const loser = new AbortController();
+    const stopListening = onAbort(options.signal, (reason) => loser.abort(reason));
+    const dial = (transport: Transport): Promise<Attempt> =>
+      toAttempt(transport.connect(address, { ...options, signal: loser.signal }));
+    const dials = [dial(tcp)];
+    const winner = await new Promise<Attempt>((resolve) => {
+      const timer = scheduler.setTimer(graceMs, () => {
+        const second = dial(quic);
+        dials.push(second);
+        void second.then((attempt) => "connection" in attempt && resolve(attempt));
+      });
+      void dials[0]?.then(resolve).then(() => timer.cancel());
+    });
+    stopListening();
+    loser.abort();
+    for (const [index, one] of dials.entries())
+      void one.then((attempt) => {
+        if (attempt !== winner) return discard(attempt);
+        if (index === 0 || !("connection" in attempt)) return;
+        route.tcpUntil = Number.NEGATIVE_INFINITY;
+        this.#watch(route, attempt.connection);
+      });
+    return winner;
   }
 
   async #race(
