@@ -54,18 +54,21 @@ export class BusyLeaderRelief {
   async runRound(): Promise<void> {
     if (this.#isRunning) return;
     this.#isRunning = true;
-    if ((await this.#isBusy()) && this.#isLeader) await this.#handOver();
+    // The first measurement covers only the rest of this turn, so a short one proves nothing.
+    if ((await this.#areTurnsSlow(1)) || (await this.#areTurnsSlow(1))) {
+      // Each message takes a turn too, so the voters are asked during the measurement.
+      const target = this.#isLeader ? this.#findIdleVoter() : null;
+      if ((await this.#areTurnsSlow(minSlowTurns - 1)) && this.#isLeader)
+        await this.#handOver(target);
+    }
     this.#isRunning = false;
   }
 
-  async #isBusy(): Promise<boolean> {
+  async #areTurnsSlow(count: number): Promise<boolean> {
     const { clock, scheduler } = this.#context.dependencies;
-    const nextTurn = () => new Promise<void>((resolve) => scheduler.nextTurn(resolve));
-    // Start at the end of a turn, so that each measurement covers a whole one.
-    await nextTurn();
-    for (let turns = 0; turns < minSlowTurns; turns++) {
+    for (let turns = 0; turns < count; turns++) {
       const startedAt = clock.now();
-      await nextTurn();
+      await new Promise<void>((resolve) => scheduler.nextTurn(resolve));
       this.turnMs = Math.round(clock.now() - startedAt);
       if (this.turnMs < slowTurnMs) return false;
     }
@@ -77,16 +80,28 @@ export class BusyLeaderRelief {
     return raft.stoppedBy === null && raft.leaderId === this.#context.config.id;
   }
 
-  async #handOver(): Promise<void> {
-    const { config, dependencies } = this.#context;
-    const { clock, logger, mayHandOverTo } = dependencies;
-    const { group, memberCalls } = this.#running;
+  async #handOver(finding: Promise<NodeId | null> | null): Promise<void> {
+    const { clock, logger } = this.#context.dependencies;
     const now = clock.now();
     if (now < this.#settlesAt) {
       // This node has been busy since it took over, so the load follows the leader.
       this.#settlesAt = now + settleMs;
       return;
     }
+    const target = await finding;
+    if (target === null || !this.#isLeader) return;
+    const fields = { target, turnMs: this.turnMs };
+    logger.warn(fields, "Event loop is busy; handing the leadership to an idle voter");
+    await this.#running.group.raft.transferLeadership(target).catch((error: unknown) => {
+      if (this.#isLeader) logger.warn({ error, target }, "Leadership handover failed");
+    });
+  }
+
+  /** Never rejects. */
+  async #findIdleVoter(): Promise<NodeId | null> {
+    const { config, dependencies } = this.#context;
+    const { mayHandOverTo } = dependencies;
+    const { group, memberCalls } = this.#running;
     const { configuration, progress } = group.raft.status();
     const candidates = progress
       .filter(
@@ -94,7 +109,7 @@ export class BusyLeaderRelief {
       )
       .sort((a, b) => b.matchIndex - a.matchIndex);
     // Ask now instead of using the reports, because all nodes may have become busy at once.
-    const options = { timeoutMs: config.electionTimeoutMs + 2 * this.turnMs };
+    const options = { timeoutMs: config.electionTimeoutMs + 4 * this.turnMs };
     const probes = candidates.map(async ({ id }) => {
       const answers = [idleMethod, handoverMethod].map(async (method) =>
         memberCalls.callNow(id, method, undefined, options),
@@ -102,13 +117,7 @@ export class BusyLeaderRelief {
       // A voter that fails to respond is not a candidate. The next round asks again.
       return (await Promise.all(answers).catch(() => [false])).every(Boolean);
     });
-    for (const [index, { id: target }] of candidates.entries()) {
-      if (!(await probes[index]) || !this.#isLeader) continue;
-      const fields = { target, turnMs: this.turnMs };
-      logger.warn(fields, "Event loop is busy; handing the leadership to an idle voter");
-      return group.raft.transferLeadership(target).catch((error: unknown) => {
-        if (this.#isLeader) logger.warn({ error, target }, "Leadership handover failed");
-      });
-    }
+    for (const [index, { id }] of candidates.entries()) if (await probes[index]) return id;
+    return null;
   }
 }
