@@ -27,6 +27,7 @@ const maxReceiveUdpPayloadBytes = 65_527;
  */
 const maxEngineStreams = 2 ** 30 - 1;
 const maxReasonChars = 1_024;
+const maxWindowGrowth = 8;
 
 /** BoringSSL's default list lacks P-521 and Ed25519, which the TCP transport accepts. */
 const signatureAlgorithms = [
@@ -205,12 +206,15 @@ function createConfig(quiche: Quiche, settings: EngineSettings): Config {
   config.setInitialMaxStreamDataBidiLocal(settings.streamWindowBytes);
   config.setInitialMaxStreamDataBidiRemote(settings.streamWindowBytes);
   config.setInitialMaxStreamDataUni(settings.streamWindowBytes);
-  config.setMaxStreamWindow(settings.streamWindowBytes);
+  // The engine widens the window of a stream whose reader keeps up with it on a long link.
+  config.setMaxStreamWindow(maxWindowGrowth * settings.streamWindowBytes);
   config.setMaxConnectionWindow(settings.connectionWindowBytes);
   config.setInitialMaxStreamsBidi(maxEngineStreams);
   config.setInitialMaxStreamsUni(maxEngineStreams);
   config.setDisableActiveMigration(true);
   config.setCcAlgorithmName("cubic");
+  // HyStart takes the delays of an event loop for a queue, and ends slow start at a small window.
+  config.enableHystart(false);
   // The binding does not expose pacing times, so packets are not actually paced. But with pacing
   // disabled, quiche 0.18 backdates packets by several round trips once loss has shrunk the window.
   // The measured round-trip time then grows without bound, and each loss costs seconds.

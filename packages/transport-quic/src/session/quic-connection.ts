@@ -49,6 +49,8 @@ const maxClosePacketBytes = 700;
 /** Transport error codes (RFC 9000 §20.1). */
 const internalError = 0x01;
 const applicationError = 0x0c;
+/** The minimum retransmission timeout of TCP on Linux. */
+const minStallMs = 200;
 
 /** Drives one connection of the engine from the handshake to the final packet. */
 export class QuicConnection
@@ -83,6 +85,8 @@ export class QuicConnection
   #unacknowledgedBytes = 0;
   /** Whether the engine may have more to send than an acknowledgement of stream data. */
   #mustSend = true;
+  /** When the first stream data since the last received datagram was sent, or null. */
+  #unansweredSince: number | null = null;
   #handshakeBytes = 0;
   #hasFatalError = false;
 
@@ -197,6 +201,7 @@ export class QuicConnection
       }
     }
     this.#timers.recordActivity();
+    this.#unansweredSince = null;
     this.#hasInput = true;
     this.#unacknowledgedBytes += datagram.length;
     if (!this.#engine.receive(datagram)) this.#hasFatalError = true;
@@ -229,6 +234,7 @@ export class QuicConnection
 
   /** Moves stream data to the engine, and packets to the socket. */
   #flush(): void {
+    this.#streams.sender.isHeld = this.#unansweredSince !== null && this.#isStalled();
     const isDone = this.state === "handshake" || this.state === "closed" || this.#streams.flush();
     // Work requested before this point is covered by the current run.
     this.#isQueued = false;
@@ -241,6 +247,16 @@ export class QuicConnection
     }
     if (!this.#canDelayAck()) this.#sendPackets();
     this.#setTimer();
+  }
+
+  /**
+   * Whether sent data has had no acknowledgement for a retransmission timeout. TCP then sends no
+   * new data (RFC 5681 §3.1), but the engine would fill its window. A leader that can send but not
+   * receive would keep its followers from electing another.
+   */
+  #isStalled(): boolean {
+    const silentMs = this.context.clock.now() - (this.#unansweredSince as number);
+    return silentMs >= minStallMs && silentMs >= 4 * (this.#engine.stats().roundTripMs ?? 0);
   }
 
   /**
@@ -339,6 +355,7 @@ export class QuicConnection
 
   #sendPackets(): void {
     this.#unacknowledgedBytes = 0;
+    if (this.#streams.sender.hasWritten) this.#unansweredSince ??= this.context.clock.now();
     this.#streams.sender.hasWritten = false;
     this.#timers.clearAckDelay();
     this.#mustSend = this.#packets.sendBurst();

@@ -25,6 +25,8 @@ interface Abort {
 
 /** Passes stream data to the engine in round-robin order, as congestion and flow control allow. */
 export class StreamSender {
+  /** While set, the data of open streams stays in their queues. */
+  isHeld = false;
   /** Data was offered to the engine. The connection resets this when it sends packets. */
   hasWritten = false;
   readonly #engine: EngineConnection;
@@ -99,12 +101,18 @@ export class StreamSender {
       this.#flushAborts();
       this.#flushControl();
     }
+    if (this.isHeld) return this.#probe();
     for (const stream of this.#ready) {
       this.#ready.delete(stream);
       if (this.#flushStream(stream)) continue;
       this.#blocked.add(stream);
       if (this.capacity === 0) break;
     }
+  }
+
+  /** Sends a ping in place of held data. Its acknowledgement shows that the path works again. */
+  #probe(): void {
+    if (this.#ready.size > 0) this.#engine.keepAlive();
   }
 
   /** Returns the streams that are due an `onDrain` call, and clears the list. */

@@ -1,4 +1,5 @@
-import { createSimulation } from "@octopii/testing";
+import type { Connection, Stream } from "@octopii/interfaces";
+import { createSimulation, type World } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { createQuicTransport } from "../../src/index.js";
 import { createCluster, getNodeOptions } from "../support.js";
@@ -8,22 +9,23 @@ import { simulatedSockets } from "./simulated-sockets.js";
 const cluster = await createCluster("silence");
 const options = await getNodeOptions(cluster, 1);
 
+function create(world: World, name: string) {
+  const { clock, scheduler, random, datagrams } = world.process(name);
+  return createQuicTransport(options, {
+    clock,
+    scheduler,
+    random,
+    sockets: simulatedSockets(datagrams),
+    resolveHost: async (host) => [{ host, family: 4 }],
+    loadEngine: () => Promise.resolve(fakeEngine(clock)),
+  });
+}
+
 it.each([100, 4_000, 7_000, 61_000])(
   "times out within idleTimeoutMs of a server's death after %i ms",
   async (idleMs) => {
     const world = createSimulation({ seed: 1 });
-    const make = (name: string) => {
-      const { clock, scheduler, random, datagrams } = world.process(name);
-      return createQuicTransport(options, {
-        clock,
-        scheduler,
-        random,
-        sockets: simulatedSockets(datagrams),
-        resolveHost: async (host) => [{ host, family: 4 }],
-        loadEngine: () => Promise.resolve(fakeEngine(clock)),
-      });
-    };
-    const [server, client] = [make("server"), make("client")];
+    const [server, client] = [create(world, "server"), create(world, "client")];
     const { address } = await world.runUntilSettled(
       server.listen({ address: "server:0", onConnection: () => undefined }),
     );
@@ -41,3 +43,33 @@ it.each([100, 4_000, 7_000, 61_000])(
     expect(reason).toBe("idle timeout");
   },
 );
+
+it("stops sending new data while it receives nothing, and continues afterwards", async () => {
+  const world = createSimulation({ seed: 1 });
+  let received = 0;
+  const onStream = (stream: Stream): void => {
+    stream.onReadable = () => {
+      for (let bytes = stream.read(); bytes !== null; bytes = stream.read())
+        received += bytes.length;
+    };
+    stream.onReadable();
+  };
+  const onConnection = (connection: Connection) => void Object.assign(connection, { onStream });
+  const listening = create(world, "server").listen({ address: "server:0", onConnection });
+  const { address } = await world.runUntilSettled(listening);
+  const stream = (await world.runUntilSettled(create(world, "client").connect(address))).openStream(
+    "p",
+  );
+  const sendHeartbeats = async (count: number): Promise<number> => {
+    for (let i = 0; i < count; i++) {
+      stream.write(Uint8Array.of(1));
+      await world.runFor(100);
+    }
+    return received;
+  };
+  expect(await sendHeartbeats(10)).toBe(10);
+  const fault = world.network.isolate("client", "in");
+  expect(await sendHeartbeats(20)).toBeLessThanOrEqual(13);
+  fault.heal();
+  expect(await sendHeartbeats(2)).toBe(32);
+});
