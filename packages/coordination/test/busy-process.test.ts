@@ -1,7 +1,7 @@
 import { defineStore, table } from "@octopii/store";
 import { describe, expect, it } from "vitest";
 import { members, startCluster } from "../../../tools/suite/simulated-cluster.js";
-import { coordination } from "../src/index.js";
+import { coordination, createCoordinator } from "../src/index.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 
 const app = defineStore({ name: "app", include: [coordination()] });
@@ -43,12 +43,23 @@ describe("a busy leader", { timeout: 60_000 }, () => {
     expect([idleLeads, lock.signal.aborted]).toEqual([true, false]);
   });
 
-  it("keeps the leadership and a lock, and serves 95 of 100 calls, if all nodes are busy", async () => {
+  it("keeps the leadership and a lock, and serves every call, if all nodes are busy", async () => {
     const { leader, load, callFor, lock } = await start();
     const { term } = leader().cluster.status();
     for (const { id } of members) load(id);
-    expect((await callFor(25_000)).length).toBeLessThanOrEqual(10);
+    expect(await callFor(25_000)).toEqual([]);
     expect([leader().cluster.status().term, lock.signal.aborted]).toEqual([term, false]);
+  });
+
+  it("keeps the locks of the busy nodes themselves", async () => {
+    const { world, run, nodes, load, getProcess } = await start();
+    const lock = async (node: (typeof nodes)[number]) =>
+      createCoordinator(node, getProcess(node.cluster.id)).lock(`n${node.cluster.id}`);
+    const locks = await run(Promise.all(nodes.map(lock)));
+    await world.runFor(2_000);
+    for (const { id } of members) load(id);
+    await world.runFor(30_000);
+    expect(locks.map(({ signal }) => signal.aborted)).toEqual([false, false, false]);
   });
 
   it("keeps the leadership if the load has followed it", async () => {

@@ -1,6 +1,6 @@
 import { defineStore, type Store, table } from "@octopii/store";
-import type { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
+import { makeBlockable } from "../../../tools/suite/make-blockable.js";
 import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { coordination, createCoordinator } from "../src/index.js";
 import { connectCoordinator } from "./connect-coordinator.js";
@@ -18,23 +18,6 @@ const app = defineStore({
     },
   },
 });
-
-/** Returns a function that advances a process's clock, and pauses it until the world catches up. */
-function makeBlockable(world: World, name: string): (ms: number) => void {
-  const process = world.process(name);
-  const { scheduler } = world.process("blocker");
-  const now = process.clock.now.bind(process.clock);
-  let blockedUntil = 0;
-  let timer: { cancel(): void } | undefined;
-  process.clock.now = () => Math.max(now(), blockedUntil);
-  return (ms) => {
-    if (ms === 0) return;
-    blockedUntil = process.clock.now() + ms;
-    process.pause();
-    timer?.cancel();
-    timer = scheduler.setTimer(blockedUntil - now(), () => process.resume());
-  };
-}
 
 const padding = new Uint8Array(1024 * 1024);
 const floods = {

@@ -3,6 +3,7 @@ import { CoordinationError, isCoordinationError } from "../errors.js";
 import type { ClaimInput, ClaimKey, ClaimMode, Grant, LockMismatch } from "../module/types.js";
 import { followClaim, type Host, isLeaseNotFound, linkSignals, retry } from "./host.js";
 import { LeaseKeeper } from "./lease-keeper.js";
+import { parkWhileWaiting } from "./sessions.js";
 
 interface AcquireRequest {
   readonly claim: Omit<ClaimInput, "lease">;
@@ -63,6 +64,7 @@ export async function acquire(
           void keeper.release();
           return undefined;
         }
+        keeper.session = undefined;
         keeper.enforceDeadline();
         keeper.assertHeld();
         return { keeper, grant };
@@ -91,13 +93,14 @@ export async function acquire(
  */
 async function waitForTurn(
   host: Host,
-  { claim }: AcquireRequest,
+  { claim, ttlMs }: AcquireRequest,
   keeper: LeaseKeeper,
   cancelled: AbortSignal,
 ): Promise<Grant | undefined> {
   const controller = new AbortController();
   const { signal } = controller;
   const unlink = linkSignals(controller, cancelled, keeper.signal);
+  const waiting = new AbortController();
   try {
     const { position, ...grant } = await retry(host, signal, () =>
       host.store.commands.lockEnqueue({ ...claim, lease: keeper.id }, { signal }),
@@ -105,12 +108,15 @@ async function waitForTurn(
     signal.throwIfAborted();
     if (position === 0) return undefined;
     if (grant.token !== 0 && keeper.isFresh) return grant;
+    void parkWhileWaiting(host, keeper, ttlMs, waiting.signal);
     return await new Promise((resolve, reject) => {
       const accept = (granted: Grant): void => {
-        if (granted.token !== 0 && keeper.isFresh) resolve(granted);
+        if (granted.token === 0) return;
+        waiting.abort();
+        if (keeper.isFresh) resolve(granted);
       };
       // The grant normally arrives through the watch below. Responses to keep-alives carry it too,
-      // so that a client with a stalled watch does not hold the lock without knowing it.
+      // so that a client with a stalled watch does not keep the lock without knowing it.
       keeper.onRenewed = accept;
       onAbort(signal, reject);
       watchClaim(host, [claim.name, position], signal, accept).then(
@@ -120,6 +126,7 @@ async function waitForTurn(
     });
   } finally {
     keeper.onRenewed = undefined;
+    waiting.abort();
     unlink();
     controller.abort();
   }

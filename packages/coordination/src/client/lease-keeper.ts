@@ -17,6 +17,8 @@ const reasons = {
  * stop before the leader expires the lease, even if the holder's clock runs slightly slower.
  */
 const trustedFraction = 0.98;
+/** A timer that is this late shows that the process is busy, and that its calls will be slow. */
+const busyDelayMs = 100;
 
 /** The client's side of a lease: its keep-alives, its deadline and its revocation. */
 export class LeaseKeeper {
@@ -24,6 +26,8 @@ export class LeaseKeeper {
   readonly signal: AbortSignal;
   /** Called after each acknowledged keep-alive, with the fencing token or 0. */
   onRenewed: ((grant: Grant) => void) | undefined;
+  /** The session that the lease may be parked on. It cannot expire while that lives. */
+  session: LeaseKeeper | undefined;
   readonly #host: Host;
   readonly #subject: string;
   readonly #ttlMs: number;
@@ -39,6 +43,8 @@ export class LeaseKeeper {
    * lease waits for a lock, so that the waiter keeps its place in the queue during an outage.
    */
   #deadlineTimer: Timer | undefined;
+  /** The timer of the next keep-alive. */
+  #renewalTimer: Timer | undefined;
   #removeCloseListener: (() => void) | undefined;
   #revocation: Promise<void> | undefined;
 
@@ -77,7 +83,18 @@ export class LeaseKeeper {
     const { closed } = this.#host;
     this.#removeCloseListener = onAbort(closed, () => void this.release());
     if (closed.aborted) void this.release();
-    else void this.#renewRepeatedly();
+    else this.resume();
+  }
+
+  /** Stops the keep-alives, while a session keeps the lease alive. */
+  pause(): void {
+    this.#renewalTimer?.cancel();
+    this.#renewals++;
+  }
+
+  /** Starts the keep-alives. The first is sent at once if it is overdue. */
+  resume(): void {
+    this.#scheduleRenewal(this.#sentAt);
   }
 
   /** From now on, aborts `signal` if the TTL passes without an acknowledged keep-alive. */
@@ -98,6 +115,7 @@ export class LeaseKeeper {
   end(reason: keyof typeof reasons, cause?: unknown): void {
     if (this.signal.aborted) return;
     this.#deadlineTimer?.cancel();
+    this.#renewalTimer?.cancel();
     this.#removeCloseListener?.();
     const detail = cause === undefined ? "" : ` (${describeCause(cause)})`;
     const message = `${this.#subject} is no longer held: ${reasons[reason]}${detail}. Stop the work that depends on it, and acquire it again.`;
@@ -137,19 +155,24 @@ export class LeaseKeeper {
     if (this.#deadlineTimer !== undefined && this.#getRemainingMs() <= 0) this.end("expired");
   }
 
-  /** Does not wait for a slow keep-alive, because the next one would then be too late. */
-  async #renewRepeatedly(): Promise<void> {
+  /**
+   * Sends keep-alives without waiting for a slow one, because the next would then be too late. Each
+   * must be acknowledged within the TTL, so they are sent earlier if calls or timers are slow.
+   */
+  #scheduleRenewal(sentAt: number): void {
+    if (this.signal.aborted) return;
     const { clock, scheduler } = this.#host;
-    const { signal } = this;
-    for (let sentAt = this.#sentAt; !signal.aborted; ) {
-      // The keep-alive must be acknowledged within the TTL, so send it earlier if calls are slow.
-      const intervalMs = Math.max(this.#ttlMs / 3 - this.#latencyMs / 2, this.#ttlMs / 10);
-      await sleep(scheduler, sentAt + Math.floor(intervalMs) - clock.now(), signal);
+    const stepMs = this.#ttlMs / 10;
+    const dueAt = sentAt + Math.floor(Math.max(this.#ttlMs / 3 - this.#latencyMs / 2, stepMs));
+    const startedAt = clock.now();
+    const delayMs = Math.max(0, Math.min(dueAt - startedAt, stepMs));
+    this.#renewalTimer = scheduler.setTimer(delayMs, () => {
       this.#checkDeadline();
-      if (signal.aborted) return;
-      sentAt = clock.now();
-      void this.#renew(++this.#renewals);
-    }
+      const now = clock.now();
+      const isDue = delayMs < stepMs || now - startedAt >= delayMs + busyDelayMs;
+      if (isDue) void this.#renew(++this.#renewals);
+      this.#scheduleRenewal(isDue ? now : sentAt);
+    });
   }
 
   /** Sends a keep-alive, and repeats it after a failure until a later one replaces it. */
@@ -207,7 +230,10 @@ export class LeaseKeeper {
         if (!(await store.commands.leaseRevoke(this.id, options)).more) return;
         deadline = clock.now() + this.#ttlMs;
       } catch (error) {
-        if (!isTransient(error) || clock.now() + retryDelayMs >= deadline) throw error;
+        const isOverdue = clock.now() + retryDelayMs >= deadline;
+        const isParked = this.session?.signal.aborted === false;
+        if (!isTransient(error) || (isOverdue && !isParked)) throw error;
+        if (isOverdue) deadline = clock.now() + this.#ttlMs;
         await sleep(scheduler, retryDelayMs);
       }
     }

@@ -13,6 +13,7 @@ import {
   aTtl,
   checkBoundedRange,
   checkClaim,
+  checkPark,
   checkPut,
   checkRange,
   checkTransaction,
@@ -22,6 +23,7 @@ import { deleteKey, deleteRange, getKey, getRange, putKey, runTransaction } from
 import { checkpointLeaseTime, resumeLeaseTime } from "./lease-clock.js";
 import { expireLease, grantLease, renewLease, revokeLease } from "./leases.js";
 import { enqueueClaim, grantWaiters } from "./locks.js";
+import { parkLease } from "./parked-leases.js";
 import type {
   ClaimInput,
   ClaimKey,
@@ -56,6 +58,7 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
     kv: table(),
     leases: { ...table(), isSystem },
     leaseKeys: { ...table(), isSystem },
+    leaseSessions: { ...table(), isSystem },
     leaseClock: { ...table(), isSystem },
     lockClaims: { ...table(), isSystem },
     lockHolders: { ...table(), isSystem },
@@ -74,6 +77,7 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
       kvTransaction: { input: toSchema<Transaction>(checkTransaction), run: runTransaction },
       leaseGrant: { input: toSchema<number>(aTtl), run: grantLease },
       leaseKeepAlive: { input: lease, run: renewLease },
+      leasePark: { input: toSchema<{ lease: number; session: number }>(checkPark), run: parkLease },
       leaseRevoke: { input: lease, run: revokeLease },
       leaseExpire: { input: lease, run: expireLease, protectsTimers },
       leaseCheckpoint: {

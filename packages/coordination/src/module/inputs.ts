@@ -141,6 +141,8 @@ export const checkTransaction: Check = objectOf({
 
 export const checkPut: Check = objectOf({ key: aKey, value: aValue, lease: aRevision });
 
+export const checkPark: Check = objectOf({ lease: aLeaseId, session: aLeaseId });
+
 const aClaimMode = rule(
   `"read", "write" or ${aSemaphoreSize.expected}`,
   (mode) => mode === "read" || mode === "write" || aSemaphoreSize.accepts(mode),

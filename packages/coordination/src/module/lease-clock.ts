@@ -19,6 +19,12 @@ const intervalGrowth = 1.125;
 const readClock = ({ db, now }: Context): LeaseClockRow =>
   db.leaseClock.get("") ?? { checkpointAt: now, downtimeMs: 0, intervalMs: 0 };
 
+export const getExpiryTimerKey = (lease: number): string => `coordination/lease/${lease}`;
+
+export function scheduleExpiry(context: Context, lease: number, afterMs: number): void {
+  context.schedule({ key: getExpiryTimerKey(lease), afterMs }, "leaseExpire", lease);
+}
+
 /** Returns the lease time. */
 export const getLeaseTime = (context: Context): number =>
   context.now - readClock(context).downtimeMs;

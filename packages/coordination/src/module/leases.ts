@@ -1,13 +1,8 @@
 import { type Context, deleteKeys } from "./keys.js";
-import { getLeaseTime, startLeaseTime } from "./lease-clock.js";
+import { getExpiryTimerKey, getLeaseTime, scheduleExpiry, startLeaseTime } from "./lease-clock.js";
 import { getGrant, removeClaim } from "./locks.js";
+import { parkedTimerMs, unparkAll } from "./parked-leases.js";
 import type { Grant, LeaseNotFound } from "./types.js";
-
-const getTimerKey = (lease: number): string => `coordination/lease/${lease}`;
-
-function scheduleExpiry(context: Context, lease: number, afterMs: number): void {
-  context.schedule({ key: getTimerKey(lease), afterMs }, "leaseExpire", lease);
-}
 
 /** Returns the id of the new lease. It is a revision, so it is never reused. */
 export function grantLease(context: Context, ttlMs: number): number {
@@ -35,6 +30,7 @@ export function expireLease(context: Context, lease: number): void {
   const { db } = context;
   const row = db.leases.get(lease);
   if (row === undefined) return;
+  if (row.session !== undefined) return scheduleExpiry(context, lease, parkedTimerMs);
   const remainingMs = row.renewedAt + row.ttlMs - getLeaseTime(context);
   if (row.ended || remainingMs <= 0) revokeLease(context, lease);
   else scheduleExpiry(context, lease, remainingMs);
@@ -49,15 +45,17 @@ export function revokeLease(context: Context, lease: number): { more: boolean } 
   const row = db.leases.get(lease);
   if (row === undefined) return { more: false };
   if (row.claim !== undefined) removeClaim(context, row.claim);
+  if (row.session !== undefined) db.leaseSessions.delete([row.session, lease]);
+  const hasParked = unparkAll(context, lease);
   const { entries, cursor } = db.leaseKeys.page({ prefix: [lease] });
   const keys = entries.map(({ key: [, leasedKey] }) => leasedKey);
-  const more = deleteKeys(context, keys) < keys.length || cursor !== undefined;
+  const more = deleteKeys(context, keys) < keys.length || cursor !== undefined || hasParked;
   if (more) {
     db.leases.set(lease, { ttlMs: row.ttlMs, renewedAt: row.renewedAt, ended: true });
     scheduleExpiry(context, lease, 0);
   } else {
     db.leases.delete(lease);
-    context.cancel(getTimerKey(lease));
+    context.cancel(getExpiryTimerKey(lease));
   }
   return { more };
 }

@@ -1,4 +1,5 @@
 import type { Context } from "./keys.js";
+import { unparkLease } from "./parked-leases.js";
 import type {
   Claim,
   ClaimInput,
@@ -55,6 +56,9 @@ export function enqueueClaim(context: Context, input: ClaimInput): ClaimResult {
     if (claimedName !== name) throw new Error(`Lease ${lease} already belongs to another lock.`);
     return { position, ...getGrant(context, row.claim) };
   }
+  // A session that waited itself could be parked on one of its own waiters, and neither expire.
+  if (db.leaseSessions.count({ prefix: [lease], limit: 1 }) > 0)
+    throw new Error(`Lease ${lease} is the session of other waiters. Grant another lease.`);
   const holder = db.lockHolders.get([name]);
   if (holder !== undefined && getKind(holder.group?.mode) !== getKind(mode))
     return reject("LOCK_MISMATCH", { mode: holder.group?.mode });
@@ -106,6 +110,7 @@ export function grantWaiters(context: Context, name: string): void {
       context.schedule({ key: `coordination/lock/${name}`, afterMs: 0 }, "lockGrant", name);
       break;
     }
+    if (claim.parkedLease !== undefined) unparkLease(context, claim.parkedLease);
     holder = grantClaim(context, key, claim, holder);
     grants++;
   }

@@ -136,6 +136,8 @@ export interface Claim extends Grant {
   /** The value of a waiter. A grant empties it, and moves it and `mode` to `lockHolders`. */
   readonly value: Value;
   readonly mode?: ClaimMode;
+  /** The waiter's lease, if it has been parked on a session. */
+  readonly parkedLease?: number;
 }
 
 /** The value and token of a lock's most recent grant. The row exists while the lock is held. */
@@ -157,6 +159,8 @@ interface LeaseRow {
   readonly renewedAt: number;
   /** The lease's place in the queue of a lock. Each acquisition has a lease of its own. */
   readonly claim?: ClaimKey;
+  /** The lease that keeps this one alive while it is parked (see parked-leases.ts). */
+  readonly session?: number;
   /** Set while the keys of an ended lease are being deleted. */
   readonly ended?: true;
 }
@@ -176,6 +180,7 @@ export type CoordinationTables = {
   readonly kv: TableDefinition<EntryRow, string>;
   readonly leases: TableDefinition<LeaseRow, number>;
   readonly leaseKeys: TableDefinition<true, [lease: number, key: string]>;
+  readonly leaseSessions: TableDefinition<true, [session: number, lease: number]>;
   readonly leaseClock: TableDefinition<LeaseClockRow, "">;
   readonly lockClaims: TableDefinition<Claim, ClaimKey>;
   readonly lockHolders: TableDefinition<HolderRow, [name: string]>;
@@ -224,6 +229,7 @@ export interface CoordinationTypes {
     readonly kvTransaction: Signature<Transaction, TransactionResult | LeaseNotFound>;
     readonly leaseGrant: Signature<number, number>;
     readonly leaseKeepAlive: Signature<number, Grant | LeaseNotFound>;
+    readonly leasePark: Signature<{ lease: number; session: number }, boolean>;
     readonly leaseRevoke: Signature<number, { more: boolean }>;
     readonly leaseExpire: Signature<number, void>;
     readonly leaseCheckpoint: Signature<void, void>;

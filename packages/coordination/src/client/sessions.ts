@@ -1,0 +1,75 @@
+import { onAbort, sleep } from "@octopii/common";
+import { type Host, linkSignals } from "./host.js";
+import { LeaseKeeper } from "./lease-keeper.js";
+
+interface Session {
+  readonly keeper: Promise<LeaseKeeper>;
+  waiters: number;
+}
+
+/** The sessions of each coordinator, by TTL. One exists while it has waiters. */
+const sessionsByHost = new WeakMap<Host, Map<number, Session>>();
+
+/**
+ * Replaces the keep-alives of a waiter with those of a session that it shares with the other
+ * waiters, until `signal` aborts. A short wait needs no session. Never rejects: a waiter that
+ * cannot be parked, as in a store at its quota, keeps its own keep-alives.
+ */
+export async function parkWhileWaiting(
+  host: Host,
+  waiter: LeaseKeeper,
+  ttlMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  await sleep(host.scheduler, ttlMs / 4, signal);
+  while (!signal.aborted) {
+    const [session, leave] = joinSession(host, ttlMs);
+    try {
+      const keeper = await session;
+      waiter.session = keeper;
+      const input = { lease: waiter.id, session: keeper.id };
+      if (await host.store.commands.leasePark(input, { signal })) {
+        waiter.pause();
+        await waitForAbort(signal, keeper.signal);
+        waiter.resume();
+      }
+    } catch {
+      // The next round tries again.
+    }
+    leave();
+    await sleep(host.scheduler, ttlMs / 4, signal);
+  }
+}
+
+function joinSession(host: Host, ttlMs: number): [Promise<LeaseKeeper>, () => void] {
+  const sessions = sessionsByHost.get(host) ?? new Map<number, Session>();
+  sessionsByHost.set(host, sessions);
+  const forget = (): void => {
+    if (sessions.get(ttlMs) === session) sessions.delete(ttlMs);
+  };
+  const open = async (): Promise<LeaseKeeper> => {
+    const keeper = await LeaseKeeper.grant(host, "The session", ttlMs, { signal: host.closed });
+    onAbort(keeper.signal, forget);
+    keeper.keepAlive();
+    return keeper;
+  };
+  const session: Session = sessions.get(ttlMs) ?? { keeper: open(), waiters: 0 };
+  sessions.set(ttlMs, session);
+  session.waiters++;
+  const leave = (): void => {
+    if (--session.waiters > 0) return;
+    forget();
+    session.keeper.then(
+      (keeper) => keeper.release(),
+      () => undefined,
+    );
+  };
+  return [session.keeper, leave];
+}
+
+async function waitForAbort(...signals: readonly AbortSignal[]): Promise<void> {
+  const controller = new AbortController();
+  const unlink = linkSignals(controller, ...signals);
+  if (!controller.signal.aborted) await new Promise((done) => onAbort(controller.signal, done));
+  unlink();
+}
