@@ -113,7 +113,7 @@ export interface InstallSnapshot extends Envelope {
 /** Identifies the first `bytes` bytes of a snapshot's data. */
 export interface SnapshotPrefix {
   readonly bytes: number;
-  readonly sha256: Uint8Array;
+  readonly crc32: number;
 }
 
 /**

@@ -19,7 +19,7 @@ const join = (chunks: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffe
 
 const envelope = { group: 1, from: 2, to: 3, term: 2 ** 40 };
 const commit = { commitIndex: 8, commitTerm: 4 };
-const prefix = { bytes: 9, sha256: new Uint8Array(32).fill(7) };
+const prefix = { bytes: 9, crc32: 7 };
 const configuration = {
   voters: [1, 2],
   votersOutgoing: [2, 3],

@@ -157,12 +157,7 @@ function isSnapshot(snapshot: SnapshotMetadata): boolean {
 }
 
 function isPrefix(prefix: SnapshotPrefix): boolean {
-  return (
-    isObject(prefix) &&
-    isCount(prefix.bytes) &&
-    prefix.sha256 instanceof Uint8Array &&
-    prefix.sha256.length === 32
-  );
+  return isObject(prefix) && isCount(prefix.bytes) && isCount(prefix.crc32);
 }
 
 function isApplyProgress(applyProgress: ApplyProgress | undefined): boolean {

@@ -22,7 +22,11 @@ export interface RaftNodeOptions extends RaftOptions {
    * Calls over it fail with `BUSY`. Default 16,384.
    */
   readonly maxQueuedProposals?: number;
-  /** Take a snapshot after applying this many entries. Default 100,000; 0 disables it. */
+  /**
+   * Take a snapshot after applying this many entries. Default 100,000; 0 disables it. After a
+   * snapshot of 64 MiB or more, this and `snapshotBytes` also wait for a fifth of its size in
+   * entries.
+   */
   readonly snapshotThreshold?: number;
   /** Take a snapshot after applying this many bytes of entries. Default 256 MiB; 0 disables it. */
   readonly snapshotBytes?: number;
@@ -34,7 +38,7 @@ export interface RaftNodeOptions extends RaftOptions {
   readonly trailingEntries?: number;
   /**
    * The rate limit for writing a snapshot and for sending it to each follower, so that it does not
-   * starve the log. Default 64 MiB; 0 for no limit.
+   * starve the log. Default 256 MiB; 0 for no limit.
    */
   readonly snapshotBytesPerSecond?: number;
   /**
@@ -77,7 +81,7 @@ const table: OptionTable<RaftNodeConfig> = {
   snapshotThreshold: [100_000, integer(0)],
   snapshotBytes: [256 * mebibyte, integer(0)],
   trailingEntries: [10_000, integer(0)],
-  snapshotBytesPerSecond: [64 * mebibyte, integer(0)],
+  snapshotBytesPerSecond: [256 * mebibyte, integer(0)],
   snapshotStallMs: [10_000, duration],
   snapshotSyncMs: [600_000, duration],
   snapshotResumeMs: [120_000, duration],

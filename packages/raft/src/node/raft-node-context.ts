@@ -232,6 +232,10 @@ export class RaftNodeContext<Result> {
           this.inbox.compactTo = compactTo;
           this.driver.wake();
         },
+        outdated: (compactTo) => {
+          this.inbox.compactTo = Math.max(compactTo, this.inbox.compactTo ?? 0);
+          this.driver.wake();
+        },
         reported: (report) => {
           this.inbox.snapshotReports.push(report);
           // An old snapshot may have been kept only for this follower.

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { crc32 } from "node:zlib";
 import { concatBytes, defineError, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import type { CodedError, CodedErrorClass } from "@octopii/interfaces";
 import {
@@ -9,12 +10,12 @@ import {
 import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
 
 /**
- * The snapshot file format, version 1: a header, chunks and a footer. Numbers are little-endian.
+ * The snapshot file format, version 2: a header, chunks and a footer. Numbers are little-endian.
  *
  * | header | content |
  * | --- | --- |
  * | 8 bytes | `OCTOSNAP` |
- * | u32 | format version: 1 |
+ * | u32 | format version: 2 |
  * | u32 | length of the configuration |
  * | u64 × 3 | group, index, term |
  * | … | the configuration, encoded by Raft's `encodeConfiguration` |
@@ -24,7 +25,7 @@ import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
  * | --- | --- |
  * | u32 | length of the data: 1 to 262,144 |
  * | … | the data |
- * | 32 bytes | SHA-256 of the previous checksum, the length and the data |
+ * | 32 bytes | SHA-256 of the previous checksum, the length and the CRC-32 of the data (u32) |
  *
  * | footer | content |
  * | --- | --- |
@@ -36,11 +37,11 @@ import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
  * the footer's checksum covers the whole file, and each byte is hashed once. A file without a
  * complete footer is incomplete.
  *
- * SHA-256 is used because the file may be the only copy of compacted entries, for which a 32-bit
- * CRC is too weak. It is built into Node.js and, at nearly 2 GB/s, faster than the disk. xxHash,
- * which the WAL uses, would add a dependency.
+ * The data passes through CRC-32, as in the files of etcd and RocksDB. On a processor without SHA
+ * instructions, hashing it with SHA-256 took 40% of the time to write or load a snapshot. Version
+ * 1, which is still read, did that: its checksums cover the data in place of its CRC-32.
  */
-const snapshotFormatVersion = 1;
+const snapshotFormatVersion = 2;
 
 /** The data size of a full chunk. It bounds the memory of a reader or writer. */
 export const maxChunkBytes: number = 256 * 1024;
@@ -62,6 +63,7 @@ export const maxHeaderBytes: number = configurationOffset + maxConfigurationByte
 
 /** A decoded header. */
 export interface SnapshotHeader {
+  readonly version: number;
   readonly group: GroupId;
   readonly metadata: SnapshotMetadata;
   readonly byteLength: number;
@@ -75,10 +77,23 @@ export interface SnapshotExtent {
 }
 
 /** Returns the SHA-256 of the concatenation of `parts`. */
-export function computeChecksum(...parts: readonly Uint8Array[]): Uint8Array {
+function computeChecksum(...parts: readonly Uint8Array[]): Uint8Array {
   const hash = createHash("sha256");
   for (const part of parts) hash.update(part);
   return hash.digest();
+}
+
+/** Returns the checksum of a chunk that follows the checksum `previous`. */
+export function computeChunkChecksum(
+  previous: Uint8Array,
+  data: Uint8Array,
+  version: number = snapshotFormatVersion,
+): Uint8Array {
+  const summary = new Uint8Array(chunkLengthBytes + 4);
+  writeU32(summary, 0, data.length);
+  if (version === 1) return computeChecksum(previous, summary.subarray(0, chunkLengthBytes), data);
+  writeU32(summary, chunkLengthBytes, crc32(data));
+  return computeChecksum(previous, summary);
 }
 
 export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
@@ -118,7 +133,7 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
   const version = readU32(bytes, versionOffset);
   const configurationLength = readU32(bytes, configurationLengthOffset);
   const end = configurationOffset + configurationLength;
-  if (version !== snapshotFormatVersion) {
+  if (version !== snapshotFormatVersion && version !== 1) {
     // If the checksum fits this release's version, the field itself is corrupt.
     const header = bytes.slice(0, end);
     writeU32(header, versionOffset, snapshotFormatVersion);
@@ -136,6 +151,7 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
   if (!configuration.accepted)
     throw corruptionError(path, configurationOffset, configuration.rejection.message);
   return {
+    version,
     group: readU64(bytes, idsOffset),
     metadata: {
       index: readU64(bytes, idsOffset + 8),
@@ -264,7 +280,7 @@ export async function* encodeSnapshotFile(
   const encodeChunk = (data: Uint8Array): Uint8Array => {
     const length = new Uint8Array(chunkLengthBytes);
     writeU32(length, 0, data.length);
-    checksum = computeChecksum(checksum, length, data);
+    checksum = computeChunkChecksum(checksum, data);
     extent.chunks += 1;
     extent.bytes += data.length;
     return concatBytes([length, data, checksum]);

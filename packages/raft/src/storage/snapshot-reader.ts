@@ -5,7 +5,7 @@ import {
   checksumBytes,
   chunkLengthBytes,
   chunkOverheadBytes,
-  computeChecksum,
+  computeChunkChecksum,
   corruptionError,
   decodeFooter,
   decodeHeader,
@@ -74,7 +74,11 @@ export async function* readSnapshotChunks(
       throw corruptionError(path, position, `a chunk has an invalid length of ${length} bytes`);
     if (found.length < end + checksumBytes)
       throw corruptionError(path, position + found.length, "the file is truncated");
-    const expected = computeChecksum(checksum, found.subarray(0, end));
+    const expected = computeChunkChecksum(
+      checksum,
+      found.subarray(chunkLengthBytes, end),
+      header.version,
+    );
     if (!bytesEqual(found.subarray(end, end + checksumBytes), expected))
       throw corruptionError(path, position, "a chunk checksum does not match");
     checksum = expected;

@@ -6,7 +6,7 @@ import {
   checksumBytes,
   chunkLengthBytes,
   chunkOverheadBytes,
-  computeChecksum,
+  computeChunkChecksum,
   encodeFooter,
   encodeHeader,
   maxChunkBytes,
@@ -169,7 +169,10 @@ class FileSnapshotWriter implements SnapshotWriter {
   async #appendChunk(): Promise<void> {
     const end = chunkLengthBytes + this.#filled;
     new DataView(this.#block.buffer).setUint32(0, this.#filled, true);
-    this.#checksum = computeChecksum(this.#checksum, this.#block.subarray(0, end));
+    this.#checksum = computeChunkChecksum(
+      this.#checksum,
+      this.#block.subarray(chunkLengthBytes, end),
+    );
     this.#block.set(this.#checksum, end);
     this.#queued.push(this.#block.subarray(0, end + checksumBytes));
     this.#chunks += 1;

@@ -339,9 +339,8 @@ function readSnapshot(reader: ByteReader): SnapshotMetadata {
   return { index, term, configuration: decoded.value };
 }
 
-function writePrefix(writer: ByteWriter, { bytes, sha256 }: SnapshotPrefix): void {
-  writer.u64(bytes);
-  writer.bytes(sha256);
+function writePrefix(writer: ByteWriter, { bytes, crc32 }: SnapshotPrefix): void {
+  writer.u64(bytes, crc32);
 }
 
 function readHeartbeat(reader: ByteReader, { group, from, to, term }: Envelope): Message {
@@ -359,5 +358,5 @@ function readHeartbeat(reader: ByteReader, { group, from, to, term }: Envelope):
 }
 
 function readPrefix(reader: ByteReader): SnapshotPrefix {
-  return { bytes: reader.u64(), sha256: reader.bytes(32) };
+  return { bytes: reader.u64(), crc32: reader.u64() };
 }

@@ -34,7 +34,7 @@ const resumeOffset = {
   group: 0,
   ...route,
   index: 1,
-  prefix: { bytes: 1, sha256: new Uint8Array(32) },
+  prefix: { bytes: 1, crc32: 0 },
 } as const;
 
 /**

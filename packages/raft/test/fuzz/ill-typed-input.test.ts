@@ -46,7 +46,7 @@ const samples: readonly object[] = [
     ...head,
     type: "InstallSnapshot",
     snapshot: { index: 9, term: 1, configuration },
-    omitted: { bytes: 1, sha256: new Uint8Array(32) },
+    omitted: { bytes: 1, crc32: 0 },
   },
   {
     ...head,
@@ -69,7 +69,7 @@ const samples: readonly object[] = [
     ...head,
     type: "SnapshotResumeOffset",
     index: 1,
-    prefix: { bytes: 1, sha256: new Uint8Array(32) },
+    prefix: { bytes: 1, crc32: 0 },
   },
 ];
 

@@ -135,7 +135,7 @@ export function generatePlausible(
         type,
         ...head,
         index: pickIndex(target),
-        prefix: { bytes: pickIndex(target), sha256: random.bytes(32) },
+        prefix: { bytes: pickIndex(target), crc32: random.uint32() },
       };
     case "TimeoutNow":
       return { type, ...head };

@@ -19,7 +19,7 @@ describe("messages that have no effect", () => {
       to: 1,
       term,
       index: 5,
-      prefix: { bytes: 1, sha256: new Uint8Array(32) },
+      prefix: { bytes: 1, crc32: 0 },
     };
     const messages = [
       { ...report, index: -5 },

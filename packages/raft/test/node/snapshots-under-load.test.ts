@@ -197,3 +197,60 @@ describe("a follower that cannot store snapshots", () => {
     await group.close();
   });
 });
+
+describe("a large state", () => {
+  it("waits for a fifth of its size in entries before the next snapshot", async () => {
+    const chunk = new Uint8Array(1024 * 1024);
+    let snapshots = 0;
+    const group = await Group.open({
+      options: { snapshotThreshold: 10, snapshotBytesPerSecond: 0 },
+      dependencies: (id, { stateMachine, snapshots: storage }) => {
+        const discard = async (): Promise<void> => undefined;
+        const create = async () => ({ write: discard, commit: discard, abort: discard });
+        const snapshot = async function* (): AsyncGenerator<Uint8Array> {
+          if (id === 1) snapshots++;
+          for (let i = 0; i < 65; i++) yield chunk;
+        };
+        return {
+          snapshots: { ...bound(storage as SnapshotStorage), create },
+          stateMachine: {
+            apply: (...args) => stateMachine.apply(...args),
+            snapshot,
+            restore: discard,
+          },
+        };
+      },
+    });
+    const leader = await group.elect(1);
+    const write = async (count: number, bytes: number): Promise<number> => {
+      for (let i = 0; i < count; i++) {
+        void leader.node.propose(set("k", "x".repeat(bytes)));
+        await group.advance(3);
+      }
+      return snapshots;
+    };
+    expect([await write(40, 1), await write(12, 1e6), await write(3, 1e6)]).toEqual([1, 1, 2]);
+    await group.close();
+  });
+
+  it("drops a large trailing log before it writes the next snapshot", async () => {
+    const group = await Group.open({
+      options: { snapshotThreshold: 0, snapshotBytes: 20_000 },
+      dependencies: (_, { snapshots, scheduler }) => ({
+        snapshots: withSlowSync(snapshots as SnapshotStorage, scheduler, 200),
+      }),
+    });
+    const leader = await group.elect(1);
+    const startSnapshot = async (): Promise<void> => {
+      void leader.node.propose(set("k", "x".repeat(20_000)));
+      await group.advance(20);
+    };
+    await startSnapshot();
+    await group.until(() => leader.node.status().snapshotIndex > 0);
+    const { snapshotIndex } = leader.node.status();
+    await startSnapshot();
+    expect(leader.node.status()).toMatchObject({ snapshotIndex, compactedIndex: snapshotIndex });
+    await group.advance(300);
+    await group.close();
+  });
+});

@@ -186,17 +186,17 @@ describe("a snapshot with an unknown format version", () => {
   it("is rejected with a remedy, and is not deleted", async () => {
     const harness = await createCorruptHarness(createContent(10), (file, path) => {
       // Another format has another header checksum.
-      new DataView(file.buffer).setUint32(8, 2, true);
+      new DataView(file.buffer).setUint32(8, 3, true);
       file.fill(0, 16);
       return new Map([[path, file]]);
     });
     const error = await captureError(harness.list());
     expect(error).toMatchObject({
       code: "OCTOPII_RAFT_SNAPSHOT_VERSION_UNKNOWN",
-      details: { version: 2 },
+      details: { version: 3 },
     });
     expect(getMessage(error)).toMatch(
-      /^Snapshot \/data\/.* has format 2, but this release reads format 1\. Run the release that wrote it, or a newer one\.$/,
+      /^Snapshot \/data\/.* has format 3, but this release reads format 2\. Run the release that wrote it, or a newer one\.$/,
     );
     expect(await harness.names).toHaveLength(1);
   });

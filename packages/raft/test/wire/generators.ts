@@ -104,7 +104,7 @@ const installSnapshot = fc
     }),
   );
 
-const prefix = fc.record({ bytes: count, sha256: fc.uint8Array({ minLength: 32, maxLength: 32 }) });
+const prefix = fc.record({ bytes: count, crc32: count });
 
 const readResponses = fc
   .record({

@@ -1,22 +1,26 @@
-import { createHash } from "node:crypto";
+import { crc32 } from "node:zlib";
 import type { SnapshotPrefix } from "../../messages.js";
 
-/** Counts and hashes a prefix of a snapshot. */
+/**
+ * Counts and checksums a prefix of a snapshot. Two prefixes of one snapshot differ only if the
+ * leader has replaced its file, which is too rare to justify a slower hash.
+ */
 export class PrefixHash {
-  readonly #hash = createHash("sha256");
+  #crc32 = 0;
   bytes = 0;
 
   add(chunk: Uint8Array): void {
-    this.#hash.update(chunk);
+    // Node.js resets the value for an empty chunk without memory.
+    if (chunk.length > 0) this.#crc32 = crc32(chunk, this.#crc32);
     this.bytes += chunk.length;
   }
 
   get prefix(): SnapshotPrefix {
-    return { bytes: this.bytes, sha256: new Uint8Array(this.#hash.copy().digest()) };
+    return { bytes: this.bytes, crc32: this.#crc32 };
   }
 
-  matches({ bytes, sha256 }: SnapshotPrefix): boolean {
-    return bytes === this.bytes && this.#hash.copy().digest().equals(sha256);
+  matches(other: SnapshotPrefix): boolean {
+    return other.bytes === this.bytes && other.crc32 === this.#crc32;
   }
 }
 

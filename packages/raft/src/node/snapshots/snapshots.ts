@@ -14,12 +14,21 @@ import { SnapshotContext, type SnapshotDependencies, type Watchdog } from "./sna
 import { SnapshotReceiver } from "./snapshot-receiver.js";
 import { SnapshotSender } from "./snapshot-sender.js";
 
+/**
+ * After a snapshot of at least this size, the next is due only once the log has grown by
+ * `minLogShare` of it. With fixed thresholds, the cost for each write would grow with the state.
+ */
+const largeSnapshotBytes = 64 * 1024 * 1024;
+const minLogShare = 1 / 5;
+
 /** Callbacks of {@link Snapshots}. */
 export interface SnapshotEvents {
   /** Keeps the state unchanged until the returned function is called. */
   pauseApplying(): () => void;
   /** A local snapshot is stored. Entries up to `compactTo` may be compacted. */
   taken(snapshot: SnapshotMetadata, compactTo: Index): void;
+  /** Entries up to `compactTo` may be compacted, and superseded snapshots removed. */
+  outdated(compactTo: Index): void;
   reported(report: SnapshotReport): void;
   /** A failed transfer still made progress. */
   advanced(peer: NodeId): void;
@@ -45,6 +54,8 @@ export class Snapshots {
   #lastIndex: Index;
   #entriesSince = 0;
   #bytesSince = 0;
+  /** The size of the last snapshot that this process has taken. */
+  #lastBytes = 0;
   #isDroppingTrailing = false;
   /**
    * The index of the newest local snapshot if it was unreadable and must be replaced; otherwise 0.
@@ -96,6 +107,8 @@ export class Snapshots {
     this.#retained.applied(bytes);
     if (this.#taking !== null || this.#context.dependencies.stateMachine.snapshot === undefined)
       return false;
+    if (this.#lastBytes >= largeSnapshotBytes && this.#bytesSince < minLogShare * this.#lastBytes)
+      return false;
     const { snapshotThreshold, snapshotBytes } = this.#context.config;
     return (
       (snapshotThreshold > 0 && this.#entriesSince >= snapshotThreshold) ||
@@ -116,6 +129,7 @@ export class Snapshots {
     this.#entriesSince = 0;
     this.#bytesSince = 0;
     this.#retained.snapshotAt(metadata.index);
+    if (this.#lastIndex > this.#unreadableIndex) this.#makeRoom(metadata.index);
     const taking = this.#context.track(this.#takeNow(metadata));
     this.#taking = taking;
     const done = (): void => {
@@ -123,6 +137,18 @@ export class Snapshots {
     };
     taking.then(done, done);
     return taking;
+  }
+
+  /**
+   * Frees the disk of what the next snapshot would make obsolete anyway and the last one covers: a
+   * large trailing log, and snapshots that a crash has left. Two snapshots are about to exist.
+   */
+  #makeRoom(nextIndex: Index): void {
+    const { snapshotBytes } = this.#context.config;
+    const before = snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes);
+    const wanted = Math.min(before, this.#lastIndex);
+    const getMatchIndex = (peer: NodeId): Index => this.#events.getMatchIndex(peer);
+    this.#events.outdated(this.#retained.compactableTo(nextIndex, wanted, getMatchIndex));
   }
 
   /** Starts the state machine's snapshot before the first `await`. */
@@ -275,11 +301,14 @@ export class Snapshots {
     signal: AbortSignal,
   ): Promise<void> {
     try {
+      let bytes = 0;
       for await (const chunk of chunks) {
         this.#context.stopping.throwIfAborted();
+        bytes += chunk.length;
         await orAborted(writer.write(chunk), signal);
       }
       await orAborted(writer.commit(), signal);
+      this.#lastBytes = bytes;
     } finally {
       await this.#context.waitWithTimeout(writer.abort());
     }
