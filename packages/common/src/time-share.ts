@@ -35,8 +35,13 @@ export class TimeShare {
     // The turn may also have ended while the work waited for I/O, or for another time share.
     const turn = this.#turn ?? this.#startSlice();
     this.#steppedAt = this.#clock.now();
-    return this.#steppedAt < this.#sliceEndsAt ? null : turn.then(() => void this.#startSlice());
+    return this.#steppedAt < this.#sliceEndsAt ? null : turn.then(this.#resume);
   }
+
+  /** Of several pieces of work that wait together, the first starts the slice for all. */
+  readonly #resume = (): void => {
+    if (this.#turn === null) void this.#startSlice();
+  };
 
   #startSlice(): Promise<void> {
     const now = this.#clock.now();

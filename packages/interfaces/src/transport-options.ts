@@ -53,6 +53,7 @@ export interface TlsTransportOptions {
   readonly sendBufferBytes?: number;
   /**
    * The flow control window of a stream: how many unread bytes the peer may send. Default: 1 MiB.
+   * On QUIC it grows up to eightfold while the reader keeps up. On TCP, see `Stream.widenWindow`.
    */
   readonly streamWindowBytes?: number;
   /**

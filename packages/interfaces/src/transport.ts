@@ -297,6 +297,12 @@ export interface Stream {
   reset(code: number): void;
   /** Aborts the receiving side, and requests with `code` that the peer stop sending. */
   stop(code: number): void;
+  /**
+   * Lets the peer send up to `bytes` that are unread, if that exceeds the stream's window. Only for
+   * a sender that limits itself, because these bytes can delay the connection's other streams. A
+   * transport that cannot size one stream's window omits it.
+   */
+  widenWindow?(bytes: number): void;
   /** Called once, when both directions are finished. */
   onClose: ((close: StreamClose) => void) | null;
 }

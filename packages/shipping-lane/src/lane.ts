@@ -15,6 +15,7 @@ import {
   onAbort,
   type Rules,
   Semaphore,
+  TransferWindow,
   withStream,
 } from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
@@ -38,7 +39,6 @@ import { Inbox } from "./receiver/inbox.js";
 import { PartialFileStore } from "./receiver/partial-file-store.js";
 import { Receiver } from "./receiver/receiver.js";
 import { MemoryBudget } from "./receiver/target.js";
-import { CongestionWindow } from "./sender/congestion-window.js";
 import { openFileSource, type SourceLimits } from "./sender/file-source.js";
 import type { Pacing } from "./sender/paced-writer.js";
 import { RateLimit } from "./sender/paced-writer.js";
@@ -85,7 +85,6 @@ class Lane implements ShippingLane {
   readonly #inbox: Inbox;
   readonly #budget: MemoryBudget;
   readonly #slots = new Map<LaneConnection, Semaphore>();
-  readonly #windows = new WeakMap<LaneConnection, CongestionWindow>();
   readonly #rates: readonly RateLimit[];
   readonly #closing = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
@@ -300,8 +299,7 @@ class Lane implements ShippingLane {
   }
 
   #getPacing(connection: LaneConnection, { maxBytesPerSecond = 0 }: SendOptions): Pacing {
-    const window = this.#windows.get(connection) ?? new CongestionWindow();
-    this.#windows.set(connection, window);
+    const window = new TransferWindow(connection, this.#dependencies.clock);
     return { window, rates: [...this.#rates, ...createRates(maxBytesPerSecond)] };
   }
 

@@ -75,7 +75,7 @@ export const coreMutants: readonly Mutant[] = [
     file: "packages/raft/src/network/snapshot-transfers.ts",
     patches: [
       {
-        find: "!hash.digest().equals(await readChunk(frames))",
+        find: "!encodeChecksum(checksum).equals(await readChunk(frames))",
         replace: "!(await readChunk(frames))",
       },
     ],

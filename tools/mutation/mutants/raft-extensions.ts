@@ -16,7 +16,7 @@ export const raftExtensionsMutants: readonly Mutant[] = [
   {
     name: "resume a snapshot transfer after a mismatched prefix",
     file: "packages/raft/src/node/snapshots/prefix.ts",
-    patches: [{ find: "&& this.#hash.copy().digest().equals(sha256)", replace: "" }],
+    patches: [{ find: "&& other.crc32 === this.#crc32", replace: "" }],
     tests: ["node/resumed-snapshots"],
   },
   {

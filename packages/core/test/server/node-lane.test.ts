@@ -75,7 +75,8 @@ describe("a node's shipping lane", () => {
   });
 
   it("does not block writes or cause an election during a large transfer", async () => {
-    const { nodes, node, run } = await start(2);
+    const { world, nodes, node, run } = await start(2);
+    world.network.configure({ bytesPerSecond: 10 * MiB });
     const leader = nodes.find((one) => one.status().role === "leader") as Node;
     const { term } = leader.status();
     const other = leader.id === 1 ? 2 : 1;
@@ -242,6 +243,7 @@ describe("a node's shipping lane", () => {
 
   it("aborts transfers on both sides when the node closes, and keeps the partial file", async () => {
     const { run, node, processes, world } = await start(6);
+    world.network.configure({ bytesPerSecond: 50 * MiB });
     const sending = captureError(
       node(1).shippingLane.sendBytes(2, pattern(10 * MiB), { name: "x" }),
     );

@@ -5,6 +5,7 @@ import { emptyConfiguration, encodeMessages } from "@octopii/raft";
 import { raftProtocol, SnapshotTransfers } from "@octopii/raft/adapters";
 import { createRouter, createRpc, defineMethod, textCodec } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
+import { systemClock } from "@octopii/system";
 import type { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
@@ -394,7 +395,7 @@ describe("Raft traffic", () => {
     for (const chunk of addLengthPrefix(encodeMessages([heartbeat]))) stream.write(chunk);
     const configuration = { ...emptyConfiguration, voters: [envelope.from, target.id].sort() };
     const snapshot = { index: 1, term: 1, configuration };
-    const sent = new SnapshotTransfers(logger, async () => undefined).send(
+    const sent = new SnapshotTransfers(logger, systemClock, async () => undefined).send(
       connection,
       { ...envelope, type: "InstallSnapshot", snapshot },
       Readable.from([]),

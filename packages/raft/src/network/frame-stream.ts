@@ -1,4 +1,4 @@
-import { addLengthPrefix, FrameReader } from "@octopii/common";
+import { addLengthPrefix, FrameReader, type TransferWindow } from "@octopii/common";
 import type { Stream } from "@octopii/interfaces";
 
 /** Exchanges length-prefixed frames on a bidirectional stream, with back-pressure. */
@@ -6,19 +6,17 @@ export class FrameStream {
   readonly #stream: Stream;
   readonly #reader: FrameReader;
   readonly #waiters: (() => void)[] = [];
-  /** The frames written minus the frames read. */
-  #unanswered = 0;
   #isBlocked = false;
   #isClosed = false;
 
   constructor(stream: Stream, maxFrameBytes: number) {
     this.#stream = stream;
     this.#reader = new FrameReader(maxFrameBytes);
-    stream.onReadable = () => this.#wake();
+    stream.onReadable = () => this.wake();
     stream.onClose = () => this.close();
     stream.onDrain = () => {
       this.#isBlocked = false;
-      this.#wake();
+      this.wake();
     };
   }
 
@@ -38,13 +36,10 @@ export class FrameStream {
         throw new Error("The stream was cancelled, or its connection closed.");
       else await this.#waitForChange();
     }
-    this.#unanswered -= 1;
-    this.#wake();
     return reader.frame;
   }
 
   write(frame: Uint8Array): void {
-    this.#unanswered += 1;
     try {
       for (const chunk of addLengthPrefix([frame]))
         if (chunk.length > 0 && !this.#stream.write(chunk)) this.#isBlocked = true;
@@ -54,12 +49,11 @@ export class FrameStream {
   }
 
   /**
-   * Waits until the send buffer has room and fewer than `maxUnanswered` frames await a response.
+   * Waits until the send buffer and `window` have room. Call {@link wake} when `window` changes.
    * @returns False if the stream has closed.
    */
-  async waitForRoom(maxUnanswered: number = Number.POSITIVE_INFINITY): Promise<boolean> {
-    while (!this.#isClosed && (this.#isBlocked || this.#unanswered >= maxUnanswered))
-      await this.#waitForChange();
+  async waitForRoom(window?: TransferWindow): Promise<boolean> {
+    while (!this.#isClosed && (this.#isBlocked || window?.isFull)) await this.#waitForChange();
     return !this.#isClosed;
   }
 
@@ -68,14 +62,14 @@ export class FrameStream {
     this.#isClosed = true;
     this.#stream.end();
     this.#stream.stop(0);
-    this.#wake();
+    this.wake();
   }
 
   #waitForChange(): Promise<void> {
     return new Promise((resolve) => this.#waiters.push(resolve));
   }
 
-  #wake(): void {
+  wake(): void {
     for (const resolve of this.#waiters.splice(0)) resolve();
   }
 }

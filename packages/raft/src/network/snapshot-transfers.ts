@@ -1,6 +1,13 @@
-import { createHash, type Hash } from "node:crypto";
-import { getErrorMessage, orAborted, sanitizeText } from "@octopii/common";
-import type { Connection, Logger, NodeId, Stream } from "@octopii/interfaces";
+import { crc32 } from "node:zlib";
+import {
+  getErrorMessage,
+  orAborted,
+  sanitizeText,
+  TransferWindow,
+  transferWindowBytes,
+  writeU32,
+} from "@octopii/common";
+import type { Clock, Connection, Logger, NodeId, Stream } from "@octopii/interfaces";
 import type { PeerReceiver } from "../interfaces.js";
 import type { InstallSnapshot } from "../messages.js";
 import { decodeMessages, encodeMessages } from "../wire/message-codec.js";
@@ -10,8 +17,9 @@ import { FrameStream } from "./frame-stream.js";
  * The protocol name and version of a stream that carries one snapshot, in length-prefixed frames.
  *
  * The sender's frames are the encoded `InstallSnapshot` message, the data in non-empty chunks, an
- * empty frame, and the SHA-256 of all of these. The receiver acknowledges each with an empty frame.
- * Its last frame is one of {@link snapshotResults}, followed by the reason for a rejection.
+ * empty frame, and the CRC-32 of all of these (u32, little-endian). The receiver acknowledges each
+ * with an empty frame. Its last frame is one of {@link snapshotResults}, followed by the reason for
+ * a rejection.
  */
 export const snapshotProtocol = "octopii/raft-snapshot/1";
 
@@ -21,8 +29,6 @@ export const snapshotResults = { accepted: 0, rejected: 1 } as const;
 const maxChunkBytes = 64 * 1024;
 /** Larger than a chunk, and than a message with the maximum number of members. */
 const maxFrameBytes = 128 * 1024;
-/** Less than a stream's window, because on TCP a heartbeat waits behind the data in flight. */
-const maxUnacknowledgedFrames = 4;
 /** A leader sends one snapshot at a time, but a cancelled one may still be ending. */
 const maxInboundTransfers = 2;
 const maxReasonChars = 512;
@@ -31,13 +37,15 @@ const maxReasonChars = 512;
 export class SnapshotTransfers {
   readonly #inbound = new WeakMap<Connection, Set<FrameStream>>();
   readonly #logger: Logger;
+  readonly #clock: Clock;
   readonly #receive: PeerReceiver["receiveSnapshot"];
 
   /**
    * @param receive - Its `chunks` end only after the checksum has been verified. If it settles
    *   early, the remaining data is not sent.
    */
-  constructor(logger: Logger, receive: PeerReceiver["receiveSnapshot"]) {
+  constructor(logger: Logger, clock: Clock, receive: PeerReceiver["receiveSnapshot"]) {
+    this.#clock = clock;
     this.#logger = logger;
     this.#receive = receive;
   }
@@ -56,15 +64,17 @@ export class SnapshotTransfers {
     signal.throwIfAborted();
     const stream = connection.openStream(snapshotProtocol);
     const frames = new FrameStream(stream, maxFrameBytes);
-    const result = readResult(frames).catch((error: unknown) => {
+    const window = new TransferWindow(connection, this.#clock);
+    const result = readResult(frames, window).catch((error: unknown) => {
       // The reason may come from the peer, and is printed to logs and terminals.
       const reason = sanitizeText(getErrorMessage(error), maxReasonChars);
       throw new Error(`${connection.peer.name} did not accept the snapshot: ${reason}`);
     });
     const upload = async (): Promise<void> => {
-      for await (const frame of encodeSnapshot(message, chunks)) {
+      for await (const frame of encodeSnapshot(message, chunks, window)) {
+        window.add(frame.length);
         frames.write(frame);
-        if (!(await frames.waitForRoom(maxUnacknowledgedFrames))) return result;
+        if (!(await frames.waitForRoom(window))) return result;
       }
       stream.end();
       return result;
@@ -72,6 +82,7 @@ export class SnapshotTransfers {
     try {
       await orAborted(Promise.race([result, upload()]), signal);
     } finally {
+      window.close();
       stream.reset(0);
       frames.close();
     }
@@ -80,6 +91,7 @@ export class SnapshotTransfers {
   /** Serves a stream and returns true, if it carries a snapshot and is from a node. */
   acceptStream(stream: Stream, connection: Connection): boolean {
     if (stream.protocol !== snapshotProtocol || connection.peer.nodeId === null) return false;
+    stream.widenWindow?.(transferWindowBytes);
     void this.#serve(new FrameStream(stream, maxFrameBytes), connection);
     return true;
   }
@@ -92,7 +104,7 @@ export class SnapshotTransfers {
         throw new Error("The node is overloaded with snapshots from this peer.");
       const header = await readChunk(frames);
       const message = decodeHeader(header, connection.peer.nodeId);
-      const data = readData(frames, createHash("sha256").update(header));
+      const data = readData(frames, crc32(header));
       await this.#receive(message.from, message, data);
       frames.write(Uint8Array.of(snapshotResults.accepted));
     } catch (error) {
@@ -106,21 +118,33 @@ export class SnapshotTransfers {
   }
 }
 
-/** Returns the sender's frames of {@link snapshotProtocol}. */
+/**
+ * Returns the sender's frames of {@link snapshotProtocol}.
+ * @param window - Limits the size of each frame.
+ */
 export async function* encodeSnapshot(
   message: InstallSnapshot,
   chunks: AsyncIterable<Uint8Array>,
+  window?: { getWriteBytes(bytes: number): number },
 ): AsyncGenerator<Uint8Array> {
   const header = Buffer.concat(encodeMessages([message]));
-  const hash = createHash("sha256").update(header);
+  let checksum = crc32(header);
   yield header;
-  for await (const chunk of chunks) {
-    hash.update(chunk);
-    for (let at = 0; at < chunk.length; at += maxChunkBytes)
-      yield chunk.subarray(at, at + maxChunkBytes);
-  }
+  for await (const chunk of chunks)
+    for (let rest = chunk; rest.length > 0; ) {
+      const frame = rest.subarray(0, window?.getWriteBytes(maxChunkBytes) ?? maxChunkBytes);
+      checksum = crc32(frame, checksum);
+      rest = rest.subarray(frame.length);
+      yield frame;
+    }
   yield new Uint8Array(0);
-  yield hash.digest();
+  yield encodeChecksum(checksum);
+}
+
+function encodeChecksum(checksum: number): Buffer {
+  const bytes = Buffer.alloc(4);
+  writeU32(bytes, 0, checksum);
+  return bytes;
 }
 
 /** @param from - The sender's ID, as authenticated by its connection. */
@@ -136,12 +160,13 @@ function decodeHeader(header: Uint8Array, from: NodeId | null): InstallSnapshot 
   return message;
 }
 
-async function* readData(frames: FrameStream, hash: Hash): AsyncGenerator<Uint8Array> {
+async function* readData(frames: FrameStream, seed: number): AsyncGenerator<Uint8Array> {
+  let checksum = seed;
   for (let chunk = await readChunk(frames); chunk.length > 0; chunk = await readChunk(frames)) {
-    hash.update(chunk);
+    checksum = crc32(chunk, checksum);
     yield chunk;
   }
-  if (!hash.digest().equals(await readChunk(frames)))
+  if (!encodeChecksum(checksum).equals(await readChunk(frames)))
     throw new Error("The snapshot's checksum does not match.");
   if ((await frames.read()) !== null) throw new Error("The snapshot has data after its checksum.");
 }
@@ -155,10 +180,16 @@ async function readChunk(frames: FrameStream): Promise<Uint8Array> {
   return frame;
 }
 
-/** Skips the acknowledgements, and throws unless the receiver has accepted the snapshot. */
-async function readResult(frames: FrameStream): Promise<void> {
+/**
+ * Passes the acknowledgements to `window`, and throws unless the receiver has accepted the
+ * snapshot.
+ */
+async function readResult(frames: FrameStream, window: TransferWindow): Promise<void> {
   let frame = await frames.read();
-  while (frame?.length === 0) frame = await frames.read();
+  for (; frame?.length === 0; frame = await frames.read()) {
+    window.confirm();
+    frames.wake();
+  }
   if (frame === null) throw new Error("The stream ended without a result.");
   if (frame[0] !== snapshotResults.accepted)
     throw new Error(new TextDecoder().decode(frame.subarray(1)));

@@ -1,5 +1,5 @@
 import { addLengthPrefix, FrameReader } from "@octopii/common";
-import type { Connection, Logger, NodeId, Stream } from "@octopii/interfaces";
+import type { Clock, Connection, Logger, NodeId, Stream } from "@octopii/interfaces";
 import type { PeerNetwork, PeerReceiver } from "../interfaces.js";
 import type { InstallSnapshot, Message } from "../messages.js";
 import type { GroupId } from "../types.js";
@@ -75,11 +75,12 @@ export class TransportPeerNetwork implements PeerNetwork {
     connectionTo: (peer: NodeId) => Connection | null,
     limits: PeerNetworkLimits,
     logger: Logger,
+    clock: Clock,
   ) {
     this.#connectionTo = connectionTo;
     this.#limits = limits;
     this.#logger = logger;
-    this.#snapshots = new SnapshotTransfers(logger, async (from, message, chunks) => {
+    this.#snapshots = new SnapshotTransfers(logger, clock, async (from, message, chunks) => {
       const receiver = this.#receivers.get(message.group);
       if (receiver === undefined)
         throw new Error(`This node is not a member of group ${message.group}.`);

@@ -180,6 +180,7 @@ function createNetwork(
     (to) => peers.connectionTo(to),
     limits,
     dependencies.logger,
+    dependencies.clock,
   );
   peers.network = network;
   peers.admit = (connection) => {

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeMessages, type Message } from "../../src/index.js";
@@ -12,7 +12,7 @@ import {
 
 const encode = (...messages: Message[]): Uint8Array => Buffer.concat(encodeMessages(messages));
 const hash = (...parts: Uint8Array[]): Uint8Array =>
-  createHash("sha256").update(Buffer.concat(parts)).digest();
+  Buffer.from(Uint32Array.of(crc32(Buffer.concat(parts))).buffer);
 
 const message = encode(createInstallSnapshot(1));
 const data = createContent(1_000);
@@ -79,7 +79,7 @@ describe("a snapshot receiver", () => {
     ["a checksum without the empty chunk", [hash(message, data)]],
     ["a wrong checksum", [empty, hash(message, createContent(1_000, 2))]],
     ["the checksum of the data alone", [empty, hash(data)]],
-    ["a short checksum", [empty, hash(message, data).subarray(0, 20)]],
+    ["a short checksum", [empty, hash(message, data).subarray(0, 3)]],
     ["more after the checksum", [empty, hash(message, data), data]],
   ])("throws from the iterator if the data is followed by %s", async (_what, rest) => {
     const harness = await SnapshotTransferHarness.open();

@@ -1,5 +1,6 @@
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
+import { systemClock } from "@octopii/system";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { expect, it, onTestFinished } from "vitest";
@@ -21,11 +22,15 @@ it.each([
     onTestFinished(() => transport.close());
     const indexes = { rejected: 1, unneeded: 2, stored: 3 };
     let receivedBytes = 0;
-    const transfers = new SnapshotTransfers(noopLogger, async (_from, { snapshot }, chunks) => {
-      if (snapshot.index === indexes.rejected) throw new Error("the disk is full");
-      if (snapshot.index === indexes.unneeded) return;
-      for await (const chunk of chunks) receivedBytes += chunk.length;
-    });
+    const transfers = new SnapshotTransfers(
+      noopLogger,
+      systemClock,
+      async (_from, { snapshot }, chunks) => {
+        if (snapshot.index === indexes.rejected) throw new Error("the disk is full");
+        if (snapshot.index === indexes.unneeded) return;
+        for await (const chunk of chunks) receivedBytes += chunk.length;
+      },
+    );
     const { address } = await transport.listen({
       address: "127.0.0.1:0",
       onConnection: (accepted) => {

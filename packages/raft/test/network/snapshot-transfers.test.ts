@@ -1,3 +1,4 @@
+import { transferWindowBytes } from "@octopii/common";
 import type { Connection } from "@octopii/interfaces";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -102,7 +103,8 @@ describe("a snapshot transfer", () => {
     const connection = await harness.connect();
     const sent = harness.transfers.send(connection, createInstallSnapshot(1), source, neverAborted);
     await harness.runPending();
-    expect(receivedBytes).toBe(50_000);
+    // Half of the smallest congestion window.
+    expect(receivedBytes).toBe(8_192);
     const stalled = source.pulledBytes;
     await harness.runPending();
     expect(source.pulledBytes).toBe(stalled);
@@ -115,7 +117,7 @@ describe("a snapshot transfer", () => {
     expect(await harness.settle(isDone)).toBe(true);
     expect(receivedBytes).toBe(20_000_000);
     // The flow-control window, one frame on each side, and the last chunk pulled.
-    expect(maxInFlightBytes).toBeLessThanOrEqual(windowBytes + 2 * frameBytes + 50_000);
+    expect(maxInFlightBytes).toBeLessThanOrEqual(transferWindowBytes + 2 * frameBytes + 50_000);
     await expectReusable(harness, connection);
   });
 

@@ -1,6 +1,7 @@
 import { Readable } from "node:stream";
 import { addLengthPrefix, noopLogger } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
+import { systemClock } from "@octopii/system";
 import { openWalrus, prepareWalrus } from "@octopii/walrus";
 import { repairWalrus } from "@octopii/walrus/tools";
 import { beforeAll, describe, expect, it } from "vitest";
@@ -271,7 +272,7 @@ it.each<[string, PeerIdentity, number, boolean]>([
       { ...envelope, type: "Heartbeat", commitIndex: 0, readRound: 0 },
     ]);
     for (const chunk of addLengthPrefix(frame)) stream.write(chunk);
-    await new SnapshotTransfers(noopLogger, async () => undefined).send(
+    await new SnapshotTransfers(noopLogger, systemClock, async () => undefined).send(
       connection,
       { ...envelope, type: "InstallSnapshot", snapshot: { ...createMetadata(1), term: 1 } },
       Readable.from([]),

@@ -87,6 +87,7 @@ export class SnapshotTransferHarness {
   readonly warnings: string[] = [];
   readonly transfers: SnapshotTransfers = new SnapshotTransfers(
     createWarningLogger(this.warnings),
+    this.time.clock,
     (...snapshot) => this.receive(...snapshot),
   );
   /** Node 2's ends of the connections, in the order in which they were accepted. */

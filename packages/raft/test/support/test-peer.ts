@@ -79,6 +79,7 @@ export class TestPeer {
       (peer) => this.#peers.connectionTo(peer),
       limits,
       linkDependencies.logger,
+      linkDependencies.clock,
     );
     this.#network.attach(0, {
       receive: (from, messages) => {

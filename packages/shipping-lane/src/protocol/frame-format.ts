@@ -36,9 +36,6 @@ export const maxMetadataFields = 64;
 /** The file name limit of common file systems. */
 export const maxNameBytes = 255;
 
-/** A sender may always have this many bytes in flight without a `receipt`. */
-export const minFlightBytes = 1024;
-
 export const idBytes = 16;
 export const digestBytes = 32;
 

@@ -11,6 +11,7 @@ import {
   onAbort,
   type Rules,
   toHex,
+  transferWindowBytes,
 } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
@@ -281,6 +282,7 @@ export class Receiver {
     onProgress: OnProgress,
   ): Promise<Uint8Array> {
     const hash = createHash("sha256");
+    this.#options.stream.widenWindow?.(transferWindowBytes);
     await this.#frames.write([this.#protocol.accept(target.basis?.size ?? 0)]);
     let writing = Promise.resolve();
     for (;;) {

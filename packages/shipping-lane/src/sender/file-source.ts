@@ -163,7 +163,7 @@ class FileSource implements Source {
 }
 
 /** More than a transfer has in flight with the default options. Further buffers are not reused. */
-const maxBuffers = 16;
+const maxBuffers = 64;
 
 /**
  * Reuses the read buffers of one transfer. A new buffer per chunk costs page faults and leaves tens

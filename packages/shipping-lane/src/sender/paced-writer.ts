@@ -1,10 +1,10 @@
+import type { TransferWindow } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 import type { FrameStream } from "../stream/frame-stream.js";
-import type { CongestionWindow, Flight } from "./congestion-window.js";
 
 /** The limits on the speed of one transfer. */
 export interface Pacing {
-  readonly window: CongestionWindow;
+  readonly window: TransferWindow;
   readonly rates: readonly RateLimit[];
 }
 
@@ -14,10 +14,6 @@ export class PacedWriter {
   readonly #pacing: Pacing;
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
-  readonly #flights: Flight[] = [];
-  /** The bytes written to the stream, and the total of those in {@link #flights}. */
-  #written = 0;
-  #inFlight = 0;
   #timer: Timer | null = null;
   #isStopped = false;
   #wake: () => void = () => undefined;
@@ -35,13 +31,12 @@ export class PacedWriter {
     let headers = parts.slice(0, -1);
     let rest = parts.at(-1) as Uint8Array;
     while (rest.length > 0) {
-      while (this.#inFlight >= window.shareBytes && !this.#isStopped) await this.#sleep();
-      // Half of the share, so that one piece is in flight while the receipt of another returns.
-      let length = rest.length <= window.shareBytes ? rest.length : window.shareBytes >> 1;
+      while (window.isFull && !this.#isStopped) await this.#sleep();
+      let length = window.getWriteBytes(rest.length);
       for (const rate of rates) length = Math.min(length, rate.maxWriteBytes);
       const bytes = headers.reduce((sum, header) => sum + header.length, length);
       if (rates.length > 0) await this.#throttle(bytes);
-      this.#addFlight(bytes);
+      window.add(bytes);
       if (!(await this.#frames.write([...headers, rest.subarray(0, length)]))) return false;
       if (this.#isStopped) return false;
       headers = [];
@@ -52,13 +47,7 @@ export class PacedWriter {
 
   /** Records that the receiver has read the first `bytes` bytes of the stream. */
   confirm(bytes: number): void {
-    const now = this.#clock.now();
-    for (let flight = this.#flights[0]; flight !== undefined; flight = this.#flights[0]) {
-      if (this.#written - this.#inFlight + flight.bytes > bytes) break;
-      this.#flights.shift();
-      this.#inFlight -= flight.bytes;
-      this.#pacing.window.update(flight, now);
-    }
+    this.#pacing.window.confirm(bytes);
     if (this.#timer === null) this.#wake();
   }
 
@@ -67,18 +56,6 @@ export class PacedWriter {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#wake();
-  }
-
-  #addFlight(bytes: number): void {
-    const { window } = this.#pacing;
-    this.#written += bytes;
-    this.#inFlight += bytes;
-    this.#flights.push({
-      bytes,
-      sentAt: this.#clock.now(),
-      isProbe: window.isAtMinimum,
-      isWindowLimited: this.#inFlight >= window.shareBytes >> 1,
-    });
   }
 
   async #throttle(bytes: number): Promise<void> {

@@ -59,7 +59,6 @@ export class Sender {
       this.#abort(this.#createTimeoutError()),
     );
     this.#frames.onProgress = () => watchdog.recordProgress();
-    pacing.window.transfers += 1;
     try {
       const digest = await this.#send();
       this.#frames.release(null);
@@ -77,7 +76,7 @@ export class Sender {
       this.#frames.release(toFailureNumber(error));
       throw withDetails(error, this.#getDetails());
     } finally {
-      pacing.window.transfers -= 1;
+      pacing.window.close();
       watchdog.stop();
       signal.removeEventListener("abort", aborted);
     }

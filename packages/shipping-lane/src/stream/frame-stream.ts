@@ -1,7 +1,6 @@
-import { FrameReader } from "@octopii/common";
+import { FrameReader, minFlightBytes } from "@octopii/common";
 import type { Scheduler, Stream, StreamClose } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
-import { minFlightBytes } from "../protocol/frame-format.js";
 import { encodeCount } from "../protocol/frames.js";
 
 /** Enough for a final frame and the `receipt` and `ack` frames before it. */

@@ -60,6 +60,10 @@ export class FramedStream extends BaseStream<FramedStreamOwner> {
     return bytes;
   }
 
+  widenWindow(bytes: number): void {
+    this.received.windowBytes = Math.max(this.received.windowBytes, bytes);
+  }
+
   abortSend(code: number): void {
     this.#sendReset({ by: "local", code });
   }

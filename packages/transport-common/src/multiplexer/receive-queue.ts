@@ -13,7 +13,8 @@ const maxCoalescedBytes = 32 * 1024;
 
 /** The unread data of one stream, and its flow control state. */
 export class ReceiveQueue {
-  readonly #windowBytes: number;
+  /** Takes effect with the next limit. */
+  windowBytes: number;
   #chunks: Uint8Array[] = [];
   #head = 0;
   /** The buffer behind the last chunk, if more data may be appended to it. */
@@ -23,7 +24,7 @@ export class ReceiveQueue {
   #limit: number;
 
   constructor(windowBytes: number) {
-    this.#windowBytes = windowBytes;
+    this.windowBytes = windowBytes;
     this.#limit = windowBytes;
   }
 
@@ -85,8 +86,8 @@ export class ReceiveQueue {
    * Returns a new limit for the peer once half of the window has been read, and null before that.
    */
   nextLimit(): number | null {
-    if ((this.#limit - this.#read) * 2 > this.#windowBytes) return null;
-    this.#limit = this.#read + this.#windowBytes;
+    if ((this.#limit - this.#read) * 2 > this.windowBytes) return null;
+    this.#limit = this.#read + this.windowBytes;
     return this.#limit;
   }
 

@@ -290,7 +290,12 @@ function openPeers(
     maxBatchBytes: Math.min(maxEntryBytes + maxAppendBytes + envelopeBytes, maxSharedFrameBytes),
     maxQueuedBytes: 2 * maxInflightBytes,
   };
-  const network = new TransportPeerNetwork((peer) => peers.connectionTo(peer), limits, logger);
+  const network = new TransportPeerNetwork(
+    (peer) => peers.connectionTo(peer),
+    limits,
+    logger,
+    linkDependencies.clock,
+  );
   peers.network = network;
   peers.admit = (connection) => permissions.gate.admit(connection);
   const faulty =
