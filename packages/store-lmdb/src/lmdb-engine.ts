@@ -1,5 +1,5 @@
 import { getErrorMessage } from "@octopii/common";
-import { type Engine, type EngineReader, type EngineSnapshot, StoreError } from "@octopii/store";
+import { type Engine, type EngineReader, StoreError } from "@octopii/store";
 import { RowFile } from "./adapters/row-file.js";
 import { StateFolder } from "./adapters/state-folder.js";
 import { createWriteBuffer, overlay } from "./write-buffer.js";
@@ -28,6 +28,7 @@ class LmdbEngine implements Engine {
   /** All rows have been read. The check ends with a commit, which uses other pages too. */
   #isChecking = false;
   #file: RowFile | null = null;
+  #closeCount = 0;
   #buffer = createWriteBuffer();
   /** The writes of the running commit. They stay readable here until LMDB can read them. */
   #committing = createWriteBuffer();
@@ -53,30 +54,26 @@ class LmdbEngine implements Engine {
     this.#buffer.set(key, null);
   }
 
-  snapshot(): EngineSnapshot {
-    const stored = this.#getFile().snapshot();
-    const reader = overlay(this.#buffer.clone(), overlay(this.#committing, stored));
-    return { ...reader, release: stored.release };
-  }
-
+  /** Starts a new file, because LMDB never shrinks one that has held two copies of the rows. */
   async restore(rows: AsyncIterable<[string, Uint8Array][]>): Promise<void> {
-    if (this.#isDamaged) {
-      await this.close();
-      this.#folder.discard();
-      this.#openFile();
-    }
+    this.#getFile();
+    const closing = this.close();
+    const closeCount = this.#closeCount;
+    await closing;
+    await this.#folder.discard();
+    // A close in between found no file to close, so none may be opened now.
+    if (this.#closeCount !== closeCount) this.#getFile();
     try {
-      await this.#getFile().replace(rows, () => this.#dropBuffers());
+      await this.#openFile().fill(rows);
     } catch (error) {
       if (isDamage(error)) this.#recordDamage();
       throw error;
     }
-    // Damage that was found meanwhile was in the replaced rows.
-    this.#isDamaged = false;
   }
 
   async close(): Promise<void> {
     const file = this.#file;
+    this.#closeCount++;
     this.#file = null;
     this.#dropBuffers();
     if (file === null) return;
@@ -104,7 +101,7 @@ class LmdbEngine implements Engine {
         { directory, damage },
         "Discarded the LMDB database; rebuilding it from the snapshot and the log",
       );
-      this.#folder.discard();
+      await this.#folder.discard();
       return this.#openFile().checkpoint;
     } catch (error) {
       throw this.#wrapError("open", error);
@@ -147,8 +144,7 @@ class LmdbEngine implements Engine {
     });
     this.#committing = createWriteBuffer();
     this.#reader = null;
-    // An empty checkpoint precedes a restore, which may be what crashes.
-    if (!this.#isChecking || checkpoint.length === 0) return;
+    if (!this.#isChecking) return;
     this.#isChecking = false;
     this.#folder.recordCheckPassed();
   }

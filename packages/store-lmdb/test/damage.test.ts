@@ -191,11 +191,7 @@ describe("a node", { timeout: 120_000 }, () => {
     ["has zeroed meta pages", (bytes) => bytes.fill(0, 0, 8192), discarded],
     ["has garbage in a meta page", (bytes) => bytes.fill(0xa5, 40, 160), discarded],
     ["has a damaged key of the checkpoint", flip("checkpoint"), discarded],
-    [
-      "has a damaged name of a database",
-      (bytes) => flip("rows0")(flip("rows1")(bytes)),
-      rebuilding,
-    ],
+    ["has a damaged name of a database", flip("rows"), rebuilding],
     ["has a damaged head", flip("$head", 1), rebuilding],
     ["has a flipped bit in a value", flip("text of first"), "Alarm raised"],
   ])("rebuilds a data.mdb that %s", async (_, change, message) => {

@@ -20,7 +20,7 @@ export {
 } from "@octopii/core";
 export type { Logger, Metrics, Outcome, TlsCredentials } from "@octopii/interfaces";
 export type { StandardSchema } from "@octopii/rpc";
-export type { Engine, EngineReader, EngineSnapshot } from "./data/engine/engine.js";
+export type { Engine, EngineReader } from "./data/engine/engine.js";
 export { memoryEngine } from "./data/engine/memory-engine.js";
 export type {
   CommandContext,

@@ -121,7 +121,7 @@ describe("Executor", () => {
     const log = createManualLog();
     const result = log.executor.submit(increment).catch((error: unknown) => error);
     log.turn();
-    await log.machine.restore(log.machine.snapshot().chunks);
+    await log.machine.reset();
     expect(await result).toMatchObject({ outcome: "unknown" });
   });
 

@@ -1,10 +1,11 @@
+import { Readable } from "node:stream";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import type { EngineReader } from "../src/data/engine/engine.js";
 import { memoryEngine } from "../src/data/engine/memory-engine.js";
 
 const aStep = fc.record({
-  action: fc.constantFrom("put", "put", "delete", "snapshot", "release"),
+  action: fc.constantFrom("put", "put", "delete"),
   key: fc.constantFrom("a", "b", "c"),
   bytes: fc.constantFrom(1, 4_096, 4_097, 4_200, 8_000, 20_000),
 });
@@ -12,13 +13,12 @@ const aStep = fc.record({
 const describeValue = (value: Uint8Array | undefined): string | undefined =>
   value && `${value.length} bytes of ${value[0]} to ${value.at(-1)}`;
 
-it("reuses buffers without changing values that were read or that a snapshot holds", () => {
+it("reuses buffers without changing values that were read", () => {
   fc.assert(
     fc.property(fc.array(aStep, { minLength: 30, maxLength: 60 }), (steps) => {
       const engine = memoryEngine();
       const model = new Map<string, Uint8Array>();
       const reads: [Uint8Array | undefined, Uint8Array | undefined][] = [];
-      const views: [ReturnType<typeof engine.snapshot>, typeof model][] = [];
       for (const [index, { action, key, bytes }] of steps.entries()) {
         if (action === "put") {
           model.set(key, new Uint8Array(bytes).fill(index));
@@ -26,10 +26,8 @@ it("reuses buffers without changing values that were read or that a snapshot hol
         } else if (action === "delete") {
           model.delete(key);
           engine.delete(key);
-        } else if (action === "snapshot") views.push([engine.snapshot(), new Map(model)]);
-        else if (action === "release") for (const [view] of views.splice(0)) view.release();
-        for (const [reader, rows] of [[engine, model] as const, ...views])
-          for (const one of "abc") reads.push([reader.get(one), rows.get(one)]);
+        }
+        for (const one of "abc") reads.push([engine.get(one), model.get(one)]);
         for (const one of "abc")
           expect(describeValue(engine.get(one, true))).toBe(describeValue(model.get(one)));
       }
@@ -42,7 +40,7 @@ it("reuses buffers without changing values that were read or that a snapshot hol
 
 /** Writes or deletes `count` keys, from `start` in steps of `stride`. */
 const aRun = fc.record({
-  action: fc.constantFrom("put", "put", "put", "delete", "delete", "snapshot", "release"),
+  action: fc.constantFrom("put", "put", "put", "delete", "delete"),
   start: fc.nat(399),
   stride: fc.constantFrom(1, 1, 399, 2, 37),
   count: fc.constantFrom(1, 20, 150, 400),
@@ -52,7 +50,7 @@ const aRun = fc.record({
 const toKey = (id: number): string =>
   `${String(id).padStart(3, "0")}${"\xff".repeat(id % 7 === 0 ? 1_000 : id % 3)}`;
 
-it("agrees with a sorted map while pages split, merge and are copied for snapshots", () => {
+it("agrees with a sorted map while pages split, merge and move", () => {
   const check = (reader: EngineReader, rows: Map<string, string>, from: string, to: string) => {
     const expected = [...rows]
       .filter(([key]) => from <= key && key < to)
@@ -71,23 +69,47 @@ it("agrees with a sorted map while pages split, merge and are copied for snapsho
   const property = fc.property(fc.array(aRun, { minLength: 10, maxLength: 20 }), (runs) => {
     const engine = memoryEngine();
     const model = new Map<string, string>();
-    const views: [ReturnType<typeof engine.snapshot>, typeof model][] = [];
     for (const [index, { action, start, stride, count, bytes }] of runs.entries()) {
-      if (action === "snapshot") views.push([engine.snapshot(), new Map(model)]);
-      else if (action === "release") views.shift()?.[0].release();
-      else
-        for (let i = 0; i < count; i++) {
-          const key = toKey((start + i * stride) % 400);
-          const value = new Uint8Array(bytes).fill(index + i);
-          if (action === "put") engine.put(key, value);
-          else engine.delete(key);
-          if (action === "put") model.set(key, describeValue(value) as string);
-          else model.delete(key);
-        }
+      for (let i = 0; i < count; i++) {
+        const key = toKey((start + i * stride) % 400);
+        const value = new Uint8Array(bytes).fill(index + i);
+        if (action === "put") engine.put(key, value);
+        else engine.delete(key);
+        if (action === "put") model.set(key, describeValue(value) as string);
+        else model.delete(key);
+      }
       check(engine, model, toKey(start), toKey(start + count));
     }
-    for (const [reader, rows] of [[engine, model] as const, ...views])
-      check(reader, rows, "", "\xff");
+    check(engine, model, "", "\xff");
   });
   fc.assert(property, { numRuns: 60 });
+});
+
+it.each([1_000, 10_000])(
+  "drops most buffers once 9 of 10 rows of %d bytes are deleted",
+  (bytes) => {
+    const engine = memoryEngine();
+    const keys = Array.from({ length: 16_000_000 / bytes }, (_, i) => String(i).padStart(6, "0"));
+    const measure = (): number => {
+      const buffers = Array.from(engine.range("", "\xff", false, true), ([, { buffer }]) => buffer);
+      return [...new Set(buffers)].reduce((sum, { byteLength }) => sum + byteLength, 0);
+    };
+    for (const key of keys) engine.put(key, new Uint8Array(bytes));
+    const before = measure();
+    for (const [i, key] of keys.entries()) if (i % 10 !== 0) engine.delete(key);
+    expect(measure()).toBeLessThanOrEqual(before / 2);
+  },
+);
+
+it("restores into the memory of the old rows", async () => {
+  const engine = memoryEngine();
+  const rows = Array.from({ length: 2_000 }, (_, i): [string, Uint8Array] => [
+    String(i).padStart(6, "0"),
+    new Uint8Array(i % 2 === 0 ? 1_000 : 10_000),
+  ]);
+  const listBuffers = () => Array.from(rows, ([key]) => engine.get(key, true)?.buffer);
+  for (const [key, value] of rows) engine.put(key, value);
+  const before = new Set(listBuffers());
+  await engine.restore(Readable.from([rows]));
+  expect(listBuffers().filter((buffer) => !before.has(buffer))).toEqual([]);
 });

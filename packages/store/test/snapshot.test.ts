@@ -1,9 +1,11 @@
 import { systemScheduler } from "@octopii/system";
+import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { encodeKey } from "../src/data/encoding/keys.js";
+import { CheckedRows, type RowsSnapshot } from "../src/data/machine/checked-rows.js";
 import { StoreMachine } from "../src/data/machine/store-machine.js";
-import { defineStore, type EngineReader, memoryEngine, table } from "../src/index.js";
+import { defineStore, type Engine, type EngineReader, memoryEngine, table } from "../src/index.js";
 import { createManualLog } from "./support/manual-log.js";
 
 const dump = (engine: EngineReader) =>
@@ -62,13 +64,103 @@ describe("snapshots", () => {
     }
   });
 
-  it("leave the rows unchanged if the stream is truncated", async () => {
+  it("serve no partial rows if the stream is truncated", async () => {
     const bytes = await collect(createMachine(5).machine.snapshot().chunks);
     const { machine } = createMachine(2);
     await expect(machine.restore(split(bytes.subarray(0, -1), 50))).rejects.toThrow(
       "middle of a row",
     );
-    expect(dump(machine.rows)).toHaveLength(2);
+    expect(() => dump(machine.rows)).toThrow("loading a snapshot");
+    await machine.restore(split(bytes, 50));
+    expect(dump(machine.rows)).toHaveLength(5);
+  });
+
+  it("stay unchanged under any writes, and leave no saved rows behind", () => {
+    const aStep = fc.record({
+      action: fc.constantFrom("put", "put", "delete", "open", "read", "read", "release", "scrub"),
+      number: fc.nat(11),
+    });
+    const property = fc.property(fc.array(aStep, { minLength: 40, maxLength: 120 }), (steps) => {
+      const engine = memoryEngine();
+      const rows = new CheckedRows(engine);
+      const open: { view: RowsSnapshot; expected: string[]; read: string[] }[] = [];
+      const advance = (one: (typeof open)[number], bytes: number): boolean => {
+        const next = one.view.read(bytes);
+        one.read.push(...(next ?? []).map(([key, value]) => key + value.join()));
+        if (next === null) expect(one.read).toEqual(one.expected);
+        return next !== null;
+      };
+      for (const [index, { action, number }] of steps.entries()) {
+        const one = open[number % open.length];
+        if (action === "put") rows.write(encodeKey("t", number), Uint8Array.of(index));
+        else if (action === "delete") rows.write(encodeKey("t", number), undefined);
+        else if (action === "open")
+          open.push({ view: rows.snapshot(), expected: dump(rows), read: [] });
+        else if (action === "scrub") rows.scrub();
+        else if (one && action === "read") advance(one, 1 + 3 * number);
+        else if (one) open.splice(open.indexOf(one), 1)[0]?.view.release();
+      }
+      for (const one of open) {
+        while (advance(one, 20));
+        one.view.release();
+      }
+      rows.scrub();
+      expect([...engine.range("\xff", "\xff\xff", false)]).toEqual([]);
+    });
+    fc.assert(property, { numRuns: 300 });
+  });
+
+  it("ignore the saved rows that a crash has left, and delete them", () => {
+    const engine = memoryEngine();
+    const [key, crashed] = [encodeKey("t", 1), new CheckedRows(engine)];
+    crashed.write(key, Uint8Array.of(1));
+    crashed.snapshot();
+    crashed.write(key, Uint8Array.of(2));
+    const rows = new CheckedRows(engine);
+    rows.resume(crashed.sum);
+    const view = rows.snapshot();
+    rows.write(key, Uint8Array.of(3));
+    rows.scrub();
+    expect(view.read(100)).toEqual([[key, Uint8Array.of(2)]]);
+    expect([...engine.range("\xff", "\xff\xff", false)]).toEqual([]);
+  });
+
+  it("fail, without reporting damage, if a restore replaces the rows", async () => {
+    const { machine } = createMachine(3);
+    const { chunks } = machine.snapshot();
+    await machine.reset();
+    await expect(collect(chunks)).rejects.toThrow("its rows have been replaced");
+    expect(machine.rows.isReadable).toBe(true);
+  });
+
+  it("do not end the node's live queries, however long they take to load", async () => {
+    const counts = defineStore({
+      name: "counts",
+      tables: { rows: table<number, number>() },
+      commands: { add: ({ db, revision }) => db.rows.set(revision, 0) },
+      queries: { count: ({ db }) => db.rows.count() },
+    });
+    let load = async (): Promise<void> => undefined;
+    const createEngine = (): Engine => {
+      const engine = memoryEngine();
+      return { ...engine, restore: (rows) => engine.restore(rows).then(() => load()) };
+    };
+    const options = () => ({
+      tickMs: 100,
+      engine: createEngine(),
+      snapshotThreshold: 5,
+      trailingEntries: 0,
+    });
+    const { world, run, sleep, leader, follower } = await startCluster(counts, { options });
+    const node = follower();
+    const fault = world.network.isolate(`n${node.cluster.id}`);
+    for (let i = 0; i < 20; i++) await run(leader().commands.add());
+    await world.runFor(1_500);
+    load = () => sleep(15_000);
+    const healedAt = world.now();
+    fault.heal();
+    const { value } = await run(node.live.count().next());
+    expect([value?.result, world.now() - healedAt > 15_000]).toEqual([20, true]);
   });
 
   it("restore a restarted node, which then catches up", async () => {

@@ -1,11 +1,11 @@
 import { getErrorCode } from "@octopii/common";
 import type { File, FileSystem, OpenOptions } from "@octopii/interfaces";
-import { type Engine, type EngineReader, memoryEngine } from "@octopii/store";
+import { type Engine, memoryEngine } from "@octopii/store";
 import { sometimes } from "../adapters/current-run.js";
 import { hashBytes } from "../oracles/entry-hash.js";
 
 interface Commit {
-  rows: EngineReader;
+  rows: ReadonlyMap<string, Uint8Array>;
   readonly checkpoint: Uint8Array;
 }
 
@@ -18,36 +18,49 @@ export type Commits = Map<string, Commit>;
  */
 export function persistentEngine(files: FileSystem, commits: Commits): Engine {
   const memory = memoryEngine();
+  /** The rows of `memory`, in a form that a commit can copy cheaply. */
+  let rows = new Map<string, Uint8Array>();
   let directory = "";
   let last: Commit | undefined;
   const open = async (path: string): Promise<Uint8Array | null> => {
     directory = path;
     // A corrupt file names no commit, as if the operator had deleted it.
     last = commits.get(await readName(files, directory));
-    await memory.restore(listRows(last?.rows));
+    rows = new Map(last?.rows);
+    await memory.restore(listRows(rows));
     if (last?.checkpoint.length) sometimes("engine reopened");
     return last?.checkpoint ?? null;
   };
   const persist = async (checkpoint: Uint8Array): Promise<void> => {
     const name = `${commits.size} ${hashBytes(checkpoint)}`;
-    const commit = { rows: memory.snapshot(), checkpoint };
+    const commit = { rows: new Map(rows), checkpoint };
     commits.set(name, commit);
     await writeName(files, directory, name);
     last = commit;
   };
   return {
     ...memory,
+    put(key, value) {
+      memory.put(key, value);
+      rows.set(key, new Uint8Array(value));
+    },
+    delete(key) {
+      memory.delete(key);
+      rows.delete(key);
+    },
     // A restore writes to disk directly, so the stored checkpoint no longer describes the rows.
-    async restore(rows) {
-      await memory.restore(rows);
-      if (last !== undefined) last.rows = memory.snapshot();
+    async restore(batches) {
+      if (last !== undefined) last.rows = new Map();
+      await memory.restore(batches);
+      rows = new Map(memory.range("", "\xff", false));
+      if (last !== undefined) last.rows = new Map(rows);
     },
     persistence: { open, persist, close: async () => undefined },
   };
 }
 
-async function* listRows(rows: EngineReader | undefined): AsyncGenerator<[string, Uint8Array][]> {
-  if (rows !== undefined) yield [...rows.range("", "\xff", false)];
+async function* listRows(rows: Commit["rows"]): AsyncGenerator<[string, Uint8Array][]> {
+  yield [...rows].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
 async function readName(files: FileSystem, directory: string): Promise<string> {

@@ -16,21 +16,20 @@ export class RowRot {
   readonly #intact: Engine;
   /** The rows that fail their checksum, as in LMDB. */
   readonly #unreadable = new Set<string>();
-  /** The rows that change on their way into a snapshot, where only the sum of all rows shows it. */
+  /**
+   * The rows that change in a scan of the whole store, as for a snapshot, where only the sum of all
+   * rows shows it.
+   */
   readonly #miscopied = new Set<string>();
   #flips = 0;
 
   constructor(intact: Engine) {
     this.#intact = intact;
-    const reader = this.#wrap(intact, false);
+    const reader = this.#wrap(intact);
     this.engine = {
       ...intact,
       ...reader,
       peek: reader.get,
-      snapshot: () => {
-        const view = intact.snapshot();
-        return { ...view, ...this.#wrap(view, true) };
-      },
       restore: async (rows) => {
         await intact.restore(rows);
         this.heal();
@@ -54,10 +53,10 @@ export class RowRot {
     this.#miscopied.clear();
   }
 
-  #wrap(reader: EngineReader, isSnapshot: boolean): EngineReader {
-    const read = (key: string, value: Uint8Array): Uint8Array => {
+  #wrap(reader: EngineReader): EngineReader {
+    const read = (key: string, value: Uint8Array, isFullScan = false): Uint8Array => {
       if (this.#unreadable.has(key)) throw new Error("the checksum of a row does not match");
-      if (!isSnapshot || !this.#miscopied.has(key)) return value;
+      if (!isFullScan || !this.#miscopied.has(key)) return value;
       return value.with(-1, (value.at(-1) as number) ^ 1);
     };
     return {
@@ -75,7 +74,8 @@ export class RowRot {
         return value && read(key, value);
       },
       *range(from, to, reverse): Generator<Row> {
-        for (const [key, value] of reader.range(from, to, reverse)) yield [key, read(key, value)];
+        for (const [key, value] of reader.range(from, to, reverse))
+          yield [key, read(key, value, to === "\xff")];
       },
     };
   }

@@ -1,9 +1,12 @@
 import { setImmediate } from "node:timers/promises";
-import type { EngineReader, EngineSnapshot } from "@octopii/store";
-import { type Database, open, type RootDatabase, type Transaction } from "lmdb";
+import type { EngineReader } from "@octopii/store";
+import { type Database, open, type RootDatabase } from "lmdb";
 import { decodeRow, encodeRow, validateKey } from "../stored-row.js";
 
 type Rows = Database<Uint8Array, string>;
+
+/** With 4 KiB, a split would leave a page with only two rows of 1,000 bytes. */
+const pageBytes = 8_192;
 
 /** Stores byte strings as they are, after one byte, because LMDB has no empty key. */
 const keyEncoder = {
@@ -18,47 +21,41 @@ const keyEncoder = {
     source.toString("latin1", start + 1, end),
 };
 
-/**
- * An LMDB environment with three databases. `meta` holds the checkpoint and names the current one
- * of `rows0` and `rows1`. A restore fills the other one in many transactions, and then switches.
- */
+/** An LMDB environment with two databases: `rows`, and `meta` for the checkpoint. */
 export class RowFile {
   /** The checkpoint at the time of opening. */
   readonly checkpoint: Uint8Array | null;
   readonly #root: RootDatabase;
   readonly #meta: Rows;
-  readonly #snapshots = new Set<() => void>();
+  readonly #rows: Rows;
   readonly #onDamage: () => void;
-  /** Counts the calls of {@link replace}. Older snapshots do not read the current rows. */
-  #generation = 0;
-  #slot: number;
-  #rows: Rows;
-  #spare: Rows;
 
-  /** @param onDamage - Called before a read of the current rows throws. */
+  /** @param onDamage - Called before a read throws. */
   constructor(directory: string, onDamage: () => void) {
     this.#onDamage = onDamage;
     // Without `overlappingSync`, a commit resolves after its fsync.
     const options = { noSubdir: false, overlappingSync: false, eventTurnBatching: false };
-    this.#root = open({ path: directory, ...options, ...{ permissionsMode: 0o600 } });
+    this.#root = open({
+      path: directory,
+      ...options,
+      pageSize: pageBytes,
+      ...{ permissionsMode: 0o600 },
+    });
     const openDatabase = (name: string): Rows =>
       this.#root.openDB({ name, encoding: "binary", ...{ keyEncoder } });
     try {
       this.#meta = openDatabase("meta");
-      const meta = createReader(this.#meta, {}, onDamage);
-      this.checkpoint = meta.get("checkpoint") ?? null;
-      this.#slot = meta.get("slot")?.[0] ?? 0;
-      this.#rows = openDatabase(`rows${this.#slot}`);
-      this.#spare = openDatabase(`rows${1 - this.#slot}`);
+      this.checkpoint = createReader(this.#meta, onDamage).get("checkpoint") ?? null;
+      this.#rows = openDatabase("rows");
     } catch (error) {
       void this.#root.close();
       throw error;
     }
   }
 
-  /** Returns a reader of the latest commit. It is valid until the next {@link replace}. */
+  /** Returns a reader of the latest commit. */
   createReader(): EngineReader {
-    return createReader(this.#rows, {}, this.#onDamage);
+    return createReader(this.#rows, this.#onDamage);
   }
 
   /** @throws if a row is damaged. A damaged page may end the process instead. */
@@ -75,23 +72,6 @@ export class RowFile {
     }
   }
 
-  snapshot(): EngineSnapshot {
-    const transaction = this.#root.useReadTransaction();
-    // Several snapshots may share one reference-counted transaction.
-    const release = (): void => {
-      if (this.#snapshots.delete(release)) transaction.done();
-    };
-    this.#snapshots.add(release);
-    const assertOpen = (): void => {
-      if (!this.#snapshots.has(release)) throw new Error("The LMDB snapshot was released.");
-    };
-    const generation = this.#generation;
-    const onDamage = (): void => {
-      if (generation === this.#generation && this.#snapshots.has(release)) this.#onDamage();
-    };
-    return { ...createReader(this.#rows, { transaction }, onDamage, assertOpen), release };
-  }
-
   /** Writes rows and a checkpoint in one durable transaction. Null deletes a row. */
   commit(writes: Iterable<[string, Uint8Array | null]>, checkpoint: Uint8Array): Promise<void> {
     return this.#transact(() => {
@@ -103,35 +83,27 @@ export class RowFile {
     });
   }
 
-  /**
-   * Replaces all rows and removes the checkpoint, atomically.
-   * @param onSwitched - Called as soon as the new rows are current.
-   */
-  async replace(
-    batches: AsyncIterable<[string, Uint8Array][]>,
-    onSwitched: () => void,
-  ): Promise<void> {
-    const spare = this.#spare;
-    this.#generation++;
-    await this.#transact(() => void spare.clearAsync());
-    for await (const group of groupRows(batches))
-      await this.#transact(() => {
-        for (const [key, value] of group) void put(spare, key, value);
-      });
-    await this.#transact(() => {
-      void this.#meta.remove("checkpoint");
-      void put(this.#meta, "slot", Uint8Array.of(1 - this.#slot));
-    });
-    this.#slot = 1 - this.#slot;
-    this.#spare = this.#rows;
-    this.#rows = spare;
-    onSwitched();
-    await this.#transact(() => void this.#spare.clearAsync());
+  /** Adds the rows of a new file. LMDB commits one group of them while the next is read. */
+  async fill(batches: AsyncIterable<[string, Uint8Array][]>): Promise<void> {
+    let committing = Promise.resolve();
+    try {
+      for await (const group of groupRows(batches)) {
+        await committing;
+        committing = this.#transact(() => {
+          // Appending fills each page, whereas a split would leave it half empty.
+          for (const [key, value] of group)
+            void this.#rows.put(key, encodeRow(key, value), { append: true } as never);
+        });
+        // The next group or the end reports a failure.
+        committing.catch(() => undefined);
+      }
+    } finally {
+      await committing;
+    }
   }
 
-  async close(): Promise<void> {
-    for (const release of this.#snapshots) release();
-    await this.#root.close();
+  close(): Promise<void> {
+    return this.#root.close();
   }
 
   /** Queues the writes for LMDB's own thread, which commits them together. */
@@ -169,23 +141,17 @@ async function* groupRows(
   if (group.length > 0) yield group;
 }
 
-function createReader(
-  rows: Rows,
-  options: { transaction?: Transaction },
-  onDamage: () => void,
-  assertOpen: () => void = () => undefined,
-): EngineReader {
+function createReader(rows: Rows, onDamage: () => void): EngineReader {
   /**
    * A damaged key misleads a search, which then misses rows without any error. The search has not
    * been misled if it ends between two intact keys that lie on either side of `key`.
    */
   const validateSearch = (key: string, reverse: boolean): void => {
-    for (const row of scan(rows, options, key, reverse)) if (row.key !== key) return;
+    for (const row of scan(rows, key, reverse)) if (row.key !== key) return;
   };
   const read = (key: string, isMissChecked: boolean): Uint8Array | undefined => {
     try {
-      assertOpen();
-      const stored = rows.get(key, options);
+      const stored = rows.get(key);
       if (stored !== undefined) return decodeRow(key, stored);
       if (isMissChecked) for (const reverse of [false, true]) validateSearch(key, reverse);
       return undefined;
@@ -199,14 +165,12 @@ function createReader(
     peek: (key) => read(key, false),
     *range(from, to, reverse) {
       try {
-        assertOpen();
         if (from >= to) return;
         const start = reverse ? to : from;
         if (start !== "") validateSearch(start, !reverse);
-        for (const { key, value } of scan(rows, options, start, reverse)) {
+        for (const { key, value } of scan(rows, start, reverse)) {
           if (key >= from && key < to) yield [key, decodeRow(key, value)];
           else if (key !== start) return;
-          assertOpen();
         }
       } catch (error) {
         onDamage();
@@ -219,13 +183,12 @@ function createReader(
 /** Yields the stored rows from `start` on. Throws if a key is damaged, or if the rows end early. */
 function* scan(
   rows: Rows,
-  options: { transaction?: Transaction },
   start: string,
   reverse: boolean,
 ): Generator<{ key: string; value: Uint8Array }, void, void> {
   const precedes = (a: string, b: string): boolean => (reverse ? a > b : a < b);
   let last: string | undefined;
-  for (const row of rows.getRange({ ...options, start, reverse })) {
+  for (const row of rows.getRange({ start, reverse })) {
     validateKey(row.key, row.value);
     if (precedes(row.key, last ?? start)) throw new Error("the keys are out of order");
     last = row.key;
@@ -233,12 +196,10 @@ function* scan(
   }
   // The library also ends a range at a damaged page that looks like an empty key.
   // An undefined start selects the very first or last row, whereas the default start is a search.
-  for (const edge of rows.getRange({ ...options, start: undefined as never, reverse: !reverse })) {
+  for (const edge of rows.getRange({ start: undefined as never, reverse: !reverse })) {
     validateKey(edge.key, edge.value);
     if (last === undefined ? precedes(edge.key, start) : edge.key === last) return;
     throw new Error("a range ends before the last row");
   }
-  // The count is that of the latest commit. The store checks a snapshot against its sum instead.
-  if (options.transaction === undefined && Object(rows.getStats()).entryCount > 0)
-    throw new Error("the last row cannot be read");
+  if (Object(rows.getStats()).entryCount > 0) throw new Error("the last row cannot be read");
 }

@@ -9,6 +9,7 @@ import {
   truncateSync,
   writeFileSync,
 } from "node:fs";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 
 /** After this many runs in a row that did not close the database, a start reads all its rows. */
@@ -84,14 +85,14 @@ export class StateFolder {
   }
 
   /** Deletes the database, which must be closed. */
-  discard(): void {
+  async discard(): Promise<void> {
     for (const path of [
       this.#dataPath,
       join(this.path, "lock.mdb"),
       this.#runsPath,
       this.#damagedPath,
     ])
-      rmSync(path, { force: true });
+      await rm(path, { force: true });
   }
 
   /** Returns the end of the last page that a meta page refers to; null if one is invalid. */

@@ -10,7 +10,6 @@ export const anEngine: Rule = withMethods(
   "range",
   "put",
   "delete",
-  "snapshot",
   "restore",
   "close",
 );

@@ -23,7 +23,7 @@ export interface EngineCase {
 type Row = [string, Uint8Array];
 type Case = (engine: Engine, reopen: () => Promise<Uint8Array | null>) => Promise<void>;
 
-const end = "\xff".repeat(1024);
+const end = "\xff".repeat(1040);
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const readAll = (reader: EngineReader): Row[] => [...reader.range("", end, false)];
 const persist = async (engine: Engine): Promise<void> => engine.persistence?.persist(bytes(7));
@@ -39,7 +39,7 @@ const createRows = (count: number): Row[] =>
 /** Keys that are prefixes of each other, with the lowest and highest bytes and the longest key. */
 const keys = ["", "\0", "\x01", "a", "\x7f", "\x80", "\xff"]
   .flatMap((first) => ["\0", "\0\0", "b", "\xff"].map((second) => first + second))
-  .concat("a", "k".repeat(1024));
+  .concat("a", "k".repeat(1040));
 
 function assertMatches(reader: EngineReader, model: Map<string, Uint8Array>, step: number): void {
   for (const key of keys) assert.deepEqual(reader.get(key), model.get(key));
@@ -85,34 +85,10 @@ const cases: Record<string, Case> = {
     );
     assert.deepEqual(readAll(engine), rows);
   },
-  "keeps a snapshot unchanged across writes, commits and a restore": async (engine) => {
-    const rows = createRows(3);
-    for (const [key, value] of rows.slice(0, 2)) engine.put(key, value.slice());
-    await persist(engine);
-    for (const [key, value] of rows.slice(2)) engine.put(key, value.slice());
-    const snapshot = engine.snapshot();
-    engine.snapshot().release();
-    const scanned: Row[] = [];
-    for (const row of snapshot.range("", end, false)) {
-      scanned.push(row);
-      for (const [key] of rows) engine.delete(key);
-      engine.put("z", bytes(9));
-      await persist(engine);
-      await engine.restore(inBatches([["other", bytes(1)]]));
-    }
-    assert.deepEqual(scanned, rows);
-    assert.deepEqual(
-      rows.map(([key]) => [key, snapshot.get(key)]),
-      rows,
-    );
-    snapshot.release();
-  },
   "allows any number of scans that stop early": async (engine) => {
     await engine.restore(inBatches(createRows(3)));
     for (let i = 0; i < 1_000; i++) {
-      const snapshot = engine.snapshot();
-      const [first] = (i % 2 === 0 ? snapshot : engine).range("", end, false);
-      snapshot.release();
+      const [first] = engine.range("", end, false);
       assert.deepEqual(first, createRows(1)[0]);
     }
   },
@@ -125,11 +101,9 @@ const cases: Record<string, Case> = {
       assert.deepEqual(readAll(engine), createRows(count));
     }
   },
-  "changes nothing if a restore fails": async (engine) => {
-    engine.put("kept", bytes(1));
+  "restores again after a restore has failed": async (engine) => {
     const error = new Error("The snapshot is truncated.");
     await assert.rejects(engine.restore(inBatches(createRows(10_000), error)), error);
-    assert.deepEqual(readAll(engine), [["kept", bytes(1)]]);
     await engine.restore(inBatches(createRows(1)));
     assert.deepEqual(readAll(engine), createRows(1));
   },

@@ -2,7 +2,7 @@ import type { StatePersistence } from "@octopii/core";
 
 /**
  * Reads one ordered keyspace. A key is a byte string: its code units are 0 to 255, so `<` is byte
- * order. It has at most 1,024 bytes. Callers do not modify the values.
+ * order. It has at most 1,040 bytes. Callers do not modify the values.
  *
  * An engine that stores rows on disk must verify them, and throw instead of returning or omitting a
  * damaged one. The node then replaces all rows through `restore`.
@@ -30,19 +30,15 @@ export interface EngineReader {
   count?(from: string, to: string, limit: number): number;
 }
 
-/** A point-in-time view of an engine. */
-export interface EngineSnapshot extends EngineReader {
-  release(): void;
-}
-
 /** Stores the rows of one node. */
 export interface Engine extends EngineReader {
   /** Reads see the write immediately. `value` is a view of a log entry: copy it to keep it. */
   put(key: string, value: Uint8Array): void;
   delete(key: string): void;
-  /** Returns a view that later writes do not change, in O(1). */
-  snapshot(): EngineSnapshot;
-  /** Replaces all rows atomically. They arrive in ascending order. On failure, nothing changes. */
+  /**
+   * Replaces all rows. They arrive in ascending order. Free the old ones first, so that the node
+   * needs no room for both: nothing reads or writes the engine until a restore has succeeded.
+   */
   restore(rows: AsyncIterable<[string, Uint8Array][]>): Promise<void>;
   close(): Promise<void>;
   /**

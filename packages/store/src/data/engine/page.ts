@@ -1,3 +1,5 @@
+import { Block } from "./slab-pool.js";
+
 export const pageBytes: number = 16 * 1024;
 /** Larger values are stored outside the page, so that any three rows fit in one page. */
 export const maxInlineBytes = 4_096;
@@ -7,34 +9,40 @@ const headerBytes = 4;
 /** The value length of a row whose value is stored outside the page. */
 const overflowLength = 0xffff;
 
+const toWords = ({ buffer, byteOffset }: Buffer): Uint16Array =>
+  new Uint16Array(buffer, byteOffset, pageBytes / 2);
+
 /**
  * Rows in key order, in one buffer: a slotted page. The buffer starts with the offsets of the
  * records, in key order. The records fill it from its end, in the order of their insertion. Each
  * is the key's length (u16), the value's length (u16), the key and the value.
  */
-export class Page {
+export class Page extends Block {
   /** The page is responsible for the keys `from <= key < to`. */
   from = "";
   to = "\u0100";
-  /**
-   * The number of snapshots taken before this page was created. Any later snapshot may share the
-   * page, which must then be copied before a write.
-   */
-  epoch = 0;
   count = 0;
   /** The size of the rows, without the gaps that deletions have left. */
   usedBytes = 0;
   /** The index of the last inserted row, to detect ascending keys. -2 if there is none. */
   lastInsert = -2;
   #recordsStart = pageBytes;
-  readonly #bytes = Buffer.allocUnsafeSlow(pageBytes);
-  readonly #buffer = this.#bytes.buffer;
   /** The buffer as u16 values, for offsets and lengths. Records are aligned to two bytes. */
-  readonly #words = new Uint16Array(this.#buffer);
+  #words = toWords(this.bytes);
+  // The getters of a typed array are slow.
+  #buffer = this.bytes.buffer;
+  #byteOffset = this.bytes.byteOffset;
+
+  override moveTo(bytes: Buffer): void {
+    super.moveTo(bytes);
+    this.#words = toWords(bytes);
+    this.#buffer = bytes.buffer;
+    this.#byteOffset = bytes.byteOffset;
+  }
 
   /** Returns the index of a key, or the complement (`~`) of the index that it would get. */
   find(key: string): number {
-    const bytes = this.#bytes;
+    const { bytes } = this;
     const words = this.#words;
     let low = 0;
     let high = this.count;
@@ -69,7 +77,7 @@ export class Page {
   getKey(index: number): string {
     const record = this.#words[index] as number;
     const start = record + headerBytes;
-    return this.#bytes.toString("latin1", start, start + (this.#words[record >> 1] as number));
+    return this.bytes.toString("latin1", start, start + (this.#words[record >> 1] as number));
   }
 
   /** Returns a view of the value, valid until the page changes, or null for an overflow value. */
@@ -77,7 +85,7 @@ export class Page {
     const words = this.#words;
     const record = words[index] as number;
     const length = words[(record >> 1) + 1] as number;
-    const start = record + headerBytes + (words[record >> 1] as number);
+    const start = this.#byteOffset + record + headerBytes + (words[record >> 1] as number);
     return length === overflowLength ? null : new Uint8Array(this.#buffer, start, length);
   }
 
@@ -94,7 +102,7 @@ export class Page {
       if (this.usedBytes > 0.9 * pageBytes) return false;
       this.#compact();
     }
-    const bytes = this.#bytes;
+    const { bytes } = this;
     const words = this.#words;
     this.#recordsStart -= size;
     const record = this.#recordsStart;
@@ -113,7 +121,7 @@ export class Page {
   replace(index: number, value: Uint8Array): boolean {
     const header = (this.#words[index] as number) >> 1;
     if (value.length > maxInlineBytes || this.#words[header + 1] !== value.length) return false;
-    this.#bytes.set(value, 2 * header + headerBytes + (this.#words[header] as number));
+    this.bytes.set(value, 2 * header + headerBytes + (this.#words[header] as number));
     return true;
   }
 
@@ -139,8 +147,8 @@ export class Page {
   }
 
   /** Replaces the rows with those of `source`. */
-  copy(source: Page): void {
-    this.#bytes.set(source.#bytes);
+  #copy(source: Page): void {
+    this.bytes.set(source.bytes);
     this.#recordsStart = source.#recordsStart;
     this.count = source.count;
     this.usedBytes = source.usedBytes;
@@ -168,10 +176,10 @@ export class Page {
   /** Closes the gaps between the records. */
   #compact(): void {
     if (slotBytes * this.count + pageBytes - this.#recordsStart === this.usedBytes) return;
-    scratch.copy(this);
+    scratch.#copy(this);
     this.#recordsStart = pageBytes;
     for (let i = 0; i < this.count; i++) this.#words[i] = this.#addRecord(scratch, i);
   }
 }
 
-const scratch = new Page();
+const scratch = new Page(Buffer.allocUnsafeSlow(pageBytes));

@@ -1,7 +1,7 @@
 // The package's main entry has only a CommonJS default export, which loaders treat differently.
 import { BTreeEx } from "sorted-btree/extended/index.js";
 
-/** An ordered map with byte strings as keys and a copy-on-write `clone()`. */
+/** An ordered map with byte strings as keys. */
 export type Tree<Value> = BTreeEx<string, Value>;
 
 const compare = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1);

@@ -3,6 +3,7 @@ import { StoreError } from "../../definition/errors.js";
 import { endOfKeys } from "../encoding/keys.js";
 import { countRows } from "../engine/count-rows.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
+import { RowSnapshots } from "./row-snapshots.js";
 
 type Row = [string, Uint8Array];
 
@@ -24,10 +25,10 @@ const mismatch = "its rows do not match their checksum";
 /** The rows at one point in time. */
 export interface RowsSnapshot {
   /**
-   * Reads the next rows in key order, about `maxBytes` of them; none at the end.
+   * Reads the next rows in key order, at most about `maxBytes` of them; null at the end.
    * @throws if a row is damaged, or at the end if the rows do not match their sum.
    */
-  read(maxBytes: number): Row[];
+  read(maxBytes: number): Row[] | null;
   release(): void;
 }
 
@@ -49,14 +50,12 @@ export class CheckedRows implements EngineReader {
   /** Whether the engine is open. Reads of a closed engine throw, but that is not corruption. */
   isOpen: boolean;
   readonly #engine: Engine;
+  readonly #snapshots: RowSnapshots;
   #sum = 0;
   #damage: string | null = null;
   #isApplying = false;
-  /**
-   * Incremented by each restore. Corruption in a snapshot from an earlier generation is not
-   * reported, because those rows have already been replaced.
-   */
-  #generation = 0;
+  /** From the start of a restore until one has succeeded, the engine has only some of the rows. */
+  #isPartial = false;
   /**
    * The current scrub pass has read all keys before this one, and `#scrubbedSum` is the sum of
    * their hashes. A write to one of those keys updates that sum too.
@@ -67,6 +66,7 @@ export class CheckedRows implements EngineReader {
 
   constructor(engine: Engine) {
     this.#engine = engine;
+    this.#snapshots = new RowSnapshots(engine);
     this.isOpen = engine.persistence === undefined;
   }
 
@@ -75,15 +75,22 @@ export class CheckedRows implements EngineReader {
     return this.#sum;
   }
 
+  get isPartial(): boolean {
+    return this.#isPartial;
+  }
+
   /** Whether the rows may be read now. */
   get isReadable(): boolean {
-    return this.#damage === null && (this.#isApplying || !this.isRepairing);
+    return this.#damage === null && !this.#isPartial && (this.#isApplying || !this.isRepairing);
   }
 
   /** @throws {StoreError} `UNAVAILABLE` unless the rows may be read. */
   expectReadable(): void {
     if (this.isReadable) return;
-    const message = "This node's rows are damaged, and it is rebuilding them. Retry the call.";
+    const message =
+      this.#damage === null && !this.isRepairing
+        ? "This node is loading a snapshot. Retry the call."
+        : "This node's rows are damaged, and it is rebuilding them. Retry the call.";
     throw new StoreError("OCTOPII_UNAVAILABLE", message);
   }
 
@@ -157,6 +164,11 @@ export class CheckedRows implements EngineReader {
   /** Like {@link write}, for a caller that has the previous value. */
   replace(key: string, previous: Uint8Array | undefined, value: Uint8Array | undefined): void {
     const change = hashRow(key, value) - hashRow(key, previous);
+    try {
+      if (!this.#snapshots.isEmpty) this.#snapshots.save(key, previous);
+    } catch (error) {
+      this.#fail(error);
+    }
     this.#sum = (this.#sum + change) | 0;
     if (key < this.#scrubbedTo) this.#scrubbedSum = (this.#scrubbedSum + change) | 0;
     if (value === undefined) this.#engine.delete(key);
@@ -165,18 +177,18 @@ export class CheckedRows implements EngineReader {
 
   /**
    * Verifies the next batch of rows. Once a pass has covered all rows, compares their sum with the
-   * checksum. It reads the live rows, not a snapshot: a pass over a large store takes hours, and an
-   * open snapshot would keep the engine from reusing freed space.
+   * checksum.
    */
   scrub(): void {
     this.#callsUntilPass--;
     if (!this.isOpen || !this.isReadable) return;
-    if (this.#scrubbedTo === "") {
-      if (this.#callsUntilPass > 0) return;
-      this.#callsUntilPass = minCallsPerPass;
-    }
     let bytes = 0;
     try {
+      this.#snapshots.deleteLeftovers();
+      if (this.#scrubbedTo === "") {
+        if (this.#callsUntilPass > 0) return;
+        this.#callsUntilPass = minCallsPerPass;
+      }
       for (const [key, value] of this.#engine.range(this.#scrubbedTo, endOfKeys, false, true)) {
         this.#scrubbedSum = (this.#scrubbedSum + hashRow(key, value)) | 0;
         bytes += value.length + scrubRowOverheadBytes;
@@ -194,36 +206,38 @@ export class CheckedRows implements EngineReader {
 
   snapshot(): RowsSnapshot {
     this.expectReadable();
-    const view = this.#engine.snapshot();
-    const generation = this.#generation;
-    let unreadSum = this.#sum;
-    let from = "";
+    const snapshots = this.#snapshots;
     const fail = (description: string): never => {
-      if (generation === this.#generation && this.isOpen) this.#report(description);
       throw new StoreError("OCTOPII_UNAVAILABLE", `The store cannot be copied: ${description}.`);
     };
-    const read = (maxBytes: number): Row[] => {
-      const rows: Row[] = [];
-      let bytes = 0;
+    const report = (description: string): never => {
+      if (this.isOpen) this.#report(description);
+      return fail(description);
+    };
+    const check = <Result>(read: () => Result): Result => {
       try {
-        for (const row of view.range(from, endOfKeys, false)) {
-          unreadSum = (unreadSum - hashRow(row[0], row[1])) | 0;
-          rows.push(row);
-          bytes += row[0].length + row[1].length;
-          if (bytes >= maxBytes) break;
-        }
+        return read();
       } catch (error) {
-        fail(describeReadError(error));
+        return report(describeReadError(error));
       }
-      if (rows.length > 0) from = `${rows.at(-1)?.[0]}\0`;
-      else if (unreadSum !== 0) fail(mismatch);
+    };
+    const cursor = check(() => snapshots.open());
+    let unreadSum = this.#sum;
+    const read = (maxBytes: number): Row[] | null => {
+      if (!snapshots.isOpen(cursor)) fail("its rows have been replaced");
+      const rows = check(() => snapshots.read(cursor, maxBytes));
+      for (const [key, value] of rows ?? []) unreadSum = (unreadSum - hashRow(key, value)) | 0;
+      if (rows === null && unreadSum !== 0) report(mismatch);
       return rows;
     };
-    return { read, release: () => view.release() };
+    return { read, release: () => snapshots.release(cursor) };
   }
 
-  /** Replaces all rows, recomputes the checksum and clears the damaged state. */
-  async restore(batches: AsyncIterable<Row[]>): Promise<void> {
+  /**
+   * Replaces all rows, recomputes the checksum and clears the damaged state. Open snapshots fail.
+   * @param onRestored - Called as soon as the rows can be read again.
+   */
+  async restore(batches: AsyncIterable<Row[]>, onRestored: () => void): Promise<void> {
     let sum = 0;
     async function* addUp(): AsyncGenerator<Row[], void, void> {
       for await (const batch of batches) {
@@ -231,15 +245,19 @@ export class CheckedRows implements EngineReader {
         yield batch;
       }
     }
-    this.#generation++;
+    this.#isPartial = true;
+    this.#snapshots.reset();
     await this.#engine.restore(addUp());
     this.resume(sum);
+    onRestored();
   }
 
   /** Sets the checksum after the engine was opened or restored, and clears the damaged state. */
   resume(sum: number): void {
     this.#sum = sum;
     this.#damage = null;
+    this.#isPartial = false;
+    this.#snapshots.reset();
     this.#scrubbedTo = "";
     this.#scrubbedSum = 0;
     this.#callsUntilPass = 0;

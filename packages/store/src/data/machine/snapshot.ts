@@ -32,8 +32,8 @@ export function writeSnapshot(view: RowsSnapshot, time: SnapshotTime): StoreSnap
   let isReleased = false;
   async function* readChunks(): AsyncGenerator<Uint8Array, void, void> {
     while (!isReleased) {
-      const rows: Write[] = view.read(chunkBytes).map(([key, value]) => ({ key, value }));
-      if (rows.length === 0) return;
+      const rows = view.read(chunkBytes)?.map(([key, value]): Write => ({ key, value }));
+      if (rows === undefined) return;
       const chunk = new Uint8Array(rows.reduce((sum, row) => sum + measureRow(row), 0));
       const buffer = asBuffer(chunk);
       rows.reduce((at, row) => writeRow(buffer, at, row), 0);

@@ -13,7 +13,7 @@ import { readSnapshot, type SnapshotTime, type StoreSnapshot, writeSnapshot } fr
 
 /**
  * The store's metadata as of the last applied entry. Because it changes with every entry, it is
- * kept in memory, and written to the `$head` row only before a snapshot, checkpoint or restore.
+ * kept in memory, and written to the `$head` row only before a snapshot or a checkpoint.
  * Replicas do those at different times, so their `$head` rows differ.
  */
 export interface Head {
@@ -77,7 +77,6 @@ export class StoreMachine implements EmbeddedStateMachine {
   /** The head that was last written to the engine. `#headRow` is its encoded form. */
   #savedHead = this.#head;
   #headRow: Uint8Array | undefined;
-  #isRestoring = false;
   /** Caches the decoded catalog. Reset to null when its row is written. */
   #catalog: Catalog | null = null;
 
@@ -100,7 +99,9 @@ export class StoreMachine implements EmbeddedStateMachine {
       open: async (directory, logger) =>
         this.#verifyCheckpoint(await persistence.open(directory, logger), logger),
       persist: (checkpoint) =>
-        persistence.persist(checkpoint.length === 0 ? checkpoint : this.#seal(checkpoint)),
+        persistence.persist(
+          checkpoint.length === 0 || rows.isPartial ? new Uint8Array(0) : this.#seal(checkpoint),
+        ),
       close: () => {
         rows.isOpen = false;
         return persistence.close();
@@ -109,15 +110,11 @@ export class StoreMachine implements EmbeddedStateMachine {
   }
 
   get head(): Head {
-    // During a restore, the engine switches to the new rows before `#head` is reloaded. Read the
-    // head from the engine then, so that it always matches the rows.
-    if (!this.#isRestoring) return this.#head;
-    return this.rows.readIfIntact(() => readHead(this.rows)) ?? this.#head;
+    return this.#head;
   }
 
   /** The committed catalog. It is the same object until its row changes. */
   get catalog(): Catalog {
-    if (this.#isRestoring) return decodeCatalog(this.rows.get(catalogKey));
     this.#catalog ??= decodeCatalog(this.rows.get(catalogKey));
     return this.#catalog;
   }
@@ -178,16 +175,8 @@ export class StoreMachine implements EmbeddedStateMachine {
     return writeSnapshot(this.rows.snapshot(), this.#time);
   }
 
-  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    this.#saveHead();
-    this.#isRestoring = true;
-    this.#catalog = null;
-    try {
-      await this.rows.restore(readSnapshot(chunks, this.#time));
-    } finally {
-      this.#isRestoring = false;
-    }
-    this.#loadHead();
+  restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    return this.rows.restore(readSnapshot(chunks, this.#time), () => this.#loadHead());
   }
 
   reset(): Promise<void> {
@@ -204,6 +193,7 @@ export class StoreMachine implements EmbeddedStateMachine {
   }
 
   #loadHead(): void {
+    this.#catalog = null;
     this.rows.applying(() => {
       this.#head = readHead(this.rows);
       this.#savedHead = this.#head;

@@ -24,6 +24,8 @@ export interface FeedClientDependencies {
   readonly scheduler: Scheduler;
   /** How long a consumer waits while sessions fail. */
   readonly timeoutMs: number;
+  /** Whether the local node is loading a snapshot, which takes long but is no outage. */
+  readonly isRestoring?: () => boolean;
   /** Connects to the local node, or to any node of a remote cluster. */
   readonly open: OpenSession;
   readonly release: CallerRelease;
@@ -249,6 +251,7 @@ export class FeedClient {
     if (!isRetryable(cause, true)) return this.#end(watch, toStoreError(cause, "failed"));
     // An outage that ends before the consumer needs the next change does not fail the watch.
     if (watch.wake === undefined) return;
+    if (this.#dependencies.isRestoring?.()) watch.failingSince = undefined;
     watch.failingSince ??= clock.now();
     if (clock.now() - watch.failingSince < timeoutMs) return;
     const { request } = watch;

@@ -50,7 +50,9 @@ export function createFeedFeature(
     yield* new FeedSession(feed, runner, parts).run(commands, signal);
   }, parts);
   const { release } = releaseGate;
-  const createClient = () => new FeedClient({ clock, scheduler, timeoutMs, open, release });
+  const isRestoring = (): boolean => machine.rows.isPartial;
+  const createClient = () =>
+    new FeedClient({ clock, scheduler, timeoutMs, open, release, isRestoring });
   const watches: FeedClient = createClient();
   const live = createClient();
   /** Keeps the longest history that a member declares, so that a canary cannot shorten it. */

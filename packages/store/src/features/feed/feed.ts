@@ -89,8 +89,6 @@ export class Feed {
     const { machine, releaseGate } = this.#parts;
     const { head, rows } = machine;
     const { revision } = head;
-    // A snapshot restore changes the head before it calls `reset`, so detect it here too.
-    if (revision !== this.#revision) this.reset();
     const { request, changes, position } = subscription;
     if (changes.length > 0 || this.#synced.has(subscription)) {
       this.#clearBuffer(subscription);
