@@ -2,7 +2,8 @@ import { catalogKey } from "../data/machine/catalog.js";
 import { decodeExpiry, expiriesTable, findRowExpiry } from "../data/tables/expiries.js";
 import { deleteExpiredRows, maxRowsPerSweep } from "../data/tables/write-row.js";
 import { isStoreError } from "../definition/errors.js";
-import type { ReadTransaction, Transaction } from "../execution/executor/transaction.js";
+import { paceSteps } from "../execution/executor/paced-steps.js";
+import type { ReadTransaction } from "../execution/executor/transaction.js";
 import { deleteExpiredKeys, findKeyExpiry } from "../execution/requests/idempotency.js";
 import { deleteExpiredRecords, findRecordExpiry } from "../execution/requests/run-batch.js";
 import type { Feature, StoreParts } from "../schema/store-parts.js";
@@ -26,14 +27,14 @@ export const createExpiryFeature = (parts: StoreParts): Feature => ({
 function sweepExpired(parts: StoreParts, signal: AbortSignal): void {
   const { executor, reads, logger } = parts;
   const limit = Math.min(maxRowsPerSweep, Math.ceil(executor.maxEntryBytes / maxDeletionBytes));
-  const sweepRequests = (tx: Transaction): boolean => {
+  const sweepRequests = paceSteps(parts, (tx) => {
     const hasMoreKeys = deleteExpiredKeys(tx, limit);
     return deleteExpiredRecords(tx, limit) || hasMoreKeys;
-  };
-  const sweepRows = (tx: Transaction): boolean => {
+  });
+  const sweepRows = paceSteps(parts, (tx) => {
     deleteExpiredRows(tx, maxRowsPerSweep, () => tx.isLarge);
     return findRowExpiry(tx) <= tx.now;
-  };
+  });
   let isSweeping = false;
   const schedule = (rowExpiry: number): void => {
     const now = executor.now();
@@ -48,8 +49,8 @@ function sweepExpired(parts: StoreParts, signal: AbortSignal): void {
       let hasRequests = reads.read(findRequestExpiry) < executor.now();
       let hasRows = reads.read(findRowExpiry) <= executor.now();
       while ((hasRequests || hasRows) && !signal.aborted) {
-        if (hasRequests) hasRequests = await executor.submit(sweepRequests);
-        if (hasRows) hasRows = await executor.submit(sweepRows);
+        if (hasRequests) hasRequests = await sweepRequests();
+        if (hasRows) hasRows = await sweepRows();
       }
       nextAt = reads.read(findRowExpiry);
       if (nextAt === Infinity && reads.read(findRequestExpiry) === Infinity) nextAt = null;

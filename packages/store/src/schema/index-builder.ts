@@ -2,6 +2,7 @@ import { onAbort, sleep } from "@octopii/common";
 import { catalogKey } from "../data/machine/catalog.js";
 import { writesAny } from "../data/machine/entry.js";
 import { getIndexStatus } from "../data/tables/index-entries.js";
+import { paceSteps } from "../execution/executor/paced-steps.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { buildIndexes, hasIndexWork, listUnready } from "./build-indexes.js";
 import type { Feature, StoreParts } from "./store-parts.js";
@@ -62,21 +63,22 @@ export class IndexBuilder implements Feature {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { executor, reads, clock, scheduler, logger } = this.#parts;
+    const { reads, clock, scheduler, logger } = this.#parts;
     if (this.#running === signal || signal.aborted) return;
     this.#running = signal;
+    const step = (tx: Transaction): [noSpaceReason: string | null, restMs: number] => {
+      const startedAt = clock.now();
+      const reason = buildIndexes(tx);
+      const stepMs = clock.now() - startedAt;
+      return [reason, reason !== null && tx.bytes === 0 ? retryMs : restToWorkRatio * stepMs];
+    };
+    const runRound = paceSteps(this.#parts, step, "indexes");
     let noSpaceReason: string | null = null;
     while (!signal.aborted) {
       let restMs = retryMs;
       try {
         if (!this.#report(noSpaceReason)) break;
-        if (reads.read(hasIndexWork))
-          [noSpaceReason, restMs] = await executor.submit((tx): [string | null, number] => {
-            const startedAt = clock.now();
-            const reason = buildIndexes(tx);
-            const stepMs = clock.now() - startedAt;
-            return [reason, reason !== null && tx.bytes === 0 ? retryMs : restToWorkRatio * stepMs];
-          }, "indexes");
+        if (reads.read(hasIndexWork)) [noSpaceReason, restMs] = await runRound();
       } catch (error) {
         if (!signal.aborted) logger.warn({ error }, "Building an index failed; retrying");
       }
