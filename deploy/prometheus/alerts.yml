@@ -143,6 +143,16 @@ groups:
             Node {{ $labels.node }} of {{ $labels.cluster }} is out of disk space or inodes.
           runbook: docs/operations.md#octopiidisklow
 
+      - alert: OctopiiOverloaded
+        expr: octopii_alarm_active{type="overloaded"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} receives more calls than it can run.
+          runbook: docs/operations.md#octopiioverloaded
+
       - alert: OctopiiMemoryLow
         expr: octopii_alarm_active{type="memoryLow"} == 1
         labels:

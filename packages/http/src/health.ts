@@ -54,6 +54,7 @@ const toleratedAlarms: ReadonlySet<Alarm["type"]> = new Set([
   "timeAhead",
   "quotaExceeded",
   "memoryLow",
+  "overloaded",
 ] as const);
 
 /** With less space, or without an inode, any write may stop the node. */

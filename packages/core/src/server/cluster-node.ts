@@ -336,6 +336,10 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     return this.#running?.diskMonitor.getNoSpaceReason(pendingBytes) ?? null;
   }
 
+  reportOverload(cause: string): void {
+    this.#running?.diskMonitor.reportOverload(cause);
+  }
+
   get credentials(): TlsCredentials | null {
     return this.#running?.managedTransport?.credentials ?? null;
   }

@@ -243,4 +243,9 @@ export interface EmbeddedNode extends Node {
    * @param pendingBytes - Growth that has been accepted but not applied yet. Default: 0.
    */
   getNoSpaceReason(pendingBytes?: number): string | null;
+  /**
+   * Raises the alarm `overloaded`. It clears two to three seconds after the last call.
+   * @param cause - Sentences that give the cause and the remedy.
+   */
+  reportOverload(cause: string): void;
 }

@@ -32,6 +32,7 @@ export type Alarm =
   | DigestFailedAlarm
   | SpaceAlarm
   | MemoryAlarm
+  | OverloadAlarm
   | TimeAlarm;
 
 /** This node's committed log contradicts the leader's. */
@@ -97,6 +98,16 @@ export interface SpaceAlarm {
  */
 export interface MemoryAlarm {
   readonly type: "memoryLow";
+  /** The cause and the remedy. */
+  readonly message: string;
+}
+
+/**
+ * Calls have been queuing up on this node for a second, and callers refuse new ones with `BUSY`.
+ * Clears two to three seconds after the last late call. Only a store raises it.
+ */
+export interface OverloadAlarm {
+  readonly type: "overloaded";
   /** The cause and the remedy. */
   readonly message: string;
 }

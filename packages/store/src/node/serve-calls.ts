@@ -29,6 +29,7 @@ import { hasIndexes } from "../schema/derive-schema.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { StoreParts } from "../schema/store-parts.js";
 import type { Leadership } from "./leadership.js";
+import { OverloadMonitor } from "./overload-monitor.js";
 import type { StoreMetrics } from "./store-metrics.js";
 
 /** The components that a node builds on its {@link StoreParts}. */
@@ -80,14 +81,8 @@ function refuseBatch(
   return response === undefined ? Promise.reject(newer) : Promise.resolve(response);
 }
 
-/** Serves the calls of clients and other members, and returns the caller for this node's own. */
-export function serveCalls(
-  parts: StoreParts,
-  { leadership, schema, feed, metrics }: Services,
-  options: CallerOptions,
-): Caller {
-  const { cluster, executor, handlers, reads, releaseGate, clock, machine, logFailure } = parts;
-  const { name, tables } = parts.definition;
+/** Returns the functions that run handlers and log their failures. */
+function createRunners({ handlers, reads, machine, logFailure }: StoreParts) {
   const runCommand: RunCommand = (tx, command, input) => {
     try {
       return handlers.runCommand(tx, command, input);
@@ -104,20 +99,35 @@ export function serveCalls(
       throw logFailure(error, `queries.${query}`);
     }
   };
+  return { runCommand, runQuery };
+}
+
+/** Serves the calls of clients and other members, and returns the caller for this node's own. */
+export function serveCalls(
+  parts: StoreParts,
+  { leadership, schema, feed, metrics }: Services,
+  options: CallerOptions,
+): Caller {
+  const { cluster, executor, handlers, reads, releaseGate, clock, machine } = parts;
+  const { name, tables } = parts.definition;
+  const { runCommand, runQuery } = createRunners(parts);
   const submit: Submitter["submit"] = (work, lane) =>
     leadership.isExecuting
       ? executor.submit(work, lane)
       : Promise.reject(schema.explain() ?? createNotLeaderError());
-  const execute = (batch: Batch, run: RunCommand, find?: FindRunAll) =>
-    metrics.measure(submit((tx) => runBatch(tx, batch, run, clock, find), getLane(batch)));
+  const overload = new OverloadMonitor(parts);
+  const execute = (batch: Batch, timeoutMs: number, run: RunCommand, find?: FindRunAll) => {
+    const work = overload.watch(batch, timeoutMs, (tx) => runBatch(tx, batch, run, clock, find));
+    return metrics.measure(submit(work, getLane(batch)));
+  };
   const findRunAll: FindRunAll = (command) => handlers.findRunAll(command);
   const processId = parts.random.uint32();
   const runGuarded: RunCommand = (...call) => handlers.guard(() => runCommand(...call));
-  const executeSuspect = async (batch: BatchRequest) => {
+  const executeSuspect = async (batch: BatchRequest, timeoutMs: number) => {
     const isClaimed = await submit((tx) => claimBatch(tx, batch, processId, clock), getLane(batch));
     return (
       refuseBatch(parts, leadership, batch, runCommand) ??
-      execute(batch, isClaimed ? runGuarded : refuseCommand)
+      execute(batch, timeoutMs, isClaimed ? runGuarded : refuseCommand)
     );
   };
   const local: LocalStore = {
@@ -126,9 +136,12 @@ export function serveCalls(
     maxEntryBytes: executor.maxEntryBytes,
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
-    execute: (batch) =>
+    execute: (batch, timeoutMs) =>
       refuseBatch(parts, leadership, batch, runCommand) ??
-      (batch.isSuspect ? executeSuspect(batch) : execute(batch, runCommand, findRunAll)),
+      (batch.isSuspect
+        ? executeSuspect(batch, timeoutMs)
+        : execute(batch, timeoutMs, runCommand, findRunAll)),
+    isLate: (queuedAt, slices) => overload.check(queuedAt, slices),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner(caller, isSuspect) {
       // The code of a deploy may declare an index that the leader has not added, or has removed.

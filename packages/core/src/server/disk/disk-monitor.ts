@@ -22,6 +22,7 @@ const clearRounds = 60;
 const roundMs = 1_000;
 /** A report expires, so that a voter that is down does not block writes. */
 const reportRounds = 5;
+const overloadRounds = 3;
 /** How often the directory is listed while the log does not change. Only the status shows it. */
 const idleListingRounds = 60;
 const defaultMinFreeBytes = 256 * 1024 * 1024;
@@ -47,7 +48,7 @@ interface Components {
 }
 
 /**
- * Measures the disk once per round until Raft stops, raises and clears the space and memory alarms,
+ * Measures the disk once per round until Raft stops, raises and clears the alarms about resources,
  * and decides whether the data may grow.
  */
 export class DiskMonitor {
@@ -62,6 +63,8 @@ export class DiskMonitor {
   #logPosition = "";
   /** The rounds since the log changed. */
   #idleRounds = 0;
+  /** The rounds until the alarm `overloaded` clears. */
+  #overloadRounds = 0;
 
   constructor(context: Context, components: Components) {
     this.#context = context;
@@ -97,6 +100,13 @@ export class DiskMonitor {
       throw new CoreError("OCTOPII_NO_SPACE", reason);
   }
 
+  /** See `EmbeddedNode.reportOverload`. */
+  reportOverload(cause: string): void {
+    const message = `Node ${this.#context.config.id} receives more calls than it can run. ${cause}`;
+    this.#overloadRounds = overloadRounds;
+    this.#components.group.alarms.raise({ type: "overloaded", message });
+  }
+
   /** Raises the alarm at once, so that no command is rejected without it. Returns its message. */
   #checkQuota(pendingBytes: number): string | null {
     const { maxDataBytes } = this.#context.config;
@@ -120,6 +130,7 @@ export class DiskMonitor {
       if (rounds > 1) this.#lowVoters.set(id, rounds - 1);
       else this.#lowVoters.delete(id);
     }
+    if (--this.#overloadRounds === 0) alarms.clear("overloaded");
     try {
       if (this.#checkQuota(0) === null) alarms.clear("quotaExceeded");
       if (stateMachine.persistence === undefined && stateMachine.getDataBytes !== undefined)

@@ -17,6 +17,7 @@ const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
   quotaExceeded: true,
   diskLow: true,
   memoryLow: true,
+  overloaded: true,
   clockSkew: true,
   timeAhead: true,
 };

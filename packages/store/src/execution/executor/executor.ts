@@ -1,4 +1,4 @@
-import { describeCause, toHex } from "@octopii/common";
+import { describeCause, TimeShare, toHex } from "@octopii/common";
 import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
 import { maxToleratedGrowthBytes, maxToleratedStepBytes } from "../../data/machine/data-size.js";
 import {
@@ -31,7 +31,8 @@ const maxBytesInFlight = 16 * 1024 * 1024;
  * an entry with a single transaction can be larger.
  */
 const targetEntryBytes = 256 * 1024;
-const maxTurnMs = 10;
+/** How long transactions run in a turn, unless the process is busy with other work. */
+const sliceMs = 10;
 /**
  * The minimum cost of a transaction in the fair queue, as a fraction of a turn. Without it, a lane
  * of transactions that are too fast to measure would never yield to the other lanes.
@@ -82,6 +83,8 @@ interface PendingEntry extends StoreEntry {
  * is never applied, the state machine discards all entries that were built on it.
  */
 export class Executor implements Submitter {
+  /** The number of event-loop turns in which transactions have run. */
+  turns = 0;
   readonly #dependencies: ExecutorDependencies;
   readonly #overlay: Overlay;
   readonly #queue = new FairQueue<QueuedTransaction>();
@@ -95,6 +98,9 @@ export class Executor implements Submitter {
   #toleratedDataBytes: number | null = null;
   #sequence = 0;
   #isScheduled = false;
+  #wasBlocked = false;
+  /** Set while transactions are left in the queue after a turn. */
+  #share: TimeShare | null = null;
 
   constructor(dependencies: ExecutorDependencies) {
     this.#dependencies = dependencies;
@@ -117,6 +123,11 @@ export class Executor implements Submitter {
   /** The number of queued transactions that have not run yet. */
   get queueLength(): number {
     return this.#queue.length;
+  }
+
+  /** Whether the transactions that run now had to wait for earlier entries to be applied. */
+  get isWaitingForLog(): boolean {
+    return this.#wasBlocked;
   }
 
   /** Starts to accept work, as the leader of `term`. */
@@ -188,13 +199,18 @@ export class Executor implements Submitter {
   }
 
   #runTurn(): void {
-    if (this.#queue.length === 0 || !this.#hasRoom()) return;
+    if (this.#queue.length === 0) return;
+    if (!this.#hasRoom()) {
+      this.#wasBlocked = true;
+      this.#share = null;
+      return;
+    }
     const { clock, storeClock, scheduler, maxEntryBytes } = this.#dependencies;
     // Wait until the cluster time is known. With an outdated time, a transaction would set
     // deadlines, such as that of a lease, too early.
     if (storeClock.isWaiting) return void scheduler.setTimer(clockPollMs, () => this.#schedule());
     let now = clock.now();
-    const deadline = now + maxTurnMs;
+    const deadline = now + sliceMs;
     const maxBytes = Math.min(maxEntryBytes, targetEntryBytes);
     const entries = [this.#openEntry()];
     let entry = entries[0] as PendingEntry;
@@ -206,7 +222,7 @@ export class Executor implements Submitter {
       now = clock.now();
       // Charge the lane for the fraction of the turn's time or bytes that it used, whichever is
       // more.
-      const cost = Math.max((now - startedAt) / maxTurnMs, tx.bytes / maxBytes, minTransactionCost);
+      const cost = Math.max((now - startedAt) / sliceMs, tx.bytes / maxBytes, minTransactionCost);
       this.#queue.charge(queued, cost);
       if (tx.writes.length > 0) {
         const bytes = transactionHeaderBytes + tx.bytes;
@@ -223,11 +239,19 @@ export class Executor implements Submitter {
         entry.growthBytes += tx.growthBytes;
       }
       entry.waiters.push(queued);
-    } while (this.#queue.length > 0 && entries.length === 1 && now < deadline);
+    } while (this.#queue.length > 0 && entries.length === 1 && this.#hasTime(now, deadline));
+    this.turns++;
+    this.#wasBlocked = false;
+    if (this.#queue.length === 0) this.#share = null;
+    else this.#share ??= new TimeShare(this.#dependencies, sliceMs);
     // Propose an entry even if it has no writes. Only applying it proves that its transactions read
     // the current state, and not that of a deposed leader.
     for (const one of entries) this.#propose(one);
     this.#schedule();
+  }
+
+  #hasTime(now: number, deadline: number): boolean {
+    return this.#share === null ? now < deadline : this.#share.step() === null;
   }
 
   #openEntry(now = this.now()): PendingEntry {

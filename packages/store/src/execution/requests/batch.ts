@@ -50,6 +50,8 @@ export interface BatchResponse {
    * same caller.
    */
   readonly results: readonly Result[] | null;
+  /** Set if the batch had to wait long behind other calls. */
+  readonly isOverloaded?: boolean;
 }
 
 /** The built-in command that only an operator may call. */

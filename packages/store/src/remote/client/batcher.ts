@@ -21,6 +21,7 @@ import {
   unpack,
 } from "../../execution/requests/batch.js";
 import { decodeError } from "../../execution/requests/wire-error.js";
+import { Backlog, maxBacklogMs } from "./backlog.js";
 
 /**
  * Sends a batch once, without retrying. It may reject with the outcome `failed` only if this
@@ -49,7 +50,7 @@ interface PendingCall {
  */
 interface Group {
   calls: PendingCall[];
-  /** `count` and `bytes` are the group's share of the limits on pending calls, until it ends. */
+  /** `count` and `bytes` are the group's share of the limits on pending calls. */
   count: number;
   bytes: number;
   readonly deadline: number;
@@ -112,6 +113,9 @@ export class Batcher {
   /** The groups that wait for room among the batches in flight, in order. */
   readonly #waiting = new Set<Group>();
   readonly #work = new PendingWork();
+  readonly #backlog = new Backlog();
+  /** The backlog before this turn's first call. A burst is thus accepted or refused as a whole. */
+  #backlogMs = 0;
   #sequence = 0;
   #pendingCalls = 0;
   #pendingBytes = 0;
@@ -194,12 +198,16 @@ export class Batcher {
       attemptTimeoutMs: Math.max(firstAttemptTimeoutMs, 3 * this.#latencyMs),
       backlogDelayMs: firstBacklogDelayMs,
     };
+    if (this.#open.size === 0) this.#backlogMs = this.#backlog.estimateMs(this.#pendingCalls);
+    const backlogMs = this.#backlogMs;
     this.#open.set(timeoutMs, group);
     this.#groups.add(group);
     this.#work.begin();
     this.#scheduler.nextTurn(() => {
       if (this.#open.get(timeoutMs) === group) this.#open.delete(timeoutMs);
-      this.#enqueue(group);
+      // Refuse here instead of in `add`, so that a loop of retries cannot block the event loop.
+      if (backlogMs > maxBacklogMs) this.#end(group, createOverloadError(backlogMs));
+      else this.#enqueue(group);
     });
     return group;
   }
@@ -319,12 +327,14 @@ export class Batcher {
       this.#responseBytes = Math.max(bytes, this.#responseBytes >> 1);
       if (results === null) return this.#enqueue(group);
     }
-    this.#timeOffset = time - this.#clock.now();
+    const now = this.#clock.now();
+    this.#timeOffset = time - now;
     if (results === null) {
       if (group.retries.mayHaveRun) this.#end(group, createExpiredError(group.retries.lastError));
       else this.#retry(group, correctedTimeDelayMs);
       return;
     }
+    this.#backlog.record(results.length, this.#pendingCalls, response.isOverloaded === true, now);
     const answered = group.calls.splice(0, results.length);
     const isComplete = group.calls.length === 0;
     let backlog: unknown;
@@ -334,6 +344,8 @@ export class Batcher {
       backlog = error;
       group.calls.push(pending);
     }
+    this.#pendingCalls -= group.count - group.calls.length;
+    group.count = group.calls.length;
     group.batch = null;
     if (group.calls.length === 0) return this.#end(group, null);
     group.retries = new RetryState(true);
@@ -361,7 +373,8 @@ export class Batcher {
   /** Rejects the calls that are left with `error`. */
   #end(group: Group, error: unknown): void {
     this.#waiting.delete(group);
-    if (this.#groups.delete(group)) this.#work.end();
+    if (!this.#groups.delete(group)) return;
+    this.#work.end();
     this.#pendingCalls -= group.count;
     this.#pendingBytes -= group.bytes;
     group.timer?.cancel();
@@ -404,6 +417,12 @@ const createLostError = (cause: unknown): StoreError =>
     "OCTOPII_UNAVAILABLE",
     `Two attempts had no response, so the query is not sent again: it may end or block the nodes that run it. Check their logs. The last attempt failed: ${getErrorMessage(cause)}`,
     { cause },
+  );
+
+const createOverloadError = (backlogMs: number): StoreError =>
+  new StoreError(
+    "OCTOPII_BUSY",
+    `The node is overloaded, and this caller's earlier calls need ${Math.round(backlogMs)} ms more. Nothing was changed. Retry later, or send fewer calls at once. The node's alarm "overloaded" names the cause.`,
   );
 
 const createClosedError = (outcome: Outcome): StoreError =>

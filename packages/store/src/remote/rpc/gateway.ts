@@ -1,3 +1,4 @@
+import { TimeShare } from "@octopii/common";
 import { type Consistency, CoreError, isCoreError } from "@octopii/core";
 import { toRpcError } from "@octopii/core/client";
 import type { EmbeddedNode } from "@octopii/core/embedding";
@@ -43,7 +44,9 @@ export interface LocalStore {
   /** Resolves when this new leader is ready for commands, or after a short time. */
   waitUntilExecuting(timeoutMs: number): Promise<void>;
   /** Runs commands. Rejects unless this node executes them. */
-  execute(batch: BatchRequest): Promise<BatchResponse>;
+  execute(batch: BatchRequest, timeoutMs: number): Promise<BatchResponse>;
+  /** See `OverloadMonitor.check`. */
+  isLate(queuedAt: number, slices: number): boolean;
   /** Makes one attempt to catch up until reads have the given consistency. */
   barrier(consistency: Consistency, timeoutMs: number): Promise<unknown>;
   /**
@@ -59,7 +62,10 @@ export interface LocalStore {
  * for the next turn, so that large reads cannot starve writes.
  */
 const maxQueryResponseBytes = 1024 * 1024;
-/** A batch of queries that runs for this long is treated as reaching `maxQueryResponseBytes`. */
+/**
+ * A batch of queries ends after this long. The batches of a turn together get as much, or more in a
+ * process that is busy with other work.
+ */
 const maxQueryRunMs = 20;
 const maxLoggedEdits = 20;
 
@@ -71,6 +77,7 @@ export class Gateway {
   readonly #local: LocalStore;
   readonly #scheduler: Scheduler;
   readonly #clock: Clock;
+  readonly #share: TimeShare;
   /**
    * The large responses of the current turn: their total size, the connections that requested them
    * (undefined for this node's own calls), and a promise that resolves in the next turn.
@@ -86,6 +93,7 @@ export class Gateway {
     this.#local = local;
     this.#scheduler = scheduler;
     this.#clock = clock;
+    this.#share = new TimeShare({ clock, scheduler }, maxQueryRunMs);
     for (const method of [commandMethod, queryMethod])
       router.handle(method, (request, context) =>
         // Time out slightly before the client does, so that it receives an error with the cause.
@@ -112,7 +120,8 @@ export class Gateway {
       if (consistency === undefined && context !== undefined)
         for (const [name, input] of request.calls)
           if (name === editCommand) local.cluster.authorizeEdit(context, describeEdits(input));
-      if (consistency === undefined && local.isExecuting()) return local.execute(request);
+      if (consistency === undefined && local.isExecuting())
+        return local.execute(request, timeoutMs);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -120,7 +129,7 @@ export class Gateway {
     if (consistency === undefined)
       return this.#runOnLeader(commandMethod, request, options, async (leftMs) => {
         await local.waitUntilExecuting(leftMs);
-        return local.execute(request);
+        return local.execute(request, leftMs);
       });
     const query = (leftMs: number) => this.#query(request, consistency, leftMs, context);
     return query(timeoutMs).then(
@@ -162,6 +171,13 @@ export class Gateway {
     context: RpcContext | undefined,
   ): Promise<BatchResponse | null> {
     await this.#local.barrier(consistency, timeoutMs);
+    const queuedAt = this.#clock.now();
+    let slices = 0;
+    for (let turn = this.#share.step(); turn !== null; turn = this.#share.step()) {
+      await turn;
+      slices++;
+    }
+    const isOverloaded = this.#local.isLate(queuedAt, slices);
     while (this.#bulk !== null && this.#bulk.bytes >= maxQueryResponseBytes) {
       const { readers, ended } = this.#bulk;
       // Wait even if the batch is then refused. A caller in this process resends at once, and would
@@ -181,11 +197,12 @@ export class Gateway {
       bytes += getSize(result);
       if (results.length > 0 && bytes > this.#local.maxEntryBytes) break;
       results.push(result);
-      if (this.#clock.now() >= deadline) bytes += maxQueryResponseBytes;
-      if (bytes >= maxQueryResponseBytes) break;
+      if (bytes >= maxQueryResponseBytes || this.#clock.now() >= deadline) break;
     }
+    // Without this, the share would count the batch as other work.
+    void this.#share.step();
     if (bytes >= largeResponseBytes) this.#countBulkRead(context?.connection, bytes);
-    return { time: 0, results };
+    return isOverloaded ? { time: 0, results, isOverloaded } : { time: 0, results };
   }
 
   #countBulkRead(reader: unknown, bytes: number): void {

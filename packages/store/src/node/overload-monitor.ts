@@ -1,0 +1,82 @@
+import { StoreError } from "../definition/errors.js";
+import type { HandlerTotals } from "../definition/operations.js";
+import type { Transaction } from "../execution/executor/transaction.js";
+import type { Batch, BatchResponse } from "../execution/requests/batch.js";
+import type { StoreParts } from "../schema/store-parts.js";
+
+/**
+ * A batch is late if it has waited this long, and for this many slices of other calls. In a process
+ * that is only busy with the application, it waits long but runs in the first slice.
+ */
+const lateMs = 250;
+const lateSlices = 2;
+/** Batches must be late for this long before the alarm is raised, so that a burst raises none. */
+const alarmMs = 1_000;
+
+/** Notices that calls queue up on this node, and raises the alarm `overloaded` with the cause. */
+export class OverloadMonitor {
+  readonly #parts: Pick<StoreParts, "cluster" | "clock" | "handlers" | "executor">;
+  /** The start of the current period of late batches. */
+  #start: { readonly at: number; readonly totals: HandlerTotals[] } | null = null;
+  #lateAt = -Infinity;
+  #cause: string | null = null;
+
+  constructor(parts: Pick<StoreParts, "cluster" | "clock" | "handlers" | "executor">) {
+    this.#parts = parts;
+  }
+
+  /** Returns the work to queue now for a batch of commands, which `run` runs. */
+  watch(
+    batch: Batch,
+    timeoutMs: number,
+    run: (tx: Transaction) => BatchResponse,
+  ): (tx: Transaction) => BatchResponse {
+    const { clock, executor } = this.#parts;
+    const queuedAt = clock.now();
+    const { turns } = executor;
+    return (tx) => {
+      if (!this.check(queuedAt, executor.turns - turns)) return run(tx);
+      if (clock.now() - queuedAt < timeoutMs)
+        return { ...run(tx), isOverloaded: !batch.isReserved };
+      // The caller no longer waits, so running the batch would only delay the others.
+      const message = `The command waited ${Math.round(timeoutMs)} ms behind other commands, and did not run. Send fewer at once.`;
+      throw new StoreError("OCTOPII_BUSY", message);
+    };
+  }
+
+  /**
+   * Records a batch that is about to run, and returns whether it is late.
+   * @param slices - The number of event-loop turns in which other calls ran since `queuedAt`.
+   */
+  check(queuedAt: number, slices: number): boolean {
+    if (slices < lateSlices) return false;
+    const { clock, cluster, handlers } = this.#parts;
+    const now = clock.now();
+    if (now - queuedAt < lateMs) return false;
+    if (this.#start === null || now - this.#lateAt > alarmMs) {
+      this.#start = { at: now, totals: handlers.readTotals() };
+      this.#cause = null;
+    }
+    this.#lateAt = now;
+    if (now - this.#start.at >= alarmMs) {
+      this.#cause ??= this.#findCause(this.#start.totals, now - this.#start.at);
+      cluster.reportOverload(this.#cause);
+    }
+    return true;
+  }
+
+  #findCause(before: readonly HandlerTotals[], elapsedMs: number): string {
+    const { handlers, executor } = this.#parts;
+    const shares = handlers.readTotals().map(({ kind, name, durationMs }, index) => ({
+      subject: `the ${kind} ${name}`,
+      share: (durationMs - (before[index]?.durationMs ?? 0)) / elapsedMs,
+    }));
+    const { subject, share } = shares.reduce((a, b) => (b.share > a.share ? b : a));
+    const largest = `The largest handler is ${subject}, with ${Math.round(100 * share)}% of the time.`;
+    if (shares.reduce((sum, one) => sum + one.share, 0) >= 0.25)
+      return `Its handlers take too long. ${largest} Make it faster, or send fewer calls.`;
+    if (executor.isWaitingForLog)
+      return "Its log commits too slowly. Check the disks of the voters and the links between them, or write less.";
+    return `Other work keeps its event loop busy, such as the application's code or the number of calls. ${largest} Send fewer calls, or give the node a process of its own.`;
+  }
+}
