@@ -16,6 +16,8 @@ export interface FaultContext {
   readonly durationMs: number;
   /** Adds the details of the fault to the history and to the output. */
   report(what: string, nodes: readonly ChaosNode[]): void;
+  /** Resolves when every kind of client has made progress since the call. */
+  waitForProgress(): Promise<unknown>;
 }
 
 export interface Fault {
@@ -31,6 +33,7 @@ export interface Fault {
 export const faults: readonly Fault[] = [
   { name: "kill", run: kill },
   { name: "pause", run: pause },
+  { name: "slow-turns", run: slowTurns },
   { name: "partition", changes: "network", run: partition },
   { name: "packet-loss", changes: "network", probe: probePacketLoss, run: losePackets },
   { name: "membership", run: changeMembership },
@@ -57,6 +60,23 @@ async function pause({ targets, random, durationMs, report }: FaultContext): Pro
   for (const node of victims) node.signal("SIGSTOP");
   await sleep(durationMs);
   for (const node of victims) node.signal("SIGCONT");
+}
+
+/** Makes one node or all of them busy, and requires that the clients make progress meanwhile. */
+async function slowTurns(context: FaultContext): Promise<void> {
+  const { targets, random, durationMs, report } = context;
+  const victims = targets.slice(0, random.pick([1, targets.length]));
+  const setTurns = (turnMs: number): void => {
+    for (const node of victims) {
+      node.update({ turnMs });
+      node.signal("SIGUSR2");
+    }
+  };
+  const turnMs = random.pick([120, 500]);
+  report(`turns of ${turnMs} ms`, victims);
+  setTurns(turnMs);
+  await sleep(durationMs);
+  await context.waitForProgress().finally(() => setTurns(0));
 }
 
 /** Cuts links between nodes. Clients still reach both sides. */

@@ -59,6 +59,10 @@ export class Nemesis {
       random,
       targets: [first, ...shuffled.filter((node) => node !== first)],
       durationMs,
+      waitForProgress: () => {
+        const findStall = this.#workload.trackProgress();
+        return waitFor(this.#history, async () => findStall());
+      },
       report: (what, victims) => {
         const nodes = victims.map(({ id }) => id);
         const seconds = (this.#history.elapsedMs / 1_000).toFixed(1).padStart(7);

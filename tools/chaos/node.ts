@@ -12,11 +12,16 @@ export interface NodeConfig {
   readonly version: number;
   /** The error of the wall clock. The node reads it again on SIGUSR2. */
   readonly clockErrorMs: number;
+  /** How long the process blocks in each turn of its event loop. Also read again on SIGUSR2. */
+  readonly turnMs?: number;
 }
 
 const readConfig = () => JSON.parse(readFileSync(process.argv[2] ?? "", "utf8")) as NodeConfig;
 let config = readConfig();
 process.on("SIGUSR2", () => (config = readConfig()));
+// Waiting uses no core, so that the nodes do not slow each other.
+const neverNotified = new Int32Array(new SharedArrayBuffer(4));
+setInterval(() => Atomics.wait(neverNotified, 0, 0, config.turnMs ?? 0), 20).unref();
 
 const node = await startNode(
   defineApplication(config.version),

@@ -25,6 +25,7 @@ export const processFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
     ),
   close,
   pause: (context, injection) => stall(context, injection, "pause"),
+  slowTurns,
   blackout: (context, injection) =>
     takeDown(context, injection, context.fleet.members, (victim) => victim.crash()),
   // All unsynced data is lost, so everything just acknowledged must already be on disk.
@@ -132,6 +133,21 @@ function stall(context: FaultContext, injection: Injection, how: "pause" | "susp
     member.disturb();
   });
   return true;
+}
+
+/** Gives one node or all of them long turns of the event loop, as a busy application does. */
+function slowTurns(context: FaultContext, { member, random, durationMs }: Injection): boolean {
+  const chosen = random.chance(1, 2) ? [member] : context.fleet.members;
+  const victims = chosen.filter(({ process }) => process.state === "running");
+  const turnMs = random.pick([5, 20, 120, 500]);
+  for (const victim of victims) {
+    const stop = victim.process.slowDown(turnMs);
+    context.undo(durationMs + 4 * turnMs, () => {
+      stop();
+      victim.disturb();
+    });
+  }
+  return victims.length > 0;
 }
 
 /** Cuts the power, then cuts it again several times while the node recovers. */

@@ -4,6 +4,7 @@ export const processFaults = [
   "kill",
   "close",
   "pause",
+  "slowTurns",
   "blackout",
   "powerAtCommit",
   "powerAtElection",

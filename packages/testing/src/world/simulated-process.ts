@@ -193,18 +193,24 @@ export class SimulatedProcess {
   /**
    * Makes each turn of the event loop take `turnMs`, as an application does that computes between
    * the turns. Events that arrive meanwhile run in the next one.
-   * @returns A function that ends the load after the current turn.
+   * @returns A function that ends the load at once.
    */
   slowDown(turnMs: number): () => void {
     const { loop } = this.#machine.context;
     const timeline = new Lifetime(this.name, 0);
     let isBusy = true;
+    let isBlocked = false;
+    const unblock = (): void => {
+      if (isBlocked) this.resume();
+      isBlocked = false;
+    };
     const block = (): void => {
       if (!isBusy) return;
       this.pause();
+      isBlocked = true;
       loop.post(Math.round(1_000 * turnMs), timeline, slowTurn, 0, () => {
-        this.resume();
-        blockAfterTurn();
+        unblock();
+        if (isBusy) blockAfterTurn();
       });
     };
     // An event without a delay that a turn's callback posts runs after all callbacks of that turn.
@@ -215,6 +221,7 @@ export class SimulatedProcess {
     blockAfterTurn();
     return () => {
       isBusy = false;
+      unblock();
     };
   }
 
