@@ -9,6 +9,9 @@ import { benchClusterSweep } from "./cluster/sweep.js";
 import { benchEtcd } from "./etcd/etcd.js";
 import { benchFailover } from "./failover/failover.js";
 import { benchJobs } from "./jobs/jobs.js";
+import { benchBusy } from "./load/busy.js";
+import { runIsolated } from "./load/isolated.js";
+import { benchLarge } from "./load/large.js";
 import { benchRaft } from "./raft/raft.js";
 import type { Row } from "./row.js";
 import { benchRpc } from "./rpc/rpc.js";
@@ -30,6 +33,9 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   transport: benchTransport,
   rpc: benchRpc,
   "shipping-lane": benchShippingLane,
+  busy: benchBusy,
+  large: benchLarge,
+  wan: (progress) => runIsolated("wan", progress),
   // First of its group, because the others grow the heap that it measures.
   "store-large": benchStoreLarge,
   "store-speed": benchStoreSpeed,

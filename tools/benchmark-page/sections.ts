@@ -109,6 +109,28 @@ group has a delayed job and one behind it. Appends to a topic are compared with 
 \`WAITAOF\` at a time, so both are fsynced on two servers.`,
   },
   {
+    title: "Busy processes",
+    benchmarks: /^busy$/,
+    method: `Three node processes and one client process. A busy node blocks for 500 ms in each turn
+of its event loop, or for 50 ms during the snapshot. The overload is three times the commands that
+the leader can run, and a job computes for 400 ms. After a firewall has changed, the figure is the
+time until a write succeeds.`,
+  },
+  {
+    title: "A gigabyte",
+    benchmarks: /^large$/,
+    method: `Three node processes on one machine hold 1,000,000 rows of 1,000 bytes, and 1,000 random
+rows are updated each second. The peaks cover loading, snapshots, a backup, a restart, and the
+catch-up of a new and a lagging node. A catch-up lasts from the start of the process until it serves
+a linearizable read, whereas rsync only copies the snapshot.`,
+  },
+  {
+    title: "Long links",
+    benchmarks: /^wan$/,
+    method: `200 MiB cross a link with a round trip of 80 ms and no loss. On the slow link, of
+10 Mbit/s, a client writes while a snapshot travels.`,
+  },
+  {
     title: "Write-ahead log",
     benchmarks: /^walrus-/,
     method: `Entries have 256 bytes unless the row states a size. A synced append is durable when it

@@ -17,6 +17,9 @@ Benchmarks (default: all):
   transport           QUIC and TCP: bulk, echo, one stream per call, memory of 10,000 streams
   rpc                 unary calls and a server stream between two processes, against grpc-js
   shipping-lane       a 1 GiB file over TCP and QUIC, compared with rsync over SSH
+  busy                nodes beside a busy application, overload, and firewalls (6 minutes)
+  large               memory, disk and catch-up with 1 GB under updates (25 minutes); needs 16 GB of disk
+  wan                 snapshots and the shipping lane at 80 ms, against plain TCP; needs root and cc
   store               the store; needs 12 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
     store-large       heap and restart time with 2 GiB in LMDB
     store-speed       single-row commands with each engine, against core's key-value machine

@@ -12,6 +12,7 @@ export interface Job {
   readonly credentials: TlsCredentials;
   readonly path: string;
   readonly address?: string;
+  readonly listenIp?: string;
 }
 
 /** The cost of the transfer on one side. */
@@ -49,7 +50,7 @@ async function measure(transfer: () => Promise<unknown>): Promise<void> {
 if (job.address === undefined) {
   lane.onOffer = (offer) => measure(() => offer.saveTo(job.path));
   const { address } = await transport.listen({
-    address: "127.0.0.1:0",
+    address: `${job.listenIp}:0`,
     onConnection: (connection) => lane.serve(connection),
   });
   process.send?.(address);

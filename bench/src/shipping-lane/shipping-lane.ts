@@ -33,7 +33,7 @@ export async function benchShippingLane(progress: (line: string) => void): Promi
     const peer: number[] = [];
     for (let round = 1; round <= rounds; round += 1) {
       progress(`shipping-lane: round ${round} of ${rounds}`);
-      // QUIC has no goal and is much slower, so it runs only once.
+      // QUIC is much slower, so it runs only once.
       for (const transport of round === 1 ? (["quic", "tcp"] as const) : (["tcp"] as const)) {
         reports[transport].push(await transfer(transport, identities, from, to));
         rmSync(to);
@@ -48,18 +48,22 @@ export async function benchShippingLane(progress: (line: string) => void): Promi
   }
 }
 
-/** @returns The reports of the sender and the receiver. */
-async function transfer(
+/**
+ * @param route - The IP address that the receiver listens on, and the one that the sender dials.
+ * @returns The reports of the sender and the receiver.
+ */
+export async function transfer(
   transport: Job["transport"],
   { client, server }: Identities,
   from: string,
   to: string,
+  { near, far } = { near: "127.0.0.1", far: "127.0.0.1" },
 ): Promise<Report[]> {
   const start = (): ChildProcess => fork(new URL("./lane-process.ts", import.meta.url));
   const [sender, receiver] = [start(), start()];
   try {
-    receiver.send({ transport, credentials: server, path: to } satisfies Job);
-    const address = await nextMessage<string>(receiver);
+    receiver.send({ transport, credentials: server, path: to, listenIp: near } satisfies Job);
+    const address = (await nextMessage<string>(receiver)).replace(near, far);
     sender.send({ transport, credentials: client, path: from, address } satisfies Job);
     return await Promise.all([sender, receiver].map(nextMessage<Report>));
   } finally {
@@ -75,7 +79,6 @@ function nextMessage<Message>(child: ChildProcess): Promise<Message> {
 }
 
 function createRows(transport: Job["transport"], reports: Report[][], rsync: number[]): Row[] {
-  const hasGoals = transport === "tcp";
   const collect = (field: keyof Report, combine: (...values: number[]) => number): number[] =>
     reports.map((sides) => combine(...sides.map((side) => side[field])));
   return [
@@ -88,14 +91,14 @@ function createRows(transport: Job["transport"], reports: Report[][], rsync: num
         name: "rsync --fsync over SSH, in this run",
         samples: rsync.slice(0, reports.length),
       },
-      ...(hasGoals && { goalRatio: 1 }),
+      goalRatio: transport === "tcp" ? 1 : 0.3,
     }),
     createRow({
       name: `shipping-lane/${transport}-extra-memory`,
       unit: "MiB in the larger process",
       better: "less",
       samples: collect("extraBytes", Math.max).map((bytes) => bytes / mebibyte),
-      ...(hasGoals && { goal: 64 }),
+      ...(transport === "tcp" && { goal: 64 }),
     }),
     createRow({
       name: `shipping-lane/${transport}-cpu`,

@@ -1,0 +1,75 @@
+/** Measures how long writes pause after a firewall changes. Run it with `runIsolated`. */
+import { execFileSync } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Host } from "../cluster/cluster.js";
+import { createNetwork } from "../failover/network.js";
+import { createRow, type Row } from "../row.js";
+import { readSize } from "../store/cluster.js";
+import { callRepeatedly, type LoadCluster, time, withLoadCluster } from "./load-cluster.js";
+
+const rounds = readSize("OCTOPII_BENCH_ROUNDS", 5);
+const { hosts, close } = await createNetwork();
+
+/** Drops the packets that a host receives and that match `rule`. Null accepts all. */
+function drop({ commandPrefix: [program = "", ...args] }: Host, rule: string | null): void {
+  const chain = `type filter hook input priority 0; ${rule === null ? "" : `${rule} drop;`}`;
+  const input = `flush ruleset\ntable inet wall { chain incoming { ${chain} }; }\n`;
+  execFileSync(program, [...args, "nft", "-f", "-"], { input });
+}
+
+/** Returns the time from `change` until a write that starts after it succeeds. */
+async function measurePause({ client }: LoadCluster, change: () => void): Promise<number> {
+  const write = () => client.commands.put([0], { timeoutMs: 60_000 });
+  const stop = callRepeatedly(write, 100);
+  await sleep(1_500);
+  change();
+  const ms = await time(write);
+  await stop();
+  return ms;
+}
+
+async function measureDeafLeader(cluster: LoadCluster): Promise<number[]> {
+  const samples: number[] = [];
+  for (let round = 0; round < rounds; round++) {
+    await cluster.nodes[0].call("lead");
+    samples.push(await measurePause(cluster, () => drop(hosts[0] as Host, "iifname eth0")));
+    drop(hosts[0] as Host, null);
+  }
+  return samples;
+}
+
+/** Blocks a protocol between the nodes. */
+const block = (cluster: LoadCluster, protocol: string): Promise<number> =>
+  measurePause(cluster, () => {
+    for (const host of hosts) drop(host, `ip saddr 10.0.0.1-10.0.0.3 ip protocol ${protocol}`);
+  });
+
+const tcp = await withLoadCluster({ size: 3, transport: "tcp", hosts }, measureDeafLeader);
+const pause = { unit: "ms", better: "less" } as const;
+const rows = await withLoadCluster(
+  { size: 3, transport: "auto", hosts },
+  async (cluster): Promise<Row[]> => [
+    createRow({
+      name: "busy/auto-leader-cannot-receive",
+      ...pause,
+      samples: await measureDeafLeader(cluster),
+      peer: { name: "TCP, in this run", samples: tcp },
+      // The election timeout is random.
+      goalRatio: 1.25,
+    }),
+    createRow({
+      name: "busy/auto-udp-blocked",
+      ...pause,
+      samples: [await block(cluster, "udp")],
+      goal: 3_000,
+    }),
+    createRow({
+      name: "busy/auto-then-tcp-blocked",
+      ...pause,
+      samples: [await block(cluster, "tcp")],
+      goal: 3_000,
+    }),
+  ],
+);
+close();
+console.log(JSON.stringify(rows));
