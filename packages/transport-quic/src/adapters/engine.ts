@@ -28,6 +28,7 @@ const maxReceiveUdpPayloadBytes = 65_527;
 const maxEngineStreams = 2 ** 30 - 1;
 const maxReasonChars = 1_024;
 const maxWindowGrowth = 8;
+const minWindowsPerConnection = 8;
 
 /** BoringSSL's default list lacks P-521 and Ed25519, which the TCP transport accepts. */
 const signatureAlgorithms = [
@@ -206,8 +207,13 @@ function createConfig(quiche: Quiche, settings: EngineSettings): Config {
   config.setInitialMaxStreamDataBidiLocal(settings.streamWindowBytes);
   config.setInitialMaxStreamDataBidiRemote(settings.streamWindowBytes);
   config.setInitialMaxStreamDataUni(settings.streamWindowBytes);
-  // The engine widens the window of a stream whose reader keeps up with it on a long link.
-  config.setMaxStreamWindow(maxWindowGrowth * settings.streamWindowBytes);
+  // The engine widens the window of a stream whose reader keeps up with it on a long link. If that
+  // grows beyond the connection's window, a transfer can stall for good.
+  const grownBytes = Math.min(
+    maxWindowGrowth * settings.streamWindowBytes,
+    Math.floor(settings.connectionWindowBytes / minWindowsPerConnection),
+  );
+  config.setMaxStreamWindow(Math.max(settings.streamWindowBytes, grownBytes));
   config.setMaxConnectionWindow(settings.connectionWindowBytes);
   config.setInitialMaxStreamsBidi(maxEngineStreams);
   config.setInitialMaxStreamsUni(maxEngineStreams);
