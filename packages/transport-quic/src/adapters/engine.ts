@@ -207,8 +207,8 @@ function createConfig(quiche: Quiche, settings: EngineSettings): Config {
   config.setInitialMaxStreamDataBidiLocal(settings.streamWindowBytes);
   config.setInitialMaxStreamDataBidiRemote(settings.streamWindowBytes);
   config.setInitialMaxStreamDataUni(settings.streamWindowBytes);
-  // The engine widens the window of a stream whose reader keeps up with it on a long link. If that
-  // grows beyond the connection's window, a transfer can stall for good.
+  // The engine widens the window of a stream whose reader keeps up with it on a long link. Cap that
+  // growth, because a stream window larger than the connection window can deadlock a transfer.
   const grownBytes = Math.min(
     maxWindowGrowth * settings.streamWindowBytes,
     Math.floor(settings.connectionWindowBytes / minWindowsPerConnection),
