@@ -8,8 +8,8 @@ const poolVariation = { factor: 1.25, calls: 4 };
 /**
  * Estimates how long a caller's pending calls will take, while its node reports that calls queue up
  * there. Without that report, slow responses mean a long link or a busy process, and fewer calls
- * would not be faster. A backlog counts only once it has grown, so that a caller that limits its
- * own concurrency is never refused.
+ * would not be faster. A backlog counts only once it has grown, so that a caller with a constant
+ * number of calls in flight is not refused.
  */
 export class Backlog {
   /** The start of the measurement. Null while the node is not overloaded. */

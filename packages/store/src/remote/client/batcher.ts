@@ -346,6 +346,9 @@ export class Batcher {
     }
     this.#pendingCalls -= group.count - group.calls.length;
     group.count = group.calls.length;
+    const bytes = group.calls.reduce((sum, { call }) => sum + getCallSize(call), 0);
+    this.#pendingBytes -= group.bytes - bytes;
+    group.bytes = bytes;
     group.batch = null;
     if (group.calls.length === 0) return this.#end(group, null);
     group.retries = new RetryState(true);
