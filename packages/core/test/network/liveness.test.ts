@@ -1,4 +1,4 @@
-import type { Transport } from "@octopii/interfaces";
+import type { Connection, Transport } from "@octopii/interfaces";
 import type { SimulatedProcess } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import {
@@ -25,12 +25,17 @@ function setUp(
   const dns = new Map<string, string>();
   /** The close reasons of the connections that members dialed, except liveness connections. */
   const closes: string[] = [];
+  /** The connections to a TCP port that opened a stream, and whether such streams get through. */
+  const tcp = { used: [] as Connection[], isWorking: true };
 
   async function startOn(process: SimulatedProcess, id: number): Promise<void> {
     const resolve = (address: string): string => dns.get(address) ?? address;
+    let accept: (connection: Connection) => void;
     let transport: Transport & { tcp?: Transport } = {
-      listen: (options) =>
-        process.transport.listen({ ...options, address: `${process.name}:7000` }),
+      listen(options) {
+        accept = options.onConnection;
+        return process.transport.listen({ ...options, address: `${process.name}:7000` });
+      },
       close: () => process.transport.close(),
       connect: async (address, options) => {
         const connection = await process.transport.connect(resolve(address), options);
@@ -41,9 +46,17 @@ function setUp(
     if (kind === "dual") {
       // A second host stands for the TCP port, so that it can fail separately.
       const side = world.process(`tcp-${process.name}`).transport;
-      await side.listen({ address: `tcp-${process.name}:7000`, onConnection: () => undefined });
+      const onConnection = (connection: Connection): void => {
+        connection.onStream = (stream) => {
+          tcp.used.push(connection);
+          if (!tcp.isWorking) return;
+          accept(connection);
+          connection.onStream?.(stream);
+        };
+      };
+      await side.listen({ address: `tcp-${process.name}:7000`, onConnection });
       const connect: Transport["connect"] = (address, options) =>
-        side.connect(`tcp-${resolve(address)}`, options);
+        side.connect(resolve(`tcp-${resolve(address)}`), options);
       transport = { ...transport, tcp: { ...transport, connect } };
     }
     const dependencies = { ...getSystem(process), fileSystem: process.fileSystem, transport };
@@ -59,6 +72,7 @@ function setUp(
     ...cluster,
     dns,
     closes,
+    tcp,
     async start(): Promise<Node> {
       const { members } = cluster.getOptions(1);
       await run(Promise.all(members.map(({ id }) => startOn(createHost(`n${id}`, id), id))));
@@ -200,5 +214,54 @@ describe("refused dials to a healthy leader", () => {
       await cluster.world.runFor(20);
     }
     expect([leader.isLeader, cluster.closes]).toEqual([true, []]);
+  });
+});
+
+describe("a snapshot between members with QUIC and TCP", () => {
+  /** Restarts a follower that needs a snapshot, and waits until it has installed one. */
+  async function catchUp(disturb: (cluster: ReturnType<typeof setUp>, id: number) => void) {
+    const cluster = setUp("dual", { options: { trailingEntries: 0 } });
+    const leader = await cluster.start();
+    const id = (leader.id % 3) + 1;
+    cluster.kill(id);
+    await cluster.run(keyValueClient(leader).put("key", bytes("value")));
+    await cluster.world.runFor(5_000);
+    await cluster.run(leader.snapshot());
+    await cluster.restart(id);
+    disturb(cluster, id);
+    await cluster.world.runUntil(() => cluster.node(id).status().snapshotIndex > 0);
+    return cluster;
+  }
+
+  it("uses a TCP connection, and closes it afterwards", async () => {
+    const { tcp, run } = await catchUp(() => undefined);
+    expect(tcp.used).toHaveLength(1);
+    expect(await run((tcp.used[0] as Connection).closed)).toMatchObject({ by: "remote", code: 0 });
+  });
+
+  it("uses the shared connection if the TCP port does not respond", async () => {
+    const { tcp } = await catchUp(({ world }, id) => world.process(`tcp-n${id}`).crash());
+    expect(tcp.used).toEqual([]);
+  });
+
+  it("uses the shared connection after a transfer over TCP has stalled", async () => {
+    const { tcp } = await catchUp((cluster) => {
+      cluster.tcp.isWorking = false;
+    });
+    expect(tcp.used).toHaveLength(1);
+  });
+
+  it("is not sent to another node that listens on the member's TCP port", async () => {
+    const received: string[] = [];
+    await catchUp(({ world, dns }, id) => {
+      dns.set(`tcp-n${id}:7000`, "stranger:7000");
+      void world.process("stranger", createIdentity(9)).transport.listen({
+        address: "stranger:7000",
+        onConnection(connection) {
+          connection.onStream = ({ protocol }) => void received.push(protocol);
+        },
+      });
+    });
+    expect(received).toEqual([]);
   });
 });

@@ -65,10 +65,18 @@ export class TransportPeerNetwork implements PeerNetwork {
   readonly #receivers = new Map<GroupId, PeerReceiver>();
   readonly #streams = new Map<NodeId, PeerStreams>();
   readonly #snapshots: SnapshotTransfers;
+  /** The peers whose next snapshot uses the shared connection, because the last one failed. */
+  readonly #failedBulk = new Set<NodeId>();
   /** The length of the last oversized frame. The leader sends it again, but it is logged once. */
   #oversizedBytes = 0;
   /** Whether to deliver the messages and snapshots of an authenticated node. Default: always. */
   accepts: (from: NodeId) => boolean = () => true;
+  /**
+   * Opens a faster connection to the peer of `connection`, for one snapshot. Resolves to null if
+   * there is none, which is the default.
+   */
+  connectForBulk: (connection: Connection, signal: AbortSignal) => Promise<Connection | null> =
+    async () => null;
 
   /** @param connectionTo - Returns the connection to a peer, or starts dialing and returns null. */
   constructor(
@@ -116,7 +124,16 @@ export class TransportPeerNetwork implements PeerNetwork {
     const connection = this.#connectionTo(to);
     if (connection === null)
       throw new Error(`Cannot send a snapshot: node ${to} is not connected.`);
-    await this.#snapshots.send(connection, message, chunks, signal);
+    const isBulk = !this.#failedBulk.delete(to);
+    const bulk = isBulk ? await this.connectForBulk(connection, signal) : null;
+    try {
+      await this.#snapshots.send(bulk ?? connection, message, chunks, signal);
+    } catch (error) {
+      if (isBulk) this.#failedBulk.add(to);
+      throw error;
+    } finally {
+      bulk?.close(0, "the snapshot has ended");
+    }
   }
 
   /**
