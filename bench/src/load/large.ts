@@ -9,6 +9,7 @@ import type { EngineName } from "../store/rows-store.js";
 import {
   callRepeatedly,
   countFailures,
+  isSelected,
   type LoadCluster,
   type LoadNode,
   measureBytes,
@@ -71,6 +72,7 @@ async function disturb(cluster: LoadCluster, progress: Progress): Promise<Record
   const newNodeMs = await start("a new node");
   await node.kill();
   const restartMs = await start("a restart");
+  if (!isSelected("lagging")) return { "new-node": newNodeMs, restart: restartMs };
   await node.kill();
   const backupMs = await time(() => leader.call("backUp", join(cluster.directory, "backup")));
   rmSync(join(cluster.directory, "backup"));
@@ -81,8 +83,8 @@ async function disturb(cluster: LoadCluster, progress: Progress): Promise<Record
   return { "new-node": newNodeMs, restart: restartMs, backup: backupMs, "lagging-node": laggingMs };
 }
 
-/** Restarts the cluster on QUIC, and returns how long a new node then takes to catch up. */
-async function catchUpOverQuic(
+/** Restarts the cluster on the default transport, and returns how long a new node takes to catch up. */
+async function catchUpOnAuto(
   { nodes }: LoadCluster,
   startUpdates: () => () => unknown,
 ): Promise<number> {
@@ -145,8 +147,10 @@ async function measure(
   if (engine === "memory")
     add("peak-memory", peaks.memoryMiB, "MiB", { peer: usual, goalRatio: 1.33 });
   add("new-node-tcp", newNodeMs / 1_000, "s", { peer: rsync, goalRatio: 3 });
-  const quicMs = await catchUpOverQuic(cluster, startUpdates);
-  add("new-node-quic", quicMs / 1_000, "s", { peer: rsync, goalRatio: 8 });
+  if (isSelected("auto")) {
+    const autoMs = await catchUpOnAuto(cluster, startUpdates);
+    add("new-node-auto", autoMs / 1_000, "s", { peer: rsync, goalRatio: 8 });
+  }
   if (engine === "memory")
     add("memory-returned", await measureReturned(cluster), "%", { better: "more", goal: 50 });
   return rows;
