@@ -105,6 +105,19 @@ describe("a snapshot that fails", () => {
     }
   });
 
+  it("does not abort while a view yields only empty chunks", async () => {
+    const { group, member } = await openSingleVoter({ snapshotStallMs: 100 });
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      for (let step = 0; step < 10; step++) {
+        await new Promise<void>((resolve) => group.time.scheduler.setTimer(50, resolve));
+        yield new Uint8Array(0);
+      }
+    }
+    replaced(member.machine, "snapshot", () => ({ chunks: chunks() }));
+    expect((await group.waitFor(member.node.snapshot())).index).toBe(21);
+    await group.close();
+  });
+
   it("aborts when the state machine stalls, and allows the next snapshot", async () => {
     const { group, member } = await openSingleVoter({ snapshotStallMs: 100 });
     const snapshot = member.machine.snapshot;

@@ -139,6 +139,8 @@ export class Throttle {
       clock: this.#clock,
       scheduler: this.#scheduler,
     })) {
+      // A state machine that is skipping data yields empty chunks to show its progress.
+      if (chunk.length === 0) yield chunk;
       for (let at = 0; at < chunk.length; at += this.#pieceBytes) {
         const piece =
           chunk.length <= this.#pieceBytes ? chunk : chunk.subarray(at, at + this.#pieceBytes);
