@@ -79,6 +79,7 @@ describe("snapshots", () => {
     const aStep = fc.record({
       action: fc.constantFrom("put", "put", "delete", "open", "read", "read", "release", "scrub"),
       number: fc.nat(11),
+      name: fc.constantFrom("t", "t", "tt", "u"),
     });
     const property = fc.property(fc.array(aStep, { minLength: 40, maxLength: 120 }), (steps) => {
       const engine = memoryEngine();
@@ -90,10 +91,10 @@ describe("snapshots", () => {
         if (next === null) expect(one.read).toEqual(one.expected);
         return next !== null;
       };
-      for (const [index, { action, number }] of steps.entries()) {
+      for (const [index, { action, number, name }] of steps.entries()) {
         const one = open[number % open.length];
-        if (action === "put") rows.write(encodeKey("t", number), Uint8Array.of(index));
-        else if (action === "delete") rows.write(encodeKey("t", number), undefined);
+        if (action === "put") rows.write(encodeKey(name, number), Uint8Array.of(index));
+        else if (action === "delete") rows.write(encodeKey(name, number), undefined);
         else if (action === "open")
           open.push({ view: rows.snapshot(), expected: dump(rows), read: [] });
         else if (action === "scrub") rows.scrub();
@@ -108,6 +109,20 @@ describe("snapshots", () => {
       expect([...engine.range("\xff", "\xff\xff", false)]).toEqual([]);
     });
     fc.assert(property, { numRuns: 300 });
+  });
+
+  it("end although rows are appended faster than they are read", () => {
+    const { rows } = createMachine(10).machine;
+    const view = rows.snapshot();
+    const read: unknown[] = [];
+    let next = 10;
+    for (let batch = view.read(200); batch !== null; batch = view.read(200)) {
+      read.push(...batch);
+      for (const end = next + 20; next < end; next++)
+        for (const name of ["t", "new"]) rows.write(encodeKey(name, next), new Uint8Array(100));
+      expect(next).toBeLessThan(300);
+    }
+    expect(read).toHaveLength(10);
   });
 
   it("ignore the saved rows that a crash has left, and delete them", () => {

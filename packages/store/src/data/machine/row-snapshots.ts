@@ -1,4 +1,4 @@
-import { endOfKeys } from "../encoding/keys.js";
+import { endOfKeys, getPrefixRange, getTableName } from "../encoding/keys.js";
 import type { Engine } from "../engine/engine.js";
 
 type Row = [string, Uint8Array];
@@ -22,6 +22,11 @@ export interface Cursor {
   /** The first key that it has not read. */
   from: string;
   savedRows: number;
+  /**
+   * For each table that has been written, the first key after its rows in the snapshot. Later keys
+   * are neither saved nor read, or the snapshot would have to catch up with a growing table.
+   */
+  readonly tableEnds: Map<string, string>;
 }
 
 /** Keeps the open snapshots of an engine unchanged while its rows are written. */
@@ -43,7 +48,7 @@ export class RowSnapshots {
     const id = Math.max(this.#nextId, lastId + 1);
     this.#nextId = id + 1;
     const prefix = endOfKeys + id.toString(36).padStart(idChars, "0");
-    const cursor = { prefix, from: "", savedRows: 0 };
+    const cursor = { prefix, from: "", savedRows: 0, tableEnds: new Map() };
     this.#cursors.push(cursor);
     return cursor;
   }
@@ -71,7 +76,7 @@ export class RowSnapshots {
   save(key: string, previous: Uint8Array | undefined): void {
     let value: Uint8Array | undefined;
     for (const cursor of this.#cursors) {
-      if (key < cursor.from) continue;
+      if (key < cursor.from || key >= this.#getTableEnd(cursor, getTableName(key))) continue;
       value ??= previous === undefined ? absent : new Uint8Array(previous);
       const savedKey = cursor.prefix + key;
       if (this.#peek(savedKey) !== undefined) continue;
@@ -87,7 +92,7 @@ export class RowSnapshots {
   read(cursor: Cursor, maxBytes: number): Row[] | null {
     const { prefix, from } = cursor;
     if (from === endOfKeys) return null;
-    const live = this.#take(from, endOfKeys, maxBytes);
+    const live = this.#take(from, endOfKeys, maxBytes, cursor.tableEnds);
     cursor.from = live.end;
     if (cursor.savedRows === 0) return live.rows;
     const saved = this.#take(prefix + from, prefix + live.end, maxBytes);
@@ -112,15 +117,34 @@ export class RowSnapshots {
     this.#hasLeftovers = keys.length === maxLeftoversPerStep || !this.isEmpty;
   }
 
+  /** The first call for a table precedes every write to the part that is still to be read. */
+  #getTableEnd({ tableEnds }: Cursor, table: string): string {
+    let end = tableEnds.get(table);
+    if (end === undefined) {
+      const [from, to] = getPrefixRange(table);
+      const [last] = this.#engine.range(from, to, true, true);
+      end = last === undefined ? from : `${last[0]}\0`;
+      tableEnds.set(table, end);
+    }
+    return end;
+  }
+
   #peek(key: string): Uint8Array | undefined {
     return this.#engine.peek === undefined ? this.#engine.get(key) : this.#engine.peek(key);
   }
 
   /** Reads about `maxBytes` of a range. `end` is the end of the part that they cover. */
-  #take(from: string, to: string, maxBytes: number): { rows: Row[]; end: string } {
+  #take(
+    from: string,
+    to: string,
+    maxBytes: number,
+    tableEnds?: Cursor["tableEnds"],
+  ): { rows: Row[]; end: string } {
     const rows: Row[] = [];
     let bytes = 0;
     for (const row of this.#engine.range(from, to, false)) {
+      const table = tableEnds?.size ? getTableName(row[0]) : "";
+      if (row[0] >= (tableEnds?.get(table) ?? to)) return { rows, end: getPrefixRange(table)[1] };
       if (bytes >= maxBytes) return { rows, end: row[0] };
       rows.push(row);
       bytes += row[0].length + row[1].length;
