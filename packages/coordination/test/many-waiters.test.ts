@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { coordinationStore, type Lock } from "../src/index.js";
 import { connectCoordinator } from "./connect-coordinator.js";
@@ -62,6 +62,21 @@ it("queues the waiters again after their session has expired in a partition", as
   await world.runFor(3 * ttlMs);
   await run(Promise.all([held.release(), ...waiters]));
   expect(order).toHaveLength(5);
+});
+
+it("grants to parked waiters whose watch has stalled", async () => {
+  const { world, run, held } = await start(0);
+  const stalled = connectCoordinator(world, "c");
+  vi.spyOn(stalled.store, "watch").mockImplementation(async function* () {
+    yield await new Promise<never>(() => undefined);
+  });
+  const waiters = Array.from({ length: 5 }, async () => {
+    await (await stalled.lock("x", { ttlMs })).release();
+  });
+  await world.runFor(2 * ttlMs);
+  const releasedAt = world.now();
+  await run(Promise.all([held.release(), ...waiters]));
+  expect(world.now() - releasedAt).toBeLessThan(2 * ttlMs);
 });
 
 it("does not let two waiters keep each other alive", async () => {

@@ -2,7 +2,7 @@ import { describeCause, onAbort, sleep } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { CallOptions } from "@octopii/store";
 import { CoordinationError } from "../errors.js";
-import type { Grant } from "../module/types.js";
+import type { Renewal } from "../module/types.js";
 import { type Host, isLeaseNotFound, isTransient, retryDelayMs } from "./host.js";
 
 const reasons = {
@@ -25,7 +25,7 @@ export class LeaseKeeper {
   readonly id: number;
   readonly signal: AbortSignal;
   /** Called after each acknowledged keep-alive, with the fencing token or 0. */
-  onRenewed: ((grant: Grant) => void) | undefined;
+  onRenewed: ((renewal: Renewal) => void) | undefined;
   /** The session that the lease may be parked on. It cannot expire while that lives. */
   session: LeaseKeeper | undefined;
   readonly #host: Host;

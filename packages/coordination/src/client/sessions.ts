@@ -4,7 +4,8 @@ import { LeaseKeeper } from "./lease-keeper.js";
 
 interface Session {
   readonly keeper: Promise<LeaseKeeper>;
-  waiters: number;
+  /** By lease ID, each aborted when a keep-alive of the session reports that lease's grant. */
+  readonly waiters: Map<number, AbortController>;
 }
 
 /** The sessions of each coordinator, by TTL. One exists while it has waiters. */
@@ -23,14 +24,15 @@ export async function parkWhileWaiting(
 ): Promise<void> {
   await sleep(host.scheduler, ttlMs / 4, signal);
   while (!signal.aborted) {
-    const [session, leave] = joinSession(host, ttlMs);
+    const granted = new AbortController();
+    const [session, leave] = joinSession(host, ttlMs, waiter.id, granted);
     try {
       const keeper = await session;
       waiter.session = keeper;
       const input = { lease: waiter.id, session: keeper.id };
       if (await host.store.commands.leasePark(input, { signal })) {
         waiter.pause();
-        await waitForAbort(signal, keeper.signal);
+        await waitForAbort(signal, keeper.signal, granted.signal);
         waiter.resume();
       }
     } catch {
@@ -41,7 +43,12 @@ export async function parkWhileWaiting(
   }
 }
 
-function joinSession(host: Host, ttlMs: number): [Promise<LeaseKeeper>, () => void] {
+function joinSession(
+  host: Host,
+  ttlMs: number,
+  lease: number,
+  granted: AbortController,
+): [Promise<LeaseKeeper>, () => void] {
   const sessions = sessionsByHost.get(host) ?? new Map<number, Session>();
   sessionsByHost.set(host, sessions);
   const forget = (): void => {
@@ -50,14 +57,18 @@ function joinSession(host: Host, ttlMs: number): [Promise<LeaseKeeper>, () => vo
   const open = async (): Promise<LeaseKeeper> => {
     const keeper = await LeaseKeeper.grant(host, "The session", ttlMs, { signal: host.closed });
     onAbort(keeper.signal, forget);
+    keeper.onRenewed = (renewal) => {
+      for (const id of renewal.granted ?? []) session.waiters.get(id)?.abort();
+    };
     keeper.keepAlive();
     return keeper;
   };
-  const session: Session = sessions.get(ttlMs) ?? { keeper: open(), waiters: 0 };
+  const session: Session = sessions.get(ttlMs) ?? { keeper: open(), waiters: new Map() };
   sessions.set(ttlMs, session);
-  session.waiters++;
+  session.waiters.set(lease, granted);
   const leave = (): void => {
-    if (--session.waiters > 0) return;
+    session.waiters.delete(lease);
+    if (session.waiters.size > 0) return;
     forget();
     session.keeper.then(
       (keeper) => keeper.release(),

@@ -2,7 +2,7 @@ import { type Context, deleteKeys } from "./keys.js";
 import { getExpiryTimerKey, getLeaseTime, scheduleExpiry, startLeaseTime } from "./lease-clock.js";
 import { getGrant, removeClaim } from "./locks.js";
 import { parkedTimerMs, unparkAll } from "./parked-leases.js";
-import type { Grant, LeaseNotFound } from "./types.js";
+import type { LeaseNotFound, Renewal } from "./types.js";
 
 /** Returns the id of the new lease. It is a revision, so it is never reused. */
 export function grantLease(context: Context, ttlMs: number): number {
@@ -17,12 +17,13 @@ export function grantLease(context: Context, ttlMs: number): number {
  * fires, `expireLease` finds the renewal and schedules the timer again.
  * @returns The fencing token if the lease holds a lock, otherwise 0.
  */
-export function renewLease(context: Context, lease: number): Grant | LeaseNotFound {
+export function renewLease(context: Context, lease: number): Renewal | LeaseNotFound {
   const { db } = context;
   const row = db.leases.get(lease);
   if (row === undefined || row.ended) return context.reject("LEASE_NOT_FOUND", { lease });
-  db.leases.set(lease, { ...row, renewedAt: startLeaseTime(context, row.ttlMs) });
-  return getGrant(context, row.claim);
+  const { granted, ...kept } = row;
+  db.leases.set(lease, { ...kept, renewedAt: startLeaseTime(context, row.ttlMs) });
+  return { ...getGrant(context, row.claim), ...(granted && { granted }) };
 }
 
 /** Ends a lease that is due, and otherwise sets its timer to the current deadline. */

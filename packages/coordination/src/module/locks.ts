@@ -1,5 +1,5 @@
 import type { Context } from "./keys.js";
-import { unparkLease } from "./parked-leases.js";
+import { unparkGranted } from "./parked-leases.js";
 import type {
   Claim,
   ClaimInput,
@@ -110,7 +110,7 @@ export function grantWaiters(context: Context, name: string): void {
       context.schedule({ key: `coordination/lock/${name}`, afterMs: 0 }, "lockGrant", name);
       break;
     }
-    if (claim.parkedLease !== undefined) unparkLease(context, claim.parkedLease);
+    if (claim.parkedLease !== undefined) unparkGranted(context, claim.parkedLease);
     holder = grantClaim(context, key, claim, holder);
     grants++;
   }

@@ -9,6 +9,8 @@ import { getLeaseTime, scheduleExpiry } from "./lease-clock.js";
 export const parkedTimerMs: number = 24 * 60 * 60 * 1_000;
 /** Keeps the transaction small that ends a session. */
 const maxUnparkedPerTransaction = 100;
+/** Keeps a session's row small. More grants between two keep-alives arrive only by watch. */
+const maxReportedGrants = 100;
 
 /** Returns false, and changes nothing, unless the lease waits for a lock and the session lives. */
 export function parkLease(context: Context, input: { lease: number; session: number }): boolean {
@@ -38,6 +40,20 @@ export function unparkLease(context: Context, lease: number): void {
   db.leases.set(lease, { ...row, renewedAt });
   db.leaseSessions.delete([session, lease]);
   scheduleExpiry(context, lease, Math.max(0, renewedAt + row.ttlMs - getLeaseTime(context)));
+}
+
+/**
+ * Unparks a lease that has got its lock, and reports that in the session's next keep-alive. A
+ * waiter with a stalled watch would otherwise hold the lock for a TTL without knowing it.
+ */
+export function unparkGranted(context: Context, lease: number): void {
+  const { db } = context;
+  const session = db.leases.get(lease)?.session;
+  const row = session === undefined ? undefined : db.leases.get(session);
+  unparkLease(context, lease);
+  if (session === undefined || row === undefined || row.ended) return;
+  const granted = [...(row.granted ?? []), lease].slice(-maxReportedGrants);
+  db.leases.set(session, { ...row, granted });
 }
 
 /** Unparks the leases of a session that ends. Returns whether more are left. */

@@ -131,6 +131,12 @@ export interface Grant {
   readonly slot?: number;
 }
 
+/** The result of a keep-alive. */
+export interface Renewal extends Grant {
+  /** For a session, the leases that have got their lock since its last keep-alive. */
+  readonly granted?: readonly number[];
+}
+
 /** A holder of a lock, or a waiter. */
 export interface Claim extends Grant {
   /** The value of a waiter. A grant empties it, and moves it and `mode` to `lockHolders`. */
@@ -161,6 +167,8 @@ interface LeaseRow {
   readonly claim?: ClaimKey;
   /** The lease that keeps this one alive while it is parked (see parked-leases.ts). */
   readonly session?: number;
+  /** For a session, the leases that its next keep-alive reports as granted. */
+  readonly granted?: readonly number[];
   /** Set while the keys of an ended lease are being deleted. */
   readonly ended?: true;
 }
@@ -228,7 +236,7 @@ export interface CoordinationTypes {
     readonly kvDeleteRange: Signature<KeyRange, { deleted: number; more: boolean }>;
     readonly kvTransaction: Signature<Transaction, TransactionResult | LeaseNotFound>;
     readonly leaseGrant: Signature<number, number>;
-    readonly leaseKeepAlive: Signature<number, Grant | LeaseNotFound>;
+    readonly leaseKeepAlive: Signature<number, Renewal | LeaseNotFound>;
     readonly leasePark: Signature<{ lease: number; session: number }, boolean>;
     readonly leaseRevoke: Signature<number, { more: boolean }>;
     readonly leaseExpire: Signature<number, void>;
