@@ -140,6 +140,23 @@ describe("snapshots", () => {
     expect([...engine.range("\xff", "\xff\xff", false)]).toEqual([]);
   });
 
+  it("delete leftovers without searching the same keys again", () => {
+    const engine = memoryEngine();
+    const rows = new CheckedRows(engine);
+    const writeAll = (): void => {
+      for (let i = 0; i < 7_000; i++) rows.write(encodeKey("t", i), Uint8Array.of(1));
+    };
+    writeAll();
+    const view = rows.snapshot();
+    writeAll();
+    view.release();
+    const range = vi.spyOn(engine, "range");
+    for (let step = 0; step < 5; step++) rows.scrub();
+    const starts = range.mock.calls.map(([from]) => from).filter((from) => from >= "\xff");
+    expect(new Set(starts).size).toBe(3);
+    expect([...engine.range("\xff", "\xff\xff", false)]).toEqual([]);
+  });
+
   it("fail, without reporting damage, if a restore replaces the rows", async () => {
     const { machine } = createMachine(3);
     const { chunks } = machine.snapshot();

@@ -35,15 +35,20 @@ export class RowSnapshots {
   /** Oldest first. */
   #cursors: Cursor[] = [];
   #nextId = 0;
-  /** Whether a snapshot that was released early, or before a crash, may have left saved rows. */
-  #hasLeftovers = false;
+  /**
+   * Where the search continues for the saved rows that a snapshot has left after an early release
+   * or a crash; null if there are none. An engine may scan its pending deletions, so starting over
+   * would make each step slower.
+   */
+  #leftoversFrom: string | null = null;
 
   constructor(engine: Engine) {
     this.#engine = engine;
   }
 
   open(): Cursor {
-    const [last] = this.#hasLeftovers ? this.#engine.range(endOfKeys, endOfSaved, true, true) : [];
+    const [last] =
+      this.#leftoversFrom !== null ? this.#engine.range(endOfKeys, endOfSaved, true, true) : [];
     const lastId = last ? Number.parseInt(last[0].slice(1, 1 + idChars), 36) : -1;
     const id = Math.max(this.#nextId, lastId + 1);
     this.#nextId = id + 1;
@@ -63,13 +68,13 @@ export class RowSnapshots {
 
   release(cursor: Cursor): void {
     this.#cursors = this.#cursors.filter((one) => one !== cursor);
-    this.#hasLeftovers ||= cursor.savedRows > 0;
+    if (cursor.savedRows > 0) this.#leftoversFrom ??= endOfKeys;
   }
 
   /** Ends all snapshots, because the engine has been opened, or its rows are being replaced. */
   reset(): void {
     this.#cursors = [];
-    this.#hasLeftovers = true;
+    this.#leftoversFrom = endOfKeys;
   }
 
   /** Call it before a row is written. `previous` may be the engine's own memory. */
@@ -108,13 +113,14 @@ export class RowSnapshots {
 
   /** Deletes some of the saved rows that belong to no open snapshot. */
   deleteLeftovers(): void {
-    if (!this.#hasLeftovers) return;
+    if (this.#leftoversFrom === null) return;
     const keys: string[] = [];
     const to = this.#cursors[0]?.prefix ?? endOfSaved;
-    for (const [key] of this.#engine.range(endOfKeys, to, false, true))
+    for (const [key] of this.#engine.range(this.#leftoversFrom, to, false, true))
       if (keys.push(key) === maxLeftoversPerStep) break;
     for (const key of keys) this.#engine.delete(key);
-    this.#hasLeftovers = keys.length === maxLeftoversPerStep || !this.isEmpty;
+    if (keys.length === maxLeftoversPerStep) this.#leftoversFrom = keys.at(-1) as string;
+    else this.#leftoversFrom = this.isEmpty ? null : to;
   }
 
   /** The first call for a table precedes every write to the part that is still to be read. */
