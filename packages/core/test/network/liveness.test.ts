@@ -244,11 +244,11 @@ describe("a snapshot between members with QUIC and TCP", () => {
     expect(tcp.used).toEqual([]);
   });
 
-  it("uses the shared connection after a transfer over TCP has stalled", async () => {
+  it("uses the shared connection after two transfers over TCP have stalled", async () => {
     const { tcp } = await catchUp((cluster) => {
       cluster.tcp.isWorking = false;
     });
-    expect(tcp.used).toHaveLength(1);
+    expect(tcp.used).toHaveLength(2);
   });
 
   it("is not sent to another node that listens on the member's TCP port", async () => {

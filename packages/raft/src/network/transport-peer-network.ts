@@ -65,8 +65,8 @@ export class TransportPeerNetwork implements PeerNetwork {
   readonly #receivers = new Map<GroupId, PeerReceiver>();
   readonly #streams = new Map<NodeId, PeerStreams>();
   readonly #snapshots: SnapshotTransfers;
-  /** The peers whose next snapshot uses the shared connection, because the last one failed. */
-  readonly #failedBulk = new Set<NodeId>();
+  /** How many snapshots to each peer have failed in a row. */
+  readonly #failedSnapshots = new Map<NodeId, number>();
   /** The length of the last oversized frame. The leader sends it again, but it is logged once. */
   #oversizedBytes = 0;
   /** Whether to deliver the messages and snapshots of an authenticated node. Default: always. */
@@ -124,13 +124,13 @@ export class TransportPeerNetwork implements PeerNetwork {
     const connection = this.#connectionTo(to);
     if (connection === null)
       throw new Error(`Cannot send a snapshot: node ${to} is not connected.`);
-    const isBulk = !this.#failedBulk.delete(to);
-    const bulk = isBulk ? await this.connectForBulk(connection, signal) : null;
+    const failures = this.#failedSnapshots.get(to) ?? 0;
+    // The faster connection may be the cause of the failures, so every third attempt avoids it.
+    const bulk = failures % 3 === 2 ? null : await this.connectForBulk(connection, signal);
+    this.#failedSnapshots.set(to, failures + 1);
     try {
       await this.#snapshots.send(bulk ?? connection, message, chunks, signal);
-    } catch (error) {
-      if (isBulk) this.#failedBulk.add(to);
-      throw error;
+      this.#failedSnapshots.delete(to);
     } finally {
       bulk?.close(0, "the snapshot has ended");
     }
