@@ -51,8 +51,6 @@ type CheckedModule<Types> = Types extends {
  * `include` of a store. Their names start with `kv`, `lease` or `lock`.
  */
 export function coordination(): ModuleDefinition<CoordinationTypes> {
-  // Imports of data leave system tables alone. An imported lease would have no timer to expire it,
-  // and an imported lock holder would have an outdated fencing token.
   const isSystem = true;
   const tables: CoordinationTables = {
     kv: table(),

@@ -44,7 +44,7 @@ export function TablesPage({ route, store }: PageProps) {
         <TableView
           key={table.name}
           table={table}
-          mayEdit={store.mayEdit && !table.isSystem}
+          mayEdit={store.mayEdit && !table.isReadOnly}
           onSize={(size) => setSize(table.name, size)}
         />
       )}

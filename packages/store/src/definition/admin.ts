@@ -15,17 +15,22 @@ export interface Row {
 /** A table and its indexes. */
 export interface TableDescription {
   readonly name: string;
-  /**
-   * Whether operators cannot edit it. A backup does not contain the store's definition, so there it
-   * is true only for names that start with `$`.
-   */
+  /** Whether it holds the internal state of the store or of a module. */
   readonly isSystem: boolean;
+  /** Whether operators cannot edit it, because it is a system table or a module owns it. */
+  readonly isReadOnly: boolean;
+  /** Whether it has no rows, not even expired ones that await deletion. */
+  readonly isEmpty: boolean;
   readonly indexes: readonly (IndexDefinition & IndexStatus)[];
 }
 
 /** What a store contains. Names are sorted. */
 export interface StoreDescription {
   readonly name: string;
+  /** The schema version of the rows. */
+  readonly version: number;
+  /** Whether a migration has converted some of the rows to the next version. */
+  readonly isMigrating: boolean;
   readonly revision: number;
   /** The tables that the node's definition declares, and any others that contain rows. */
   readonly tables: readonly TableDescription[];
@@ -77,7 +82,7 @@ export interface DataReader {
 
 /** The rows of a backup file, which is read again for each call and never held in memory. */
 export interface BackupReader extends DataReader {
-  /** Yields the rows of the given tables, by table and key. Default: all but the system tables. */
+  /** Yields the rows of the given tables, by table and key. Default: all without a `$`. */
   rows(tables?: readonly string[]): AsyncIterableIterator<Row & { readonly table: string }>;
 }
 
@@ -120,7 +125,8 @@ export interface AdminClient extends DataReader {
    * @returns The revision.
    * @throws {StoreRejection} `CONDITION_FAILED` with the edit's `position` and the row's `value`,
    *   or `UNIQUE_VIOLATION`.
-   * @throws {StoreError} `PERMISSION_DENIED`, `UNKNOWN_NAME`, `INVALID_VALUE`, or as a command.
+   * @throws {StoreError} `PERMISSION_DENIED`, `UNKNOWN_NAME`, `INVALID_VALUE`, `INVALID_INPUT`
+   *   for a table that is read-only, or as a command.
    */
   edit(edits: readonly RowEdit[], options?: CommandOptions): Promise<number>;
   /** Validates up to 1,000 edits without applying them. Ignores their `expected` values. */

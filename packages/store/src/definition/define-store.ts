@@ -173,7 +173,10 @@ export interface MergedTypes<M, T, C, Q, J> {
 }
 
 /**
- * Defines a reusable part of a store, for `include`.
+ * Defines a reusable part of a store, for `include`. The module owns the tables that it declares:
+ * operators can read them, but cannot edit or import their rows, and an export leaves them out.
+ * @param options - `sharesTables: true` lets operators treat these tables like the store's own. Set
+ *   it only if every row that fits its table's schema is valid by itself. Default: false.
  * @throws {StoreError} `INVALID_DEFINITION`.
  */
 export function defineModule<
@@ -189,10 +192,15 @@ export function defineModule<
   J = Empty,
 >(
   this: NoInfer<Checked<C, Q>>,
-  options: ModuleOptions<M, T, C, Q, CN, CS, QS, JN, JS, J>,
+  options: ModuleOptions<M, T, C, Q, CN, CS, QS, JN, JS, J> & { readonly sharesTables?: boolean },
 ): ModuleDefinition<MergedTypes<M, T, C, Q, J>>;
 export function defineModule(options: object): ModuleDefinition {
-  return mergeModule(options, []);
+  const module = mergeModule(options, ["sharesTables"]);
+  const { tables, sharesTables = false } = options as { tables?: Tables; sharesTables?: unknown };
+  if (typeof sharesTables !== "boolean")
+    throw invalid(`sharesTables must be a boolean, got ${formatValue(sharesTables)}`);
+  if (sharesTables) return module;
+  return { ...module, ownedTables: [...module.ownedTables, ...Object.keys(tables ?? {})] };
 }
 
 /**
@@ -311,6 +319,7 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
   };
   return {
     tables: merge("tables"),
+    ownedTables: [...new Set(include.flatMap((module) => module.ownedTables))],
     commands: merge("commands"),
     queries: merge("queries"),
     jobs: merge("jobs"),

@@ -21,8 +21,8 @@ export interface TableDefinition<Value = unknown, K extends Key = Key, Indexes =
   readonly ttlMs: number | undefined;
   readonly indexes: readonly IndexDefinition[];
   /**
-   * Prevents operators from editing or importing the table's rows. Modules set it for internal
-   * state that must stay consistent with their timers, such as leases.
+   * Marks a module's internal state, such as leases. Tools list such a table only on request, and
+   * operators cannot edit it.
    */
   readonly isSystem?: boolean;
   /** Carries the types. It does not exist at run time. */

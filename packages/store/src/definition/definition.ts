@@ -46,6 +46,8 @@ export interface ModuleTypes {
 /** The result of `defineModule`, with its includes merged. The records have no prototype. */
 export interface ModuleDefinition<Types extends ModuleTypes = ModuleTypes> {
   readonly tables: Tables;
+  /** The names of the tables that only the handlers of a module may change, not operators. */
+  readonly ownedTables: readonly string[];
   readonly commands: Readonly<Record<string, Handler<CommandContext>>>;
   readonly queries: Readonly<Record<string, Handler<QueryContext>>>;
   readonly jobs: Readonly<Record<string, JobDefinition>>;

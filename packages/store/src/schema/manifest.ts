@@ -23,6 +23,8 @@ export interface TableManifest {
   readonly indexes: readonly IndexDefinition[];
   /** The default TTL, or Infinity. */
   readonly ttlMs: number;
+  /** Present if a module owns the table. */
+  readonly owner?: { readonly isSystem: boolean };
 }
 
 /** The manifests of the members, in order of node ID. */
@@ -36,10 +38,16 @@ export function createManifest(definition: StoreDefinition): Manifest {
     new Map(Object.entries(parts).map(([name, one]) => [name, map(one)]));
   return {
     ...getRelease(definition),
-    tables: describe(definition.tables, ({ indexes, ttlMs = Infinity }) => ({
-      indexes,
-      ttlMs: Math.ceil(ttlMs),
-    })),
+    tables: new Map(
+      Object.entries(definition.tables).map(([name, table]) => {
+        const { indexes, ttlMs = Infinity, isSystem = false } = table;
+        const isOwned = isSystem || definition.ownedTables.includes(name);
+        return [
+          name,
+          { indexes, ttlMs: Math.ceil(ttlMs), ...(isOwned && { owner: { isSystem } }) },
+        ];
+      }),
+    ),
     settings: new Map(Object.entries(definition.settings)),
     maxHistoryBytes: definition.maxHistoryBytes,
     commands: describe(definition.commands, (command) => hashSchema(Object(command).input)),

@@ -2,23 +2,29 @@ import type { RowEdit, RowSelection, StoreDescription } from "../../definition/a
 import type { Key } from "../../definition/table.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { editCommand } from "../../execution/requests/batch.js";
+import { readManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { checkEdits, editRows } from "./edit-rows.js";
-import { createRowReader, listStoredTables } from "./read-rows.js";
+import { getOperatorTables } from "./operator-tables.js";
+import { createRowReader, describeVersion, listStoredTables } from "./read-rows.js";
 
 /** Returns the commands and queries behind the rows of an `AdminClient`. */
-export function createAdminFeature({ definition, executor }: StoreParts): Feature {
-  const { name, tables, commands, queries } = definition;
-  const read = (view: ReadTransaction) => createRowReader(view, tables);
+export function createAdminFeature({ definition, executor, releaseGate }: StoreParts): Feature {
+  const { name, commands, queries } = definition;
+  const read = (view: ReadTransaction) => createRowReader(view, definition.tables);
+  const getTables = (view: ReadTransaction) =>
+    getOperatorTables([...readManifests(view).values(), releaseGate.manifest], definition.tables);
   return {
-    commands: { [editCommand]: (tx, edits: RowEdit[]) => editRows(tx, tables, edits) },
+    commands: { [editCommand]: (tx, edits: RowEdit[]) => editRows(tx, getTables(tx), edits) },
     queries: {
       "$data.describe": (view): StoreDescription => ({
         name,
+        ...describeVersion(view, definition.version),
         revision: view.revision,
         tables: read(view).describe(
-          [...Object.keys(tables), ...listStoredTables(view.reader)],
-          tables,
+          listStoredTables(view.reader),
+          getTables(view),
+          Object.keys(definition.tables),
         ),
         commands: Object.keys(commands).sort(),
         queries: Object.keys(queries).sort(),
@@ -28,7 +34,7 @@ export function createAdminFeature({ definition, executor }: StoreParts): Featur
       "$data.get": (view, [table, key]: [string, Key]) => read(view).get(table, key),
       "$data.scan": (view, selection: RowSelection) => read(view).scan(selection),
       "$data.check": (view, edits: RowEdit[]) =>
-        checkEdits(view, tables, edits, executor.maxEntryBytes),
+        checkEdits(view, getTables(view), edits, executor.maxEntryBytes),
     },
   };
 }

@@ -28,6 +28,7 @@ import {
   type ReadTransaction,
   type Transaction,
 } from "../../execution/executor/transaction.js";
+import type { OperatorTables } from "./operator-tables.js";
 import { createRowReader } from "./read-rows.js";
 
 const maxEdits = 1_000;
@@ -138,12 +139,15 @@ function validateList(edits: unknown): void {
 }
 
 /** The rows of a table that the code no longer defines can only be deleted. */
-function validateEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
+function validateEdit(tx: Transaction, tables: OperatorTables, edit: RowEdit): void {
   const error = findOptionsError("edit()", edit ?? null, editRules);
   if (error !== null) throw invalid(error.message);
   const { table, value } = edit;
-  if (table?.[0] === "$" || tables[table]?.isSystem)
-    throw invalid(`${shorten(table)} is a system table, which is read-only.`);
+  if (table?.[0] === "$") throw invalid(`${shorten(table)} is a system table, which is read-only.`);
+  if (tables[table]?.isOwned)
+    throw invalid(
+      `${table} is a ${tables[table].isSystem ? "system table" : "table"} of a module, so only that module can change it. Run its commands, for example with "octopii call" or "octopii kv", or move its rows with "octopii backup" and "octopii restore".`,
+    );
   if (Object.hasOwn(tables, table)) return;
   createRowReader(tx, tables).validateTable(table);
   if (value === undefined) return;

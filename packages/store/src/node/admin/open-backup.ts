@@ -14,7 +14,9 @@ import { toRowKey } from "../../data/tables/index-entries.js";
 import type { BackupReader, RowPage, RowSelection, TableSize } from "../../definition/admin.js";
 import type { Key } from "../../definition/table.js";
 import { ReadView } from "../../execution/executor/transaction.js";
-import { RowReader } from "./read-rows.js";
+import { manifestsTable, readManifests } from "../../schema/manifest.js";
+import { getOperatorTables } from "./operator-tables.js";
+import { describeVersion, RowReader } from "./read-rows.js";
 
 type StoredRow = [rowKey: string, stored: Uint8Array];
 type ReadRows = () => AsyncIterable<StoredRow[]>;
@@ -39,11 +41,13 @@ export async function openBackup(
   const { clock = systemClock, scheduler = systemScheduler } = dependencies;
   const readRows = () => readSnapshot(readBackupState(path, dependencies), { clock, scheduler });
   const backup = new Backup(readRows, await summarize(readRows));
+  const declared = getOperatorTables(readManifests(backup.view()).values());
   return {
     describe: async () => ({
       name: stateMachine.slice("store/".length),
+      ...describeVersion(backup.view(), 1),
       revision: backup.view().revision,
-      tables: backup.reader().describe([...backup.sizes.keys()]),
+      tables: backup.reader().describe([...backup.sizes.keys()], declared),
       commands: [],
       queries: [],
     }),
@@ -60,7 +64,7 @@ export async function openBackup(
 interface Summary {
   /** The size of each table and index. The size of an index counts only its entries. */
   readonly sizes: ReadonlyMap<string, TableSize>;
-  /** The head and the settings, which every read needs. */
+  /** The head, the settings and the manifests, which every read can use. */
   readonly settings: readonly StoredRow[];
 }
 
@@ -70,7 +74,8 @@ async function summarize(readRows: ReadRows): Promise<Summary> {
   for await (const batch of readRows())
     for (const [rowKey, stored] of batch) {
       const table = getTableName(rowKey);
-      if (table === "$settings" || rowKey === headKey) settings.push([rowKey, stored.slice()]);
+      if (table === "$settings" || table === manifestsTable || rowKey === headKey)
+        settings.push([rowKey, stored.slice()]);
       if (table.startsWith(indexTablePrefix) && rowKey[table.length + 1] !== "e") continue;
       const size = sizes.get(table) ?? { rows: 0, bytes: 0 };
       sizes.set(table, size);

@@ -11,13 +11,21 @@ import type { StoredIndex } from "../../data/machine/catalog.js";
 import { getEntryPrefix, getIndexStatus } from "../../data/tables/index-entries.js";
 import { RowIndex } from "../../data/tables/row-index.js";
 import { limitReads, maxReadRows } from "../../data/tables/row-range.js";
-import type { Row, RowPage, RowSelection, TableDescription } from "../../definition/admin.js";
+import type {
+  Row,
+  RowPage,
+  RowSelection,
+  StoreDescription,
+  TableDescription,
+} from "../../definition/admin.js";
 import type { Tables } from "../../definition/context.js";
 import { StoreError } from "../../definition/errors.js";
 import type { Key } from "../../definition/table.js";
 import { shorten } from "../../definition/validate.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
+import { readSchema } from "../../schema/stored-schema.js";
 import { decodeMissing } from "./convert-missing.js";
+import type { OperatorTables } from "./operator-tables.js";
 
 /** One step of measuring a table or an index. `next` is the row key at which to continue. */
 export type SizeStep = [rows: number, bytes: number, next: string | undefined];
@@ -49,6 +57,15 @@ export function listStoredTables(reader: EngineReader): string[] {
   }
 }
 
+/** Returns the schema version of the rows. A store has none until its first leader writes it. */
+export function describeVersion(
+  { reader }: ReadTransaction,
+  initialVersion: number,
+): Pick<StoreDescription, "version" | "isMigrating"> {
+  const { version = initialVersion, cursor } = readSchema(reader) ?? {};
+  return { version, isMigrating: cursor !== undefined };
+}
+
 /** Reads rows for an operator. It takes indexes from the catalog, so it needs no definition. */
 export class RowReader {
   readonly #view: ReadTransaction;
@@ -60,18 +77,25 @@ export class RowReader {
     this.#hasTable = hasTable;
   }
 
-  describe(names: readonly string[], tables?: Tables): TableDescription[] {
+  /** Describes the tables that have rows, which are `stored`, and the `declared` ones. */
+  describe(
+    stored: readonly string[],
+    tables: OperatorTables,
+    declared: readonly string[] = [],
+  ): TableDescription[] {
     const view = this.#view;
     const describeIndex = (table: string, index: StoredIndex) => {
       const { name, fields, isUnique } = index;
       return { name, fields, isUnique, ...getIndexStatus(view, table, index) };
     };
-    return [...new Set(names)]
+    return [...new Set([...declared, ...stored])]
       .filter(isVisible)
       .sort()
       .map((name) => ({
         name,
-        isSystem: name[0] === "$" || tables?.[name]?.isSystem === true,
+        isSystem: name[0] === "$" || tables[name]?.isSystem === true,
+        isReadOnly: name[0] === "$" || tables[name]?.isOwned === true,
+        isEmpty: !stored.includes(name),
         indexes:
           view.catalog.tables.get(name)?.indexes.map((one) => describeIndex(name, one)) ?? [],
       }));
