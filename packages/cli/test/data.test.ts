@@ -198,9 +198,11 @@ describe("octopii data", () => {
     await using _ = await startNode(application, options);
     const flags = ["--dev", "--certificates", certificates, "--addresses", listenAddress];
     await octopii("data", "set", "sessions", "a", '"b"', "--ttl", "never", ...flags);
-    expect((await octopii("data", "export", "-", ...flags)).stdout).toBe(
-      '{"table":"sessions","key":"a","value":"b","expiresAt":null}\n',
-    );
+    expect((await octopii("data", "export", "-", ...flags)).stdout.split("\n")).toEqual([
+      expect.stringMatching(/^{"\$export":/),
+      '{"table":"sessions","key":"a","value":"b","expiresAt":null}',
+      "",
+    ]);
     expect(await octopii("kv", "get", "a", ...flags)).toMatchObject(failure(2, '"octopii data"'));
   });
 });

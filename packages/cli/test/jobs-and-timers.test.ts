@@ -150,7 +150,7 @@ it("does not bring back a released lock with an import", async () => {
   const [backup, file] = [join(directory, "backup"), join(directory, "rows.jsonl")];
   await node.backup(backup);
   expect((await runJson("data", "export", "-")).map(({ table }) => table)).not.toContain("leases");
-  await octopii("data", "export", file, "--backup", backup);
+  await octopii("data", "export", file, "leases", "lockHolders", "--backup", backup);
   await node.commands.leaseRevoke(lease);
 
   const imported = await run("data", "import", file);

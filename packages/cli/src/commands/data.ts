@@ -39,8 +39,10 @@ null matches no row. For the rows that lack a field, use '{"$missing":true}'.
 The table shortens long values. --json prints whole rows, as import reads them.`;
 
 const exportHelp = `
-Each line is {"table":…,"key":…,"value":…,"expiresAt":…}, and all lines are of
-one revision. The file appears only when it is complete. With the admin role,
+The first line names the store, its version, the revision and the tables that
+are left out. Each other line is {"table":…,"key":…,"value":…,"expiresAt":…}.
+
+The file appears only when it is complete. With the admin role,
 the rows come from a temporary backup, which needs room in TMPDIR. Any other
 certificate can export only while nothing writes to the store.`;
 
@@ -144,7 +146,7 @@ function addFileCommands(data: Command, io: Io): void {
     .command("export")
     .description("Write rows as JSON Lines")
     .argument("<file>", "file to create or replace, or - for stdout", parsePath)
-    .argument("[tables...]", "default: all but the system tables")
+    .argument("[tables...]", "default: all but system tables and those of modules")
     .addHelpText("after", exportHelp)
     .action((file: string, tables: string[]) => {
       const { backup, json } = data.opts<{ backup?: string; json?: true }>();

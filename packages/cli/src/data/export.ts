@@ -12,6 +12,8 @@ import { ProgressLine } from "../lane/progress.js";
 import { writeAndDrain } from "../output.js";
 import { runQuery } from "../requests.js";
 import { type AdminCall, describeStore, formatRowCount, validateTables } from "./calls.js";
+import { createExportHeader, describeOmissions, type ExportHeader } from "./export-header.js";
+import { showValue } from "./json.js";
 import { formatLine } from "./lines.js";
 import { replaceFile, withTemporaryPath } from "./replace-file.js";
 
@@ -27,7 +29,7 @@ interface Export extends Pick<AdminCall, "io" | "json"> {
   readonly signal: AbortSignal;
 }
 
-/** @param tables - Empty for all but the system tables. */
+/** @param tables - Empty for all that an import can write. */
 export async function exportCluster(
   file: string,
   tables: readonly string[],
@@ -40,8 +42,10 @@ export async function exportCluster(
     const { progress, signal } = run;
     // A backup gives a consistent view, but only an admin certificate may take one. All others,
     // including that of a development node, scan the live tables instead.
-    if (readCertificate(config.credentials.certificate).role !== "admin")
-      return writeRows(scanUnchanged(store, tables, call), store.revision, run);
+    if (readCertificate(config.credentials.certificate).role !== "admin") {
+      const header = createExportHeader(store, tables);
+      return writeRows(scanUnchanged(store, header.tables, call), header, run);
+    }
     const directory = mkdtempSync(join(tmpdir(), "octopii-export-"));
     await withTemporaryPath(directory, signal, async () => {
       const path = join(directory, "backup");
@@ -54,17 +58,20 @@ export async function exportCluster(
       }
       const backup = await openBackup(path);
       const saved = await backup.describe({ signal });
-      // Export the tables that the backup has, which excludes empty ones. Prefer the live store's
-      // description of each, because a backup does not mark the system tables of modules.
-      const known = saved.tables.map(
-        (one) => store.tables.find(({ name }) => name === one.name) ?? one,
-      );
-      await writeRows(backup.rows(selectTables({ tables: known }, tables)), saved.revision, run);
+      validateVersion(saved);
+      // A backup lists only the tables that have rows.
+      const stored = saved.tables.map(({ name }) => name);
+      const empty = store.tables
+        .filter(({ name }) => !stored.includes(name))
+        .map((table) => ({ ...table, isEmpty: true }));
+      const header = createExportHeader({ ...saved, tables: [...saved.tables, ...empty] }, tables);
+      const selected = stored.filter((name) => header.tables.includes(name));
+      await writeRows(backup.rows(selected), header, run);
     });
   });
 }
 
-/** @param tables - Empty for all but the system tables. */
+/** @param tables - Empty for all that an import can write. */
 export async function exportBackup(
   file: string,
   tables: readonly string[],
@@ -77,26 +84,25 @@ export async function exportBackup(
   const [source, target] = [path, file].map((one) => statSync(one, { throwIfNoEntry: false }));
   if (source?.ino === target?.ino && source?.dev === target?.dev)
     throw usageError(`The export would replace the backup ${path}. Name another file`);
-  await runExport(file, output, (run) =>
-    writeRows(backup.rows(selectTables(store, tables)), store.revision, run),
-  );
+  const header = createExportHeader(store, tables);
+  await runExport(file, output, (run) => writeRows(backup.rows(header.tables), header, run));
 }
 
 function validateExport(file: string, tables: readonly string[], store: StoreDescription): void {
   validateTables(tables, store);
+  validateVersion(store);
   if (store.tables.some(({ name }) => name === file))
     throw usageError(`${file} is a table. Name the file first: data export ${file}.jsonl ${file}`);
   if (/\.(csv|tsv|xlsx?|sql)$/i.test(file))
     throw usageError(`Cannot write ${file}, because an export is JSON Lines. Name a .jsonl file`);
 }
 
-const selectTables = (
-  { tables }: Pick<StoreDescription, "tables">,
-  names: readonly string[],
-): string[] =>
-  tables
-    .filter(({ name, isSystem }) => (names.length === 0 ? !isSystem : names.includes(name)))
-    .map(({ name }) => name);
+/** An export states one version, so an import would migrate already converted rows again. */
+function validateVersion({ version, isMigrating }: StoreDescription): void {
+  if (!isMigrating) return;
+  const message = `The rows are partly migrated from version ${version} to ${version + 1}. Export them when the migration has finished, or from another backup.`;
+  throw new CliError("OCTOPII_CLI_FAILED", message);
+}
 
 /**
  * Yields the rows of a running store, page by page. Throws at the end if the store's revision has
@@ -107,7 +113,7 @@ async function* scanUnchanged(
   tables: readonly string[],
   call: AdminCall,
 ): AsyncGenerator<TableRow> {
-  for (const table of selectTables(store, tables)) {
+  for (const table of tables) {
     let cursor: string | undefined;
     do {
       const selection = { table, cursor, limit: 1_000 };
@@ -145,12 +151,13 @@ async function runExport(
 
 async function writeRows(
   source: AsyncIterable<TableRow>,
-  revision: number,
+  header: ExportHeader,
   { file, io, json, progress, signal }: Export,
 ): Promise<void> {
+  const { revision } = header;
   let rows = 0;
   async function* formatChunks(): AsyncGenerator<string> {
-    let chunk = "";
+    let chunk = `${showValue({ $export: header })}\n`;
     for await (const row of source) {
       signal.throwIfAborted();
       chunk += `${formatLine(row.table, row)}\n`;
@@ -167,6 +174,7 @@ async function writeRows(
   else
     for await (const chunk of formatChunks()) if (!(await writeAndDrain(io.stdout, chunk))) return;
   progress.clear();
+  io.stderr.write(describeOmissions(header));
   const text = `Exported ${formatRowCount(rows)} of revision ${revision} to ${isStdout ? "stdout" : file}.`;
   (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify({ rows, revision }) : text}\n`);
 }

@@ -44,7 +44,8 @@ export async function* readLines(file: string, after: number): AsyncGenerator<Li
       hash.update(bytes).update("\n");
       end += bytes.length + 1;
       const text = number > after ? decodeText(bytes, "The row") : "";
-      if (text.trim() !== "") {
+      const isHeader = number === 1 && text.startsWith('{"$export":');
+      if (text.trim() !== "" && !isHeader) {
         const digest = hash.copy().digest("hex");
         yield { number, edit: parseLine(text), bytes: bytes.length, end, digest };
       }

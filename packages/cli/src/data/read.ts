@@ -5,6 +5,7 @@ import { writeAndDrain } from "../output.js";
 import { runQuery } from "../requests.js";
 import { formatSize } from "../text.js";
 import { describeStore, type ReadCall } from "./calls.js";
+import { hasData } from "./export-header.js";
 import { escapeText, parseKey, parseValue, showKey, showValue } from "./json.js";
 import { formatLine } from "./lines.js";
 import { renderColumns, renderRows, showTime } from "./row-table.js";
@@ -16,7 +17,9 @@ export async function listTables(includesSystem: boolean, call: ReadCall): Promi
   const tables: Awaited<ReturnType<typeof measureTable>>[] = [];
   for (const table of all)
     if (includesSystem || !table.isSystem) tables.push(await measureTable(table, call));
-  if (call.json) return void call.io.stdout.write(`${showValue({ name, revision, tables })}\n`);
+  const omitted = getNames(all.filter((one) => one.isSystem && !includesSystem && hasData(one)));
+  if (call.json)
+    return void call.io.stdout.write(`${showValue({ name, revision, tables, omitted })}\n`);
   const showSize = ({ rows, bytes }: Partial<TableSize>): string[] =>
     bytes === undefined ? ["-", "-"] : [String(rows), formatSize(bytes)];
   const lines = tables.flatMap((table) => [
@@ -35,13 +38,25 @@ export async function listTables(includesSystem: boolean, call: ReadCall): Promi
     indexes.flatMap((one) => one.problems.map(({ message }) => `${name}.${one.name}: ${message}`)),
   );
   const cells = [["table", "index", "rows", "size", "fields", "declared by"], ...lines];
-  const notes = [...problems, `Store ${name} at revision ${revision}.`].map(escapeText);
+  const owned = getNames(tables.filter(({ isSystem, isReadOnly }) => isReadOnly && !isSystem));
+  const notes = [
+    ...problems,
+    ...(owned.length > 0 ? [`Read-only tables of modules: ${owned.join(", ")}.`] : []),
+    ...(omitted.length > 0
+      ? [
+          `System tables with rows: ${omitted.join(", ")}. List them with "octopii data tables --system".`,
+        ]
+      : []),
+    `Store ${name} at revision ${revision}.`,
+  ].map(escapeText);
   const text = renderColumns(
     cells.map((line) => line.map(escapeText)),
     [2, 3],
   );
   call.io.stdout.write(`${text}\n${notes.join("\n")}\n`);
 }
+
+const getNames = (tables: readonly { name: string }[]): string[] => tables.map(({ name }) => name);
 
 async function measureTable({ indexes: all, ...table }: TableDescription, call: ReadCall) {
   const measure = (index?: string): Promise<TableSize> =>

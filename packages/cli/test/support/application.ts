@@ -1,7 +1,13 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { issueClientCertificate } from "@octopii/certificates";
-import { defineStore, type StoreNode, startNode, table } from "@octopii/store";
+import {
+  defineStore,
+  type ModuleDefinition,
+  type StoreNode,
+  startNode,
+  table,
+} from "@octopii/store";
 import { createSingleNode } from "./single-node.js";
 
 interface User {
@@ -51,7 +57,11 @@ export interface RunningApplication {
   readonly reader: string[];
 }
 
-export async function startApplication(directory: string): Promise<RunningApplication> {
+/** @param include - Modules to add to the application. */
+export async function startApplication(
+  directory: string,
+  include: readonly ModuleDefinition[] = [],
+): Promise<RunningApplication> {
   const { authority, port, data } = await createSingleNode(directory);
   const address = `127.0.0.1:${port}`;
   const createClient = async (role: "admin" | "read-only"): Promise<string[]> => {
@@ -63,7 +73,8 @@ export async function startApplication(directory: string): Promise<RunningApplic
     writeFileSync(join(path, "tls.key"), issued.privateKey);
     return ["--addresses", address, "--certificates", path];
   };
-  const node = await startNode(application, {
+  const extended = defineStore({ name: "app", include: [application, ...include] });
+  const node = await startNode(extended as unknown as typeof application, {
     cluster: "lone",
     id: 1,
     members: [{ id: 1, address }],

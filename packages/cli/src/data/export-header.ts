@@ -1,0 +1,59 @@
+import type { StoreDescription, TableDescription } from "@octopii/store/admin";
+import { systemClock } from "@octopii/system";
+
+/** Says where the rows of an export came from. The first line is `{"$export": HEADER}`. */
+export interface ExportHeader {
+  /** The version of the file format. */
+  readonly format: 1;
+  /** The name of the store. */
+  readonly store: string;
+  /** The schema version of the rows. */
+  readonly version: number;
+  /** The revision at which the store had exactly these rows. */
+  readonly revision: number;
+  /** When the export was written, in ISO 8601. */
+  readonly createdAt: string;
+  /** The exported tables. Some may have no rows. */
+  readonly tables: readonly string[];
+  /** The tables that have rows but are not exported. */
+  readonly omitted: readonly { readonly table: string; readonly reason: string }[];
+}
+
+/** @param names - The tables to export. Empty for all that an import can write. */
+export function createExportHeader(
+  store: StoreDescription,
+  names: readonly string[],
+): ExportHeader {
+  const isSelected = ({ name, isReadOnly }: TableDescription): boolean =>
+    names.length === 0 ? !isReadOnly : names.includes(name);
+  return {
+    format: 1,
+    store: store.name,
+    version: store.version,
+    revision: store.revision,
+    createdAt: new Date(systemClock.wallTime()).toISOString(),
+    tables: store.tables.filter(isSelected).map(({ name }) => name),
+    omitted: store.tables
+      .filter((table) => hasData(table) && !isSelected(table))
+      .map((table) => ({ table: table.name, reason: explainOmission(table) })),
+  };
+}
+
+/** Whether a table has rows that an operator could miss. Every store has rows in `$settings`. */
+export const hasData = ({ name, isEmpty }: TableDescription): boolean =>
+  !isEmpty && name !== "$settings";
+
+function explainOmission({ name, isReadOnly }: TableDescription): string {
+  if (!isReadOnly) return "not selected";
+  return name[0] === "$" ? "holds jobs or timers" : "belongs to a module";
+}
+
+/** Returns a line for stderr that names the omitted tables, by reason, or "" if there are none. */
+export function describeOmissions({ omitted }: ExportHeader): string {
+  const byReason = new Map<string, string[]>();
+  for (const { table, reason } of omitted)
+    byReason.set(reason, [...(byReason.get(reason) ?? []), table]);
+  if (byReason.size === 0) return "";
+  const lists = Array.from(byReason, ([reason, tables]) => `${tables.join(", ")} (${reason})`);
+  return `The export leaves out these tables, which have rows: ${lists.join("; ")}. To copy the whole store, use "octopii backup" and "octopii restore".\n`;
+}

@@ -1,0 +1,63 @@
+import { join } from "node:path";
+import { coordination, topic } from "@octopii/coordination";
+import { etcd } from "@octopii/etcd";
+import { type AdminClient, connectAdmin } from "@octopii/store/admin";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type RunningApplication, startApplication } from "./support/application.js";
+import { temporaryDirectory } from "./support/directories.js";
+import { octopii } from "./support/in-process.js";
+
+const directory = temporaryDirectory();
+let app: RunningApplication;
+let client: AdminClient;
+
+beforeAll(async () => {
+  app = await startApplication(join(directory, "node"), [coordination(), topic("events"), etcd()]);
+  client = connectAdmin({ addresses: [`${app.admin[1]}`], certificates: `${app.admin[3]}` });
+  await client.command("kvPut", { key: "color", value: "green" });
+  await client.command("leaseGrant", 3_600_000);
+  await client.edit([{ table: "sessions", key: "1042", value: "a" }]);
+});
+afterAll(async () => {
+  await client.close();
+  await app.node.close();
+});
+
+const data = (...args: string[]) => octopii("data", ...args, ...app.admin);
+const failure = (code: number, text: string) => ({ code, stderr: expect.stringContaining(text) });
+const parseLines = (text: string) =>
+  text
+    .trimEnd()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+
+describe("the tables of modules", () => {
+  it.for(["kv", "topic.events", "topic.events.state", "etcd.keys"])(
+    "rejects an edit of %s",
+    async (table) => {
+      expect(await data("set", table, "color", '"red"')).toMatchObject(failure(2, "of a module"));
+    },
+  );
+
+  it("names them in the list of tables", async () => {
+    const { stdout } = await data();
+    expect(stdout).toMatch(/^Read-only tables of modules: kv, topic.events,/m);
+    expect(stdout).toMatch(/^System tables with rows: .*leases/m);
+  });
+
+  it("names them, the store, its version and the revision in an export", async () => {
+    const backup = join(directory, "backup");
+    await app.node.backup(backup);
+    for (const source of [app.admin, app.reader, ["--backup", backup]]) {
+      const { stdout, stderr } = await octopii("data", "export", "-", ...source);
+      const [{ $export: header }, ...rows] = parseLines(stdout);
+      expect(header).toMatchObject({ format: 1, store: "app", version: 1 });
+      expect(header.tables).toContain("sessions");
+      expect(header.omitted).toContainEqual({ table: "kv", reason: "belongs to a module" });
+      expect(header.omitted).not.toContainEqual(expect.objectContaining({ table: "topic.events" }));
+      expect(rows).toMatchObject([{ table: "sessions", key: "1042" }]);
+      expect(stderr).toMatch(/leaves out .*\$timers.*kv, .*leases/);
+      expect(stderr).toContain(`of revision ${header.revision} `);
+    }
+  });
+});
