@@ -61,3 +61,15 @@ describe("the tables of modules", () => {
     }
   });
 });
+
+it("adds a key of another type only on request", async () => {
+  const set = (key: string, ...flags: string[]) => data("set", "things", key, "1", ...flags);
+  expect(await set('"1042"')).toMatchObject({ code: 0 });
+  for (const key of ["1042", "7", '["a",1]'])
+    expect(await set(key)).toMatchObject(failure(2, 'another type than "1042"'));
+  expect(await set("7", "--any-key-type")).toMatchObject({ code: 0 });
+  expect(await set("8")).toMatchObject({ code: 0 });
+  expect(await set("1042")).toMatchObject(failure(2, 'another type than "1042"'));
+  expect(await set('"7"')).toMatchObject(failure(2, "another type than 7"));
+  expect(await client.measure("things")).toMatchObject({ rows: 3 });
+});

@@ -117,6 +117,7 @@ function addEditCommands(data: Command, io: Io): void {
     .option("--ttl <seconds>", 'expire after this time, or "never"', (text) =>
       text === "never" ? Number.POSITIVE_INFINITY : integerParser(1, 1e10)(text),
     )
+    .option("--any-key-type", "allow a new key of another type than the table's keys")
     .option("--if-value <value>", "only if the row has this value")
     .addOption(new Option("--if-absent", "only if the row does not exist").conflicts("ifValue"))
     .addOption(

@@ -1,9 +1,10 @@
 import type { DataReads, DataWrites, LockClaim } from "@octopii/dashboard";
-import { isStoreRejection, type Job, type Key } from "@octopii/store";
+import { isStoreRejection, type Job } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
 import { readPages } from "../commands/queue-command.js";
 import { describeRejection } from "../data/edit-row.js";
-import { fromJson, parseKey, parseValue, showValue, toJson } from "../data/json.js";
+import { fromJson, parseKey, parseValue, toJson } from "../data/json.js";
+import { validateNewKey } from "../data/validate-new-key.js";
 import { readRows } from "./read-rows.js";
 
 /** The server side of an API: each method also takes a signal that aborts with the HTTP request. */
@@ -70,7 +71,8 @@ async function editRow(
   const key = parseKey(keyText);
   const value = text === undefined ? undefined : parseValue(text);
   const expected = { value: previous && fromJson(previous.value) };
-  if (previous === undefined) await validateNewKey(admin, table, key);
+  if (previous === undefined)
+    await validateNewKey(admin, { table, key }, 'use "octopii data set --any-key-type"');
   // Keep the row's expiry, because a write without `expiresAt` restarts the table's TTL. Read it
   // from the store, since it may have changed after the page was loaded.
   const expiresAt = previous && ((await admin.get(table, key))?.expiresAt ?? Infinity);
@@ -84,19 +86,6 @@ async function editRow(
         : "Nothing was written, because the row has changed since you opened it. Open it again.",
     );
   });
-}
-
-/**
- * Rejects a new key whose type differs from that of the table's first key. Schemas check only
- * values, and an application that looks up the number 42 would not find a row stored under "42".
- */
-async function validateNewKey(admin: AdminClient, table: string, key: Key): Promise<void> {
-  const [sample] = (await admin.scan({ table, limit: 1 })).rows;
-  const getType = (one: Key) => (Array.isArray(one) ? `[${typeof one[0]}]` : typeof one);
-  if (sample === undefined || getType(sample.key) === getType(key)) return;
-  throw new Error(
-    `The key ${showValue(key)} has another type than ${showValue(sample.key)} in this table. Write it in that form, or use "octopii data set".`,
-  );
 }
 
 /**

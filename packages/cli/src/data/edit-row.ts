@@ -8,17 +8,19 @@ import {
 import type { RowEdit } from "@octopii/store/admin";
 import { usageError } from "../command.js";
 import { CliError } from "../errors.js";
-import { runChange } from "../requests.js";
+import { runChange, runQuery } from "../requests.js";
 import { truncate } from "../text.js";
 import type { AdminCall } from "./calls.js";
 import { parseValue, showKey, showValue } from "./json.js";
 import { requireRow } from "./read.js";
+import { validateNewKey } from "./validate-new-key.js";
 
 /** The options of `octopii data set` and `delete`. */
 export interface EditOptions {
   readonly ifValue?: string;
   readonly ifAbsent?: true;
   readonly merge?: true;
+  readonly anyKeyType?: true;
   /** In seconds, or Infinity. */
   readonly ttl?: number;
 }
@@ -33,6 +35,10 @@ export async function setRow(
   const { ttl } = options;
   const ttlMs = ttl === undefined ? undefined : ttl * 1_000;
   const edit = { table, key, value, ttlMs, expected: toCondition(options) };
+  if (!options.anyKeyType) {
+    const override = `pass --any-key-type. In a shell, the string 42 is '"42"'`;
+    await runQuery((timeoutMs) => validateNewKey(call.client, edit, override, { timeoutMs }), call);
+  }
   await editRow(options.merge ? await mergeEdit(edit, call) : edit, call);
 }
 
