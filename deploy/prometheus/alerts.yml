@@ -226,15 +226,13 @@ groups:
           runbook: docs/operations.md#octopiicertificateexpiring
 
       - alert: OctopiiBackupOverdue
-        expr: |
-          time() - octopii_backup_last_success_timestamp_seconds
-          > 2 * octopii_backup_interval_seconds
-        for: 30m
+        expr: octopii_alarm_active{type="backupLate"} == 1
+        for: 10m
         labels:
           severity: warning
         annotations:
           summary: >-
-            Node {{ $labels.node }} of {{ $labels.cluster }} has no recent backup.
+            Node {{ $labels.node }} of {{ $labels.cluster }} reports that the backup is behind.
           runbook: docs/operations.md#octopiibackupoverdue
 
       - alert: OctopiiIndexFailed

@@ -21,7 +21,7 @@ export interface NodeJson {
   readonly waitingFor: NodeStatus["waitingFor"];
   /** The conditions on the node that need an operator. */
   readonly alarms: NodeStatus["alarms"];
-  /** When the node's last scheduled backup began, in milliseconds since 1970. */
+  /** The newest moment that the continuous backup can restore, in milliseconds since 1970. */
   readonly lastBackupAt: number | null;
   /** The node's disk use, or null if it is unknown. */
   readonly disk: NodeStatus["disk"];

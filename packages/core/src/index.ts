@@ -46,6 +46,7 @@ export type { Session, SessionCallOptions } from "./protocol/session.js";
 export type { LogEntry } from "./replication/log-entries.js";
 export { closeOnSignal } from "./server/adapters/close-on-signal.js";
 export { type EnvironmentOptions, readEnvironment } from "./server/adapters/read-environment.js";
+export { listBackups } from "./server/backup/list-backups.js";
 export type { SalvageInfo } from "./server/backup/node-salvage.js";
 export {
   inspectNode,
@@ -53,6 +54,11 @@ export {
   recoverCluster,
   type StorageDependencies,
 } from "./server/backup/recover-cluster.js";
+export {
+  type ReplayInfo,
+  type ReplayOptions,
+  replayBackup,
+} from "./server/backup/replay-backup.js";
 export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
 export { createNode } from "./server/create-node.js";
 export type { NodeEventMap, NodeEvents } from "./server/monitoring/node-event-emitter.js";
@@ -63,10 +69,15 @@ export type {
 } from "./server/options/dependencies.js";
 export type { NodeLane } from "./server/rpc/node-lane.js";
 export type {
+  BackupDestination,
+  BackupHistory,
   BackupInfo,
+  BackupMoment,
   BackupOptions,
   BackupProgress,
+  BackupSource,
   BackupTarget,
+  ContinuousBackupOptions,
 } from "./types/backup.js";
 export type { CallOptions, Consistency, QueryOptions, Replicated } from "./types/call-options.js";
 export {

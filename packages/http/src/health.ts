@@ -55,6 +55,7 @@ const toleratedAlarms: ReadonlySet<Alarm["type"]> = new Set([
   "quotaExceeded",
   "memoryLow",
   "overloaded",
+  "backupLate",
 ] as const);
 
 /** With less space, or without an inode, any write may stop the node. */

@@ -36,4 +36,5 @@ export { decodeRow, readTables } from "./execution/executor/inspect.js";
 export { checkSchema, type SchemaCheckOptions } from "./node/admin/check/check-schema.js";
 export { checkPendingWork } from "./node/admin/check/check-work.js";
 export { connectAdmin } from "./node/admin/connect-admin.js";
+export { createStoreMachine } from "./node/admin/create-store-machine.js";
 export { openBackup } from "./node/admin/open-backup.js";

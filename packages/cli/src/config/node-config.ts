@@ -58,11 +58,12 @@ function openNodeConfig(path: string | undefined): ConfigFile {
   return new ConfigFile(path, null, {}, defaults);
 }
 
-/** Makes the `directory` of the `backup` option absolute. Core reports invalid values. */
+/** Makes a directory in the `backup` option absolute. Core reports invalid values. */
 function resolveDirectory(base: string, backup: unknown): unknown {
-  const { directory } = Object(backup);
-  if (typeof directory !== "string" || directory === "") return backup;
-  return { ...(backup as object), directory: resolve(base, directory) };
+  const options = typeof backup === "string" ? { destination: backup } : backup;
+  const { destination } = Object(options);
+  if (typeof destination !== "string" || /^$|:\/\//.test(destination)) return options;
+  return { ...(options as object), destination: resolve(base, destination) };
 }
 
 /**

@@ -50,7 +50,7 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
   await stop();
 
   expect((await octopii("backup", "verify", path("a.backup"), "--json")).stdout).toBe(taken.stdout);
-  const config = node.configure("new", { directory: "new", backup: { directory: "scheduled" } });
+  const config = node.configure("new", { directory: "new", backup: "continuous" });
   writeFileSync(path("b.backup"), readFileSync(path("a.backup")).subarray(0, -1));
   for (const args of [
     ["backup", "verify"],
@@ -66,9 +66,9 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
     stderr: expect.stringMatching(/revoked after this backup are valid again.*certs revoke"/),
   });
   expect((await octopii("restore", path("a.backup"), "--config", config)).code).toBe(2);
-  await startNode(config, /Scheduled backup written/);
+  await startNode(config, /Backup snapshot written/);
   expect((await octopii("kv", "get", "colour", ...options)).stdout).toContain("green");
-  expect(readdirSync(path("scheduled"))).toHaveLength(1);
+  expect(readdirSync(path("continuous"))).toContain("histories");
 });
 
 it("waits for a quorum only as long as --timeout", { timeout: 60_000 }, async () => {

@@ -72,8 +72,9 @@ export async function writeBackup(
   }
 }
 
-async function writeFile(
-  chunks: AsyncIterable<Uint8Array>,
+/** Replaces a file atomically and durably. */
+export async function writeFile(
+  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   path: string,
   { fileSystem, random }: WriterDependencies,
 ): Promise<void> {

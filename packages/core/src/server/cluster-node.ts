@@ -33,7 +33,9 @@ import { findAddresseeError } from "../types/state-machine.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runAdminRequest } from "./admin/run-admin-request.js";
+import { ContinuousBackup } from "./backup/continuous-backup.js";
 import { NodeBackups } from "./backup/node-backups.js";
+import { restoreIfEmpty } from "./backup/restore-if-empty.js";
 import { startJoining } from "./bootstrap/start-joining.js";
 import { handOver, serveHandover } from "./handover.js";
 import { openNode } from "./lifecycle/start.js";
@@ -70,6 +72,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   readonly #pending = new PendingWork();
   readonly #leaderPolls: LeaderPolls;
   readonly #backups: NodeBackups;
+  #continuousBackup: ContinuousBackup | undefined;
   #running: StartedNode | null = null;
   #isAccepting = true;
   #isElectionEnabled = true;
@@ -108,7 +111,6 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     this.#backups = new NodeBackups(this.#context, {
       expectReady: () => this.#expectReady(),
       attempts: (options) => this.#createRetryContext(options),
-      getClusterId: () => this.clusterId,
     });
     this.#leaderPolls = new LeaderPolls(() => this.status(), this.events, scheduler);
   }
@@ -210,7 +212,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   status(): NodeStatus {
-    return getStatus(this.#context, this.#running, this.#isStopped, this.#backups.lastScheduledAt);
+    const lastBackupAt = this.#continuousBackup?.restorableAt ?? null;
+    return getStatus(this.#context, this.#running, this.#isStopped, lastBackupAt);
   }
 
   instrument(metrics: Metrics): Instrumentation {
@@ -363,9 +366,11 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   async #start(): Promise<void> {
+    const { backup, maxEntryBytes } = this.#context.config;
+    if (backup?.restoreIfEmpty) await restoreIfEmpty(this.#context, backup);
     const running = await openNode(this.#context);
+    if (backup) this.#continuousBackup = new ContinuousBackup(this.#context, running, backup);
     this.#running = { ...running, forwarder: new Forwarder(this.#context, running) };
-    const { maxEntryBytes } = this.#context.config;
     const served: ServedNode = {
       propose: async (data, options, context) => {
         validateRemoteEntry(this.#context, data, context);
@@ -436,10 +441,10 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   async #shutDown(): Promise<void> {
     this.#leaderPolls.close();
-    this.#backups.stop();
     const stopAccepting = (): boolean => (this.#isAccepting = false);
     if (this.#running === null) stopAccepting();
     else await handOver(this.#context, this.#running, this.#pending, stopAccepting);
+    await this.#continuousBackup?.flush(this.#context.config.closeTimeoutMs / 4);
     this.#retryTimers.close(closed());
     this.#running?.forwarder.close(closed("unknown"));
     // Let a start in progress finish, or fail and clean up, before closing anything.

@@ -7,6 +7,7 @@ import type { ManagedTransport } from "../network/transport/managed-transport.js
 import type { MemberCalls } from "../protocol/member-calls.js";
 import type { RetryTimers } from "../protocol/retry-timers.js";
 import type { RaftGroup } from "../replication/raft-group.js";
+import type { BackupMoment } from "../types/backup.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { Bootstrapper } from "./bootstrap/bootstrapper.js";
 import type { DiskMonitor } from "./disk/disk-monitor.js";
@@ -47,6 +48,8 @@ export interface RunningNode {
   /** Whether a member reports a removal of this node that is missing from its log. */
   readonly removal: { readonly isRemoved: boolean };
   readonly timekeeper: Timekeeper;
+  /** The end of the continuous backup, which the leader reports. Null if it is unknown or empty. */
+  readonly backup: { position: BackupMoment | null };
   /** Whether a majority of the voters has confirmed this node's state at an applied index. */
   isStateConfirmed(index: number): boolean;
   /** Closes every component, even if some fail to close. */

@@ -34,15 +34,54 @@ export interface BackupOptions {
  */
 export type BackupTarget = string | NodeJS.WritableStream | WritableStream<Uint8Array>;
 
-/** The `backup` option of a node. */
-export interface BackupSchedule {
-  /** Created if missing. Several nodes may share it. Put it on another disk than the data. */
-  readonly directory: string;
-  /** The time between backups. Default: 3,600,000, one hour. */
-  readonly intervalMs?: number;
+/**
+ * Stores the immutable objects of a continuous backup. A name is a path such as `12/log/0034`. A
+ * call that has not settled when its signal aborts is abandoned, and may be repeated.
+ */
+export interface BackupDestination {
+  /** Stores an object atomically and durably. It has at most 8 MiB plus one log entry. */
+  put(name: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>;
+  /** Resolves to null if the object does not exist. */
+  get(name: string, signal?: AbortSignal): Promise<Uint8Array | null>;
+  /** Yields the names in `folder` that follow `after`, in ascending order and without the folder. */
+  list(folder: string, after?: string, signal?: AbortSignal): AsyncIterable<string>;
+  /** Succeeds if the object does not exist. */
+  delete(name: string, signal?: AbortSignal): Promise<void>;
+}
+
+/** Where a continuous backup is stored. */
+export interface BackupSource {
+  /** A directory that all nodes share, or your own storage. */
+  readonly destination: string | BackupDestination;
+}
+
+/** The `backup` option of a node. Give every node the same one. */
+export interface ContinuousBackupOptions extends BackupSource {
+  /** How long each moment stays restorable. Default: 604,800,000, one week. */
+  readonly retentionMs?: number;
+  /** How far a healthy backup may be behind. Uploads start after half of it. Default: 5,000. */
+  readonly maxLagMs?: number;
   /**
-   * How many of this node's backups of the current cluster to keep. Fewer are kept if the volume is
-   * full, and more while no majority of the voters confirms this node's state. Default: 24.
+   * Makes the only node of a cluster restore the newest state if its data directory is empty.
+   * Default: false.
    */
-  readonly keep?: number;
+  readonly restoreIfEmpty?: boolean;
+}
+
+/** A state that a continuous backup can restore. */
+export interface BackupMoment {
+  /** The last log index that it includes. */
+  readonly index: number;
+  /** When that entry had been applied, in milliseconds since 1970. */
+  readonly time: number;
+  /** A store's revision. For any other state machine, the index. */
+  readonly revision: number;
+}
+
+/** What a continuous backup has of one cluster ID. A restore or a recovery starts a new history. */
+export interface BackupHistory {
+  readonly cluster: string;
+  readonly clusterId: number;
+  /** The periods in which every moment can be restored, oldest first. */
+  readonly ranges: readonly { readonly from: BackupMoment; readonly to: BackupMoment }[];
 }

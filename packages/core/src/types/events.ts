@@ -33,6 +33,7 @@ export type Alarm =
   | SpaceAlarm
   | MemoryAlarm
   | OverloadAlarm
+  | BackupAlarm
   | TimeAlarm;
 
 /** This node's committed log contradicts the leader's. */
@@ -119,6 +120,16 @@ export interface OverloadAlarm {
  */
 export interface TimeAlarm {
   readonly type: "clockSkew" | "timeAhead";
+  /** The cause and the remedy. */
+  readonly message: string;
+}
+
+/**
+ * The continuous backup fails, or is more than 30 seconds and three times `maxLagMs` behind. Writes
+ * continue. Clears when the backup has caught up.
+ */
+export interface BackupAlarm {
+  readonly type: "backupLate";
   /** The cause and the remedy. */
   readonly message: string;
 }

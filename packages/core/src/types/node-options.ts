@@ -8,7 +8,7 @@ import type {
 } from "@octopii/interfaces";
 import type { RaftNodeOptions } from "@octopii/raft";
 import type { ShippingLaneOptions } from "@octopii/shipping-lane";
-import type { BackupSchedule } from "./backup.js";
+import type { ContinuousBackupOptions } from "./backup.js";
 
 /**
  * `auto` listens on QUIC and TCP at one port number. It dials QUIC, and falls back to TCP if the
@@ -175,10 +175,10 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
    */
   readonly maxClients?: number;
   /**
-   * Makes this node write backups periodically and delete its oldest ones. A failure is logged and
-   * retried within a minute. Default: no scheduled backups.
+   * Makes the cluster write its snapshots and its log to a destination, so that any recent moment
+   * can be restored. A string names the destination. Default: no continuous backup.
    */
-  readonly backup?: BackupSchedule;
+  readonly backup?: string | ContinuousBackupOptions;
   /**
    * The deadline of `close()`. Default: 8,000, below the 10 s after which Docker kills a container.
    */
@@ -186,6 +186,9 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
   /** Unstable settings that few applications need. They are never read from the environment. */
   readonly tuning?: NodeTuning;
 }
+
+/** The `backup` option, with defaults filled in. */
+export type BackupConfig = Required<ContinuousBackupOptions>;
 
 /** The node options that are not passed on to Raft, with defaults filled in. */
 export interface OwnConfig
@@ -213,7 +216,7 @@ export interface NodeConfig extends OwnConfig {
   readonly nonMemberDelayMs: number;
   readonly logSegmentBytes: number;
   readonly shippingLane: ShippingLaneOptions;
-  readonly backup: Required<BackupSchedule> | null;
+  readonly backup: BackupConfig | null;
   readonly tickMs: number;
   readonly electionTimeoutMs: number;
   readonly reconnectMinMs: number;

@@ -142,6 +142,12 @@ export interface StateBatch {
 export interface EmbeddedStateMachine extends StateMachine {
   /** Lets the node repair a damaged or diverged state. Requires `snapshot` and `restore`. */
   readonly integrity?: StateIntegrity;
+  /** Lets a continuous backup be restored to the state machine's own revisions, not log indexes. */
+  readonly revisions?: {
+    getCurrent(): number;
+    /** Returns the part of a command up to `revision`: the same array, a shorter one, or null. */
+    truncate(command: Uint8Array, revision: number): Uint8Array | null;
+  };
 }
 
 /**

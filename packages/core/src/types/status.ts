@@ -101,8 +101,8 @@ export interface NodeStatus {
   /** Null until the first measurement, shortly after the node has started. */
   readonly disk: DiskUsage | null;
   /**
-   * When this node's last successful scheduled backup began, in milliseconds since 1970; null if
-   * there is none.
+   * The newest moment that the continuous backup can restore, in milliseconds since 1970. It is the
+   * present while the backup has every write. Null without a backup, or until its end is known.
    */
   readonly lastBackupAt: number | null;
   readonly commitLatency: CommitLatency;

@@ -95,8 +95,7 @@ export const descriptions: Readonly<Record<string, string>> = {
   octopii_data_size_bytes: "The size of the data that counts towards the quota.",
   octopii_data_quota_bytes: "The storage quota, maxDataBytes.",
   octopii_backup_last_success_timestamp_seconds:
-    "When the last successful scheduled backup began, or 0.",
-  octopii_backup_interval_seconds: "The interval of scheduled backups.",
+    "The newest moment that the continuous backup can restore, or 0.",
   octopii_certificate_expiration_timestamp_seconds: "When the certificate expires.",
   octopii_certificate_lifetime_seconds: "The length of the certificate's validity period.",
   octopii_event_loop_delay_seconds: "How late a periodic timer of this process runs.",

@@ -75,8 +75,8 @@ test("measures snapshots", async () => {
   expect(await read(registry, "store_revision")).toEqual([]);
 });
 
-test("reports disk use, and the last backup only if backups are scheduled", async () => {
-  const backup = { directory: "/backups", intervalMs: 60_000 };
+test("reports disk use, and the last backup only if one is configured", async () => {
+  const backup = "/backups";
   const { leader, world } = await start({ backup });
   const registry = new Registry();
   collect(leader, registry);
@@ -85,12 +85,11 @@ test("reports disk use, and the last backup only if backups are scheduled", asyn
   const { lastBackupAt, disk } = leader.cluster.status();
   const name = "backup_last_success_timestamp_seconds";
   expect(await read(registry, name)).toEqual([Number(lastBackupAt) / 1000]);
-  expect(await read(registry, "backup_interval_seconds")).toEqual([60]);
   expect(await read(registry, "disk_used_bytes")).toEqual([disk?.directoryBytes]);
 
-  const unscheduled = new Registry();
-  collect((await start()).leader, unscheduled);
-  expect(await read(unscheduled, name)).toEqual([]);
+  const withoutBackup = new Registry();
+  collect((await start()).leader, withoutBackup);
+  expect(await read(withoutBackup, name)).toEqual([]);
 });
 
 test("reports an alarm and the quota", async () => {

@@ -205,6 +205,10 @@ export class RaftNodeContext<Result> {
     });
   }
 
+  retainLog(index: number): void {
+    if (this.#snapshots !== null) this.#snapshots.retainedIndex = index;
+  }
+
   #createSnapshots(group: GroupId, lastIndex: Index): Snapshots | null {
     const {
       snapshots: storage,

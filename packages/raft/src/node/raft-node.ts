@@ -1,4 +1,11 @@
-import { boolean, checkArgument, maxTimerMs, orAborted, settlesWithin } from "@octopii/common";
+import {
+  aNumber,
+  boolean,
+  checkArgument,
+  maxTimerMs,
+  orAborted,
+  settlesWithin,
+} from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import {
   type Configuration,
@@ -246,6 +253,16 @@ export class RaftNode<Result> {
     return this.#wait<SnapshotMetadata>(options, (waiter) =>
       this.#context.snapshotCalls.add(waiter, dropTrailing === true),
     );
+  }
+
+  /**
+   * Keeps the entries after `index` from being compacted, for a reader such as a backup. The caller
+   * must bound the log: Infinity, the default, retains nothing. A snapshot with `dropTrailing` and
+   * one from the leader ignore it.
+   */
+  retainLog(index: Index): void {
+    checkArgument("retainLog()", "index", index, aNumber);
+    this.#context.retainLog(index);
   }
 
   /**

@@ -49,7 +49,7 @@ export async function checkSnapshot(
  * @throws {SnapshotError} `SNAPSHOT_CORRUPT` or `SNAPSHOT_VERSION_UNKNOWN`.
  */
 export async function* readSnapshotChunks(
-  file: File,
+  file: Pick<File, "read">,
   path: string,
   name?: SnapshotName,
 ): AsyncGenerator<Uint8Array, void, void> {
@@ -91,7 +91,7 @@ export async function* readSnapshotChunks(
 
 /** @param name - The name that the header must match, if any. */
 export async function readSnapshotHeader(
-  file: File,
+  file: Pick<File, "read">,
   path: string,
   name?: SnapshotName,
 ): Promise<SnapshotHeader> {

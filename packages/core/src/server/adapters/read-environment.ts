@@ -24,7 +24,7 @@ const foreignPattern =
 const unreadableNames = ["tuning", "leaseReads", "insecureKeyLogFile"];
 
 /** The options whose values stay text, even if they look like a number. */
-const textPattern = /(^|_)(CLUSTER|DIRECTORY|CERTIFICATES|NAME)$/;
+const textPattern = /(^|_)(CLUSTER|DIRECTORY|DESTINATION|CERTIFICATES|NAME)$/;
 
 /**
  * Reads node options from environment variables. `maxEntryBytes` is `OCTOPII_MAX_ENTRY_BYTES`,
@@ -50,7 +50,8 @@ export function readEnvironment(settings: EnvironmentOptions = {}): Partial<Node
   for (const [variable, raw] of Object.entries(variables)) {
     const text = raw?.trim();
     if (!variable.startsWith(prefix) || !text) continue;
-    const path = variable.slice(prefix.length);
+    // The short form must combine with the other variables of its group.
+    const path = variable.slice(prefix.length).replace(/^BACKUP$/, "BACKUP_DESTINATION");
     const group = [...known.keys()].find((one) => isGroup(one) && path.startsWith(`${one}_`));
     const field = group === undefined ? "" : toCamelCase(path.slice(group.length + 1));
     const name = known.get(path);

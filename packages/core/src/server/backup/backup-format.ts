@@ -24,10 +24,11 @@ const maxDateMs = 8.64e15;
 /** Leaves room for the indexes that a restore skips, and for later entries and terms. */
 const maxIndexOrTerm = 2 ** 52;
 
-type Manifest = Pick<BackupInfo, "cluster" | "stateMachine" | "createdAt">;
+/** The first chunk of a backup. */
+export type Manifest = Pick<BackupInfo, "cluster" | "stateMachine" | "createdAt">;
 
 /** A backup that is being produced. The consumer must read `chunks` to the end or close it. */
-export interface BackupSource {
+export interface EncodedBackup {
   readonly info: BackupInfo;
   readonly chunks: AsyncIterableIterator<Uint8Array>;
 }
@@ -40,14 +41,30 @@ export function encodeBackup(
   manifest: Manifest,
   metadata: SnapshotMetadata,
   snapshot: { readonly fileBytes: number; readonly chunks: AsyncIterable<Uint8Array> },
-): BackupSource {
-  const first = new TextEncoder().encode(`${magic}\0\0\0\0${JSON.stringify(manifest)}`);
-  writeU32(first, magic.length, formatVersion);
+): EncodedBackup {
+  const first = encodeManifest(manifest);
   const bytes = snapshot.fileBytes + first.length + chunkOverheadBytes;
   return {
     info: { ...manifest, index: metadata.index, bytes },
     chunks: encodeSnapshotFile(metadata, first, snapshot.chunks),
   };
+}
+
+export function encodeManifest(manifest: Manifest): Uint8Array {
+  const bytes = new TextEncoder().encode(`${magic}\0\0\0\0${JSON.stringify(manifest)}`);
+  writeU32(bytes, magic.length, formatVersion);
+  return bytes;
+}
+
+/** Reads a backup once. Each of its `chunks` is verified before it is yielded. */
+export async function streamBackup(
+  file: Pick<File, "read">,
+  path: string,
+): Promise<{ manifest: Manifest; metadata: SnapshotMetadata; chunks: AsyncIterable<Uint8Array> }> {
+  const { metadata } = await readSnapshotHeader(file, path);
+  const chunks = readSnapshotChunks(file, path);
+  const manifest = decodeManifest((await chunks.next()).value ?? new Uint8Array(0));
+  return { manifest, metadata, chunks };
 }
 
 /** A backup whose checksums have all been verified. */

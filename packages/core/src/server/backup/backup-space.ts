@@ -1,18 +1,7 @@
-import { getErrorCode } from "@octopii/common";
-import { CoreError, isCoreError } from "../../types/errors.js";
+import { CoreError } from "../../types/errors.js";
 import { getMinFreeBytes } from "../disk/disk-monitor.js";
 import { reservedBytes } from "../disk/space-reclaimer.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
-
-/** A backup file does not fit into its directory. */
-class DestinationFullError extends Error {
-  readonly missingBytes: number;
-
-  constructor(neededBytes: number, freeBytes: number) {
-    super(`it needs ${neededBytes} free bytes, but the file system has ${freeBytes}`);
-    this.missingBytes = neededBytes - freeBytes;
-  }
-}
 
 /** Returns null if the size is unknown. Some network file systems report a size of 0. */
 async function getSpace({ dependencies }: NodeContext, directory: string) {
@@ -55,13 +44,8 @@ export async function expectSpaceForFile(
   const isDataVolume = dataSpace?.totalBytes === space.totalBytes;
   const marginBytes = isDataVolume ? getMinFreeBytes(context.config, space.totalBytes) : 0;
   const neededBytes = Math.ceil(bytes + marginBytes);
-  if (neededBytes > space.freeBytes) throw new DestinationFullError(neededBytes, space.freeBytes);
-}
-
-/** Returns at least how many bytes the destination of a failed backup lacked, or 0. */
-export function getMissingBytes(error: unknown): number {
-  if (!isCoreError(error) || error.details.destination === undefined) return 0;
-  if (error.cause instanceof DestinationFullError) return error.cause.missingBytes;
-  const code = getErrorCode(error.cause);
-  return code === "ENOSPC" || code === "EDQUOT" ? 1 : 0;
+  if (neededBytes > space.freeBytes)
+    throw new Error(
+      `it needs ${neededBytes} free bytes, but the file system has ${space.freeBytes}`,
+    );
 }

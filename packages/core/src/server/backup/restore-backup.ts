@@ -101,8 +101,14 @@ export async function restoreBackup(
   };
   await expectEmpty(context).catch(onError);
   return withBackup(path, dependencies.fileSystem, (backup) =>
-    fillDirectory(context, backup).catch(onError),
+    // A node or a second restore may have used the directory while the backup was being verified.
+    fillDirectory(context, backup, () => expectEmpty(context, "log")).catch(onError),
   );
+}
+
+/** Like {@link restoreBackup}, for a caller that has locked the directory and removed its data. */
+export async function restoreInto(context: StorageContext, path: string): Promise<void> {
+  await withBackup(path, context.dependencies.fileSystem, (one) => fillDirectory(context, one));
 }
 
 /** Throws if the data directory has an entry other than `own`, which the restore has created. */
@@ -134,7 +140,11 @@ async function withBackup(
 }
 
 /** Writes `node.json` last. Without it, a node quarantines the files and does not bootstrap. */
-async function fillDirectory(context: StorageContext, backup: VerifiedBackup): Promise<void> {
+async function fillDirectory(
+  context: StorageContext,
+  backup: VerifiedBackup,
+  onLocked?: () => Promise<void>,
+): Promise<void> {
   const { info, term, checksum } = backup;
   const index = info.index + skippedIndexes;
   const voters = context.config.members.map(({ id }) => id);
@@ -143,8 +153,7 @@ async function fillDirectory(context: StorageContext, backup: VerifiedBackup): P
   // The log's lock excludes a node or a second restore.
   const wal = await openLog(context, directory, {});
   try {
-    // One of them may have used the directory while the backup was being verified.
-    await expectEmpty(context, "log");
+    await onLocked?.();
     await writeSnapshot(context, backup, metadata);
     // The node votes only after the members have agreed on a cluster ID.
     const hardState = {

@@ -4,6 +4,7 @@ import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
 import { toCallerError } from "../../protocol/error-mapping.js";
 import { statusMethod } from "../../protocol/methods.js";
 import type { HashReport } from "../../replication/divergence/divergence-detector.js";
+import type { BackupMoment } from "../../types/backup.js";
 import { isCoreError } from "../../types/errors.js";
 import { BusyLeaderRelief } from "../busy-leader.js";
 import type { StateRepairer } from "../disk/state-repairer.js";
@@ -22,6 +23,8 @@ export interface MemberReport {
   readonly hashes: HashReport | null;
   /** How long a turn of the sender's event loop takes, in milliseconds. */
   readonly turnMs: number;
+  /** The end of the continuous backup, if the sender knows of one. */
+  readonly backup?: BackupMoment;
 }
 
 export const memberReportMethod: OneWayMethod<MemberReport> = defineOneWay(
@@ -37,28 +40,30 @@ export function exchangeReports(
   context: NodeContext,
   { rpc, memberCalls, group }: Pick<RunningNode, "rpc" | "memberCalls" | "group">,
   repairer: StateRepairer,
-): Pick<RunningNode, "isStateConfirmed" | "timekeeper" | "removal"> {
+): Pick<RunningNode, "isStateConfirmed" | "timekeeper" | "removal" | "backup"> {
   const { config, dependencies } = context;
   const { id, cluster } = config;
   const { polls } = dependencies;
   const { raft, stateMachine, alarms } = group;
   const { detector } = repairer;
   const relief = new BusyLeaderRelief(context, { rpc, group, memberCalls });
+  const backup: RunningNode["backup"] = { position: null };
   const send = (member: NodeId, time: TimeReport, hashes: HashReport | null = null): void =>
     void memberCalls.notify(
       member,
       memberReportMethod,
-      { time, hashes, turnMs: relief.turnMs },
+      { time, hashes, turnMs: relief.turnMs, ...(backup.position && { backup: backup.position }) },
       {},
     );
   const timekeeper = new Timekeeper(context, group, send);
   const removal = new RemovalDetector(context, { memberCalls, group });
-  rpc.router.onOneWay(memberReportMethod, ({ time, hashes, turnMs }, { peer }) => {
+  rpc.router.onOneWay(memberReportMethod, ({ time, hashes, turnMs, ...report }, { peer }) => {
     const { configuration } = raft.status();
     const from = listMembers(configuration).find((member) => member === peer.nodeId);
     if (from === undefined || (peer.cluster ?? cluster) !== cluster) return;
     timekeeper.receive(from, time);
     relief.receive(from, turnMs);
+    if (from === raft.leaderId) backup.position = report.backup ?? null;
     const own = stateMachine.getHashes();
     if (own === null || hashes === null) return;
     detector.compare(own, from, hashes);
@@ -95,7 +100,7 @@ export function exchangeReports(
     const { configuration } = raft.status();
     return detector.isConfirmed(configuration, Math.min(index, lastCommandIndex), hasDigest);
   };
-  return { isStateConfirmed, timekeeper, removal };
+  return { isStateConfirmed, timekeeper, removal, backup };
 }
 
 /** A member's status, or its refusal to serve a removed node, which does not say how old it is. */

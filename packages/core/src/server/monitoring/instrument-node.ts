@@ -18,6 +18,7 @@ const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
   diskLow: true,
   memoryLow: true,
   overloaded: true,
+  backupLate: true,
   clockSkew: true,
   timeAhead: true,
 };
@@ -49,7 +50,7 @@ export function instrumentNode(
       ...samplePeers(status, running),
       ...sampleWal(wal.status()),
       ...sampleRpc(rpc.stats()),
-      ...(config.backup === null ? [] : sampleBackups(status, config.backup.intervalMs)),
+      ...(config.backup === null ? [] : sampleBackups(status)),
       ...(managedTransport === null ? [] : sampleCertificates(managedTransport.credentials)),
     ];
   };
@@ -101,9 +102,8 @@ function* samplePeers(status: NodeStatus, { peers }: RunningNode): Generator<Met
   }
 }
 
-const sampleBackups = ({ lastBackupAt }: NodeStatus, intervalMs: number): MetricSample[] => [
+const sampleBackups = ({ lastBackupAt }: NodeStatus): MetricSample[] => [
   ["octopii_backup_last_success_timestamp_seconds", (lastBackupAt ?? 0) / 1000],
-  ["octopii_backup_interval_seconds", intervalMs / 1000],
 ];
 
 const sampleWal = (wal: WalrusStatus): MetricSample[] => [

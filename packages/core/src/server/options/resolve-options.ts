@@ -3,6 +3,7 @@ import {
   anything,
   arrayOf,
   aTransportChoice,
+  boolean,
   integer,
   maxTimerMs,
   type OptionTable,
@@ -20,9 +21,9 @@ import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { findNonTextFields, pemTextReason } from "../../network/certificates/credentials.js";
 import { maxEnvelopeOverheadBytes } from "../../protocol/envelope.js";
 import { maxSharedFrameBytes } from "../../storage/log/log-limits.js";
-import type { BackupSchedule } from "../../types/backup.js";
 import { CoreError, configurationError } from "../../types/errors.js";
 import {
+  type BackupConfig,
   isAddress,
   type Member,
   type NodeConfig,
@@ -30,6 +31,7 @@ import {
   type OwnConfig,
   raftOptionNames,
 } from "../../types/node-options.js";
+import { aDestination } from "../backup/open-destination.js";
 import { deriveMembers, resolveDiscovery } from "./discovery.js";
 
 const memberRules: Rules<Member> = {
@@ -74,10 +76,11 @@ const table: OptionTable<OwnConfig & Pick<NodeOptions, "join" | "discovery" | "b
   tuning: [{}, anObject],
 };
 
-const backupTable: OptionTable<Required<BackupSchedule>> = {
-  directory: [undefined, text("a path")],
-  intervalMs: [3_600_000, integer(1, maxTimerMs)],
-  keep: [24, integer(1)],
+const backupTable: OptionTable<BackupConfig> = {
+  destination: [undefined, aDestination],
+  retentionMs: [7 * 24 * 3_600_000, integer(1_000)],
+  maxLagMs: [5_000, integer(200, 3_600_000)],
+  restoreIfEmpty: [false, boolean],
 };
 
 /** The `tuning` options that are not Raft's. Their own packages validate the first two. */
@@ -111,8 +114,7 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     if (discovery !== null && given[name] !== undefined)
       validator.add(name, "cannot be combined with discovery, which derives it");
   validateMembers(own, validator);
-  const backup =
-    own.backup === undefined ? null : validator.resolve(backupTable, own.backup, "backup.");
+  const backup = resolveBackup(own, validator);
   validateTransportOptions(options, hasTransport, validator);
   const { raft, ...tuning } = resolveTuning(options, validator);
   validateCertificateOptions(options, hasTransport, validator);
@@ -244,4 +246,24 @@ function validateMembers({ id, members }: OwnConfig, validator: OptionValidator)
   });
   if (memberRules.id.accepts(id) && !members.some((member) => member.id === id))
     validator.add("members", `must include this node, ${id}`);
+}
+
+function resolveBackup(
+  {
+    backup,
+    members,
+    join,
+    discovery,
+  }: Pick<NodeOptions, "backup" | "members" | "join" | "discovery">,
+  validator: OptionValidator,
+): BackupConfig | null {
+  if (backup === undefined) return null;
+  const given = typeof backup === "string" ? { destination: backup } : backup;
+  const config = validator.resolve(backupTable, given, "backup.");
+  if (config.restoreIfEmpty && (members?.length !== 1 || join || discovery !== undefined))
+    validator.add(
+      "backup.restoreIfEmpty",
+      "needs members to list only this node, without join or discovery",
+    );
+  return config;
 }

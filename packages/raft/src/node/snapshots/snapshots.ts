@@ -46,6 +46,8 @@ export interface SnapshotEvents {
  */
 export class Snapshots {
   readonly receiver: SnapshotReceiver;
+  /** The entries after this index are not compacted, except to free disk space. */
+  retainedIndex: Index = Infinity;
   readonly #context: SnapshotContext;
   readonly #events: SnapshotEvents;
   readonly #retained: RetainedLog;
@@ -146,7 +148,7 @@ export class Snapshots {
   #makeRoom(nextIndex: Index): void {
     const { snapshotBytes } = this.#context.config;
     const before = snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes);
-    const wanted = Math.min(before, this.#lastIndex);
+    const wanted = Math.min(before, this.#lastIndex, this.retainedIndex);
     const getMatchIndex = (peer: NodeId): Index => this.#events.getMatchIndex(peer);
     this.#events.outdated(this.#retained.compactableTo(nextIndex, wanted, getMatchIndex));
   }
@@ -231,13 +233,16 @@ export class Snapshots {
   #compact(metadata: SnapshotMetadata): void {
     const { snapshotBytes } = this.#context.config;
     const trailingEntries = this.#isDroppingTrailing ? 0 : this.#context.config.trailingEntries;
+    const limit = this.#isDroppingTrailing ? Infinity : this.retainedIndex;
     this.#isDroppingTrailing = false;
     const wanted = Math.max(
       metadata.index - trailingEntries,
       snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes),
     );
-    const compactTo = this.#retained.compactableTo(metadata.index, wanted, (peer) =>
-      this.#events.getMatchIndex(peer),
+    const compactTo = this.#retained.compactableTo(
+      metadata.index,
+      Math.min(wanted, limit),
+      (peer) => this.#events.getMatchIndex(peer),
     );
     this.#events.taken(metadata, compactTo);
   }

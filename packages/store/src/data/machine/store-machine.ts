@@ -8,7 +8,7 @@ import type { Engine, EngineReader } from "../engine/engine.js";
 import { type Catalog, catalogKey, decodeCatalog } from "./catalog.js";
 import { CheckedRows, hashRow } from "./checked-rows.js";
 import { measureChange } from "./data-size.js";
-import { decodeEntry, type RequestSummary, type StoreEntry } from "./entry.js";
+import { decodeEntry, encodeEntry, type RequestSummary, type StoreEntry } from "./entry.js";
 import { readSnapshot, type SnapshotTime, type StoreSnapshot, writeSnapshot } from "./snapshot.js";
 
 /**
@@ -71,6 +71,10 @@ export class StoreMachine implements EmbeddedStateMachine {
   readonly rows: CheckedRows;
   readonly integrity: StateIntegrity;
   readonly persistence?: StatePersistence;
+  readonly revisions: NonNullable<EmbeddedStateMachine["revisions"]> = {
+    getCurrent: () => this.head.revision,
+    truncate: (command, revision) => this.#truncate(command, revision),
+  };
   readonly #time: SnapshotTime;
   readonly #listeners = new Set<MachineListener>();
   #head = createEmptyHead();
@@ -148,6 +152,16 @@ export class StoreMachine implements EmbeddedStateMachine {
     this.#head = { id, revision, time, dataBytes, requests, history: head.history };
     for (const listener of this.#listeners) listener.onApplied(entry, encoded);
     return Uint8Array.of(1);
+  }
+
+  #truncate(command: Uint8Array, revision: number): Uint8Array | null {
+    const entry = parseEntry(command);
+    const end = entry.transactions.findIndex((one) => one.revision > revision);
+    // An entry that the predecessor check discards says nothing about the next revision.
+    if (end < 0 || entry.predecessor !== this.head.id) return command;
+    return end === 0
+      ? null
+      : encodeEntry({ ...entry, transactions: entry.transactions.slice(0, end) });
   }
 
   getDataBytes(): number {

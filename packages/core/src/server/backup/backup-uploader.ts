@@ -1,0 +1,331 @@
+import { concatBytes, onAbort, orAborted, sleep } from "@octopii/common";
+import type { Scheduler } from "@octopii/interfaces";
+import type { BackupDestination, BackupMoment } from "../../types/backup.js";
+import type { BackupConfig } from "../../types/node-options.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
+import type { AppliedMoments } from "./applied-moments.js";
+import {
+  encodeLog,
+  getHistoryName,
+  HistoryObjects,
+  hashEntry,
+  listHistories,
+  measureEntry,
+  partBytes,
+  type SnapshotObject,
+  type TimedEntry,
+} from "./backup-objects.js";
+import { expectSpaceForFile } from "./backup-space.js";
+import { describeDestination, openDestination } from "./open-destination.js";
+import { pruneBackup } from "./prune-backup.js";
+import { openSnapshotBackup, takeSnapshot, waitForConfirmation } from "./snapshot-backup.js";
+
+const stepMs = 100;
+const operationTimeoutMs = 60_000;
+const maxRetryDelayMs = 30_000;
+/** How often an idle cluster checks whether a restored node has taken over. */
+const supersededCheckMs = 10_000;
+const maxPruneIntervalMs = 3_600_000;
+/** A changed state gets a new snapshot this often, so that old objects can expire. */
+const maxSnapshotAgeMs = 24 * 3_600_000;
+/** A restore replays at most about this much log, or as much as its snapshot has. */
+const minLogBytesPerSnapshot = 256 * 1024 * 1024;
+
+/** Uploads the log and the snapshots during one term of this node's leadership. */
+export class BackupUploader {
+  /** Makes entries be uploaded without the usual delay. */
+  isUrgent = false;
+  readonly #context: NodeContext;
+  readonly #running: RunningNode;
+  readonly #options: BackupConfig;
+  readonly #moments: AppliedMoments;
+  readonly #signal: AbortSignal;
+  /** The last error of each step that is being retried. */
+  readonly #failures = new Map<string, unknown>();
+  #objects!: HistoryObjects;
+  #snapshots: SnapshotObject[] = [];
+  /** The moment that the next log object follows. Null while that needs a new snapshot. */
+  #position: BackupMoment | null = null;
+  #logBytesSinceSnapshot = 0;
+  #isListed = false;
+  #checkedAt = -Infinity;
+  #prunedAt = -Infinity;
+
+  constructor(
+    context: NodeContext,
+    running: RunningNode,
+    moments: AppliedMoments,
+    signal: AbortSignal,
+  ) {
+    this.#context = context;
+    this.#running = running;
+    this.#options = context.config.backup as BackupConfig;
+    this.#moments = moments;
+    this.#signal = signal;
+  }
+
+  /** Why the backup cannot advance; undefined if it can. */
+  get failure(): unknown {
+    return this.#failures.values().next().value;
+  }
+
+  /** Resolves after the signal has aborted. A large snapshot does not delay the log. */
+  async run(): Promise<void> {
+    await this.#repeat("open", () => this.#open());
+    await Promise.all([
+      this.#repeat("log", () => this.#uploadLog()),
+      this.#repeat("snapshot", () => this.#uploadSnapshot()),
+      this.#repeat("prune", () => this.#prune()),
+    ]);
+  }
+
+  /** Runs a step until it returns true, with a growing delay after each error. */
+  async #repeat(name: string, step: () => Promise<boolean> | Promise<void>): Promise<void> {
+    const { polls, logger } = this.#context.dependencies;
+    for (let failures = 0; !this.#signal.aborted; ) {
+      try {
+        const isDone = await step();
+        failures = 0;
+        this.#failures.delete(name);
+        if (isDone === true) return;
+      } catch (error) {
+        if (this.#signal.aborted) return;
+        logger.warn({ error, step: name }, "Backup step failed; retrying");
+        // A single failure is common with remote storage, and is no reason for an alarm.
+        if (++failures > 1) this.#failures.set(name, error);
+      }
+      await sleep(polls, Math.min(stepMs * 3 ** failures, maxRetryDelayMs), this.#signal);
+    }
+  }
+
+  /** Finds the end of the backup. Returns false while this node has not applied that far. */
+  async #open(): Promise<boolean> {
+    const context = this.#context;
+    const { group, bootstrapper } = this.#running;
+    const { fileSystem, random, scheduler } = context.dependencies;
+    const expectSpace = (directory: string, bytes: number): Promise<void> =>
+      expectSpaceForFile(context, directory, bytes);
+    const opened = await openDestination(this.#options, { fileSystem, random, expectSpace });
+    const destination = limitOperations(opened, scheduler, this.#signal);
+    this.#objects = new HistoryObjects(destination, bootstrapper.clusterId);
+    await this.#expectCurrent();
+    this.#snapshots = await this.#objects.listSnapshots();
+    const newest = this.#snapshots.at(-1);
+    const { compactedIndex } = group.raft.status();
+    // The log may end before the newest snapshot, but not usefully before this node's log starts.
+    const from = Math.min(newest?.index ?? 0, compactedIndex);
+    const last = await this.#objects.findLastLog(from);
+    const end = Math.max(last?.index ?? 0, newest?.index ?? 0);
+    const { lastIndex, appliedIndex } = group.raft.status();
+    if (end <= lastIndex && end > appliedIndex) return false;
+    const [own] = last && end <= lastIndex ? await group.history.read(last.index, last.index) : [];
+    if (end > lastIndex || (own?.index === last?.index && own && hashEntry(own) !== last?.lastHash))
+      return this.#refuseFork(end);
+    this.#continueAfter(newest === undefined ? undefined : last);
+    return true;
+  }
+
+  /** Uploads nothing for the rest of the term, because a longer log would hide the conflict. */
+  async #refuseFork(index: number): Promise<true> {
+    const message = `the backup has entries up to ${index} that this cluster's log lacks, so a data directory was rolled back or copied. Restore the backup, or keep this state with "octopii recover", which starts a new history`;
+    this.#failures.set("fork", new Error(message));
+    await orAborted(new Promise(() => undefined), this.#signal).catch(() => undefined);
+    return true;
+  }
+
+  /** Continues at `last` if the log still has the next entry, and otherwise at a later snapshot. */
+  #continueAfter(last: BackupMoment | undefined): void {
+    const { compactedIndex } = this.#running.group.raft.status();
+    const later = this.#snapshots.filter(({ index }) => index > (last?.index ?? 0));
+    const ends = last === undefined ? later : [last, ...later];
+    this.#position = ends.find(({ index }) => index >= compactedIndex) ?? null;
+    this.#running.backup.position = this.#position ?? ends.at(-1) ?? null;
+    if (ends.length > 0 && this.#position !== ends[0])
+      this.#context.dependencies.logger.warn(
+        { after: ends[0], compactedIndex },
+        "The backup has a gap, because the log was compacted before it was uploaded",
+      );
+  }
+
+  /** Stops the node if a restored one has taken over its history. */
+  async #expectCurrent(): Promise<void> {
+    const { config, dependencies } = this.#context;
+    const isSuperseded = await this.#objects.isSuperseded();
+    this.#checkedAt = dependencies.clock.now();
+    if (!isSuperseded) return;
+    const error = new Error(
+      `Node ${config.id} is superseded: another node was restored from ${describeDestination(this.#options)} and has taken over. Do not start this node again. To read its data, start it without the backup option, where no client can reach it.`,
+    );
+    this.#running.group.raft.fail(error);
+    throw error;
+  }
+
+  async #uploadLog(): Promise<void> {
+    const { clock } = this.#context.dependencies;
+    const start = this.#position;
+    const oldest = start && this.#moments.find(start.index + 1);
+    const ageMs = oldest ? clock.now() - oldest.recordedAt : -1;
+    const isDue = ageMs >= (this.isUrgent ? 0 : this.#options.maxLagMs / 2);
+    if (isDue || clock.now() - this.#checkedAt >= supersededCheckMs) await this.#expectCurrent();
+    if (!isDue) return;
+    this.#running.group.expectConsistentLog();
+    const end = this.#moments.lastIndex;
+    for (let position = start as BackupMoment; position.index < end; ) {
+      const entries = await this.#readEntries(position.index + 1, end);
+      const last = entries.at(-1);
+      if (last === undefined) return this.#continueAfter(position);
+      const moment = this.#moments.describe(last.index);
+      const object = { ...moment, firstIndex: position.index + 1, lastHash: hashEntry(last) };
+      const name = this.#objects.getLogName(object);
+      const bytes = encodeLog(name, entries);
+      await this.#objects.destination.put(name, bytes);
+      this.#logBytesSinceSnapshot += bytes.length;
+      position = this.#position = this.#running.backup.position = moment;
+    }
+  }
+
+  /** Reads the entries of one object. Returns none if `from` has been compacted. */
+  async #readEntries(from: number, to: number): Promise<TimedEntry[]> {
+    const entries: TimedEntry[] = [];
+    let bytes = 0;
+    while (from + entries.length <= to) {
+      const read = await this.#running.group.history.read(from + entries.length, to);
+      if (read.length === 0) break;
+      for (const entry of read) {
+        entries.push({ ...entry, time: this.#moments.describe(entry.index).time });
+        bytes += measureEntry(entry);
+        if (bytes >= partBytes) return entries;
+      }
+    }
+    return entries;
+  }
+
+  async #uploadSnapshot(): Promise<void> {
+    const context = this.#context;
+    const running = this.#running;
+    const { retentionMs } = this.#options;
+    const last = this.#snapshots.at(-1);
+    if (last !== undefined && !this.#isListed) await this.#listHistory(last);
+    if (this.#moments.lastIndex <= (last?.index ?? 0)) return;
+    const ageMs = context.dependencies.clock.wallTime() - (last?.time ?? 0);
+    const isNeeded =
+      this.#position === null || ageMs >= Math.min(maxSnapshotAgeMs, retentionMs / 2);
+    const isWanted =
+      this.#logBytesSinceSnapshot >= Math.max(minLogBytesPerSnapshot, last?.bytes ?? 0) &&
+      running.group.raft.status().snapshotIndex > (last?.index ?? 0);
+    if (!isNeeded && !isWanted) return;
+    running.group.expectMajorityState();
+    // A retry reuses the node's snapshot, so that a broken destination does not cause more of them.
+    const { snapshotIndex } = running.group.raft.status();
+    if (isNeeded && snapshotIndex <= (last?.index ?? 0))
+      await takeSnapshot(context, running, this.#signal);
+    const snapshot = await this.#uploadParts();
+    await this.#objects.destination.put(this.#objects.getSnapshotName(snapshot), new Uint8Array(0));
+    this.#snapshots.push(snapshot);
+    this.#logBytesSinceSnapshot = 0;
+    if (!this.#isListed) await this.#listHistory(snapshot);
+    if (this.#position === null) this.#continueAfter(snapshot);
+    const { index, bytes, isConfirmed } = snapshot;
+    context.dependencies.logger.info({ index, bytes, isConfirmed }, "Backup snapshot written");
+  }
+
+  /** Uploads the node's newest snapshot. */
+  async #uploadParts(): Promise<SnapshotObject> {
+    const context = this.#context;
+    const { destination } = this.#objects;
+    const moment = this.#moments.describe(this.#running.group.raft.status().snapshotIndex);
+    const { info, chunks } = await openSnapshotBackup(context, this.#running, moment);
+    let snapshot = { ...moment, nodeId: context.config.id, bytes: info.bytes, isConfirmed: false };
+    let pending: Uint8Array[] = [];
+    let pendingBytes = 0;
+    let parts = 0;
+    for await (const chunk of chunks) {
+      // The file is open now, so a newer snapshot cannot remove it during the wait.
+      if (parts === 0 && pending.length === 0) {
+        const isConfirmed = await waitForConfirmation(context, this.#running, moment, this.#signal);
+        snapshot = { ...snapshot, isConfirmed };
+      }
+      pending.push(chunk);
+      pendingBytes += chunk.length;
+      while (
+        pendingBytes >= Math.min(partBytes, info.bytes - parts * partBytes) &&
+        pendingBytes > 0
+      ) {
+        const bytes = concatBytes(pending);
+        const name = this.#objects.getPartName(snapshot, parts++);
+        await destination.put(name, bytes.subarray(0, partBytes));
+        pending = [bytes.subarray(partBytes)];
+        pendingBytes = Math.max(0, pendingBytes - partBytes);
+      }
+    }
+    return snapshot;
+  }
+
+  /** Makes readers find this history, which has a snapshot. */
+  async #listHistory({ time }: BackupMoment): Promise<void> {
+    const { destination, clusterId } = this.#objects;
+    const histories = await listHistories(destination);
+    if (!histories.some((one) => one.clusterId === clusterId)) {
+      const sequence = (histories.at(-1)?.sequence ?? 0) + 1;
+      const { cluster } = this.#context.config;
+      await destination.put(
+        getHistoryName({ sequence, time, clusterId, cluster }),
+        new Uint8Array(),
+      );
+    }
+    this.#isListed = true;
+  }
+
+  async #prune(): Promise<void> {
+    const { clock } = this.#context.dependencies;
+    const { retentionMs } = this.#options;
+    if (clock.now() - this.#prunedAt < Math.min(maxPruneIntervalMs, retentionMs / 10)) return;
+    // One node's wrong clock must not delete what the period still covers.
+    const now = Math.min(clock.wallTime(), this.#running.timekeeper.now() ?? 0);
+    await pruneBackup(this.#objects, now - retentionMs);
+    this.#prunedAt = clock.now();
+    this.#snapshots.splice(0, this.#snapshots.length - 1);
+  }
+}
+
+/** Ends each operation after a timeout, or when `signal` aborts. */
+function limitOperations(
+  destination: BackupDestination,
+  scheduler: Scheduler,
+  signal: AbortSignal,
+): BackupDestination {
+  const timedOut = new Error(`it has not responded for ${operationTimeoutMs} ms`);
+  async function limit<Result>(
+    controller: AbortController,
+    operation: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    signal.throwIfAborted();
+    const timer = scheduler.setTimer(operationTimeoutMs, () => controller.abort(timedOut));
+    const stopListening = onAbort(signal, (reason) => controller.abort(reason));
+    try {
+      return await orAborted(operation(controller.signal), controller.signal);
+    } finally {
+      timer.cancel();
+      stopListening();
+    }
+  }
+  return {
+    put: (name, bytes) => limit(new AbortController(), (own) => destination.put(name, bytes, own)),
+    get: (name) => limit(new AbortController(), (own) => destination.get(name, own)),
+    delete: (name) => limit(new AbortController(), (own) => destination.delete(name, own)),
+    async *list(folder, after) {
+      const controller = new AbortController();
+      const names = destination.list(folder, after, controller.signal)[Symbol.asyncIterator]();
+      try {
+        for (;;) {
+          const next = await limit(controller, () => names.next());
+          if (next.done === true) return;
+          yield next.value;
+        }
+      } finally {
+        // A listing that hangs would not return either.
+        names.return?.().catch(() => undefined);
+      }
+    },
+  };
+}

@@ -1,0 +1,103 @@
+import {
+  aPath,
+  getParentDirectory,
+  ifMissing,
+  type Rule,
+  rule,
+  withMethods,
+} from "@octopii/common";
+import type { FileSystem, Random } from "@octopii/interfaces";
+import { writeFile } from "../../client/write-backup.js";
+import type { BackupDestination, BackupSource } from "../../types/backup.js";
+
+interface DestinationDependencies {
+  readonly fileSystem: FileSystem;
+  readonly random: Random;
+  /** Throws unless `bytes` more may be written to a directory. */
+  readonly expectSpace?: (directory: string, bytes: number) => Promise<void>;
+}
+
+const anObjectStore = withMethods("a destination", "put", "get", "list", "delete");
+
+/** The rule for {@link BackupSource.destination}. */
+export const aDestination: Rule = rule(
+  "a directory, or an object with put(), get(), list() and delete()",
+  (value) => (aPath.accepts(value) && !isUrl(value as string)) || anObjectStore.accepts(value),
+);
+
+const isUrl = (text: string): boolean => /^[a-z][a-z\d]+:\/\//i.test(text);
+
+/** Names a destination in a message. */
+export const describeDestination = ({ destination }: BackupSource): string =>
+  typeof destination === "string" ? destination : "the destination";
+
+/** Returns the storage that a source names. Does not access it yet. */
+export async function openDestination(
+  { destination }: BackupSource,
+  dependencies: DestinationDependencies,
+): Promise<BackupDestination> {
+  return typeof destination === "string"
+    ? new DirectoryDestination(destination, dependencies)
+    : destination;
+}
+
+/** Stores each object as a file. Only `put` creates the directory. */
+class DirectoryDestination implements BackupDestination {
+  readonly #root: string;
+  readonly #dependencies: DestinationDependencies;
+
+  constructor(root: string, dependencies: DestinationDependencies) {
+    this.#root = root;
+    this.#dependencies = dependencies;
+  }
+
+  async put(name: string, bytes: Uint8Array): Promise<void> {
+    const path = `${this.#root}/${name}`;
+    const folder = getParentDirectory(path) as string;
+    await this.#makeDirectory(folder);
+    await this.#dependencies.expectSpace?.(folder, bytes.length);
+    await writeFile([bytes], path, this.#dependencies);
+  }
+
+  async get(name: string): Promise<Uint8Array | null> {
+    const file = await this.#dependencies.fileSystem
+      .open(`${this.#root}/${name}`, { mode: "read", mayHang: true })
+      .catch(ifMissing(null));
+    if (file === null) return null;
+    try {
+      const bytes = new Uint8Array(await file.size());
+      return bytes.subarray(0, await file.read(bytes, 0));
+    } finally {
+      await file.close();
+    }
+  }
+
+  async *list(folder: string, after = ""): AsyncGenerator<string, void, void> {
+    const path = `${this.#root}/${folder}`;
+    if (!(await this.#exists(path))) return;
+    for (const name of await this.#dependencies.fileSystem.readDirectory(path))
+      if (name > after) yield name;
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#dependencies.fileSystem
+      .remove(`${this.#root}/${name}`)
+      .catch(ifMissing(undefined));
+  }
+
+  /** Comes first, because only `stat` can wait for a hung mount without blocking the node's log. */
+  async #exists(path: string): Promise<boolean> {
+    const { fileSystem } = this.#dependencies;
+    return (await fileSystem.stat(path, { mayHang: true }).catch(ifMissing(null))) !== null;
+  }
+
+  /** Creates a directory and its missing parents durably. */
+  async #makeDirectory(path: string): Promise<void> {
+    const { fileSystem } = this.#dependencies;
+    const parent = getParentDirectory(path);
+    if (await this.#exists(path)) return;
+    if (parent !== null) await this.#makeDirectory(parent);
+    await fileSystem.makeDirectory(path);
+    await fileSystem.syncDirectory(parent ?? ".");
+  }
+}

@@ -1,0 +1,267 @@
+import { getErrorMessage, isIterable } from "@octopii/common";
+import type { File } from "@octopii/interfaces";
+import {
+  decodeConfiguration,
+  decodeConfigurationChange,
+  type Entry,
+  listMembers,
+  type SnapshotMetadata,
+  type SnapshotSource,
+} from "@octopii/raft";
+import { encodeSnapshotFile } from "@octopii/raft/adapters";
+import { decodeEnvelope, encodePlain } from "../../protocol/envelope.js";
+import { AddressBook } from "../../replication/address-book.js";
+import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
+import type { BackupMoment } from "../../types/backup.js";
+import { type EmbeddedStateMachine, stateMachineMismatchError } from "../../types/state-machine.js";
+import { encodeManifest, type Manifest, streamBackup } from "./backup-format.js";
+import {
+  decodeLog,
+  type HistoryObjects,
+  partBytes,
+  type SnapshotObject,
+  type TimedEntry,
+} from "./backup-objects.js";
+
+/** Where a replay stops. Infinity means no limit. */
+export type ReplayTarget = Pick<BackupMoment, "time" | "revision">;
+
+interface ReplayDependencies {
+  createStateMachine(name: string | null): EmbeddedStateMachine;
+  readonly stateDirectory: string;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The size limit of a chunk in a snapshot file. */
+const maxChunkBytes = 256 * 1024;
+const ignore = (): void => undefined;
+
+/** Applies a snapshot and the log of a continuous backup as a node would, with sessions and skips. */
+export class Replay {
+  /** The last state that {@link run} reached; null if it could not load the snapshot. */
+  moment: BackupMoment | null = null;
+  readonly #objects: HistoryObjects;
+  readonly #dependencies: ReplayDependencies;
+  #machine: EmbeddedStateMachine | undefined;
+  #replica!: ReplicatedStateMachine;
+  #manifest!: Manifest;
+  #metadata!: SnapshotMetadata;
+  #members = new Set<number>();
+
+  constructor(objects: HistoryObjects, dependencies: ReplayDependencies) {
+    this.#objects = objects;
+    this.#dependencies = dependencies;
+  }
+
+  /** @throws unless it reaches the target. It may then be called with another snapshot. */
+  async run(base: SnapshotObject, target: ReplayTarget): Promise<void> {
+    this.moment = null;
+    await this.#load(base);
+    let isStopped = false;
+    for await (const entries of this.#readLog(base.index + 1, () => this.#hasReached(target))) {
+      // Whether an entry reaches the revision may depend on the state before it.
+      const batches = target.revision < Infinity ? entries.map((entry) => [entry]) : [entries];
+      for (const batch of batches) isStopped ||= await this.#apply(batch, target);
+      await this.#flush();
+      if (isStopped) break;
+    }
+    const { halt } = this.#replica;
+    if (halt !== null)
+      throw new Error(`the state machine cannot apply entry ${halt.index}: ${halt.reason}`);
+    if (isStopped || this.#hasReached(target)) return;
+    const { index } = this.#metadata;
+    const isLater = (one: BackupMoment): boolean => one.index > index;
+    const later = await this.#objects.findLastLog(index + 1);
+    if (later !== undefined || (await this.#objects.listSnapshots()).some(isLater))
+      throw new Error(`the log is missing after entry ${index}`);
+    if (target.revision < Infinity) throw new Error(`it ends before revision ${target.revision}`);
+  }
+
+  /** Returns the state as a backup file, whose size is not known yet. */
+  async encode(): Promise<{
+    info: Manifest & Omit<BackupMoment, "time"> & { members: number[] };
+    chunks: AsyncIterable<Uint8Array>;
+  }> {
+    const { time, revision, index } = this.moment as BackupMoment;
+    const manifest = { ...this.#manifest, createdAt: time };
+    const source = (await this.#replica.forRaft().snapshot?.()) as SnapshotSource;
+    return {
+      info: { ...manifest, index, revision, members: [...this.#members] },
+      chunks: encodeSnapshotFile(this.#metadata, encodeManifest(manifest), splitChunks(source)),
+    };
+  }
+
+  async close(): Promise<void> {
+    await this.#machine?.persistence?.close();
+  }
+
+  #hasReached(target: ReplayTarget): boolean {
+    const { time, revision } = this.moment as BackupMoment;
+    return revision >= target.revision || time >= target.time;
+  }
+
+  async #load(base: SnapshotObject): Promise<void> {
+    const name = this.#objects.getSnapshotName(base);
+    const open = () => streamBackup(this.#openParts(base), name);
+    const { manifest, metadata, chunks } = await open();
+    const machine = this.#machine ?? (await this.#createMachine(manifest.stateMachine));
+    const history = {
+      snapshotIndex: base.index,
+      appliedIndex: base.index,
+      async *snapshot() {
+        yield* (await open()).chunks;
+      },
+      read: async (from: number, to: number) => {
+        for await (const entries of this.#readLog(from)) return entries.slice(0, to - from + 1);
+        return [];
+      },
+    };
+    const observer = {
+      addressesChanged: ignore,
+      halted: ignore,
+      resumed: ignore,
+      damaged: ignore,
+      repaired: ignore,
+    };
+    this.#replica = new ReplicatedStateMachine(machine, new AddressBook([]), history, observer);
+    await this.#replica.forRaft().restore?.(chunks);
+    this.#manifest = manifest;
+    this.#metadata = metadata;
+    this.#members = new Set(listMembers(metadata.configuration));
+    this.#recordMoment(base.time);
+  }
+
+  async #createMachine(name: string | null): Promise<EmbeddedStateMachine> {
+    const machine = this.#dependencies.createStateMachine(name);
+    if ((machine.name ?? null) !== name || machine.restore === undefined) {
+      const remedy = "Use the state machine that wrote it, with snapshot() and restore()";
+      throw stateMachineMismatchError("The backup is of", name ?? undefined, machine.name, remedy);
+    }
+    await machine.persistence?.open(this.#dependencies.stateDirectory);
+    this.#machine = machine;
+    await this.#flush();
+    return machine;
+  }
+
+  /** Empties the write buffer of a persistent machine. No node resumes from an empty checkpoint. */
+  async #flush(): Promise<void> {
+    await this.#machine?.persistence?.persist(new Uint8Array(0));
+  }
+
+  /** Applies the entries up to the target, and returns whether any write was left out. */
+  async #apply(entries: readonly TimedEntry[], target: ReplayTarget): Promise<boolean> {
+    const selected: TimedEntry[] = [];
+    let isStopped = false;
+    for (const entry of entries) {
+      const data = entry.time > target.time ? null : this.#truncate(entry, target.revision);
+      if (data !== null) selected.push({ ...entry, data });
+      isStopped = data !== entry.data;
+      if (isStopped) break;
+    }
+    const last = selected.at(-1);
+    if (last === undefined) return isStopped;
+    const raft = this.#replica.forRaft();
+    await raft.apply(selected.filter(({ kind }) => kind === "command"));
+    const { description } = this.#replica.damage;
+    if (description !== null) throw new Error(`the state is damaged, because ${description}`);
+    const changes = selected.filter(({ kind }) => kind !== "command" && kind !== "noop");
+    raft.membershipApplied?.(changes);
+    for (const change of changes) this.#changeMembers(change);
+    this.#metadata = { ...this.#metadata, index: last.index, term: last.term };
+    if (this.#replica.halt === null) this.#recordMoment(last.time);
+    return isStopped;
+  }
+
+  /** Returns the part of an entry's data up to `revision`: the same array, a shorter one or null. */
+  #truncate({ index, kind, data }: Entry, revision: number): Uint8Array | null {
+    const revisions = this.#machine?.revisions;
+    if (revisions === undefined) return index <= revision ? data : null;
+    const envelope = kind === "command" && revision < Infinity ? decodeEnvelope(data) : null;
+    if (envelope?.kind !== "plain") return data;
+    const command = revisions.truncate(envelope.command, revision);
+    return command === envelope.command ? data : command && encodePlain(command);
+  }
+
+  #recordMoment(time: number): void {
+    const { index } = this.#metadata;
+    this.moment = { index, time, revision: this.#machine?.revisions?.getCurrent() ?? index };
+  }
+
+  #changeMembers({ kind, data }: Entry): void {
+    const configuration = kind === "bootstrap" ? decodeConfiguration(data) : null;
+    if (configuration?.accepted) this.#members = new Set(listMembers(configuration.value));
+    const change = kind === "configuration" ? decodeConfigurationChange(data) : null;
+    for (const { type, nodeId } of change?.accepted ? change.value.changes : [])
+      if (type === "removeNode") this.#members.delete(nodeId);
+      else if (type !== "updateNode") this.#members.add(nodeId);
+  }
+
+  /**
+   * Yields the entries from `from` on, one object at a time, until the log ends or has a gap.
+   * @param isEnough - Whether an unreadable object only ends the log, instead of being an error.
+   */
+  async *#readLog(
+    from: number,
+    isEnough = (): boolean => false,
+  ): AsyncGenerator<TimedEntry[], void, void> {
+    let next = from;
+    for await (const object of this.#objects.listLog(from)) {
+      // Another leader may have written a longer object that covers the gap.
+      if (object.firstIndex > next || object.index < next) continue;
+      const name = this.#objects.getLogName(object);
+      const entries = await this.#read(name, (bytes) => decodeLog(name, object, bytes)).catch(
+        (error: unknown) => (isEnough() ? null : Promise.reject(error)),
+      );
+      if (entries === null) return;
+      yield entries.slice(next - object.firstIndex);
+      next = object.index + 1;
+    }
+  }
+
+  /** Reads a snapshot's parts as one file. A read may start in the part before the last one. */
+  #openParts(snapshot: SnapshotObject): Pick<File, "read"> {
+    const parts = new Map<number, Uint8Array>();
+    const read = async (buffer: Uint8Array, position: number): Promise<number> => {
+      const end = Math.min(position + buffer.length, snapshot.bytes);
+      for (let at = position; at < end; ) {
+        const number = Math.floor(at / partBytes);
+        const expectedBytes = Math.min(partBytes, snapshot.bytes - number * partBytes);
+        const part =
+          parts.get(number) ??
+          (await this.#read(this.#objects.getPartName(snapshot, number), (bytes) => {
+            if (bytes.length !== expectedBytes) throw new Error("it has the wrong size");
+            return bytes;
+          }));
+        parts.set(number, part).delete(number - 2);
+        const piece = part.subarray(at - number * partBytes, end - number * partBytes);
+        buffer.set(piece, at - position);
+        at += piece.length;
+      }
+      return Math.max(0, end - position);
+    };
+    return { read };
+  }
+
+  async #read<Value>(name: string, decode: (bytes: Uint8Array) => Value): Promise<Value> {
+    const { signal } = this.#dependencies;
+    signal?.throwIfAborted();
+    try {
+      const bytes = await this.#objects.destination.get(name, signal);
+      if (bytes === null) throw new Error("it is missing");
+      return decode(bytes);
+    } catch (cause) {
+      throw new Error(`cannot read ${name}, because ${getErrorMessage(cause)}`, { cause });
+    }
+  }
+}
+
+/** Yields a state machine's snapshot in non-empty chunks that fit a snapshot file, and releases it. */
+async function* splitChunks(source: SnapshotSource): AsyncGenerator<Uint8Array, void, void> {
+  try {
+    for await (const chunk of isIterable(source) ? source : source.chunks)
+      for (let at = 0; at < chunk.length; at += maxChunkBytes)
+        yield chunk.subarray(at, at + maxChunkBytes);
+  } finally {
+    if (!isIterable(source)) await source.release?.();
+  }
+}

@@ -1,0 +1,64 @@
+import { maxCallTimeoutMs } from "../../protocol/retry.js";
+import type { BackupMoment } from "../../types/backup.js";
+import type { NodeContext, RunningNode } from "../node-context.js";
+import { type EncodedBackup, encodeBackup } from "./backup-format.js";
+import { expectSpaceForSnapshot } from "./backup-space.js";
+
+/** Members exchange hashes once a second. */
+export const confirmationTimeoutMs = 5_000;
+
+/** Takes a snapshot of everything that has been applied, and returns its index. */
+export async function takeSnapshot(
+  context: NodeContext,
+  running: RunningNode,
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  const { raft } = running.group;
+  const { appliedIndex } = raft.status();
+  // `snapshotStallMs` limits a snapshot that makes no progress.
+  const limits = { timeoutMs: maxCallTimeoutMs, ...(signal && { signal }) };
+  await expectSpaceForSnapshot(context, running);
+  let { index } = await raft.snapshot(limits);
+  // The call may have joined a snapshot that began before the last write.
+  while (index < appliedIndex) ({ index } = await raft.snapshot(limits));
+  return index;
+}
+
+/**
+ * Encodes one of the node's snapshots as a backup.
+ * @throws {RaftError} `SNAPSHOT_MISSING` if a newer one replaces it before the first chunk is read.
+ */
+export async function openSnapshotBackup(
+  { config, dependencies }: NodeContext,
+  { snapshots }: RunningNode,
+  { index, time }: Pick<BackupMoment, "index" | "time">,
+): Promise<EncodedBackup> {
+  const stateMachine = dependencies.stateMachine.name ?? null;
+  const listed = await snapshots.list(0);
+  const fileBytes = await snapshots.getFileBytes(0, index);
+  const metadata = listed.find((one) => one.index === index);
+  if (metadata === undefined) throw new Error(`the snapshot at entry ${index} has been replaced`);
+  const manifest = { cluster: config.cluster, stateMachine, createdAt: time };
+  return encodeBackup(manifest, metadata, { fileBytes, chunks: snapshots.read(0, index) });
+}
+
+/**
+ * Waits until a majority of the voters has confirmed the state at an index. The absence of an alarm
+ * is not enough: it comes late, and a restart clears it.
+ * @returns False after a timeout.
+ * @throws {CoreError} `UNAVAILABLE` if a majority has another state.
+ */
+export async function waitForConfirmation(
+  { config, dependencies, retryTimers }: NodeContext,
+  { group, isStateConfirmed }: RunningNode,
+  { index }: Pick<BackupMoment, "index">,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const deadline = dependencies.clock.now() + confirmationTimeoutMs;
+  for (;;) {
+    group.expectMajorityState();
+    if (isStateConfirmed(index)) return true;
+    if (dependencies.clock.now() >= deadline) return false;
+    await retryTimers.sleep(config.tickMs, signal);
+  }
+}

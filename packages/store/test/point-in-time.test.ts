@@ -1,0 +1,63 @@
+import { replayBackup } from "@octopii/core";
+import { expect, it } from "vitest";
+import { startCluster } from "../../../tools/suite/simulated-cluster.js";
+import { MemoryDestination } from "../../../tools/suite/memory-destination.js";
+import { createStoreMachine, openBackup } from "../src/admin.js";
+import { defineStore, memoryEngine, table } from "../src/index.js";
+
+const ledger = defineStore({
+  name: "ledger",
+  tables: { rows: table<number, number>() },
+  commands: {
+    /** Each revision overwrites one of five rows with its own number. */
+    write: ({ db, revision }) => db.rows.set(revision % 5, revision),
+  },
+});
+
+it.each([1, 2, 3])(
+  "restores any revision after leader kills, partitions and destination faults (seed %i)",
+  async (seed) => {
+    const destination = new MemoryDestination();
+    const options = { tickMs: 50, trailingEntries: 0, snapshotThreshold: 20 };
+    const backup = { destination, maxLagMs: 400 };
+    const cluster = await startCluster(ledger, { seed, options: { ...options, backup } });
+    const { world, run, sleep, elect } = cluster;
+    const host = world.process("operator");
+    const pick = (count: number): number => host.random.uint32() % count;
+    await world.runUntil(() => destination.find("histories/").length > 0);
+    const changes: number[] = [];
+    destination.before = async () => {
+      await sleep(pick(8) === 0 ? 2_000 : pick(50));
+      if (pick(5) === 0) throw new Error("500 Internal Error");
+    };
+    for (let round = 0; round < 12; round++) {
+      const { commands } = await cluster.agreeOnLeader();
+      // Commands of one turn share a log entry, so most revisions are inside one.
+      for (const _ of [1, 2, 3]) await run(Promise.all([1, 2, 3].map(() => commands.write())));
+      await world.runFor(pick(600));
+      if (round % 3 === 0) await cluster.crashLeader();
+      if (round % 3 !== 1) continue;
+      const fault = cluster.isolateLeader();
+      await world.runFor(2_000);
+      fault.heal();
+    }
+    const watch = (await elect()).watch("rows", { afterRevision: 0 });
+    while (changes.length < 12 * 9) changes.push((await run(watch.next())).value.revision);
+    destination.before = () => undefined;
+    await world.runFor(35_000);
+    for (let attempt = 0; attempt < 6; attempt++) {
+      const revision = changes[pick(changes.length)] as number;
+      const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
+      const info = await run(
+        replayBackup({ destination }, "/past", { createStateMachine, revision }, host),
+      );
+      const past = await run(openBackup("/past", host));
+      const { rows } = await run(past.scan({ table: "rows" }));
+      const expected = changes
+        .filter((one) => one <= revision)
+        .map((one) => [one % 5, one] as const);
+      expect(info.revision).toBe(revision);
+      expect(new Map(rows.map(({ key, value }) => [key, value]))).toEqual(new Map(expected));
+    }
+  },
+);
