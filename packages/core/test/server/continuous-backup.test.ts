@@ -1,5 +1,6 @@
 import { noopLogger } from "@octopii/common";
 import { describe, expect, it } from "vitest";
+import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { createCluster, getSystem } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type ContinuousBackupOptions,
@@ -9,7 +10,6 @@ import {
   type NodeOptions,
   readEnvironment,
 } from "../../src/index.js";
-import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { readBackups } from "../support/backups.js";
 import { bytes } from "../support/nodes.js";
 import { withWrites } from "../support/writes.js";
