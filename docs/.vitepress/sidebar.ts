@@ -33,6 +33,7 @@ const guides = listFolder(
   "etcd",
   "schema-changes",
   "large-data",
+  "backups",
 );
 
 export const sidebar: DefaultTheme.SidebarItem[] = [

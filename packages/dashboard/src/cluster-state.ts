@@ -36,6 +36,8 @@ export interface DashboardState {
   readonly cluster: string;
   readonly leaderId: number | null;
   readonly term: number;
+  /** The newest moment that the continuous backup can restore, as the leader reports it. */
+  readonly lastBackupAt: number | null;
   readonly members: readonly MemberRow[];
   readonly samples: readonly Sample[];
   readonly events: readonly ClusterEvent[];

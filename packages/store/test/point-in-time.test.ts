@@ -61,3 +61,24 @@ it.each([1, 2, 3])(
     }
   },
 );
+
+it("replays the same bytes each time, so that separately restored members bootstrap", async () => {
+  const destination = new MemoryDestination();
+  const { world, run, leader } = await startCluster(ledger, {
+    options: { backup: { destination } },
+  });
+  for (const _ of [1, 2]) {
+    await run(leader().commands.write());
+    await world.runFor(5_000);
+  }
+  const files: unknown[] = [];
+  for (const name of ["first", "second"]) {
+    const host = world.process(name);
+    const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
+    await run(replayBackup({ destination }, "/past", { createStateMachine }, host));
+    files.push(host.disk.durableImage().get("/past"));
+    await world.runFor(1_000);
+  }
+  expect(files[0]).toBeInstanceOf(Uint8Array);
+  expect(files[0]).toEqual(files[1]);
+});

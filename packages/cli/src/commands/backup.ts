@@ -1,8 +1,15 @@
-import { type BackupInfo, verifyBackup } from "@octopii/core";
+import { type BackupInfo, type BackupMoment, listBackups, verifyBackup } from "@octopii/core";
 import { systemClock } from "@octopii/system";
 import type { Command } from "commander";
+import {
+  addMomentOptions,
+  type MomentOptions,
+  toBackupSource,
+  withBackupFile,
+} from "../backup-source.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
-import { type CommandContext, usageError } from "../command.js";
+import { type CommandContext, type Io, usageError } from "../command.js";
+import { CliError } from "../errors.js";
 import { Interruption } from "../interruption.js";
 import { ProgressLine } from "../lane/progress.js";
 import { fetchLeaderStatus } from "../leader-status.js";
@@ -17,32 +24,73 @@ Examples:
   octopii backup today.backup
   octopii backup - | gzip > today.backup.gz
   octopii backup verify today.backup
+  octopii backup list /mnt/backups
 
 Exit codes: 0 success; 1 failure or a corrupt backup; 2 invalid input.`;
 
+const listHelp = `
+Every moment of a listed period can be restored. A restored or recovered cluster
+starts a new history.
+
+Examples:
+  octopii backup list /mnt/backups
+
+Exit codes: 0 success; 1 unreadable or empty; 2 invalid input.`;
+
 const verifyHelp = `
+A continuous backup is restored in memory, and written to a file in TMPDIR.
+
 Examples:
   octopii backup verify today.backup
+  octopii backup verify /mnt/backups --at 2030-01-31T12:00Z
 
 Exit codes: 0 intact; 1 unreadable, truncated or corrupt; 2 invalid input.`;
 
 export function addBackupCommand(program: Command, { io }: CommandContext): void {
   const command = addClusterOptions(program.command("backup"), 10_000)
-    .description("Write a backup of a running cluster, or verify one")
+    .description("Write a backup of a running cluster, or list or verify one")
     .enablePositionalOptions(false)
     .argument("<file>", "file to create or replace, or - for stdout")
     .addHelpText("after", help);
   command.action((file: string) => withCluster(command, io, (call) => takeBackup(file, call)));
   command
-    .command("verify")
-    .description("Verify the checksums of a backup, without a cluster")
-    .argument("<file>", "the backup")
+    .command("list")
+    .description("List what a continuous backup can restore, without a cluster")
+    .argument("<destination>", "its directory or bucket")
+    .addHelpText("after", listHelp)
+    .action((destination: string) => printHistories(destination, command.opts().json, io));
+  addMomentOptions(command.command("verify"))
+    .description("Prove that a backup can be restored, without a cluster")
+    .argument("<backup>", "a file, or the directory or bucket of a continuous backup")
     .addHelpText("after", verifyHelp)
-    .action(async (file: string) => {
-      const info = await verifyBackup(file);
-      const text = `${file} is an intact ${describeBackup(info)}.`;
-      io.stdout.write(`${command.opts().json ? JSON.stringify(info) : text}\n`);
-    });
+    .action((location: string, moment: MomentOptions) =>
+      withBackupFile(location, moment, io, async (path, replayed) => {
+        const info = { ...replayed, ...(await verifyBackup(path)) };
+        if (replayed?.problems.length)
+          throw new CliError(
+            "OCTOPII_CLI_FAILED",
+            `${location} can be restored, but has a damaged snapshot. Check its storage.`,
+          );
+        const text = `${location} is an intact ${describeBackup(info)}.`;
+        io.stdout.write(`${command.opts().json ? JSON.stringify(info) : text}\n`);
+      }),
+    );
+}
+
+async function printHistories(destination: string, json: boolean, io: Io): Promise<void> {
+  const histories = await listBackups(toBackupSource(destination));
+  if (histories.length === 0)
+    throw new CliError(
+      "OCTOPII_CLI_FAILED",
+      `${destination} has no continuous backup. Check the name, and the nodes' backup option.`,
+    );
+  if (json) return void io.stdout.write(`${JSON.stringify(histories)}\n`);
+  const describe = ({ time, revision }: BackupMoment): string =>
+    `${new Date(time).toISOString()} (revision ${revision})`;
+  for (const { cluster, clusterId, ranges } of histories) {
+    io.stdout.write(`History ${clusterId} of cluster ${cluster}\n`);
+    for (const { from, to } of ranges) io.stdout.write(`  ${describe(from)} to ${describe(to)}\n`);
+  }
 }
 
 async function takeBackup(file: string, call: ClusterCall): Promise<void> {

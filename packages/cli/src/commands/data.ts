@@ -1,6 +1,12 @@
 import { openBackup } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import { integerParser, parsePath } from "../argument-parsers.js";
+import {
+  addMomentOptions,
+  type MomentOptions,
+  rejectMoment,
+  withBackupFile,
+} from "../backup-source.js";
 import { addClusterOptions, withAdmin } from "../cluster-command.js";
 import { type CommandContext, type Io, setDefaultAction, usageError } from "../command.js";
 import type { AdminCall, ReadCall } from "../data/calls.js";
@@ -56,9 +62,12 @@ The whole file is validated first, and then written in several transactions.
 If that fails, run the command again with --resume, which writes no row twice.`;
 
 export function addDataCommand(program: Command, { io }: CommandContext): void {
-  const data = addClusterOptions(program.command("data"), defaultTimeoutMs)
+  const data = addMomentOptions(addClusterOptions(program.command("data"), defaultTimeoutMs))
     .description("Read, change, export and import the tables of any store")
-    .option("--backup <file>", "read a backup instead of a cluster", parsePath)
+    .option("--backup <backup>", "read a backup file or a continuous backup", parsePath)
+    .hook("preAction", () => {
+      if (data.opts().backup === undefined) rejectMoment(data.opts(), "Name it with --backup");
+    })
     .enablePositionalOptions(false)
     .addHelpText("after", help);
   addReadCommands(data, io);
@@ -153,7 +162,9 @@ function addFileCommands(data: Command, io: Io): void {
       const { backup, json } = data.opts<{ backup?: string; json?: true }>();
       return backup === undefined
         ? withAdmin(data, io, (call) => exportCluster(file, tables, call))
-        : exportBackup(file, tables, backup, { io, json: json === true });
+        : withBackupFile(backup, data.opts<MomentOptions>(), io, (path) =>
+            exportBackup(file, tables, path, { io, json: json === true }),
+          );
     });
   data
     .command("import")
@@ -175,8 +186,9 @@ async function withReader(
 ): Promise<void> {
   const { backup, json } = data.opts<{ backup?: string; json?: true }>();
   if (backup === undefined) return withAdmin(data, io, run);
-  const client = await openBackup(backup);
-  return run({ client, timeoutMs: undefined, json: json === true, io });
+  return withBackupFile(backup, data.opts<MomentOptions>(), io, async (path) =>
+    run({ client: await openBackup(path), timeoutMs: undefined, json: json === true, io }),
+  );
 }
 
 function withLiveStore(

@@ -10,7 +10,7 @@ import {
 } from "../config/client-config.js";
 import { isTimeoutOrUnavailable } from "../requests.js";
 import { findUnreachable, toStatusJson } from "../status-json.js";
-import { type NodeRow, renderAlarms, renderTable } from "../status-table.js";
+import { findLeader, type NodeRow, renderAlarms, renderTable } from "../status-table.js";
 import { colourful, plain, wantsColour } from "../text.js";
 
 const help = `
@@ -203,6 +203,9 @@ function print(
   const paint = wantsColour(stdout, env) ? colourful : plain;
   for (const line of renderTable(rows, (stdout.columns || 81) - 1, paint))
     stdout.write(`${line}\n`);
+  const backupAt = findLeader(rows)?.status?.lastBackupAt;
+  if (typeof backupAt === "number")
+    stdout.write(`\nThe backup can restore up to ${new Date(backupAt).toISOString()}.\n`);
   for (const line of renderAlarms(rows, paint)) stdout.write(`\n${line}\n`);
   const failures = rows.flatMap(describeFailures);
   if (failures.length > 0) stdout.write(`\n${failures.join("\n")}\n`);

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";
@@ -66,9 +66,24 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
     stderr: expect.stringMatching(/revoked after this backup are valid again.*certs revoke"/),
   });
   expect((await octopii("restore", path("a.backup"), "--config", config)).code).toBe(2);
-  await startNode(config, /Backup snapshot written/);
+  const stopNew = await startNode(config, /Backup snapshot written/);
   expect((await octopii("kv", "get", "colour", ...options)).stdout).toContain("green");
-  expect(readdirSync(path("continuous"))).toContain("histories");
+  await octopii("kv", "put", "colour", "blue", ...options);
+  await stopNew();
+
+  const destination = path("continuous");
+  const [{ ranges }] = JSON.parse((await octopii("backup", "list", destination, "--json")).stdout);
+  const verified = await octopii("backup", "verify", destination, "--json");
+  expect(JSON.parse(verified.stdout)).toMatchObject({ revision: ranges[0].to.revision });
+  for (const time of ["2030-01-31T12:00", "2030-02-30T12:00Z"])
+    expect((await octopii("backup", "verify", destination, "--at", time)).code).toBe(2);
+  expect((await octopii("backup", "verify", path("a.backup"), "--at-revision", "1")).code).toBe(2);
+  expect((await octopii("data", "tables", "--at-revision", "1", ...options)).code).toBe(2);
+  const past = node.configure("past", { directory: "past" });
+  const moment = ["--at-revision", String(ranges[0].to.revision - 1)];
+  expect((await octopii("restore", destination, ...moment, "--config", past)).code).toBe(0);
+  await startNode(past, /Node started/);
+  expect((await octopii("kv", "get", "colour", ...options)).stdout).toContain("green");
 });
 
 it("waits for a quorum only as long as --timeout", { timeout: 60_000 }, async () => {

@@ -51,6 +51,7 @@ export function Header(
           <span id="summary">
             {data.leaderId !== null && `Node ${data.leaderId} is the leader · `}
             Term {data.term} · {getRunning(data).length} of {data.members.length} up
+            {data.lastBackupAt && ` · Backed up to ${new Date(data.lastBackupAt).toLocaleString()}`}
           </span>
         )}
       </header>

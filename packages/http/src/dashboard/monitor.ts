@@ -68,6 +68,7 @@ export class Monitor {
       cluster: known[0]?.cluster ?? "",
       leaderId: leader?.id ?? null,
       term,
+      lastBackupAt: leader?.lastBackupAt ?? null,
       members,
       samples: this.#samples,
       events: this.log.events,
