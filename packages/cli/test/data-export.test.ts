@@ -1,8 +1,12 @@
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { PassThrough } from "node:stream";
 import { coordination, topic } from "@octopii/coordination";
 import { etcd } from "@octopii/etcd";
 import { type AdminClient, connectAdmin } from "@octopii/store/admin";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { exportCluster } from "../src/data/export.js";
+import { formatLine } from "../src/data/lines.js";
 import { type RunningApplication, startApplication } from "./support/application.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
@@ -72,4 +76,57 @@ it("adds a key of another type only on request", async () => {
   expect(await set("1042")).toMatchObject(failure(2, 'another type than "1042"'));
   expect(await set('"7"')).toMatchObject(failure(2, "another type than 7"));
   expect(await client.measure("things")).toMatchObject({ rows: 3 });
+});
+
+describe("an export without the admin role", () => {
+  it("has the rows of one revision although the tables change after every read", async () => {
+    const tables = ["counts", "unused"];
+    const fill = (from: number, value: unknown) =>
+      Array.from({ length: 700 }, (_, at) => ({ table: "counts", key: from + at, value }));
+    for (const from of [0, 700]) await client.edit(fill(from, 0));
+    const states = new Map<number, string[]>();
+    async function write(): Promise<void> {
+      const step = states.size + 1;
+      const revision = await client.edit([
+        // The first write needs several pages of changes.
+        ...(step === 1 ? fill(600, "x".repeat(1_000)) : []),
+        {
+          table: "counts",
+          key: 0,
+          value: [step, new Date(step), Uint8Array.of(step)],
+          expiresAt: 4e12 + step,
+        },
+        { table: "counts", key: step },
+        { table: "counts", key: 1_400 - step },
+        { table: "counts", key: -step, value: step },
+        { table: "unused", key: "total", value: step },
+      ]);
+      const lines: string[] = [];
+      for (const table of tables)
+        for (let cursor: string | undefined, isFirst = true; isFirst || cursor; isFirst = false) {
+          const page = await client.scan({ table, cursor, limit: 1_000 });
+          lines.push(...page.rows.map((row) => formatLine(table, row)));
+          cursor = page.cursor;
+        }
+      states.set(revision, lines.sort());
+    }
+    const busy: AdminClient = {
+      ...client,
+      scan: (selection) => client.scan(selection).finally(write),
+      readChanges: (table, after) => write().then(() => client.readChanges(table, after)),
+    };
+    const config = {
+      credentials: { certificate: readFileSync(`${app.reader[3]}/tls.crt`, "utf8") },
+    };
+    const io = { stdout: new PassThrough(), stderr: new PassThrough() };
+    const file = join(directory, "busy.jsonl");
+    await exportCluster(file, tables, { client: busy, config, io } as never);
+    const [first, ...lines] = readFileSync(file, "utf8").trimEnd().split("\n");
+    expect(lines.sort()).toEqual(states.get(JSON.parse(`${first}`).$export.revision));
+  });
+
+  it("rejects a table that has no revisions", async () => {
+    const exported = await octopii("data", "export", "-", "$timers", ...app.reader);
+    expect(exported).toMatchObject(failure(2, "needs a certificate with the admin role"));
+  });
 });

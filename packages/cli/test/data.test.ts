@@ -237,6 +237,7 @@ describe("octopii data export", () => {
     await client.edit(counts(1));
     const call = createCall({
       scan: (one) => app.node.commands.add(1).then(() => client.scan(one)),
+      readChanges: () => Promise.reject(new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", "")),
     });
     const file = write(["old"]);
     for (const target of [file, "-"])

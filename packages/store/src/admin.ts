@@ -7,9 +7,11 @@
 export type {
   AdminClient,
   BackupReader,
+  ChangePosition,
   DataReader,
   EditCheck,
   Row,
+  RowChangePage,
   RowEdit,
   RowPage,
   RowSelection,

@@ -48,9 +48,9 @@ const exportHelp = `
 The first line names the store, its version, the revision and the tables that
 are left out. Each other line is {"table":…,"key":…,"value":…,"expiresAt":…}.
 
-The file appears only when it is complete. With the admin role,
-the rows come from a temporary backup, which needs room in TMPDIR. Any other
-certificate can export only while nothing writes to the store.`;
+All rows are of that revision, also while the store changes. The file appears
+only when it is complete. A temporary copy needs room in TMPDIR: of the whole
+store with the admin role, and of the exported tables with any other.`;
 
 const importHelp = `
 Reads the lines that export writes, and replaces rows that exist. "expiresAt" is

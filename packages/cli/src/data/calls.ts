@@ -1,4 +1,4 @@
-import type { AdminClient, DataReader, StoreDescription } from "@octopii/store/admin";
+import type { AdminClient, DataReader, Row, StoreDescription } from "@octopii/store/admin";
 import type { ClusterCall } from "../cluster-command.js";
 import { CliError } from "../errors.js";
 import { runQuery } from "../requests.js";
@@ -9,6 +9,8 @@ export type AdminCall = ClusterCall<AdminClient>;
 
 /** The reader and options of a command that works on either a cluster or a backup. */
 export type ReadCall = Omit<ClusterCall<DataReader>, "config">;
+
+export type TableRow = Row & { readonly table: string };
 
 export function describeStore(call: ReadCall): Promise<StoreDescription> {
   return runQuery((timeoutMs) => call.client.describe({ timeoutMs }), call);

@@ -19,22 +19,19 @@ export interface ExportHeader {
   readonly omitted: readonly { readonly table: string; readonly reason: string }[];
 }
 
-/** @param names - The tables to export. Empty for all that an import can write. */
 export function createExportHeader(
   store: StoreDescription,
-  names: readonly string[],
+  tables: readonly string[],
 ): ExportHeader {
-  const isSelected = ({ name, isReadOnly }: TableDescription): boolean =>
-    names.length === 0 ? !isReadOnly : names.includes(name);
   return {
     format: 1,
     store: store.name,
     version: store.version,
     revision: store.revision,
     createdAt: new Date(systemClock.wallTime()).toISOString(),
-    tables: store.tables.filter(isSelected).map(({ name }) => name),
+    tables,
     omitted: store.tables
-      .filter((table) => hasData(table) && !isSelected(table))
+      .filter((table) => hasData(table) && !tables.includes(table.name))
       .map((table) => ({ table: table.name, reason: explainOmission(table) })),
   };
 }

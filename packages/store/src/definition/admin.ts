@@ -114,10 +114,30 @@ export interface EditCheck {
   }[];
 }
 
+/** A place in the history of a table: after a revision, or after the change of `key` within it. */
+export interface ChangePosition {
+  readonly revision: number;
+  readonly key?: Key;
+}
+
+/** Changes of one table, in the order of their revisions and keys. */
+export interface RowChangePage {
+  /** The value of a deleted row is undefined. */
+  readonly changes: readonly (Row & { readonly revision: number })[];
+  /** Where to continue. After the last change, it is the store's revision without a key. */
+  readonly next: ChangePosition;
+}
+
 /** A client for operators and their tools. It needs neither the store's code nor its types. */
 export interface AdminClient extends DataReader {
   /** As `Store.watch`. */
   watch(table: string, options?: WatchOptions): AsyncIterableIterator<Change>;
+  /**
+   * Reads one page of a table's history. Unlike {@link watch}, it includes each row's expiry, and
+   * does not wait for new changes. Tables whose names start with `$` have no history.
+   * @throws {StoreError} `REVISION_UNAVAILABLE` if the history starts later.
+   */
+  readChanges(table: string, after: ChangePosition, options?: CallOptions): Promise<RowChangePage>;
   /**
    * Applies up to 1,000 edits in one transaction on the leader, which validates them with the
    * tables' schemas and maintains the indexes. It needs the `admin` role, and is logged with the

@@ -1,4 +1,9 @@
-import type { RowEdit, RowSelection, StoreDescription } from "../../definition/admin.js";
+import type {
+  ChangePosition,
+  RowEdit,
+  RowSelection,
+  StoreDescription,
+} from "../../definition/admin.js";
 import type { Key } from "../../definition/table.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { editCommand } from "../../execution/requests/batch.js";
@@ -6,10 +11,16 @@ import { readManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { checkEdits, editRows } from "./edit-rows.js";
 import { getOperatorTables } from "./operator-tables.js";
+import { readRowChanges } from "./read-row-changes.js";
 import { createRowReader, describeVersion, listStoredTables } from "./read-rows.js";
 
 /** Returns the commands and queries behind the rows of an `AdminClient`. */
-export function createAdminFeature({ definition, executor, releaseGate }: StoreParts): Feature {
+export function createAdminFeature({
+  definition,
+  executor,
+  machine,
+  releaseGate,
+}: StoreParts): Feature {
   const { name, commands, queries } = definition;
   const read = (view: ReadTransaction) => createRowReader(view, definition.tables);
   const getTables = (view: ReadTransaction) =>
@@ -33,6 +44,8 @@ export function createAdminFeature({ definition, executor, releaseGate }: StoreP
         read(view).measure(table, index, start),
       "$data.get": (view, [table, key]: [string, Key]) => read(view).get(table, key),
       "$data.scan": (view, selection: RowSelection) => read(view).scan(selection),
+      "$data.readChanges": (view, request: [string, ChangePosition]) =>
+        readRowChanges(view, machine.head, request, executor.maxEntryBytes),
       "$data.check": (view, edits: RowEdit[]) =>
         checkEdits(view, getTables(view), edits, executor.maxEntryBytes),
     },

@@ -6,6 +6,7 @@ import type { TimerClient } from "../../definition/operations.js";
 import { editCommand } from "../../execution/requests/batch.js";
 import { type ConnectOptions, openConnection } from "../../remote/client/connect.js";
 import { encodeMissing } from "./convert-missing.js";
+import { decodeChangePage, type EncodedChangePage } from "./read-row-changes.js";
 import type { SizeStep } from "./read-rows.js";
 
 /**
@@ -36,6 +37,10 @@ export function connectAdmin(
           request = { ...selection, limit };
         }
       }
+    },
+    async readChanges(table, after, limits) {
+      const page = await query("$data.readChanges", [table, after], limits);
+      return decodeChangePage(page as EncodedChangePage);
     },
     edit: (edits, limits) => command(editCommand, edits, limits) as never,
     check: (edits, limits) => query("$data.check", edits, limits) as never,

@@ -1,0 +1,70 @@
+import { checkArgument, integer, text } from "@octopii/common";
+import { decodeStored } from "../../data/encoding/expiry.js";
+import { decodeKey, encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
+import type { Head } from "../../data/machine/store-machine.js";
+import { getRowExpiry } from "../../data/tables/expiries.js";
+import type { ChangePosition, RowChangePage } from "../../definition/admin.js";
+import type { ReadTransaction } from "../../execution/executor/transaction.js";
+import { measureChange, type Position, readChanges } from "../../features/feed/history.js";
+
+/** A page whose values are still encoded, so that its bytes alone decide whether it can be sent. */
+export interface EncodedChangePage {
+  readonly changes: [
+    revision: number,
+    rowKey: string,
+    stored: Uint8Array | null,
+    expiresAt: number,
+  ][];
+  readonly next: Position;
+}
+
+const maxPageBytes = 512 * 1024;
+/** Bounds the work of one call, because each step reads a bounded part of the history. */
+const maxSteps = 32;
+const aTableName = text("the name of a table without $", /^[a-zA-Z][\w.-]{0,63}$/);
+
+/** Implements `AdminClient.readChanges` on a node. */
+export function readRowChanges(
+  view: ReadTransaction,
+  head: Head,
+  [table, after]: [string, ChangePosition],
+  maxEntryBytes: number,
+): EncodedChangePage {
+  checkArgument("readChanges()", "table", table, aTableName);
+  checkArgument("readChanges()", "after.revision", after?.revision, integer(0, head.revision));
+  const selection = { table, prefix: getPrefixRange(table)[0] };
+  const maxBytes = Math.min(maxPageBytes, maxEntryBytes / 2);
+  const changes: EncodedChangePage["changes"] = [];
+  let next: Position = {
+    revision: after.revision,
+    rowKey: after.key === undefined ? undefined : encodeKey(table, after.key),
+  };
+  for (let step = 0, bytes = 0; step < maxSteps; step++) {
+    const page = readChanges(view.reader, selection, next, head);
+    for (const [, rowKey, stored] of page.changes) bytes += measureChange(rowKey, stored);
+    if (changes.length > 0 && bytes > maxBytes) break;
+    for (const [revision, rowKey, stored] of page.changes) {
+      const expiresAt = stored === null ? Infinity : getRowExpiry(view, table, stored);
+      changes.push([revision, rowKey, stored, expiresAt - view.timeOffsetMs]);
+    }
+    next = { revision: page.revision, rowKey: page.rowKey };
+    if (next.revision === head.revision && next.rowKey === undefined) break;
+  }
+  return { changes, next };
+}
+
+/** Decodes the result of {@link readRowChanges} in the client. */
+export function decodeChangePage({ changes, next }: EncodedChangePage): RowChangePage {
+  return {
+    changes: changes.map(([revision, rowKey, stored, expiresAt]) => ({
+      revision,
+      key: decodeKey(rowKey),
+      value: stored === null ? undefined : decodeStored(stored),
+      ...(expiresAt < Infinity && { expiresAt }),
+    })),
+    next: {
+      revision: next.revision,
+      ...(next.rowKey !== undefined && { key: decodeKey(next.rowKey) }),
+    },
+  };
+}
