@@ -58,7 +58,7 @@ const allowedImports = {
   },
   dashboard: { packages: ["core", "store"], npm: ["esbuild"] },
   http: { packages: ["core", "dashboard"], inTests: ["store", "walrus"], npm: ["prom-client"] },
-  cli: { packages: ["[^/]+"], npm: ["commander"] },
+  cli: { packages: ["[^/]+"], npm: ["commander", "csv-stringify"] },
   simulator: { packages: ["[^/]+"] },
 };
 

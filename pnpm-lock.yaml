@@ -81,6 +81,9 @@ catalogs:
     cross-spawn:
       specifier: 7.0.6
       version: 7.0.6
+    csv-stringify:
+      specifier: 6.9.0
+      version: 6.9.0
     dependency-cruiser:
       specifier: 17.4.3
       version: 17.4.3
@@ -814,6 +817,9 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 14.0.3
+      csv-stringify:
+        specifier: 'catalog:'
+        version: 6.9.0
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
@@ -4036,6 +4042,9 @@ packages:
 
   csstype@3.2.4:
     resolution: {integrity: sha512-PoKaoPzQapnEoqUSnHx1u6W6ku8CVEgKsnpmmzU3m1nwkidpPBQ8V/Zq2+bWNrsOKoKLwTGdbx6xF7BXP1zLVQ==}
+
+  csv-stringify@6.9.0:
+    resolution: {integrity: sha512-6b3e29CILFfSQ2nDRuZMRROzQOpPuJ+s8zPB5H7eK5ncXBbFOyVuRLU5Sx/zAUmVri3Ly49GyC8NEme4SVSAbA==}
 
   debug@2.6.9:
     resolution: {integrity: sha512-bC7ElrdJaJnPbAP+1EotYvqZsb3ecl5wi6Bfi6BJTUcNowp6cvspg0jXznRTKDjm/E7AdgFBVeAPVMNcKGsHMA==}
@@ -8257,6 +8266,8 @@ snapshots:
       which: 2.0.2
 
   csstype@3.2.4: {}
+
+  csv-stringify@6.9.0: {}
 
   debug@2.6.9(supports-color@7.2.0):
     dependencies:

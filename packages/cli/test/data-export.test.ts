@@ -130,3 +130,39 @@ describe("an export without the admin role", () => {
     expect(exported).toMatchObject(failure(2, "needs a certificate with the admin role"));
   });
 });
+
+describe("an export as CSV", () => {
+  it("has a column for each field, and reports what it loses", async () => {
+    await client.edit([
+      { table: "users", key: "ada", value: { email: 'a,"b"\n', key: "", joined: new Date(0) } },
+      {
+        table: "users",
+        key: "bob",
+        value: { email: "=1", age: null, tags: [1n] },
+        expiresAt: 4e12,
+      },
+    ]);
+    const expected = [
+      "_key,email,key,joined,age,tags,expiresAt",
+      'ada,"a,""b""\n","",1970-01-01T00:00:00.000Z,,,',
+      'bob,=1,,,,"[{""$bigint"":""1""}]",2096-10-02T07:06:40.000Z\n',
+    ].join("\n");
+    const file = join(directory, "users.csv");
+    const { stderr } = await data("export", file, "users");
+    expect(readFileSync(file, "utf8")).toBe(expected);
+    expect(stderr).toMatch(
+      /version 1 of the store app.*"email".*formula.*"joined".*"age".*"tags"/s,
+    );
+    const piped = await octopii("data", "export", "-", "users", "--format", "csv", ...app.reader);
+    expect(piped.stdout).toBe(expected);
+  });
+
+  it("puts values that are not objects into one column", async () => {
+    const { stdout } = await data("export", "-", "sessions", "--format", "csv");
+    expect(stdout).toMatch(/^key,value,expiresAt\n1042,a,\S+Z\n$/);
+  });
+
+  it("needs exactly one table", async () => {
+    expect(await data("export", join(directory, "all.csv"))).toMatchObject(failure(2, "one table"));
+  });
+});

@@ -230,7 +230,7 @@ describe("octopii data export", () => {
 
   it("rejects a table in place of the file, and the extension of another format", async () => {
     expect(await data("export", "users")).toMatchObject(failure(2, "export users.jsonl users"));
-    expect(await data("export", `${newPath()}.csv`)).toMatchObject(failure(2, "is JSON Lines"));
+    expect(await data("export", `${newPath()}.tsv`)).toMatchObject(failure(2, "is JSON Lines"));
   });
 
   it("leaves no complete output if it cannot read one revision", async () => {

@@ -11,7 +11,7 @@ import { addClusterOptions, withAdmin } from "../cluster-command.js";
 import { type CommandContext, type Io, setDefaultAction, usageError } from "../command.js";
 import type { AdminCall, ReadCall } from "../data/calls.js";
 import { deleteRow, type EditOptions, setRow } from "../data/edit-row.js";
-import { exportBackup, exportCluster } from "../data/export.js";
+import { type ExportFormat, exportBackup, exportCluster } from "../data/export.js";
 import { type ImportOptions, importRows } from "../data/import.js";
 import { parseKey } from "../data/json.js";
 import { getRow, listTables, type ScanOptions, scanRows } from "../data/read.js";
@@ -47,6 +47,7 @@ The table shortens long values. --json prints whole rows, as import reads them.`
 const exportHelp = `
 The first line names the store, its version, the revision and the tables that
 are left out. Each other line is {"table":…,"key":…,"value":…,"expiresAt":…}.
+CSV has a column for the key and for each field, and does not preserve types.
 
 All rows are of that revision, also while the store changes. The file appears
 only when it is complete. A temporary copy needs room in TMPDIR: of the whole
@@ -154,16 +155,22 @@ type SetOptions = EditOptions & { readonly file?: string };
 function addFileCommands(data: Command, io: Io): void {
   data
     .command("export")
-    .description("Write rows as JSON Lines")
+    .description("Write rows as JSON Lines, or one table as CSV")
     .argument("<file>", "file to create or replace, or - for stdout", parsePath)
     .argument("[tables...]", "default: all but system tables and those of modules")
+    .addOption(
+      new Option("--format <format>", "default: csv for a .csv file, otherwise jsonl").choices([
+        "jsonl",
+        "csv",
+      ]),
+    )
     .addHelpText("after", exportHelp)
-    .action((file: string, tables: string[]) => {
+    .action((file: string, tables: string[], { format }: { format?: ExportFormat }) => {
       const { backup, json } = data.opts<{ backup?: string; json?: true }>();
       return backup === undefined
-        ? withAdmin(data, io, (call) => exportCluster(file, tables, call))
+        ? withAdmin(data, io, (call) => exportCluster(file, tables, call, format))
         : withBackupFile(backup, data.opts<MomentOptions>(), io, (path) =>
-            exportBackup(file, tables, path, { io, json: json === true }),
+            exportBackup(file, tables, path, { io, json: json === true }, format),
           );
     });
   data

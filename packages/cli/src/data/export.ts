@@ -18,6 +18,7 @@ import {
   type TableRow,
   validateTables,
 } from "./calls.js";
+import { CsvLayout } from "./csv-layout.js";
 import { createExportHeader, describeOmissions, type ExportHeader } from "./export-header.js";
 import { showValue } from "./json.js";
 import { formatLine } from "./lines.js";
@@ -25,6 +26,16 @@ import { replaceFile, withTemporaryPath } from "./replace-file.js";
 import { TableCopier } from "./table-copier.js";
 
 const chunkChars = 64 * 1024;
+
+export type ExportFormat = "jsonl" | "csv";
+
+/** Turns rows into text. */
+interface Formatter {
+  readonly head: string;
+  formatRow(row: TableRow): string;
+  /** Lines for stderr about what the file does not say. */
+  readonly notes: readonly string[];
+}
 
 /** The rows of one revision. */
 interface Source {
@@ -37,6 +48,7 @@ interface Source {
 interface Export extends Pick<AdminCall, "io" | "json"> {
   /** A path, or "-" for stdout. */
   readonly file: string;
+  readonly format: ExportFormat;
   readonly progress: ProgressLine;
   readonly signal: AbortSignal;
 }
@@ -46,14 +58,15 @@ export async function exportCluster(
   file: string,
   tables: readonly string[],
   call: AdminCall,
+  format: ExportFormat = inferFormat(file),
 ): Promise<void> {
   const store = await describeStore(call);
-  validateExport(file, tables, store);
+  validateExport(file, format, tables, store);
   // A backup is consistent at any rate of writes, but only an admin certificate may take one. All
   // others, including that of a development node, read the live tables instead.
   const isAdmin = readCertificate(call.config.credentials.certificate).role === "admin";
   const exportThrough = isAdmin ? exportThroughBackup : exportThroughCopy;
-  await runExport(file, call, (run) => {
+  await runExport(file, format, call, (run) => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-export-"));
     return withTemporaryPath(directory, run.signal, () =>
       exportThrough(join(directory, "rows"), { store, tables, call }, run),
@@ -127,26 +140,38 @@ export async function exportBackup(
   tables: readonly string[],
   path: string,
   output: Pick<AdminCall, "io" | "json">,
+  format: ExportFormat = inferFormat(file),
 ): Promise<void> {
   const backup = await openBackup(path);
   const store = await backup.describe();
-  validateExport(file, tables, store);
+  validateExport(file, format, tables, store);
   const [source, target] = [path, file].map((one) => statSync(one, { throwIfNoEntry: false }));
   if (source?.ino === target?.ino && source?.dev === target?.dev)
     throw usageError(`The export would replace the backup ${path}. Name another file`);
   const header = createExportHeader(store, selectTables(store, tables));
-  await runExport(file, output, (run) =>
+  await runExport(file, format, output, (run) =>
     writeRows({ header, rows: () => backup.rows(header.tables) }, run),
   );
 }
 
-function validateExport(file: string, tables: readonly string[], store: StoreDescription): void {
+const inferFormat = (file: string): ExportFormat => (/\.csv$/i.test(file) ? "csv" : "jsonl");
+
+function validateExport(
+  file: string,
+  format: ExportFormat,
+  tables: readonly string[],
+  store: StoreDescription,
+): void {
   validateTables(tables, store);
   validateVersion(store);
   if (store.tables.some(({ name }) => name === file))
     throw usageError(`${file} is a table. Name the file first: data export ${file}.jsonl ${file}`);
-  if (/\.(csv|tsv|xlsx?|sql)$/i.test(file))
-    throw usageError(`Cannot write ${file}, because an export is JSON Lines. Name a .jsonl file`);
+  if (/\.(tsv|xlsx?|sql)$/i.test(file))
+    throw usageError(
+      `Cannot write ${file}, because an export is JSON Lines or CSV. Name a .jsonl or .csv file`,
+    );
+  if (format === "csv" && tables.length !== 1)
+    throw usageError(`A CSV file holds one table. Name it: data export ${file} TABLE`);
 }
 
 const selectTables = ({ tables }: StoreDescription, names: readonly string[]): string[] =>
@@ -163,6 +188,7 @@ function validateVersion({ version, isMigrating }: StoreDescription): void {
 
 async function runExport(
   file: string,
+  format: ExportFormat,
   { io, json }: Pick<AdminCall, "io" | "json">,
   write: (run: Export) => Promise<void>,
 ): Promise<void> {
@@ -170,7 +196,7 @@ async function runExport(
   const interruption = new Interruption("The export was interrupted.");
   const { signal } = interruption;
   try {
-    await write({ file, io, json, progress, signal });
+    await write({ file, format, io, json, progress, signal });
   } catch (error) {
     // The next program in a pipeline does not see the exit code. Write a line that is not JSON, so
     // that it fails instead of accepting a truncated export.
@@ -182,18 +208,38 @@ async function runExport(
   }
 }
 
-async function writeRows(
-  source: Source,
-  { file, io, json, progress, signal }: Export,
-): Promise<void> {
+async function createFormatter(
+  { header, rows }: Source,
+  { file, format, io, signal }: Export,
+): Promise<Formatter> {
+  if (format === "jsonl") {
+    const head = `${showValue({ $export: header })}\n`;
+    return { head, formatRow: (row) => `${formatLine(row.table, row)}\n`, notes: [] };
+  }
+  const layout = new CsvLayout(file === "-" && io.stdout.isTTY === true);
+  for await (const row of rows()) {
+    signal.throwIfAborted();
+    layout.add(row);
+  }
+  const origin = `CSV records neither types nor that the rows are from version ${header.version} of the store ${header.store}. For an exact copy, export JSON Lines.`;
+  return {
+    head: layout.formatHead(),
+    formatRow: (row) => layout.formatRow(row),
+    notes: [origin, ...layout.describeLosses()],
+  };
+}
+
+async function writeRows(source: Source, run: Export): Promise<void> {
+  const { file, io, json, progress, signal } = run;
   const { header } = source;
   const { revision } = header;
+  const { head, formatRow, notes } = await createFormatter(source, run);
   let rows = 0;
   async function* formatChunks(): AsyncGenerator<string> {
-    let chunk = `${showValue({ $export: header })}\n`;
+    let chunk = head;
     for await (const row of source.rows()) {
       signal.throwIfAborted();
-      chunk += `${formatLine(row.table, row)}\n`;
+      chunk += formatRow(row);
       rows++;
       if (chunk.length < chunkChars) continue;
       yield chunk;
@@ -207,6 +253,7 @@ async function writeRows(
   else
     for await (const chunk of formatChunks()) if (!(await writeAndDrain(io.stdout, chunk))) return;
   progress.clear();
+  for (const note of notes) io.stderr.write(`${note}\n`);
   io.stderr.write(describeOmissions(header));
   const text = `Exported ${formatRowCount(rows)} of revision ${revision} to ${isStdout ? "stdout" : file}.`;
   (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify({ rows, revision }) : text}\n`);
