@@ -34,7 +34,7 @@ function hasSameType(a: Key, b: Key): boolean {
   return a.every((part, at) => at >= b.length || typeof part === typeof b[at]);
 }
 
-/** Returns the stored key that has the same digits, as a string instead of a number or vice versa. */
+/** Returns the stored string that has the digits of a numeric key, or vice versa. */
 async function findTwin(
   reader: DataReader,
   table: string,
