@@ -10,6 +10,7 @@ export type {
   ChangePosition,
   DataReader,
   EditCheck,
+  ImportCheck,
   Row,
   RowChangePage,
   RowEdit,
@@ -19,6 +20,13 @@ export type {
   TableDescription,
   TableSize,
 } from "./definition/admin.js";
+export type {
+  ImportBatch,
+  ImportOutcome,
+  ImportRejectionCode,
+  ImportResult,
+  ImportRow,
+} from "./definition/import.js";
 export type {
   HandlerStats,
   HandlerTotals,

@@ -1,4 +1,5 @@
 import type { IndexDefinition } from "./define-table.js";
+import type { ImportBatch, ImportOutcome, ImportRejectionCode, ImportResult } from "./import.js";
 import type { HandlerStats, TimerClient } from "./operations.js";
 import type { CallOptions, CommandOptions, JobClient, QueryOptions } from "./store.js";
 import type { IndexStatus, Key, Selection } from "./table.js";
@@ -128,6 +129,14 @@ export interface RowChangePage {
   readonly next: ChangePosition;
 }
 
+/** The result of validating one row of an import. */
+export interface ImportCheck extends EditCheck {
+  /** Undefined if there is an `error`. */
+  readonly outcome?: ImportOutcome;
+  /** Classifies the `error`, if another rule or type for the import would avoid it. */
+  readonly code?: ImportRejectionCode;
+}
+
 /** A client for operators and their tools. It needs neither the store's code nor its types. */
 export interface AdminClient extends DataReader {
   /** As `Store.watch`. */
@@ -151,6 +160,19 @@ export interface AdminClient extends DataReader {
   edit(edits: readonly RowEdit[], options?: CommandOptions): Promise<number>;
   /** Validates up to 1,000 edits without applying them. Ignores their `expected` values. */
   check(edits: readonly RowEdit[], options?: CallOptions): Promise<EditCheck[]>;
+  /**
+   * Imports rows in one transaction, which also decides whether each row exists. It deletes no row.
+   * Like {@link edit}, it needs the `admin` role and is logged.
+   * @throws {StoreRejection} `UNIQUE_VIOLATION`, or an {@link ImportRejectionCode} with the row's
+   *   `table` and `key`. Only {@link checkImport} reports `KEY_TYPE`.
+   * @throws {StoreError} `INVALID_INPUT` for rows of another version, or as {@link edit}.
+   */
+  importRows(batch: ImportBatch, options?: CommandOptions): Promise<ImportResult>;
+  /**
+   * Returns what {@link importRows} would do with each row, independently of the other rows.
+   * @throws {StoreError} `INVALID_INPUT` for rows of another version.
+   */
+  checkImport(batch: ImportBatch, options?: CallOptions): Promise<ImportCheck[]>;
   /** Whether this client's certificate may call {@link edit}. */
   mayEdit(options?: CallOptions): Promise<boolean>;
   /** Runs a command by its name, as `Store.commands` does. */

@@ -71,7 +71,7 @@ export interface Transaction extends ReadTransaction {
    * results.
    */
   endRevision(): void;
-  /** Raises this transaction's revision. Call it before the first write. */
+  /** Raises this transaction's revision. Call it before the first {@link endRevision}. */
   skipToRevision(revision: number): void;
   setTimeOffset(offsetMs: number): void;
 }

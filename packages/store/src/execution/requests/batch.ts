@@ -57,6 +57,9 @@ export interface BatchResponse {
 /** The built-in command that only an operator may call. */
 export const editCommand = "$data.edit";
 
+/** The built-in command that imports rows. It needs the same role as {@link editCommand}. */
+export const importCommand = "$data.import";
+
 /** The built-in command that throws unless a {@link CallLease} is current. */
 export const checkLeaseCommand = "$jobs.checkLease";
 

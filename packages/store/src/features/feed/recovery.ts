@@ -39,11 +39,14 @@ export function skipLostRevisions(
   const stored = settings.get("clusterId");
   if (clusterId === 0 || stored === clusterId) return;
   // A backup has no cluster ID if it precedes the first leader's first transaction.
-  if (stored !== undefined || isRestored) {
-    tx.skipToRevision(Math.max(tx.now * revisionsPerMs, tx.revision + minSkippedRevisions));
-    settings.set("recoveryRevision", tx.revision - 1);
-  }
+  if (stored !== undefined || isRestored) skipRevisionsAfter(tx, tx.revision);
   settings.set("clusterId", clusterId);
+}
+
+/** Skips every revision that a store may have used since it had `revision`. */
+export function skipRevisionsAfter(tx: Transaction, revision: number): void {
+  tx.skipToRevision(Math.max(tx.now * revisionsPerMs, revision + minSkippedRevisions));
+  tx.table<number>("$settings").set("recoveryRevision", tx.revision - 1);
 }
 
 /**
@@ -55,7 +58,7 @@ export function checkNotLost(engine: EngineReader, table: string, revision: numb
   // Reject every revision from before the recovery, even the last: the recovered log may end with
   // entries that never committed.
   if (revision >= oldestRevision) return;
-  const message = `Revision ${revision} precedes a forced recovery or the restore of a backup, which may have discarded changes. Read the table again and watch from the revision of that read.`;
+  const message = `Revision ${revision} precedes a forced recovery or the restore of a backup or an export, which may have discarded changes. Read the table again and watch from the revision of that read.`;
   const details = { table, oldestRevision };
   throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
 }

@@ -4,12 +4,14 @@ import type {
   RowSelection,
   StoreDescription,
 } from "../../definition/admin.js";
+import type { ImportBatch } from "../../definition/import.js";
 import type { Key } from "../../definition/table.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
-import { editCommand } from "../../execution/requests/batch.js";
+import { editCommand, importCommand } from "../../execution/requests/batch.js";
 import { readManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
-import { checkEdits, editRows } from "./edit-rows.js";
+import { applyEdit, checkEdits, editRows, validateEdit } from "./edit-rows.js";
+import { checkImport, importRows } from "./import-rows.js";
 import { getOperatorTables } from "./operator-tables.js";
 import { readRowChanges } from "./read-row-changes.js";
 import { createRowReader, describeVersion, listStoredTables } from "./read-rows.js";
@@ -21,16 +23,20 @@ export function createAdminFeature({
   machine,
   releaseGate,
 }: StoreParts): Feature {
-  const { name, commands, queries } = definition;
+  const { name, version, commands, queries } = definition;
   const read = (view: ReadTransaction) => createRowReader(view, definition.tables);
   const getTables = (view: ReadTransaction) =>
     getOperatorTables([...readManifests(view).values(), releaseGate.manifest], definition.tables);
   return {
-    commands: { [editCommand]: (tx, edits: RowEdit[]) => editRows(tx, getTables(tx), edits) },
+    commands: {
+      [editCommand]: (tx, edits: RowEdit[]) => editRows(tx, getTables(tx), edits),
+      [importCommand]: (tx, batch: ImportBatch) =>
+        importRows(tx, { tables: getTables(tx), version }, batch),
+    },
     queries: {
       "$data.describe": (view): StoreDescription => ({
         name,
-        ...describeVersion(view, definition.version),
+        ...describeVersion(view, version),
         revision: view.revision,
         tables: read(view).describe(
           listStoredTables(view.reader),
@@ -46,8 +52,15 @@ export function createAdminFeature({
       "$data.scan": (view, selection: RowSelection) => read(view).scan(selection),
       "$data.readChanges": (view, request: [string, ChangePosition]) =>
         readRowChanges(view, machine.head, request, executor.maxEntryBytes),
-      "$data.check": (view, edits: RowEdit[]) =>
-        checkEdits(view, getTables(view), edits, executor.maxEntryBytes),
+      "$data.check": (view, edits: RowEdit[]) => {
+        const tables = getTables(view);
+        return checkEdits(view, edits, executor.maxEntryBytes, (tx, edit) => {
+          validateEdit(tx, tables, edit);
+          applyEdit(tx, tables, edit);
+        });
+      },
+      "$data.checkImport": (view, batch: ImportBatch) =>
+        checkImport(view, { tables: getTables(view), version }, batch, executor.maxEntryBytes),
     },
   };
 }

@@ -3,7 +3,7 @@ import { defaultPageRows } from "../../data/tables/row-range.js";
 import type { AdminClient, RowPage } from "../../definition/admin.js";
 import { isStoreError } from "../../definition/errors.js";
 import type { TimerClient } from "../../definition/operations.js";
-import { editCommand } from "../../execution/requests/batch.js";
+import { editCommand, importCommand } from "../../execution/requests/batch.js";
 import { type ConnectOptions, openConnection } from "../../remote/client/connect.js";
 import { encodeMissing } from "./convert-missing.js";
 import { decodeChangePage, type EncodedChangePage } from "./read-row-changes.js";
@@ -44,6 +44,8 @@ export function connectAdmin(
     },
     edit: (edits, limits) => command(editCommand, edits, limits) as never,
     check: (edits, limits) => query("$data.check", edits, limits) as never,
+    importRows: (batch, limits) => command(importCommand, batch, limits) as never,
+    checkImport: (batch, limits) => query("$data.checkImport", batch, limits) as never,
     async measure(table, index, limits) {
       const size = { rows: 0, bytes: 0 };
       let next: string | undefined;

@@ -64,24 +64,23 @@ export function editRows(tx: Transaction, tables: Tables, edits: readonly RowEdi
   return tx.writeCount === writeCount ? tx.revision - 1 : tx.revision;
 }
 
-/** Implements `AdminClient.check`. It tries each edit on an overlay that it then discards. */
+/** Implements `AdminClient.check`. It calls `apply` for each edit, and discards the writes. */
 export function checkEdits(
   view: ReadTransaction,
-  tables: Tables,
   edits: readonly RowEdit[],
   maxBytes: number,
+  apply: (tx: Transaction, edit: RowEdit) => void,
 ): EditCheck[] {
   validateList(edits);
   const overlay = new Overlay({ rows: view.reader, catalog: view.catalog });
   return edits.map((edit) => {
     const tx = new OverlayTransaction(overlay, view.now, view.revision, maxBytes);
     try {
-      validateEdit(tx, tables, edit);
       // Remove rows with a conflicting unique entry from the overlay, because an earlier edit may
       // change them. The caller finds the real conflicts from `uniqueEntries`.
-      for (let owner = tryEdit(tx, tables, edit); owner !== undefined; ) {
+      for (let owner = tryEdit(() => apply(tx, edit)); owner !== undefined; ) {
         tx.table<unknown, Key>(edit.table).delete(owner);
-        owner = tryEdit(tx, tables, edit);
+        owner = tryEdit(() => apply(tx, edit));
       }
       return { uniqueEntries: [...listUniqueEntries(view, tx, edit)] };
     } catch (error) {
@@ -97,9 +96,9 @@ export function checkEdits(
 }
 
 /** Applies an edit. If it violates a unique index, returns the key of the conflicting row. */
-function tryEdit(tx: Transaction, tables: Tables, edit: RowEdit): Key | undefined {
+function tryEdit(apply: () => void): Key | undefined {
   try {
-    applyEdit(tx, tables, edit);
+    apply();
     return undefined;
   } catch (error) {
     if (error instanceof StoreRejection && error.code === "UNIQUE_VIOLATION") return error.data.key;
@@ -125,7 +124,7 @@ function* listUniqueEntries(
   }
 }
 
-function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
+export function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
   const { table, key, value, expiresAt } = edit;
   const rows = tx.table<unknown, Key>(table, tables[table]);
   const ttlMs = expiresAt === undefined ? edit.ttlMs : expiresAt + tx.timeOffsetMs - tx.now;
@@ -133,13 +132,13 @@ function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
   else rows.set(key, value, { ttlMs });
 }
 
-function validateList(edits: unknown): void {
+export function validateList(edits: unknown): void {
   if (!Array.isArray(edits) || edits.length > maxEdits)
     throw invalid(`The edits must be an array of at most ${maxEdits}. Send them in batches.`);
 }
 
 /** The rows of a table that the code no longer defines can only be deleted. */
-function validateEdit(tx: Transaction, tables: OperatorTables, edit: RowEdit): void {
+export function validateEdit(tx: Transaction, tables: OperatorTables, edit: RowEdit): void {
   const error = findOptionsError("edit()", edit ?? null, editRules);
   if (error !== null) throw invalid(error.message);
   const { table, value } = edit;

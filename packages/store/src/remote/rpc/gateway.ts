@@ -11,6 +11,7 @@ import {
   type Call,
   editCommand,
   getSize,
+  importCommand,
   largeResponseBytes,
   type Packed,
   pack,
@@ -119,7 +120,8 @@ export class Gateway {
       checkStoreName(request.store, local.name);
       if (consistency === undefined && context !== undefined)
         for (const [name, input] of request.calls)
-          if (name === editCommand) local.cluster.authorizeEdit(context, describeEdits(input));
+          if (name === editCommand || name === importCommand)
+            local.cluster.authorizeEdit(context, describeEdits(name, input));
       if (consistency === undefined && local.isExecuting())
         return local.execute(request, timeoutMs);
     } catch (error) {
@@ -235,8 +237,9 @@ export class Gateway {
 }
 
 /** Summarizes an operator's edits for the audit log: tables and keys, but never the values. */
-function describeEdits(input: Packed): object {
-  const edits = [unpack(input)].flat();
+function describeEdits(command: string, input: Packed): object {
+  const unpacked = unpack(input);
+  const edits = [command === importCommand ? Object(unpacked).rows : unpacked].flat();
   const rows = edits.slice(0, maxLoggedEdits).map((edit) => {
     const { table, key, value } = Object(edit);
     return `${value === undefined ? "delete" : "set"} ${formatKey(table)} ${formatKey(key)}`;

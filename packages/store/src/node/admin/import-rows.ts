@@ -1,0 +1,203 @@
+import { inspect, isDeepStrictEqual } from "node:util";
+import { anObject, anything, findOptionsError, integer, oneOf } from "@octopii/common";
+import { decodeKey, encodeKey, formatKey } from "../../data/encoding/keys.js";
+import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { copyRow, inspectRow } from "../../data/tables/inspect-row.js";
+import type { ImportCheck } from "../../definition/admin.js";
+import { table as defineTable } from "../../definition/define-table.js";
+import type { StoreDefinition } from "../../definition/definition.js";
+import { StoreError, StoreRejection } from "../../definition/errors.js";
+import type {
+  ImportBatch,
+  ImportOutcome,
+  ImportRejectionCode,
+  ImportResult,
+  ImportRow,
+} from "../../definition/import.js";
+import type { Key } from "../../definition/table.js";
+import {
+  createIssuesError,
+  hasFields,
+  shorten,
+  toUnknownIssue,
+} from "../../definition/validate.js";
+import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
+import { skipRevisionsAfter } from "../../features/feed/recovery.js";
+import { checkEdits, validateEdit, validateList } from "./edit-rows.js";
+
+type Definition = Pick<StoreDefinition, "tables" | "version">;
+
+const batchRules = {
+  rows: anything,
+  ifExists: oneOf("fail", "skip", "replace"),
+  validation: oneOf("strict", "coerce", "lenient", "none"),
+  source: anObject,
+};
+/** Leaves 10¹⁵ safe integers for the revisions that follow an import. */
+const maxSourceRevision = 8e15;
+const sourceRules = { version: integer(0), revision: integer(0, maxSourceRevision) };
+
+/** Implements `AdminClient.importRows`. The caller rolls back if it throws. */
+export function importRows(
+  tx: Transaction,
+  definition: Definition,
+  batch: ImportBatch,
+): ImportResult {
+  validateBatch(definition, batch);
+  const { rows, source } = batch;
+  const isBehind = source !== undefined && tx.revision <= source.revision;
+  // A skip would renumber the earlier commands of this transaction. After this error, the caller
+  // sends the command again at the start of a new one.
+  if (isBehind && tx.writes.length > 0)
+    throw new StoreError("OCTOPII_TOO_LARGE", "The import needs a transaction of its own.");
+  const counts = { added: 0, replaced: 0, unchanged: 0, existing: 0, expired: 0 };
+  for (const row of rows) counts[importRow(tx, definition, batch, row)]++;
+  if (isBehind) skipRevisionsAfter(tx, source.revision);
+  return { revision: counts.added + counts.replaced > 0 ? tx.revision : tx.revision - 1, counts };
+}
+
+/** Implements `AdminClient.checkImport`. */
+export function checkImport(
+  view: ReadTransaction,
+  definition: Definition,
+  batch: ImportBatch,
+  maxBytes: number,
+): ImportCheck[] {
+  validateBatch(definition, batch);
+  const results = new Map<unknown, Partial<ImportCheck>>();
+  const checks = checkEdits(view, batch.rows, maxBytes, (tx, edit) => {
+    const row = edit as ImportRow;
+    try {
+      const outcome = importRow(tx, definition, batch, row);
+      // The keys of an export already have the application's types.
+      if (outcome === "added" && batch.source === undefined) validateKeyType(view, row);
+      results.set(row, { outcome });
+    } catch (error) {
+      if (!(error instanceof StoreRejection) || error.code === "UNIQUE_VIOLATION") throw error;
+      results.set(row, { code: error.code as ImportRejectionCode, error: error.message });
+    }
+  });
+  return checks.map((check, at) => ({ ...check, ...results.get(batch.rows[at]) }));
+}
+
+function validateBatch({ version }: Definition, batch: ImportBatch): void {
+  const { rows, ifExists, validation, source } = Object(batch);
+  const error =
+    findOptionsError("importRows()", batch ?? null, batchRules) ??
+    (source === undefined ? null : findOptionsError("importRows()", source, sourceRules));
+  if (error !== null) throw invalid(error.message);
+  if (!ifExists || !validation || (source !== undefined && source.revision === undefined))
+    throw invalid("An import needs ifExists and validation, and its source needs a revision.");
+  validateList(rows);
+  if (source === undefined || source.version === version) return;
+  const remedy =
+    source.version > version
+      ? `Deploy version ${source.version} first.`
+      : `To migrate them, import them into an empty store of version ${source.version}, start version ${version} on its data, and export them again.`;
+  throw invalid(
+    `The rows are of version ${source.version}, but the store has version ${version}. ${remedy}`,
+  );
+}
+
+function importRow(
+  tx: Transaction,
+  { tables }: Definition,
+  { ifExists, validation }: ImportBatch,
+  row: ImportRow,
+): ImportOutcome {
+  const { table, key, expiresAt } = Object(row) as ImportRow;
+  // An export also has the rows that remain of a table that the code no longer defines.
+  const isRemoved =
+    validation === "none" && !Object.hasOwn(tables, table) && /^[\w.-]{1,64}$/.test(table);
+  const known = isRemoved ? { ...tables, [table]: defineTable() } : tables;
+  validateEdit(tx, known, row);
+  if (row.value === undefined) throw invalid(`${describeRow(row)} has no value.`);
+  const { schema, ...definition } = known[table] as (typeof tables)[string];
+  // Write without the schema, which would add the unknown fields of the stored row to the value.
+  const rows = tx.table<unknown, Key>(table, { ...definition, schema: undefined });
+  const stored = rows.get(key);
+  const ttlMs = expiresAt === undefined ? undefined : expiresAt + tx.timeOffsetMs - tx.now;
+  if (ttlMs !== undefined && ttlMs <= 0) return "expired";
+  const value = schema && validation !== "none" ? applySchema(schema, validation, row) : row.value;
+  if (stored !== undefined) {
+    const isSameValue = isDeepStrictEqual(stored, value);
+    if (isSameValue && (expiresAt === undefined || expiresAt === rows.getExpiry(key)))
+      return "unchanged";
+    if (ifExists === "skip") return "existing";
+    const difference = isSameValue ? "expiry" : "value";
+    if (ifExists === "fail")
+      throw reject("ROW_EXISTS", row, `${describeRow(row)} exists with another ${difference}.`);
+  }
+  rows.set(key, value, { ttlMs });
+  return stored === undefined ? "added" : "replaced";
+}
+
+/** Returns the value to store. */
+function applySchema(
+  schema: Parameters<typeof inspectRow>[1],
+  validation: ImportBatch["validation"],
+  row: ImportRow,
+): unknown {
+  const { table, value } = row;
+  // Pass a copy, because a schema may change its input.
+  const { output, issues, unknownFields } = inspectRow(table, schema, copyRow(value));
+  const problems =
+    issues.length > 0 || validation === "lenient" ? issues : unknownFields.map(toUnknownIssue);
+  if (problems.length > 0) {
+    const { message } = createIssuesError(`Table ${table}`, "INVALID_VALUE", problems);
+    throw reject("VALUE_REJECTED", row, message);
+  }
+  if (validation === "lenient" || isDeepStrictEqual(output, value)) return value;
+  const storable = decodeValue(encodeValue(output, `A value of table ${table}`));
+  if (validation === "coerce" || isDeepStrictEqual(storable, value)) return storable;
+  const change = describeChange(value, storable, []);
+  throw reject("VALUE_CHANGED", row, `The schema of table ${table} would change ${change}.`);
+}
+
+/** Describes the first difference between two values. */
+function describeChange(before: unknown, after: unknown, path: readonly string[]): string {
+  if (hasFields(before) && hasFields(after))
+    for (const name of Object.keys({ ...before, ...after }))
+      if (!isDeepStrictEqual(before[name], after[name]))
+        return describeChange(before[name], after[name], [...path, name]);
+  const show = (value: unknown) => shorten(inspect(value, { depth: 0, breakLength: Infinity }));
+  return `${shorten(path.join(".")) || "the value"} from ${show(before)} to ${show(after)}`;
+}
+
+/**
+ * Rejects a new key that has 42 where the table has "42" or only such digit strings, and the
+ * reverse. The application would never read that row.
+ */
+function validateKeyType({ reader }: ReadTransaction, row: ImportRow): void {
+  const { table, key } = row;
+  const parts = [key].flat();
+  const encode = (prefix: (string | number)[]): string =>
+    encodeKey(table, Array.isArray(key) ? prefix : (prefix[0] as Key));
+  for (const [at, part] of parts.entries()) {
+    const isNumber = typeof part === "number";
+    if (!isNumber && !/^-?\d{1,16}$/.test(part)) continue;
+    const findFirst = (from: string | number, to: string): Key | undefined => {
+      const [lower, upper] = [from, to].map((bound) => encode([...parts.slice(0, at), bound]));
+      const [first] = reader.range(lower as string, upper as string, false, true);
+      return first && decodeKey(first[0]);
+    };
+    const twin = encode(parts.with(at, isNumber ? String(part) : Number(part)));
+    const [numeric, digits] = [findFirst(-Infinity, ""), findFirst("0", ":")];
+    let other = reader.get(twin, true) && decodeKey(twin);
+    if (!isNumber && digits === undefined) other ??= numeric;
+    if (isNumber && numeric === undefined && /^\d+$/.test(`${[digits].flat()[at]}`))
+      other ??= digits;
+    if (other === undefined) continue;
+    const message = `The key ${formatKey(key)} has a ${typeof part} where table ${table} has a ${isNumber ? "string" : "number"}, as in ${formatKey(other)}.`;
+    throw reject("KEY_TYPE", row, message);
+  }
+}
+
+const describeRow = ({ table, key }: ImportRow): string =>
+  `Row ${formatKey(key)} of table ${table}`;
+
+const reject = (code: ImportRejectionCode, { table, key }: ImportRow, message: string): Error =>
+  new StoreRejection(code, { table, key }, message);
+
+const invalid = (message: string): StoreError =>
+  new StoreError("OCTOPII_STORE_INVALID_INPUT", message);
