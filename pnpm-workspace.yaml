@@ -31,6 +31,7 @@ catalog:
   commander: 14.0.3
   croner: 11.2.0
   cross-spawn: 7.0.6
+  csv-parse: 7.0.3
   csv-stringify: 6.9.0
   dependency-cruiser: 17.4.3
   diff: 10.0.1

@@ -34,6 +34,7 @@ const guides = listFolder(
   "schema-changes",
   "large-data",
   "backups",
+  "import-data",
 );
 
 export const sidebar: DefaultTheme.SidebarItem[] = [

@@ -17,6 +17,7 @@ export const slowTests: readonly string[] = [
   "examples/starter/test/store",
   "packages/adapters/test/failover",
   "packages/cli/test/data",
+  "packages/cli/test/data-import",
   "packages/cli/test/integration/backup",
   "packages/cli/test/integration/bad-input",
   "packages/cli/test/integration/blocked-output",

@@ -224,7 +224,10 @@ describe("octopii data export", () => {
     expect(statSync(file).mode & 0o777).toBe(0o600);
     expect(readdirSync(temporary)).toEqual([]);
     await clear();
-    expect(await data("import", file)).toMatchObject({ code: 0, stdout: "Imported 5 rows.\n" });
+    expect(await data("import", file)).toMatchObject({
+      code: 0,
+      stdout: "Added 5 rows, replaced 0 and skipped 0.\n",
+    });
     expect(await scan()).toStrictEqual(before);
   });
 
@@ -285,29 +288,33 @@ describe("octopii data import", () => {
   ])("names the line of %s, and writes nothing", async ([, lines, problem]) => {
     const revision = await client.edit([user("old", "old")]);
     const file = write([user("first", "first"), ...counts(500), ...lines]);
-    const { code, stderr } = await data("import", file);
-    expect(stderr).toMatch(new RegExp(`, line ${problem}.* Nothing was imported.\n$`));
+    const { code, stderr } = await data("import", file, "--replace");
+    expect(stderr).toMatch(new RegExp(`, line ${problem}[^]* Nothing was imported.\n$`));
     expect([code, (await client.describe()).revision]).toEqual([2, revision]);
   });
 
   it("gives a row the unique entry that an earlier line frees", async () => {
     await client.edit([user("old", "a")]);
     const file = write([user("old", "b"), user("new", "a")]);
-    expect((await data("import", file, "--dry-run")).stdout).toContain("has 2 rows and is valid");
+    expect((await data("import", file, "--replace", "--dry-run")).stdout).toContain(
+      "Would add 1 row, replace 1",
+    );
     expect(await read("users", "new")).toBeUndefined();
-    expect((await data("import", file, "--json")).stdout).toBe('{"rows":2}\n');
+    expect((await data("import", file, "--replace", "--json")).stdout).toContain(
+      '{"added":1,"replaced":1,',
+    );
     expect(await read("users", "new")).toEqual({ email: "a" });
   });
 
   it("bounds the bytes of a batch, and halves one that is too large", async () => {
     const sizes: number[] = [];
-    const edit: AdminClient["edit"] = async (edits, options) => {
-      sizes.push(edits.length);
-      if (edits.length > 3) throw new StoreError("OCTOPII_TOO_LARGE", "Too large.");
-      return client.edit(edits, options);
+    const send: AdminClient["importRows"] = async (batch, options) => {
+      sizes.push(batch.rows.length);
+      if (batch.rows.length > 3) throw new StoreError("OCTOPII_TOO_LARGE", "Too large.");
+      return client.importRows(batch, options);
     };
     const file = write(counts(6).map((row) => ({ ...row, value: "x".repeat(100_000) })));
-    await importRows(file, {}, createCall({ edit }));
+    await importRows(file, {}, createCall({ importRows: send }));
     expect(sizes).toEqual([5, 2, 3, 1]);
     expect(await client.measure("counts")).toMatchObject({ rows: 6 });
   });
@@ -317,12 +324,12 @@ describe("octopii data import", () => {
     async (isApplied) => {
       const lines = [...counts(999), user("a", "a"), { table: "things", key: 1, value: "last" }];
       const file = write(lines);
-      const edit: AdminClient["edit"] = async (edits, options) => {
-        if (edits[0]?.key === 0) return client.edit(edits, options);
-        if (isApplied) await client.edit(edits, options);
+      const send: AdminClient["importRows"] = async (batch, options) => {
+        if (batch.rows[0]?.key === 0) return client.importRows(batch, options);
+        if (isApplied) await client.importRows(batch, options);
         throw new StoreError("OCTOPII_TIMEOUT", "Timed out.", { outcome: "unknown" });
       };
-      await expect(importRows(file, {}, createCall({ edit }))).rejects.toThrow(
+      await expect(importRows(file, {}, createCall({ importRows: send }))).rejects.toThrow(
         "Lines 1 to 500 are imported. Lines 501 to 1000 may be imported.",
       );
       await client.edit([0, 500].map((key) => ({ table: "counts", key, value: 7 })));
@@ -345,7 +352,7 @@ describe("octopii data import", () => {
       }
       write([checkpoint], `${file}.checkpoint`);
 
-      expect(await data("import", file, "--resume")).toMatchObject({ code: 0 });
+      expect(await data("import", file, "--resume", "--replace")).toMatchObject({ code: 0 });
       const values = [await read("counts", 0), await read("counts", 500), await read("things", 1)];
       expect(values).toEqual([7, isApplied ? 7 : 0, "last"]);
       expect(existsSync(`${file}.checkpoint`)).toBe(false);

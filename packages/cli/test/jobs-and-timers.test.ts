@@ -155,7 +155,10 @@ it("does not bring back a released lock with an import", async () => {
 
   const imported = await run("data", "import", file);
   expect((await node.queries.lockHolder("old")).claim).toBeUndefined();
-  expect(imported).toMatchObject({ code: 0, stderr: expect.stringMatching(/Skipped.*leases/) });
+  expect(imported).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/line 2: leases is a system table/),
+  });
   const edited = await run("data", "set", "lockHolders", '["old"]', '{"token":1}');
   expect(edited.stderr).toContain("is a system table");
 });

@@ -16,6 +16,7 @@ import { type ImportOptions, importRows } from "../data/import.js";
 import { parseKey } from "../data/json.js";
 import { getRow, listTables, type ScanOptions, scanRows } from "../data/read.js";
 import { readValue } from "../data/read-value.js";
+import { parseFieldNames, parseFieldTypes } from "../data/records.js";
 import { type WatchOptions, watchTable } from "../data/watch.js";
 import { defaultTimeoutMs } from "../requests.js";
 
@@ -54,13 +55,22 @@ only when it is complete. A temporary copy needs room in TMPDIR: of the whole
 store with the admin role, and of the exported tables with any other.`;
 
 const importHelp = `
-Reads the lines that export writes, and replaces rows that exist. "expiresAt" is
-in epoch milliseconds, or null for never. Without it, the table's TTL applies.
-A row that has expired is deleted. Leases, locks, jobs and timers are not
-imported: "octopii restore" restores those from a backup.
+Without --table, reads what export writes, for the same store and version.
+"expiresAt" is in epoch milliseconds, or null for never. Without it, the table's
+TTL applies. Rows that have expired or are unchanged are skipped, and nothing is
+deleted. The tables of modules cannot be imported: use "octopii restore".
 
-The whole file is validated first, and then written in several transactions.
-If that fails, run the command again with --resume, which writes no row twice.`;
+With --table and --key, reads CSV with a header, a JSON array or JSON Lines:
+  psql --csv -c 'table users' | octopii data import - --table users --key id \\
+    --types id=number,admin=boolean,joined=date
+
+A CSV field is a string, or null if it is empty and has no quotes. --types takes
+string, number, bigint, boolean, json, and date, which keeps milliseconds and
+assumes UTC if there is no time zone.
+
+The whole input is validated first, and nothing is written if a line is bad. The
+rows are then written in several transactions. If that fails, run the command
+again with --resume, which writes no row twice. A pipe is copied to TMPDIR.`;
 
 export function addDataCommand(program: Command, { io }: CommandContext): void {
   const data = addMomentOptions(addClusterOptions(program.command("data"), defaultTimeoutMs))
@@ -175,9 +185,19 @@ function addFileCommands(data: Command, io: Io): void {
     });
   data
     .command("import")
-    .description("Validate a file of JSON Lines, and write its rows")
-    .argument("<file>", "the file", parsePath)
-    .option("--dry-run", "only validate")
+    .description("Validate an export, CSV or JSON, and write its rows")
+    .argument("<file>", "the file, or - for stdin", parsePath)
+    .option("--dry-run", "only validate and count")
+    .option("--replace", "replace stored rows that differ")
+    .addOption(new Option("--if-absent", "keep stored rows that differ").conflicts("replace"))
+    .option("--table <name>", "the table for plain records")
+    .option("--key <fields>", "their key field, or several for a tuple", parseFieldNames)
+    .option("--types <list>", "convert fields, as in age=number,born=date", parseFieldTypes)
+    .option("--omit <fields>", "leave these fields out of the values", parseFieldNames)
+    .option("--omit-nulls", "leave out the fields that are null")
+    .option("--any-key-type", "accept numbers among digit strings, and the reverse")
+    .option("--coerce", "let a schema convert values and add defaults")
+    .addOption(new Option("--skip-schema", "accept any value of an export").conflicts("coerce"))
     .addOption(new Option("--resume", "continue an import that failed").conflicts("dryRun"))
     .option("--checkpoint <file>", "where to record progress (default: FILE.checkpoint)", parsePath)
     .addHelpText("after", importHelp)

@@ -2,19 +2,38 @@ import { randomUUID } from "node:crypto";
 import { existsSync, rmSync, type Stats, statSync } from "node:fs";
 import { getErrorMessage } from "@octopii/common";
 import { isStoreError, isStoreRejection } from "@octopii/store";
-import type { StoreDescription } from "@octopii/store/admin";
+import type { ImportRejectionCode, ImportRow, StoreDescription } from "@octopii/store/admin";
 import { systemClock } from "@octopii/system";
 import { usageError } from "../command.js";
-import { describeFileError, readObject } from "../config/config-file.js";
+import { readObject } from "../config/config-file.js";
 import { CliError, getExitCode } from "../errors.js";
 import { Interruption } from "../interruption.js";
 import { ProgressLine } from "../lane/progress.js";
+import { writeAndDrain } from "../output.js";
 import { defaultTimeoutMs, runQuery } from "../requests.js";
-import { type AdminCall, describeStore, formatRowCount } from "./calls.js";
+import { type AdminCall, describeStore, validateTables } from "./calls.js";
 import { describeRejection } from "./edit-row.js";
-import { createLineError, type Line, readLines } from "./lines.js";
+import { getRemedy, ImportReport } from "./import-report.js";
+import { escapeText } from "./json.js";
+import {
+  createLineError,
+  getUnit,
+  type ImportInput,
+  type Line,
+  readHeader,
+  readLines,
+} from "./read-import.js";
+import type { RecordMapping } from "./records.js";
 import { replaceFile } from "./replace-file.js";
-import { halve, ImportValidator, isInvalidBatch, toBatches } from "./validate-import.js";
+import { inspectFile } from "./split-file.js";
+import {
+  halve,
+  type ImportRules,
+  ImportValidator,
+  isInvalidBatch,
+  toBatches,
+} from "./validate-import.js";
+import { isPipe, withRegularFile } from "./with-regular-file.js";
 
 /**
  * For how long a batch with an unknown outcome can safely be sent again. The store keeps its
@@ -23,7 +42,12 @@ import { halve, ImportValidator, isInvalidBatch, toBatches } from "./validate-im
 const maxPendingMs = 23 * 60 * 60 * 1_000;
 
 /** The options of `octopii data import`. */
-export interface ImportOptions {
+export interface ImportOptions extends Partial<RecordMapping> {
+  readonly replace?: true;
+  readonly ifAbsent?: true;
+  readonly coerce?: true;
+  readonly skipSchema?: true;
+  readonly anyKeyType?: true;
   readonly dryRun?: true;
   readonly resume?: true;
   readonly checkpoint?: string;
@@ -44,107 +68,164 @@ interface Checkpoint {
   readonly done?: Position | undefined;
   /**
    * The last line of a batch whose outcome is unknown. `--resume` sends that batch again with the
-   * same idempotency key, so it is applied at most once.
+   * same idempotency key and rules, so it is applied at most once.
    */
-  readonly pending?: (Position & { idempotencyKey: string; sentAt: number }) | undefined;
+  readonly pending?:
+    | (Position & { idempotencyKey: string; sentAt: number; rules: ImportRules })
+    | undefined;
 }
 
+/** What one import reads, and where it writes. */
+interface ImportContext {
+  readonly input: ImportInput;
+  readonly rules: ImportRules;
+  readonly checkpointPath: string;
+  readonly store: StoreDescription;
+  readonly call: AdminCall;
+  readonly progress: ProgressLine;
+  readonly signal: AbortSignal;
+}
+
+/** @param file - A path, or "-" for stdin. */
 export async function importRows(
   file: string,
-  { dryRun, resume, checkpoint: path = `${file}.checkpoint` }: ImportOptions,
+  options: ImportOptions,
   call: AdminCall,
 ): Promise<void> {
-  const { client, json, io } = call;
-  const stats = statInput(file);
-  if (!dryRun && !resume && existsSync(path))
+  const { client, io } = call;
+  const { dryRun, resume } = options;
+  const mapping = toMapping(options);
+  const name = file === "-" ? "stdin" : file;
+  const defaultPath = `${isPipe(file) ? "octopii-import" : file}.checkpoint`;
+  const checkpointPath = options.checkpoint ?? defaultPath;
+  if (!dryRun && !resume && existsSync(checkpointPath))
     throw usageError(
-      `An import of ${file} is unfinished. Pass --resume, or delete ${path} to start over`,
+      `An import of ${name} is unfinished. Pass --resume, or delete ${checkpointPath} to start over`,
     );
-  if (resume && !existsSync(path))
-    throw usageError(`${path} does not exist, so the import has finished or never wrote a row`);
+  if (resume && !existsSync(checkpointPath))
+    throw usageError(
+      `${checkpointPath} does not exist, so the import has finished or never wrote a row`,
+    );
   const store = await describeStore(call);
+  if (mapping !== undefined) validateTables([mapping.table], store);
   if (!dryRun && !(await runQuery((timeoutMs) => client.mayEdit({ timeoutMs }), call))) {
     const message =
       'An import needs the admin role. Use a certificate from "octopii certs issue --client NAME --role admin".';
     throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
   }
-  const run = new Import(file, stats, path, store, call);
+  const progress = new ProgressLine(io);
+  const interruption = new Interruption("The import was interrupted.");
+  const { signal } = interruption;
   try {
-    if (resume) await run.resume();
-    const valid = await run.validate();
-    const rows = dryRun ? valid : await run.write();
-    const text = dryRun
-      ? `${file} has ${formatRowCount(rows)} and is valid.`
-      : `Imported ${formatRowCount(rows)}.`;
-    run.close();
-    if (run.skippedTables.size > 0)
-      io.stderr.write(
-        `Skipped the rows of the system tables ${[...run.skippedTables].join(", ")}.\n`,
-      );
-    io.stdout.write(`${json ? JSON.stringify({ rows }) : text}\n`);
-  } catch (error) {
-    run.close();
-    throw run.explain(error);
+    await withRegularFile(file, { io, progress, signal }, async (path) => {
+      const input = { ...(await inspectFile(path, name)), name, mapping };
+      const rules = await chooseRules(input, options, store);
+      const context = { input, rules, checkpointPath, store, call, progress, signal };
+      await new Import(context).run(options);
+    });
+  } finally {
+    progress.clear();
+    interruption.release();
   }
 }
 
-function statInput(file: string): Stats {
-  try {
-    if (file !== "-" && statSync(file, { bigint: true }).isFile()) return statSync(file);
-  } catch (error) {
-    throw usageError(`Cannot import: ${describeFileError(error, file)}`);
+function toMapping(options: ImportOptions): RecordMapping | undefined {
+  const { table, key, types, omit, omitNulls } = options;
+  if (table !== undefined && key !== undefined) return { table, key, types, omit, omitNulls };
+  if ((table ?? key ?? types ?? omit ?? omitNulls) === undefined) return undefined;
+  throw usageError("To import records, pass both --table and --key");
+}
+
+/** Combines the options with the header of an export, if the input has one. */
+async function chooseRules(
+  input: ImportInput,
+  { replace, ifAbsent, coerce, skipSchema }: ImportOptions,
+  store: StoreDescription,
+): Promise<ImportRules> {
+  const { name, format, mapping } = input;
+  if (format === "csv" && mapping === undefined)
+    throw usageError(`${name} is not JSON. To import CSV, pass --table and --key`);
+  const ifExists = (replace && "replace") ?? (ifAbsent && "skip") ?? "fail";
+  const header = await readHeader(input);
+  if (header === undefined) {
+    if (skipSchema) throw usageError(`--skip-schema is for exports, but ${name} has no header`);
+    return { ifExists, validation: coerce ? "coerce" : "strict" };
   }
-  throw usageError(`An import reads its file twice, so ${file} must be a regular file`);
+  if (mapping !== undefined)
+    throw usageError(`${name} is an export, which names its tables. Remove --table and --key`);
+  if (header.store !== store.name) {
+    const message = `${name} is an export of the store ${escapeText(header.store)}, not of ${store.name}. If its rows are meant for this store, remove its first line.`;
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+  }
+  const validation = (skipSchema && "none") ?? (coerce && "coerce") ?? "lenient";
+  return { ifExists, validation, source: { version: header.version, revision: header.revision } };
 }
 
 class Import {
-  /** The system tables whose rows in the file were skipped. */
-  readonly skippedTables = new Set<string>();
-  readonly #store: StoreDescription;
-  readonly #file: string;
+  readonly #context: ImportContext;
   readonly #stats: Stats;
-  readonly #checkpointPath: string;
-  readonly #call: AdminCall;
-  readonly #progress: ProgressLine;
-  readonly #interruption = new Interruption("The import was interrupted.");
+  /** The rows that this process has sent. */
+  readonly #report = new ImportReport();
   #checkpoint: Checkpoint;
   /**
-   * False while `resume` checks that the saved checkpoint matches this file and this store. An
+   * False while `#resume` checks that the saved checkpoint matches this file and this store. An
    * error in that phase must not advise the user to run `--resume` again.
    */
   #isResumable = true;
-  #writtenRows = 0;
 
-  constructor(file: string, stats: Stats, path: string, store: StoreDescription, call: AdminCall) {
-    this.#store = store;
-    this.#file = file;
-    this.#stats = stats;
-    this.#checkpointPath = path;
-    this.#call = call;
-    this.#progress = new ProgressLine(call.io);
+  constructor(context: ImportContext) {
+    const { input, store, call } = context;
+    this.#context = context;
+    this.#stats = statSync(input.path);
     this.#checkpoint = { target: `${call.config.cluster}/${store.name}`, revision: store.revision };
   }
 
+  async run({ resume, dryRun, anyKeyType }: ImportOptions): Promise<void> {
+    const { input, rules, store, call, progress } = this.#context;
+    const { io, json } = call;
+    const isBehind = store.revision < (rules.source?.revision ?? 0);
+    try {
+      if (resume) await this.#resume();
+      const plan = await this.#validate(anyKeyType === true);
+      if (!dryRun) await this.#write(isBehind);
+      progress.clear();
+      if (isBehind)
+        io.stderr.write(
+          `The export is ahead of the store, so revisions and topic offsets ${dryRun ? "would skip" : "have skipped"} ahead, as after a restore. Open watches must then read their tables again.\n`,
+        );
+      if (rules.source === undefined && input.mapping === undefined)
+        io.stderr.write(
+          `${input.name} lacks the header of an export, so its version and revision are not checked.\n`,
+        );
+      io.stdout.write(`${dryRun ? plan.format(true, json) : this.#report.format(false, json)}\n`);
+    } catch (error) {
+      throw this.#explain(error);
+    }
+  }
+
   /**
-   * Loads the checkpoint, and sends its pending batch again. Call it before `validate`: if that
+   * Loads the checkpoint, and sends its pending batch again. Call it before `#validate`: if that
    * batch was applied and the application has changed its rows since, it could fail the validation.
    */
-  async resume(): Promise<void> {
+  async #resume(): Promise<void> {
+    const { input, checkpointPath } = this.#context;
     this.#isResumable = false;
-    const restart = `Delete ${this.#checkpointPath} to import the whole file again`;
-    const saved = readObject(this.#checkpointPath, { malformed: restart }) as unknown as Checkpoint;
+    const restart = `Delete ${checkpointPath} to import the whole file again`;
+    const saved = readObject(checkpointPath, { malformed: restart }) as unknown as Checkpoint;
     const { target, revision, done, pending } = saved;
     if (target !== this.#checkpoint.target || !(revision <= this.#checkpoint.revision))
       throw usageError(
-        `${this.#checkpointPath} is for ${target} at revision ${revision} or later. ${restart}`,
+        `${checkpointPath} is for ${target} at revision ${revision} or later. ${restart}`,
       );
     const last = pending ?? done;
     const batch: Line[] = [];
     if (last !== undefined)
-      for await (const line of this.#readLines(pending ? (done?.number ?? 0) : last.number - 1))
+      for await (const line of readLines(input, pending ? (done?.number ?? 0) : last.number - 1))
         if (batch.push(line) && line.number >= last.number) break;
     if (batch.at(-1)?.digest !== last?.digest)
-      throw usageError(`${this.#file} has changed up to line ${last?.number}. ${restart}`);
+      throw usageError(
+        `${input.name} has changed up to ${getUnit(input)} ${last?.number}, or its fields are converted differently. ${restart}`,
+      );
     if (pending !== undefined && systemClock.wallTime() - pending.sentAt > maxPendingMs) {
       const message = `Lines ${batch[0]?.number} to ${pending.number} were sent too long ago for the store to know whether it has applied them. Look at those rows, and import the missing lines from a new file.`;
       throw new CliError("OCTOPII_CLI_FAILED", message);
@@ -160,76 +241,88 @@ class Import {
     await this.#save();
   }
 
-  /** Validates the lines that are not imported yet, and returns their number. */
-  async validate(): Promise<number> {
-    const validator = new ImportValidator(this.#file, this.#call);
-    let rows = 0;
-    for await (const batch of this.#readBatches("Validating")) {
-      await validator.validate(batch);
-      rows += batch.length;
+  /** Validates the lines that are not imported yet. Prints every bad one, and then throws. */
+  async #validate(allowsAnyKeyType: boolean): Promise<ImportReport> {
+    const { input, rules, call, progress } = this.#context;
+    // Report rows of another version once, and not for each line.
+    const empty = { ...rules, rows: [] };
+    await runQuery((timeoutMs) => call.client.checkImport(empty, { timeoutMs }), call);
+    const validator = new ImportValidator(input, rules, call, allowsAnyKeyType);
+    try {
+      for await (const batch of this.#readBatches("Validating")) {
+        const problems = await validator.validate(batch);
+        if (problems.length === 0) continue;
+        progress.clear();
+        await writeAndDrain(call.io.stderr, `${problems.join("\n")}\n`);
+      }
+    } finally {
+      validator.close();
     }
-    return rows;
+    const { report, codes } = validator;
+    const { bad } = report.counts;
+    if (bad === 0) return report;
+    progress.clear();
+    call.io.stdout.write(`${report.format(true, call.json)}\n`);
+    const summary = `${input.name} has ${bad} bad ${getUnit(input)}${bad === 1 ? "" : "s"}.`;
+    const remedies = [...codes].map((code) => getRemedy(code, rules.source !== undefined));
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", [summary, ...remedies].join(" "));
   }
 
-  /** Writes the lines that are not imported yet, and returns how many this process has written. */
-  async write(): Promise<number> {
+  /** Writes the lines that are not imported yet. */
+  async #write(isBehind: boolean): Promise<void> {
+    const { rules, checkpointPath, call } = this.#context;
+    const { client, timeoutMs = defaultTimeoutMs } = call;
     try {
+      // An empty batch skips the revisions, which an export without rows needs too.
+      if (isBehind) await client.importRows({ ...rules, rows: [] }, { timeoutMs });
       for await (const batch of this.#readBatches("Importing")) await this.#writeBatch(batch);
     } catch (error) {
       const { done, pending } = this.#checkpoint;
       // Save the progress. If that fails, the previous checkpoint is still safe to resume from.
       if (done ?? pending) await this.#save().catch(() => undefined);
-      else rmSync(this.#checkpointPath, { force: true });
+      else rmSync(checkpointPath, { force: true });
       throw error;
     }
-    rmSync(this.#checkpointPath, { force: true });
-    return this.#writtenRows;
+    rmSync(checkpointPath, { force: true });
   }
 
   /** Adds to an error what has been imported, and how to continue. */
-  explain(cause: unknown): unknown {
+  #explain(cause: unknown): unknown {
     if (!this.#isResumable) return cause;
     const { done, pending } = this.#checkpoint;
+    const units = getUnit(this.#context.input) === "line" ? "Lines" : "Items";
     const state = [
-      done && `Lines 1 to ${done.number} are imported.`,
-      pending && `Lines ${(done?.number ?? 0) + 1} to ${pending.number} may be imported.`,
+      done && `${units} 1 to ${done.number} are imported.`,
+      pending && `${units} ${(done?.number ?? 0) + 1} to ${pending.number} may be imported.`,
       (done ?? pending) ? "Run the command with --resume to continue." : "Nothing was imported.",
     ];
-    const problem = isStoreRejection(cause) ? describeRejection(cause) : getErrorMessage(cause);
+    const problem = this.#describe(cause);
     const message = `${problem.replace(/\.$/, "")}. ${state.filter(Boolean).join(" ")}`;
     const isInput = getExitCode(cause) === 2;
     return new CliError(isInput ? "OCTOPII_CLI_INVALID_INPUT" : "OCTOPII_CLI_FAILED", message);
   }
 
-  close(): void {
-    this.#progress.clear();
-    this.#interruption.release();
-  }
-
-  /**
-   * Yields the rows after line number `after`. Skips those in the system tables of modules, which
-   * cannot be edited but appear in a file that was exported with `--backup`.
-   */
-  async *#readLines(after: number): AsyncGenerator<Line> {
-    const system = new Set(this.#store.tables.flatMap((one) => (one.isSystem ? [one.name] : [])));
-    for await (const line of readLines(this.#file, after)) {
-      const { table } = line.edit;
-      if (system.has(table) && table[0] !== "$") this.skippedTables.add(table);
-      else yield line;
-    }
+  #describe(cause: unknown): string {
+    if (!isStoreRejection(cause)) return getErrorMessage(cause);
+    if (cause.code === "UNIQUE_VIOLATION") return describeRejection(cause);
+    const isExport = this.#context.rules.source !== undefined;
+    const remedy = getRemedy(cause.code as ImportRejectionCode, isExport);
+    return `${escapeText(cause.message).replace(/\.$/, "")}. ${remedy}`;
   }
 
   async *#readBatches(step: string): AsyncGenerator<Line[]> {
+    const { input, progress, signal } = this.#context;
     const { size, mtimeMs, ino } = this.#stats;
-    for await (const batch of toBatches(this.#readLines(this.#checkpoint.done?.number ?? 0))) {
+    signal.throwIfAborted();
+    for await (const batch of toBatches(readLines(input, this.#checkpoint.done?.number ?? 0))) {
       // Check for Ctrl-C only between batches, so that the outcome of each batch is known.
-      this.#interruption.signal.throwIfAborted();
-      const now = statSync(this.#file);
+      signal.throwIfAborted();
+      const now = statSync(input.path);
       if (now.size !== size || now.mtimeMs !== mtimeMs || now.ino !== ino)
-        throw new CliError("OCTOPII_CLI_FAILED", `${this.#file} changed during the import.`);
+        throw new CliError("OCTOPII_CLI_FAILED", `${input.name} changed during the import.`);
       yield batch;
       const transferredBytes = Math.min(size, batch.at(-1)?.end ?? 0);
-      this.#progress.update(step, { transferredBytes, totalBytes: size });
+      progress.update(step, { transferredBytes, totalBytes: size });
     }
   }
 
@@ -240,6 +333,7 @@ class Import {
       digest,
       idempotencyKey: randomUUID(),
       sentAt: systemClock.wallTime(),
+      rules: this.#context.rules,
     };
     await this.#save({ ...this.#checkpoint, pending });
     try {
@@ -250,7 +344,7 @@ class Import {
       if (Object(error).outcome === "failed")
         this.#checkpoint = { ...this.#checkpoint, pending: undefined };
       if (!isStoreError(error, "OCTOPII_TOO_LARGE") || error.outcome !== "failed") throw error;
-      if (batch.length === 1) throw createLineError(this.#file, number, error.message);
+      if (batch.length === 1) throw createLineError(this.#context.input, number, error.message);
       for (const half of halve(batch)) await this.#writeBatch(half);
     }
   }
@@ -261,14 +355,16 @@ class Import {
    * succeeded.
    */
   async #send(batch: readonly Line[]): Promise<void> {
-    const { client, timeoutMs = defaultTimeoutMs } = this.#call;
+    const { client, timeoutMs = defaultTimeoutMs } = this.#context.call;
     const { target, pending } = this.#checkpoint;
-    const { number, digest, idempotencyKey } = pending as NonNullable<typeof pending>;
+    const { number, digest, idempotencyKey, rules } = pending as NonNullable<typeof pending>;
     try {
-      const edits = batch.map(({ edit }) => edit);
-      const revision = await client.edit(edits, { timeoutMs, idempotencyKey });
+      // The validation has found no malformed line, and the file has not changed since.
+      const rows = batch.map(({ row }) => row as ImportRow);
+      const options = { timeoutMs, idempotencyKey };
+      const { revision, counts } = await client.importRows({ ...rules, rows }, options);
       this.#checkpoint = { target, revision, done: { number, digest } };
-      this.#writtenRows += batch.length;
+      this.#report.add(counts);
     } catch (error) {
       if (isStoreRejection(error) || isInvalidBatch(error))
         this.#checkpoint = { ...this.#checkpoint, pending: undefined };
@@ -278,7 +374,7 @@ class Import {
 
   async #save(state: Checkpoint = this.#checkpoint): Promise<void> {
     try {
-      await replaceFile(this.#checkpointPath, [JSON.stringify(state)]);
+      await replaceFile(this.#context.checkpointPath, [JSON.stringify(state)]);
     } catch (error) {
       const message = `Cannot record the progress: ${getErrorMessage(error).replace(/\.$/, "")}. Pass a writable path to --checkpoint.`;
       throw new CliError("OCTOPII_CLI_FAILED", message);

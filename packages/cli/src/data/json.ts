@@ -146,7 +146,9 @@ function validateNumbers(json: string): void {
   for (const [token] of json.replace(/\\./g, "").matchAll(/"[^"]*"|\d[\d.eE+-]*/g)) {
     if (token[0] === '"' || isNumeral(token)) continue;
     const number = Number(token);
-    if (number < Infinity && (/\D/.test(token) || BigInt(token) === BigInt(number))) continue;
+    const whole = /^(\d+)(?:\.\d*)?$/.exec(token)?.[1];
+    if (number <= Number.MAX_SAFE_INTEGER) continue;
+    if (number < Infinity && (whole === undefined || BigInt(whole) === BigInt(number))) continue;
     throw new RangeError(
       `${token.slice(0, 40)} would be stored as ${number}. Write it as a string, or as {"$bigint":"DIGITS"}`,
     );
@@ -224,9 +226,12 @@ function readText(pattern: RegExp, convert: (text: string) => unknown): Tag["rea
 
 /**
  * Parses an ISO 8601 date. If it has a time of day, it must have a time zone. Rejects days such as
- * February 30, which `Date` would turn into a day in March.
+ * February 30, which `Date` would turn into a day in March. Also accepts the epoch milliseconds
+ * that MongoDB writes for a date before 1970.
  */
 function readDate(content: unknown): unknown {
+  if (isRecord(content) && /^-?\d{1,15}$/.test(String(content.$numberLong)))
+    return new Date(Number(content.$numberLong));
   if (typeof content !== "string") return invalid;
   const day = /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)(?:T[\d:.]+(?:Z|[+-]\d\d:\d\d))?$/.exec(
     content,

@@ -1,34 +1,38 @@
 import { isStoreError, type Key } from "@octopii/store";
-import type { EditCheck } from "@octopii/store/admin";
+import type {
+  ImportBatch,
+  ImportCheck,
+  ImportRejectionCode,
+  ImportRow,
+} from "@octopii/store/admin";
 import { runQuery } from "../requests.js";
 import type { AdminCall } from "./calls.js";
+import { ImportReport } from "./import-report.js";
 import { showKey } from "./json.js";
-import { createLineError, type Line } from "./lines.js";
+import { formatProblem, getUnit, type ImportInput, type Line } from "./read-import.js";
+import { SpillingMap } from "./spilling-map.js";
+
+/** The part of a batch that is the same for the whole import. */
+export type ImportRules = Omit<ImportBatch, "rows">;
 
 const maxBatchRows = 500;
 const maxBatchBytes = 512 * 1024;
 
-/** Groups lines into batches. The lines before a malformed one are yielded before its error. */
 export async function* toBatches(lines: AsyncIterable<Line>): AsyncGenerator<Line[]> {
   let batch: Line[] = [];
   let bytes = 0;
-  try {
-    for await (const line of lines) {
-      if (batch.length === maxBatchRows || (bytes > 0 && bytes + line.bytes > maxBatchBytes)) {
-        yield batch;
-        [batch, bytes] = [[], 0];
-      }
-      batch.push(line);
-      bytes += line.bytes;
+  for await (const line of lines) {
+    if (batch.length === maxBatchRows || (bytes > 0 && bytes + line.bytes > maxBatchBytes)) {
+      yield batch;
+      [batch, bytes] = [[], 0];
     }
-  } catch (error) {
-    if (batch.length > 0) yield batch;
-    throw error;
+    batch.push(line);
+    bytes += line.bytes;
   }
   if (batch.length > 0) yield batch;
 }
 
-export function halve(batch: readonly Line[]): Line[][] {
+export function halve<Item>(batch: readonly Item[]): Item[][] {
   const middle = batch.length >> 1;
   return [batch.slice(0, middle), batch.slice(middle)];
 }
@@ -42,59 +46,97 @@ export const isInvalidBatch = (error: unknown): error is Error =>
   error.outcome === "failed" &&
   /_(TOO_LARGE|INVALID_VALUE|INVALID_INPUT|UNKNOWN_NAME)$/.test(error.code);
 
-/** Finds the first line that would fail if the lines were written in order. */
+/** Finds every line that would fail if the lines were written in order, and counts the others. */
 export class ImportValidator {
-  readonly #file: string;
+  readonly report: ImportReport = new ImportReport();
+  /** The reasons for which the store has rejected lines. */
+  readonly codes: Set<ImportRejectionCode> = new Set();
+  readonly #input: ImportInput;
+  readonly #rules: ImportRules;
   readonly #call: AdminCall;
-  /** The number of the line that writes each row seen so far, by `toRowId`. */
-  readonly #rows = new Map<string, number>();
+  readonly #allowsAnyKeyType: boolean;
+  /** The number of the line of each row so far, by `toRowId`. Negative if the line is skipped. */
+  readonly #rows = new SpillingMap();
   /** The number of the line that occupies each entry of a unique index. */
-  readonly #entries = new Map<string, number>();
+  readonly #entries = new SpillingMap();
 
-  constructor(file: string, call: AdminCall) {
-    this.#file = file;
+  constructor(input: ImportInput, rules: ImportRules, call: AdminCall, allowsAnyKeyType: boolean) {
+    this.#input = input;
+    this.#rules = rules;
     this.#call = call;
+    this.#allowsAnyKeyType = allowsAnyKeyType;
   }
 
-  /** @throws {CliError} `INVALID_INPUT`, which names the line. */
-  async validate(batch: readonly Line[]): Promise<void> {
-    const edits = batch.map(({ edit }) => edit);
-    let checks: EditCheck[];
+  /** Returns a message for each bad line. */
+  async validate(batch: readonly Line[]): Promise<string[]> {
+    const rows = batch.flatMap(({ row }) => (row instanceof Error ? [] : [row]));
+    const checks = (await this.#check(rows)).values();
+    const problems: string[] = [];
+    for (const { number, row } of batch) {
+      const problem =
+        row instanceof Error
+          ? row.message
+          : this.#add(number, row, checks.next().value as ImportCheck);
+      if (problem !== null) problems.push(formatProblem(this.#input, number, problem));
+    }
+    this.report.counts.bad += problems.length;
+    return problems;
+  }
+
+  close(): void {
+    this.#rows.close();
+    this.#entries.close();
+  }
+
+  async #check(rows: readonly ImportRow[]): Promise<ImportCheck[]> {
+    if (rows.length === 0) return [];
     try {
       const { client } = this.#call;
-      checks = await runQuery((timeoutMs) => client.check(edits, { timeoutMs }), this.#call);
+      const batch = { ...this.#rules, rows };
+      return await runQuery((timeoutMs) => client.checkImport(batch, { timeoutMs }), this.#call);
     } catch (error) {
       if (!isInvalidBatch(error)) throw error;
-      if (batch.length === 1)
-        throw createLineError(this.#file, batch[0]?.number ?? 0, error.message);
-      // The error names no row, so bisect the batch to find the line that causes it.
-      for (const half of halve(batch)) await this.validate(half);
-      return;
-    }
-    for (const [at, line] of batch.entries()) {
-      const problem = this.#add(line, checks[at] as EditCheck);
-      if (problem !== null) throw createLineError(this.#file, line.number, problem);
+      if (rows.length === 1) return [{ error: error.message, uniqueEntries: [] }];
+      // The error names no row, so bisect the batch to find the lines that cause it.
+      const checks: ImportCheck[] = [];
+      for (const half of halve(rows)) checks.push(...(await this.#check(half)));
+      return checks;
     }
   }
 
   /** Records a line, or returns why it would fail. */
-  #add({ number, edit: { table, key } }: Line, { error, uniqueEntries }: EditCheck): string | null {
-    if (error !== undefined) return error;
+  #add(number: number, { table, key }: ImportRow, check: ImportCheck): string | null {
+    // The store reports the type of a key only for a row that is new and otherwise valid.
+    const isAllowed = this.#allowsAnyKeyType && check.code === "KEY_TYPE";
+    const { outcome, error, code }: Partial<ImportCheck> = isAllowed ? { outcome: "added" } : check;
     const rowId = toRowId(table, key);
     const first = this.#rows.get(rowId);
     if (first !== undefined)
-      return `Line ${first} also has row ${showKey(key)} of table ${table}. Remove one of them.`;
+      return `${this.#name(first)} also has row ${showKey(key)} of table ${table}. Remove one of them.`;
+    const isWritten = outcome === "added" || outcome === "replaced";
+    const problem = error ?? (isWritten ? this.#addEntries(number, table, check) : null);
+    this.#rows.add(rowId, isWritten || problem !== null ? number : -number);
+    if (code !== undefined) this.codes.add(code);
+    if (problem === null && outcome !== undefined) this.report.counts[outcome]++;
+    return problem;
+  }
+
+  /** Records the unique entries of a line, or returns the conflict that it has. */
+  #addEntries(number: number, table: string, { uniqueEntries }: ImportCheck): string | null {
     for (const { index, id, owner } of uniqueEntries) {
       const entryId = `${table}\0${index}\0${id}`;
       const other = this.#entries.get(entryId);
       if (other !== undefined)
-        return `Line ${other} has the same values in the unique index ${index} of table ${table}.`;
-      if (owner !== undefined && !this.#rows.has(toRowId(table, owner)))
-        return `The stored row ${showKey(owner)} has the same values in the unique index ${index} of table ${table}. Delete that row, or change it on an earlier line.`;
-      this.#entries.set(entryId, number);
+        return `${this.#name(other)} has the same values in the unique index ${index} of table ${table}.`;
+      if (owner !== undefined && (this.#rows.get(toRowId(table, owner)) ?? 0) <= 0)
+        return `The stored row ${showKey(owner)} has the same values in the unique index ${index} of table ${table}. Delete that row, or replace it earlier in the file.`;
+      this.#entries.add(entryId, number);
     }
-    this.#rows.set(rowId, number);
     return null;
+  }
+
+  #name(number: number): string {
+    return `${getUnit(this.#input) === "line" ? "Line" : "Item"} ${Math.abs(number)}`;
   }
 }
 

@@ -1,0 +1,171 @@
+import { createHash } from "node:crypto";
+import { getErrorMessage } from "@octopii/common";
+import type { ImportRow } from "@octopii/store/admin";
+import { CliError } from "../errors.js";
+import type { ExportHeader } from "./export-header.js";
+import { escapeText, isKey, parseValue, showValue } from "./json.js";
+import { decodeText } from "./read-value.js";
+import { parseRecord, type RecordMapping, toRow, validateColumns } from "./records.js";
+import {
+  decodeFields,
+  type InputFile,
+  type Piece,
+  SplitError,
+  splitCsv,
+  splitLines,
+  splitObjects,
+} from "./split-file.js";
+
+/** What an import reads. */
+export interface ImportInput extends InputFile {
+  /** Names the input in messages. */
+  readonly name: string;
+  /** Undefined if each row names its table and its key. */
+  readonly mapping: RecordMapping | undefined;
+}
+
+/** The fields of an export's header that an import checks. */
+type ExportSource = Pick<ExportHeader, "store" | "version" | "revision">;
+
+/** One row of a file, or the reason why it cannot be read. */
+export interface Line {
+  /** As in {@link Piece}. */
+  readonly number: number;
+  readonly row: ImportRow | Error;
+  readonly bytes: number;
+  /** The number of bytes that have been read up to its end. */
+  readonly end: number;
+  /** The SHA-256 of the mapping and the rows up to here, so that `--resume` detects a change. */
+  readonly digest: string;
+}
+
+/** A piece whose parsing is deferred. */
+interface Unparsed extends Piece<Buffer | string> {
+  readonly parse: () => ImportRow;
+}
+
+const isHeader = (content: Buffer): boolean =>
+  /^\s*\{\s*"\$export"\s*:/.test(content.toString("latin1", 0, 100));
+
+const splitJson = (file: InputFile): AsyncGenerator<Piece> =>
+  file.format === "json" ? splitObjects(file) : splitLines(file);
+
+/** Returns what the messages about a file call one of its rows. */
+export const getUnit = ({ format }: InputFile): string => (format === "json" ? "item" : "line");
+
+export const formatProblem = (input: ImportInput, number: number, problem: string): string =>
+  `${input.name}, ${getUnit(input)} ${number}: ${escapeText(problem).replace(/\.$/, "")}.`;
+
+export const createLineError = (input: ImportInput, number: number, problem: string): CliError =>
+  new CliError("OCTOPII_CLI_INVALID_INPUT", formatProblem(input, number, problem));
+
+/**
+ * Returns the header with which an export starts, or undefined for another file.
+ * @throws {CliError} `INVALID_INPUT` if the header is malformed or of a later format.
+ */
+export async function readHeader(input: ImportInput): Promise<ExportSource | undefined> {
+  if (input.format === "csv") return undefined;
+  try {
+    for await (const { content } of splitJson(input))
+      return isHeader(content) ? parseHeader(decodeText(content, "The header")) : undefined;
+    return undefined;
+  } catch (error) {
+    throw createLineError(input, 1, getErrorMessage(error));
+  }
+}
+
+function parseHeader(text: string): ExportSource {
+  const header = Object(Object(parseValue(text, "The header")).$export);
+  const { format, store, version, revision } = header;
+  if (format !== 1)
+    throw new Error(`The export has format ${showValue(format)}. Use the CLI that wrote it.`);
+  if (typeof store !== "string" || ![version, revision].every(Number.isSafeInteger))
+    throw new Error('The header needs "store", "version" and "revision". Export the rows again.');
+  return { store, version, revision };
+}
+
+/**
+ * Yields the rows of a file, without its header.
+ * @param after - The number of the last row to skip without parsing it.
+ */
+export async function* readLines(input: ImportInput, after: number): AsyncGenerator<Line> {
+  const { format, mapping } = input;
+  const hash = createHash("sha256").update(JSON.stringify(mapping ?? null));
+  let previousEnd = 0;
+  try {
+    const pieces = format === "csv" && mapping ? readCsv(input, mapping) : readJson(input);
+    for await (const { number, content, end, parse } of pieces) {
+      hash.update(`\n${number} `).update(content);
+      previousEnd = end;
+      if (number <= after) continue;
+      const digest = hash.copy().digest("hex");
+      yield { number, row: tryParse(parse), bytes: content.length, end, digest };
+    }
+  } catch (error) {
+    if (!(error instanceof SplitError)) throw error;
+    yield { number: error.number, row: error, bytes: 0, end: previousEnd, digest: "" };
+  }
+}
+
+function tryParse(parse: () => ImportRow): ImportRow | Error {
+  try {
+    return parse();
+  } catch (error) {
+    return error as Error;
+  }
+}
+
+async function* readJson(input: ImportInput): AsyncGenerator<Unparsed> {
+  const { mapping } = input;
+  let count = 0;
+  for await (const piece of splitJson(input)) {
+    if (count++ === 0 && isHeader(piece.content)) continue;
+    const parse = (): ImportRow => {
+      if (isHeader(piece.content))
+        throw new Error("The header of an export must come first. Import each export by itself.");
+      const text = decodeText(piece.content, "The row");
+      return mapping ? toRow(parseRecord(text, mapping), mapping) : parseRow(text);
+    };
+    yield { ...piece, parse };
+  }
+}
+
+async function* readCsv(file: InputFile, mapping: RecordMapping): AsyncGenerator<Unparsed> {
+  let header: string[] | undefined;
+  for await (const { number, content: fields, end } of splitCsv(file)) {
+    // In a file with one column, a blank line is a record whose field is null.
+    if (fields.length === 1 && fields[0] === null && header?.length !== 1) continue;
+    const columns = header;
+    if (columns === undefined) {
+      try {
+        header = validateColumns(decodeFields(fields), mapping);
+      } catch (error) {
+        throw new SplitError(number, getErrorMessage(error));
+      }
+      continue;
+    }
+    const parse = (): ImportRow => {
+      if (fields.length !== columns.length)
+        throw new Error(`Expected ${columns.length} fields, but found ${fields.length}.`);
+      const values = decodeFields(fields);
+      return toRow(Object.fromEntries(columns.map((name, at) => [name, values[at]])), mapping);
+    };
+    yield { number, content: JSON.stringify([columns, fields]), end, parse };
+  }
+}
+
+/** Parses a row as `formatLine` writes it. */
+function parseRow(text: string): ImportRow {
+  const { table, key, value, expiresAt, ...rest } = Object(parseValue(text, "The row"));
+  if (typeof table !== "string" || key === undefined || value === undefined)
+    throw new Error(
+      'Expected an object with "table", "key" and "value". For other objects, pass --table and --key.',
+    );
+  if (!isKey(key)) throw new Error('"key" must be a string, a number, or an array of those.');
+  if (typeof (expiresAt ?? 0) !== "number" || Number.isNaN(expiresAt))
+    throw new Error('"expiresAt" must be a time in epoch milliseconds, or null.');
+  const [unknown] = Object.keys(rest);
+  if (unknown !== undefined) throw new Error(`Unknown field ${showValue(unknown)}. Remove it.`);
+  if (expiresAt === undefined) return { table, key, value };
+  return { table, key, value, expiresAt: expiresAt ?? Number.POSITIVE_INFINITY };
+}

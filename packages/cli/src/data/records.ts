@@ -1,0 +1,147 @@
+// Converts the records that other databases write to rows.
+import type { ImportRow } from "@octopii/store/admin";
+import { InvalidArgumentError } from "commander";
+import { truncate } from "../text.js";
+import { fromJson, isKey, parseValue, showValue } from "./json.js";
+
+type Fields = Record<string, unknown>;
+
+/** Each function converts the text of a field, or returns undefined if it has another form. */
+const converters = {
+  string: (text: string): unknown => text,
+  number: (text: string): unknown =>
+    /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(text) ? parseValue(text, "The number") : undefined,
+  bigint: (text: string): unknown => (/^-?\d{1,2500}$/.test(text) ? BigInt(text) : undefined),
+  boolean: (text: string): unknown =>
+    /^(t|true|1|f|false|0)$/i.test(text) ? /^[t1]/i.test(text) : undefined,
+  date: (text: string): unknown => parseTimestamp(text),
+  json: (text: string): unknown => parseValue(text, "The text"),
+};
+
+type FieldType = keyof typeof converters;
+
+/** How to make a row of each record. */
+export interface RecordMapping {
+  readonly table: string;
+  /** The fields of the key. Several make a tuple. */
+  readonly key: readonly string[];
+  readonly types?: readonly (readonly [field: string, type: FieldType])[] | undefined;
+  /** The fields that the value leaves out. */
+  readonly omit?: readonly string[] | undefined;
+  readonly omitNulls?: boolean | undefined;
+}
+
+/** Parses a list of field names on the command line. */
+export function parseFieldNames(text: string): string[] {
+  const names = text.split(",");
+  if (names.includes("")) throw new InvalidArgumentError("Expected names, separated by commas.");
+  return names;
+}
+
+/** Parses the value of `--types`. */
+export function parseFieldTypes(text: string): NonNullable<RecordMapping["types"]> {
+  return text.split(",").map((pair) => {
+    const [, field, type = ""] = /^(.+)=(\w+)$/.exec(pair) ?? [];
+    if (field !== undefined && Object.hasOwn(converters, type)) return [field, type as FieldType];
+    const types = Object.keys(converters).join(", ");
+    throw new InvalidArgumentError(`Expected FIELD=TYPE,... with the types ${types}.`);
+  });
+}
+
+/** Returns the names in the header of a CSV file, if they are unique and fit the mapping. */
+export function validateColumns(
+  header: readonly (string | null)[],
+  { key, types = [], omit = [] }: RecordMapping,
+): string[] {
+  const columns = header.map((name) => name ?? "");
+  if (new Set(columns).size < columns.length)
+    throw new Error("Two columns have the same name. Rename one");
+  const used = [...key, ...omit, ...types.map(([field]) => field)];
+  const absent = used.find((name) => !columns.includes(name));
+  if (absent === undefined) return columns;
+  throw new Error(
+    `The first line must name the columns, but ${showValue(absent)} is not among ${show(columns)}`,
+  );
+}
+
+/** Parses a JSON object, which may be in MongoDB's Extended JSON. */
+export function parseRecord(text: string, { types = [] }: RecordMapping): Fields {
+  const json = types.length === 0 ? text : quoteNumbers(text, new Map(types));
+  const record = convertExtendedJson(parseValue(json, "The row"));
+  if (!isPlainObject(record)) throw new Error("Expected an object.");
+  return record;
+}
+
+export function toRow(record: Fields, mapping: RecordMapping): ImportRow {
+  const { table, key: keyFields, types = [], omit = [], omitNulls } = mapping;
+  const fields = new Map(Object.entries(record));
+  for (const [name, type] of types)
+    if ((fields.get(name) ?? null) !== null)
+      fields.set(name, convertField(name, fields.get(name), type));
+  const parts = keyFields.map((name) => {
+    const part = fields.get(name);
+    if (typeof part === "string" || typeof part === "number") return part;
+    if (keyFields.length === 1 && isKey(part)) return part;
+    const found = part === undefined ? "missing" : show(part);
+    throw new Error(`The key field ${showValue(name)} is ${found}. Use a string or a number.`);
+  });
+  const isKept = ([name, field]: [string, unknown]): boolean =>
+    !omit.includes(name) && !(omitNulls && field === null);
+  const key = (parts.length === 1 ? parts[0] : parts) as ImportRow["key"];
+  return { table, key, value: Object.fromEntries([...fields].filter(isKept)) };
+}
+
+function convertField(name: string, field: unknown, type: FieldType): unknown {
+  const isText = typeof field === "string";
+  if (!isText && (type === "json" || (type === "date" && field instanceof Date))) return field;
+  const subject = `Field ${showValue(name)} is ${show(field)}`;
+  let value: unknown;
+  try {
+    if (typeof field !== "object") value = converters[type](String(field));
+  } catch (cause) {
+    throw new Error(`${subject}: ${(cause as Error).message}`, { cause });
+  }
+  if (value === undefined) throw new Error(`${subject}, which does not have the type ${type}.`);
+  return value;
+}
+
+/** Parses a timestamp of ISO 8601, PostgreSQL or SQLite. One without a time zone is in UTC. */
+function parseTimestamp(text: string): unknown {
+  const pattern = /^(\d{4}-\d\d-\d\d)(?:[T ]([\d:.]+)(?:Z|([+-]\d\d)(?::?(\d\d))?)?)?$/;
+  const [, day, time = "00:00", hours = "+00", minutes = "00"] = pattern.exec(text) ?? [];
+  return day && fromJson({ $date: `${day}T${time}${hours}:${minutes}` });
+}
+
+/** Puts the numbers of the given top-level fields in quotes, so that parsing keeps their digits. */
+function quoteNumbers(json: string, fields: ReadonlyMap<string, unknown>): string {
+  let depth = 0;
+  const tokens = /("[^"\\]*(?:\\.[^"\\]*)*")(?:\s*:\s*(-?\d[\d.eE+-]*))?|[{}]/g;
+  return json.replace(tokens, (token, name: string, digits: string | undefined) => {
+    if (token === "{") depth++;
+    if (token === "}") depth--;
+    const isListed = digits !== undefined && depth === 1 && fields.has(JSON.parse(name));
+    return isListed ? `${name}:"${digits}"` : token;
+  });
+}
+
+/** Converts the wrappers of Extended JSON v2, except `$date`, which `parseValue` has converted. */
+function convertExtendedJson(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(convertExtendedJson);
+  if (!isPlainObject(value)) return value;
+  const entries = Object.entries(value);
+  const [tag, content] = (entries.length === 1 && entries[0]) || [];
+  if (tag === "$binary") return fromJson({ $bytes: Object(content).base64 ?? content });
+  if (typeof content === "string") {
+    if (tag === "$oid" || tag === "$numberDecimal") return content;
+    if (tag === "$numberLong") return convertField(tag, content, "bigint");
+    if (tag === "$numberDouble" && /^(NaN|-?Infinity)$/.test(content)) return Number(content);
+    if (tag === "$numberInt" || tag === "$numberDouble")
+      return convertField(tag, content, "number");
+  }
+  return Object.fromEntries(entries.map(([name, field]) => [name, convertExtendedJson(field)]));
+}
+
+const isPlainObject = (value: unknown): value is Fields =>
+  Object.getPrototypeOf(value ?? 0) === Object.prototype;
+
+const show = (value: unknown): string => truncate(showValue(value).slice(0, 800), 200);

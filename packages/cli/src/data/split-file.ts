@@ -1,0 +1,168 @@
+// Splits the input of an import into the texts of its rows, in bounded memory.
+import { isUtf8 } from "node:buffer";
+import { createReadStream } from "node:fs";
+import { open } from "node:fs/promises";
+
+/**
+ * Bounds the memory for a row that never ends. The limit is several times the size of the largest
+ * valid value in base64.
+ */
+const maxRowBytes = 128 * 1024 * 1024;
+const lineFeed = 0x0a;
+const byteOrderMark = Buffer.from("\ufeff");
+
+/** A regular file and its syntax. */
+export interface InputFile {
+  readonly path: string;
+  /** `json` is an array of objects, or a sequence of objects that span several lines. */
+  readonly format: "jsonl" | "json" | "csv";
+  /** The offset of the first byte after a byte order mark. */
+  readonly start: number;
+}
+
+/** The part of a file that holds one row. */
+export interface Piece<Content = Buffer> {
+  /** The line on which it starts, or its position among JSON objects. The first is 1. */
+  readonly number: number;
+  readonly content: Content;
+  /** The number of bytes that have been read up to its end. */
+  readonly end: number;
+}
+
+/** Damage after which the start of the next row cannot be found. */
+export class SplitError extends Error {
+  readonly number: number;
+
+  constructor(number: number, problem: string) {
+    super(`${problem.replace(/\.$/, "")}. The rest of the file cannot be read.`);
+    this.number = number;
+  }
+}
+
+/** Detects the format from the first bytes, unless `name` ends in `.csv`. */
+export async function inspectFile(path: string, name: string): Promise<InputFile> {
+  const file = await open(path);
+  const { buffer, bytesRead } = await file.read().finally(() => file.close());
+  const start = buffer.subarray(0, 3).equals(byteOrderMark) ? 3 : 0;
+  const text = buffer.toString("latin1", start, bytesRead).trimStart();
+  if (/\.csv$/i.test(name) || /^[^[{]/.test(text)) return { path, format: "csv", start };
+  return { path, format: /^(\[|\{\r?\n)/.test(text) ? "json" : "jsonl", start };
+}
+
+const readChunks = ({ path, start }: InputFile): AsyncIterable<Buffer> =>
+  createReadStream(path, { start });
+
+/**
+ * Yields each line that is not blank. `readline` is unsuitable, because it also splits at carriage
+ * returns and silently replaces invalid UTF-8.
+ */
+export async function* splitLines(file: InputFile): AsyncGenerator<Piece> {
+  let parts: Buffer[] = [];
+  let [number, size, end] = [1, 0, 0];
+  function* endLine(): Generator<Piece> {
+    const content = Buffer.concat(parts);
+    end += content.length + 1;
+    if (!content.every(isWhitespace)) yield { number, content, end };
+    [parts, size] = [[], 0];
+    number++;
+  }
+  for await (const chunk of readChunks(file)) {
+    let start = 0;
+    for (let at = chunk.indexOf(lineFeed); at >= 0; at = chunk.indexOf(lineFeed, start)) {
+      parts.push(chunk.subarray(start, at));
+      yield* endLine();
+      start = at + 1;
+    }
+    parts.push(chunk.subarray(start));
+    size += chunk.length - start;
+    if (size > maxRowBytes) throw new SplitError(number, `The line exceeds ${maxRowBytes} bytes`);
+  }
+  yield* endLine();
+}
+
+const isWhitespace = (byte: number): boolean =>
+  byte === 0x20 || byte === 0x09 || byte === 0x0d || byte === lineFeed;
+
+/**
+ * Yields the text of each object in a JSON array or sequence. It only matches braces and quotes, so
+ * that the caller parses each object by itself, and sees the digits of its numbers.
+ */
+export async function* splitObjects(file: InputFile): AsyncGenerator<Piece> {
+  let parts: Buffer[] = [];
+  let [number, size, offset, depth] = [1, 0, 0, 0];
+  let [isInArray, isInString, isEscaped] = [false, false, false];
+  for await (const chunk of readChunks(file)) {
+    const text = chunk.toString("latin1");
+    let start = 0;
+    for (let at = 0; at < text.length; at++) {
+      const character = text[at];
+      if (isEscaped) isEscaped = false;
+      else if (isInString) {
+        isEscaped = character === "\\";
+        isInString = character !== '"';
+      } else if (character === "{") {
+        if (depth++ === 0) start = at;
+      } else if (depth > 0) {
+        isInString = character === '"';
+        if (character !== "}" || --depth > 0) continue;
+        const content = Buffer.concat([...parts, chunk.subarray(start, at + 1)]);
+        yield { number: number++, content, end: offset + at + 1 };
+        [parts, size] = [[], 0];
+      } else if (character === (isInArray ? "]" : "[")) isInArray = !isInArray;
+      else if (character !== "," && !isWhitespace(text.charCodeAt(at)))
+        throw new SplitError(number, `Expected an object at byte ${offset + at}`);
+    }
+    offset += chunk.length;
+    if (depth === 0) continue;
+    parts.push(chunk.subarray(start));
+    size += chunk.length - start;
+    if (size > maxRowBytes) throw new SplitError(number, `The item exceeds ${maxRowBytes} bytes`);
+  }
+  if (depth > 0 || isInArray) throw new SplitError(number, "The JSON is truncated");
+}
+
+/** The fields of a CSV record, as bytes in Latin-1. An empty field without quotes is null. */
+export type CsvFields = (string | null)[];
+
+/** Yields the records of a CSV file (RFC 4180), including its header. */
+export async function* splitCsv(file: InputFile): AsyncGenerator<Piece<CsvFields>> {
+  const { parse } = await import("csv-parse");
+  // Collect the records here, because a stream discards those that it has buffered when it fails.
+  const pieces: Piece<CsvFields>[] = [];
+  let number = 1;
+  const parser = parse({
+    // UTF-8 would silently replace invalid bytes.
+    encoding: "latin1",
+    record_delimiter: ["\r\n", "\n"],
+    relax_column_count: true,
+    max_record_size: maxRowBytes,
+    cast: (field, { quoting }) => (field === "" && !quoting ? null : field),
+    on_record(content: CsvFields, { bytes }) {
+      pieces.push({ number, content, end: bytes });
+      number += content.join("").split("\n").length;
+      return null;
+    },
+  });
+  // The callbacks of `write` and `end` receive the error too.
+  parser.on("error", () => undefined);
+  async function* feed(chunk?: Buffer): AsyncGenerator<Piece<CsvFields>> {
+    const error = await new Promise<unknown>((resolve) =>
+      chunk === undefined ? parser.end(resolve as () => void) : parser.write(chunk, resolve),
+    );
+    yield* pieces.splice(0);
+    if (error instanceof Error)
+      throw new SplitError(number, `The CSV is malformed: ${error.message.split(":")[0]}`);
+  }
+  for await (const chunk of readChunks(file)) yield* feed(chunk);
+  yield* feed();
+}
+
+/** Decodes the fields that {@link splitCsv} yields. */
+export function decodeFields(fields: CsvFields): CsvFields {
+  return fields.map((field) => {
+    if (!field) return field;
+    const bytes = Buffer.from(field, "latin1");
+    if (!isUtf8(bytes)) throw new Error("The row is not valid UTF-8. Convert the file.");
+    return bytes.toString();
+  });
+}

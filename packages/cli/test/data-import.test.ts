@@ -1,0 +1,119 @@
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PassThrough } from "node:stream";
+import { type AdminClient, connectAdmin } from "@octopii/store/admin";
+import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
+import { importRows } from "../src/data/import.js";
+import { application, type RunningApplication, startApplication } from "./support/application.js";
+import { temporaryDirectory } from "./support/directories.js";
+import { octopii, octopiiWithInput } from "./support/in-process.js";
+
+const directory = temporaryDirectory();
+const file = join(directory, "rows");
+let app: RunningApplication;
+let client: AdminClient;
+
+beforeAll(async () => {
+  app = await startApplication(join(directory, "node"));
+  client = connectAdmin({ addresses: [`${app.admin[1]}`], certificates: `${app.admin[3]}` });
+});
+afterAll(async () => {
+  await client.close();
+  await app.node.close();
+});
+afterEach(() => void vi.unstubAllEnvs());
+
+function run(lines: readonly unknown[], ...args: string[]) {
+  const texts = lines.map((one) => (typeof one === "string" ? one : JSON.stringify(one)));
+  writeFileSync(file, texts.join("\n"));
+  return octopii("data", "import", file, ...args, ...app.admin);
+}
+
+const read = async (table: string, key: string | number) => (await client.get(table, key))?.value;
+const failure = (text: string) => ({ code: 2, stderr: expect.stringContaining(text) });
+const thing = (key: string | number, value: unknown) => ({ table: "things", key, value });
+const header = (change?: object) => ({
+  $export: { format: 1, store: "app", version: application.version, revision: 0, ...change },
+});
+
+it("counts the rows that it adds, replaces and skips, also in a dry run", async () => {
+  await client.edit([thing("same", 1), thing("other", 1), thing("renewed", 1)]);
+  const expired = { ...thing("renewed", 2), expiresAt: 1 };
+  const lines = [header(), thing("new", 2), thing("same", 1), thing("other", 2), expired];
+  expect(await run(lines)).toMatchObject(failure("1 bad line. Pass --replace"));
+  expect((await run(lines, "--replace", "--dry-run")).stdout).toBe(
+    "Would add 1 row, replace 1 and skip 2 (1 unchanged, 1 expired).\n",
+  );
+  expect((await run(lines, "--if-absent")).stdout).toBe(
+    "Added 1 row, replaced 0 and skipped 3 (1 unchanged, 1 existing, 1 expired).\n",
+  );
+  const replaced = JSON.parse((await run(lines, "--replace", "--json")).stdout);
+  expect(replaced).toMatchObject({ added: 0, replaced: 1, skipped: 3, bad: 0 });
+  expect([await read("things", "other"), await read("things", "renewed")]).toEqual([2, 1]);
+});
+
+it("names every bad line", async () => {
+  await client.edit([thing("1043", 1)]);
+  const system = { table: "$settings", key: "a", value: 1 };
+  const lines = ["{}", thing("good", 1), thing(1043, 2), "{", system, header()];
+  const { stdout, stderr } = await run(lines);
+  expect(stderr.match(/(?<=line )\d(?=:)/g)).toEqual(["1", "3", "4", "5", "6"]);
+  expect(stderr).toContain("has a number where table things has a string");
+  expect(stdout).toMatch(/^Would add 1 row/);
+  expect(await read("things", "good")).toBeUndefined();
+  expect((await run([thing(1043, 2)], "--any-key-type")).stdout).toMatch(/^Added 1 row/);
+});
+
+it("does not count on a skipped line to free a unique entry", async () => {
+  const user = (key: string, email: string) => ({ table: "users", key, value: { email } });
+  await client.edit([user("old", "a")]);
+  const result = await run([user("old", "b"), user("new", "a")], "--if-absent");
+  expect(result).toMatchObject(failure("line 2: The stored row old"));
+});
+
+it("keeps a row that appears after the validation", async () => {
+  const racing: AdminClient["importRows"] = (batch) =>
+    client.edit([thing("raced", 1)]).then(() => client.importRows(batch));
+  const io = { stdout: new PassThrough(), stderr: new PassThrough() };
+  const call = { client: { ...client, importRows: racing }, config: { cluster: "lone" }, io };
+  writeFileSync(file, JSON.stringify(thing("raced", 2)));
+  await expect(importRows(file, {}, call as never)).rejects.toThrow(/'raced'.*Pass --replace/);
+  expect(await read("things", "raced")).toBe(1);
+});
+
+it.for([
+  [{ store: "blog" }, "export of the store blog"],
+  [{ version: 9 }, "Deploy version 9 first"],
+  [{ format: 2 }, "has format 2"],
+  [{ revision: "1" }, "The header needs"],
+] as const)("refuses an export with the header %j", async ([change, message]) => {
+  expect(await run([header(change), thing("refused", 1)])).toMatchObject(failure(message));
+});
+
+it("stores an exported value that the schema rejects only when asked", async () => {
+  const lines = [header(), { table: "users", key: "stale", value: {} }];
+  expect(await run(lines)).toMatchObject(failure("Pass --skip-schema"));
+  expect(await run(lines.slice(1), "--skip-schema")).toMatchObject(failure("has no header"));
+  expect(await run(lines, "--skip-schema")).toMatchObject({ code: 0 });
+});
+
+it("skips past the revision of an export, but not in a dry run", async () => {
+  const lines = [header({ revision: 1e6 })];
+  expect((await run(lines, "--dry-run")).stderr).toContain("would skip ahead");
+  expect((await client.describe()).revision).toBeLessThan(1e6);
+  await run(lines);
+  expect((await client.describe()).revision).toBeGreaterThan(1e6);
+});
+
+it("imports CSV from a pipe, and removes its copy", async () => {
+  const temporary = join(directory, "tmp");
+  mkdirSync(temporary);
+  vi.stubEnv("TMPDIR", temporary);
+  const options = `--table things --key a,b --types b=number --omit a,b`.split(" ");
+  const args = ["data", "import", "-", ...options, "--checkpoint", `${file}.progress`];
+  const stdin = new PassThrough().end("a,b,c\nx,1,007\n");
+  expect(await octopiiWithInput(stdin, ...args, ...app.admin)).toMatchObject({ code: 0 });
+  expect((await client.get("things", ["x", 1]))?.value).toEqual({ c: "007" });
+  expect(readdirSync(temporary)).toEqual([]);
+  expect(await run(["a,b", "x,1"])).toMatchObject(failure("pass --table and --key"));
+});

@@ -1,0 +1,113 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { readLines } from "../src/data/read-import.js";
+import { parseFieldTypes, type RecordMapping } from "../src/data/records.js";
+import { SpillingMap } from "../src/data/spilling-map.js";
+import { inspectFile } from "../src/data/split-file.js";
+import { temporaryDirectory } from "./support/directories.js";
+
+const path = join(temporaryDirectory(), "input");
+
+/** Returns the value of each row, or its number and problem. */
+async function read(text: string | Buffer, types = "", more?: Partial<RecordMapping>) {
+  writeFileSync(path, text);
+  const mapping = { table: "t", key: ["id"], types: types ? parseFieldTypes(types) : [], ...more };
+  const input = { ...(await inspectFile(path, path)), name: "input", mapping };
+  const rows: unknown[] = [];
+  for await (const { number, row } of readLines(input, 0))
+    rows.push(row instanceof Error ? `${number}: ${row.message}` : row.value);
+  return rows;
+}
+
+const problem = (start: string) => expect.stringMatching(new RegExp(`^${start}`));
+
+describe("the records of an import", () => {
+  const text = 'é"},\n[\\';
+  const [csv, json] = ['"é""},\n[\\"', JSON.stringify(text)];
+  const [first, second] = [`{"id":1,"a":${json},"b":null}`, '{"id":2,"a":"","b":"007"}'];
+
+  it.for([
+    ["psql --csv", `id,a,b\n1,${csv},\n2,"",007\n`],
+    ["sqlite3 -csv, after a byte order mark", `\ufeffid,a,b\r\n1,${csv},\r\n2,"",007`],
+    ["psql with row_to_json", `${first}\n${second}\n`],
+    ["psql with json_agg", `[${first}, \n ${second}]\n`],
+    ["sqlite3 -json", `[${first},\n${second}]\n`],
+    ["mongoexport --pretty", `{\n\t${first.slice(1)}\n{\n\t${second.slice(1)}\n`],
+  ])("are read from %s", async ([, input]) => {
+    expect(await read(`${input}`, "id=number")).toEqual([
+      { id: 1, a: text, b: null },
+      { id: 2, a: "", b: "007" },
+    ]);
+  });
+
+  it("may span the chunks in which the file is read", async () => {
+    const records = ["1", "2", "3"].map((id) => ({ id, a: 'é\\"}'.repeat(9_001) }));
+    const lines = records.map(({ id, a }) => `${id},"${a.replaceAll('"', '""')}"`);
+    expect(await read(JSON.stringify(records))).toEqual(records);
+    expect(await read(["id,a", ...lines].join("\n"))).toEqual(records);
+  });
+
+  it("may be in MongoDB's Extended JSON", async () => {
+    const line =
+      '{"_id":{"$oid":"65a1"},"at":[{"$date":"1985-05-01T00:00:00Z"},{"$date":{"$numberLong":"-1000"}}],"n":{"$numberLong":"9007199254740993"},"d":{"$numberDecimal":"1.10"},"x":{"$numberDouble":"NaN"},"b":{"$binary":{"base64":"AQ==","subType":"00"}}}';
+    const at = [new Date("1985-05-01"), new Date(-1_000)];
+    expect(await read(line, "", { key: ["_id"] })).toEqual([
+      { _id: "65a1", at, n: 9007199254740993n, d: "1.10", x: Number.NaN, b: Uint8Array.of(1) },
+    ]);
+  });
+
+  it("have their fields converted and omitted on request", async () => {
+    const input = 'id,a,b,c,d,e\n1,t,2030-01-31 13:00:00+01,2030-01-31 12:00:00,"[1]",\n';
+    const noon = new Date("2030-01-31T12:00:00Z");
+    const omissions = { omit: ["id"], omitNulls: true };
+    expect(await read(input, "a=boolean,b=date,c=date,d=json,e=number", omissions)).toEqual([
+      { a: true, b: noon, c: noon, d: [1] },
+    ]);
+  });
+
+  it("never lose digits", async () => {
+    const long = "9007199254740993";
+    const lines = `{"id":${long},"a":${long}}\n{"id":1,"b":{"a":${long}}}\n{"id":1,"b":${long}.5}`;
+    expect(await read(lines, "id=string,a=bigint")).toEqual([
+      { id: long, a: BigInt(long) },
+      problem("2: .*would be stored as"),
+      problem("3: .*would be stored as"),
+    ]);
+    expect(await read(`id\n${long}\n007\n`, "id=number")).toEqual([
+      problem("2: .*would be stored as"),
+      problem("3: .*does not have the type number"),
+    ]);
+  });
+
+  it("are each reported by their number if they are bad", async () => {
+    const input = Buffer.from('id,a\n1,"x\r\ny"\n\n2\n,x\n3,\xff\n4,x\n5,"x', "latin1");
+    expect(await read(input)).toEqual([
+      { id: "1", a: "x\r\ny" },
+      problem("5: Expected 2 fields"),
+      problem('6: The key field "id" is null'),
+      problem("7: .*not valid UTF-8"),
+      { id: "4", a: "x" },
+      problem("9: The CSV is malformed"),
+    ]);
+    expect(await read("1,x\n")).toEqual([problem("1: The first line must name the columns")]);
+    expect(await read("id,id\n")).toEqual([problem("1: Two columns")]);
+    expect(await read('[{"id":x},{"id":1}')).toEqual([
+      problem("1: .*not valid JSON"),
+      { id: 1 },
+      problem("3: The JSON is truncated"),
+    ]);
+    expect(await read("[1]")).toEqual([problem("1: Expected an object")]);
+  });
+});
+
+it("finds the entries that a map has spilled to its file", () => {
+  const map = new SpillingMap(4);
+  const values = Array.from({ length: 300 }, (_, at) => (at % 2 ? at : -at - 1));
+  for (const value of values) {
+    expect(map.get(`${value}`)).toBeUndefined();
+    map.add(`${value}`, value);
+  }
+  expect(values.map((value) => map.get(`${value}`))).toEqual(values);
+  map.close();
+});
