@@ -110,6 +110,7 @@ export const slowTests: readonly string[] = [
   "packages/store/test/crashes/",
   "packages/store/test/feed/live-queries",
   "packages/store/test/feed/progress",
+  "packages/store/test/jobs/bulk",
   "packages/store/test/memory-engine",
   "packages/store/test/overload",
   "packages/store/test/point-in-time",

@@ -75,7 +75,7 @@ it("lists, shows, retries and deletes dead letters", async () => {
     code: 1,
     stdout: `"${first}" was retried.\n`,
     stderr: expect.stringContaining(
-      '"nope" was not retried, because it is not a failed job. No job has this ID.',
+      '"nope" was not retried, because it is not a failed job, or a delayed one that may start. No job has this ID.',
     ),
   });
   await node.jobs.wait(first);
@@ -90,9 +90,32 @@ it("retries all dead letters of a type", async () => {
   const ids = [await node.jobs.enqueue("mail", 1), await node.jobs.enqueue("mail", 2)];
   await Promise.allSettled(ids.map((id) => node.jobs.wait(id)));
   isBroken = false;
-  expect((await runJson("jobs", "retry", "mail")).map(({ target }) => target)).toEqual(ids);
+  expect(await runJson("jobs", "retry", "mail")).toEqual([{ target: "mail", retried: 2 }]);
   await Promise.all(ids.map((id) => node.jobs.wait(id)));
-  expect((await run("jobs", "retry", "mail")).stderr).toBe('"mail" has no dead letters.\n');
+  expect((await run("jobs", "retry", "mail")).stdout).toBe(
+    '0 failed jobs of "mail" were retried.\n',
+  );
+});
+
+it("starts delayed jobs early, and cancels and deletes jobs by type and state", async () => {
+  const enqueue = () => node.jobs.enqueue("mail", 1, { delayMs: 3_600_000 });
+  const change = async (...args: string[]) => (await run("jobs", ...args)).stdout;
+  isBroken = false;
+  const [first, second] = [await enqueue(), await enqueue()];
+  await change("retry", first);
+  await node.jobs.wait(first);
+  expect(await change("retry", "mail", "--state", "delayed")).toMatch(/^1 delayed job of/);
+  await node.jobs.wait(second);
+
+  await Promise.all([enqueue(), enqueue()]);
+  expect(await change("cancel", "mail", "--state", "waiting")).toMatch(/^0 waiting jobs/);
+  expect(await change("cancel", "mail")).toBe('2 unfinished jobs of "mail" were cancelled.\n');
+  expect(await change("delete", "mail")).toMatch(/^0 failed jobs/);
+  expect(await change("delete", "mail", "--state", "cancelled")).toMatch(/^2 cancelled jobs/);
+  expect((await run("jobs", "delete", "mail", "--state", "waiting")).code).toBe(2);
+  expect((await run("jobs", "delete", "nope", "--state", "failed")).stderr).toContain(
+    "no job named",
+  );
 });
 
 it("lists the jobs of a group", async () => {

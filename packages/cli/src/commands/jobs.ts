@@ -22,6 +22,10 @@ Examples:
   octopii jobs list --group acme        the jobs of a group, of all types
   octopii jobs show ID                  the input, the error and its stack
   octopii jobs retry mail               retry all dead letters of a type
+  octopii jobs retry mail --state delayed
+                                        start its delayed jobs now
+  octopii jobs cancel mail              cancel all its unfinished jobs
+  octopii jobs delete mail              delete all its dead letters
 
 --json prints one object on each line, with times in milliseconds since 1970.
 Changes need the role read-write.
@@ -39,31 +43,52 @@ const states: readonly JobState[] = [
   "cancelled",
 ];
 
+const unfinishedStates = ["active", "waiting", "delayed", "blocked"] as const;
+const finishedStates = ["failed", "completed", "cancelled"] as const;
+
 const changes: readonly Change[] = [
   {
     usage: "retry <id-or-type...>",
-    description: "Queue dead letters again, or all those of a type",
+    description: "Queue dead letters again, or start delayed jobs now",
     verb: "retried",
-    refusal: "is not a failed job",
-    expand: listDeadLetters,
+    refusal: "is not a failed job, or a delayed one that may start",
     explain: describeState,
-    apply: ({ jobs }, id, options) => jobs.retry(id, options),
+    apply: async ({ jobs }, id, options) =>
+      (await jobs.retry(id, options)) || jobs.promote(id, options),
+    bulk: {
+      states: ["failed", "delayed"],
+      defaultStates: ["failed"],
+      apply: ({ jobs }, type, [state], options) =>
+        state === "delayed" ? jobs.promoteAll(type, options) : jobs.retryAll(type, options),
+    },
   },
   {
-    usage: "cancel <id...>",
+    usage: "cancel <id-or-type...>",
     description: "Cancel unfinished jobs, and abort their handlers",
     verb: "cancelled",
     refusal: "is not an unfinished job",
     explain: describeState,
     apply: ({ jobs }, id, options) => jobs.cancel(id, options),
+    bulk: {
+      states: unfinishedStates,
+      defaultStates: unfinishedStates,
+      apply: ({ jobs }, type, selected: (typeof unfinishedStates)[number][], options) =>
+        jobs.cancelAll(type, selected, options),
+    },
   },
   {
-    usage: "delete <id...>",
+    usage: "delete <id-or-type...>",
     description: "Delete finished jobs, such as dead letters",
     verb: "deleted",
     refusal: "is not a finished job",
     explain: describeState,
     apply: ({ jobs }, id, options) => jobs.delete(id, options),
+    bulk: {
+      states: finishedStates,
+      defaultStates: ["failed"],
+      apply: ({ jobs }, type, selected: (typeof finishedStates)[number][], options) =>
+        jobs.deleteAll(type, selected, options),
+    },
   },
   {
     usage: "pause <type...>",
@@ -153,28 +178,6 @@ async function list(type: string | undefined, filter: ListOptions, call: AdminCa
     error: (job: Job) => truncate(escapeText(job.error?.message ?? ""), 80),
   };
   printList(call, found, columns, filter.limit);
-}
-
-/**
- * Expands the arguments of `jobs retry` to job IDs. The name of a job type stands for all of its
- * failed jobs (dead letters). Any other argument is taken as an ID.
- */
-async function listDeadLetters(args: string[], call: AdminCall): Promise<string[]> {
-  const { jobs } = call.client;
-  const types = await read(call, (options) => jobs.status(options));
-  const ids: string[][] = [];
-  for (const name of args) {
-    const found = types.some((type) => type.name === name)
-      ? await readPages(Infinity, async (limit, cursor) => {
-          const selection = { name, state: "failed", limit, cursor } as const;
-          const page = await read(call, (options) => jobs.list(selection, options));
-          return { items: page.jobs.map(({ id }) => id), cursor: page.cursor };
-        })
-      : [name];
-    if (found.length === 0) call.io.stderr.write(`${showValue(name)} has no dead letters.\n`);
-    ids.push(found);
-  }
-  return ids.flat();
 }
 
 async function describeState(id: string, call: AdminCall): Promise<string> {

@@ -1,7 +1,7 @@
 // The subcommands and output formats that `octopii jobs` and `octopii timers` share.
-import type { CallOptions } from "@octopii/store";
+import type { CallOptions, JobState } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
-import type { Command, Option } from "commander";
+import { type Command, Option } from "commander";
 import { integerParser } from "../argument-parsers.js";
 import { addClusterOptions, withAdmin } from "../cluster-command.js";
 import { type Io, setDefaultAction } from "../command.js";
@@ -23,11 +23,26 @@ export interface Change extends Subcommand {
   readonly verb: string;
   /** Why `apply` may return false. Completes "because it …", as in `is not a failed job`. */
   readonly refusal?: string;
-  /** Returns the targets that the arguments stand for. Default: the arguments themselves. */
-  readonly expand?: (args: string[], call: AdminCall) => Promise<string[]>;
+  /** Set if an argument may also be a job type, which stands for many jobs. */
+  readonly bulk?: BulkChange;
   /** Returns a further sentence for that error message, such as the target's actual state. */
   readonly explain?: (target: string, call: AdminCall) => Promise<string>;
   apply(client: AdminClient, argument: string, options: CallOptions): Promise<unknown>;
+}
+
+/** How a change applies to the jobs of a type. */
+interface BulkChange {
+  /** The choices of `--state`. */
+  readonly states: readonly JobState[];
+  /** The states that apply without `--state`. */
+  readonly defaultStates: readonly JobState[];
+  /** Resolves with the number of jobs that it has changed. */
+  apply(
+    client: AdminClient,
+    type: string,
+    states: JobState[],
+    options: CallOptions,
+  ): Promise<number>;
 }
 
 /** The parts in which `octopii jobs` and `octopii timers` differ. */
@@ -77,12 +92,16 @@ export function addQueueCommand<ListOptions>(
 }
 
 function addChangeCommand(group: Command, io: Io, change: Change): void {
-  const { usage, description, verb, refusal, expand, explain, apply } = change;
-  const run = async (args: string[], call: AdminCall): Promise<void> => {
+  const { usage, description, verb, refusal, bulk, explain, apply } = change;
+  const run = async (targets: string[], state: JobState | undefined, call: AdminCall) => {
     const { client, timeoutMs, json } = call;
-    const targets = (await expand?.(args, call)) ?? args;
+    const types = bulk ? await read(call, (options) => client.jobs.status(options)) : [];
     const refused: string[] = [];
     for (const target of targets) {
+      if (bulk && (state !== undefined || types.some(({ name }) => name === target))) {
+        await changeType(call, verb, bulk, target, state);
+        continue;
+      }
       const shown = showValue(target);
       const result = await runChange((ms) => apply(client, target, { timeoutMs: ms }), {
         what: `${shown} was ${verb}`,
@@ -100,10 +119,33 @@ function addChangeCommand(group: Command, io: Io, change: Change): void {
     const message = `${showValue(first)} was not ${verb}, because it ${refusal}.${detail}${others} See "octopii ${group.name()} list".`;
     throw new CliError("OCTOPII_CLI_FAILED", message);
   };
-  group
-    .command(usage)
-    .description(description)
-    .action((targets: string[]) => withAdmin(group, io, (call) => run(targets, call)));
+  const command = group.command(usage).description(description);
+  if (bulk !== undefined) {
+    const help = `the jobs of each type in this state; default: ${bulk.defaultStates.join(", ")}`;
+    command.addOption(new Option("--state <state>", help).choices(bulk.states));
+  }
+  command.action((targets: string[], { state }: { state?: JobState }) =>
+    withAdmin(group, io, (call) => run(targets, state, call)),
+  );
+}
+
+async function changeType(
+  { client, timeoutMs, json, io }: AdminCall,
+  verb: string,
+  bulk: BulkChange,
+  type: string,
+  state: JobState | undefined,
+): Promise<void> {
+  const states = state === undefined ? [...bulk.defaultStates] : [state];
+  const kind = states.length === 1 ? states[0] : "unfinished";
+  const count = await runChange((ms) => bulk.apply(client, type, states, { timeoutMs: ms }), {
+    what: `all ${kind} jobs of ${showValue(type)} were ${verb}`,
+    check: "octopii jobs",
+    timeoutMs,
+  });
+  const [jobs, were] = count === 1 ? ["job", "was"] : ["jobs", "were"];
+  if (json) io.stdout.write(`${showValue({ target: type, [verb]: count })}\n`);
+  else io.stdout.write(`${count} ${kind} ${jobs} of ${showValue(type)} ${were} ${verb}.\n`);
 }
 
 /** Runs a query within the command's `--timeout`. */

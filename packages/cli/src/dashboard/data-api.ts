@@ -1,7 +1,6 @@
 import type { DataReads, DataWrites, LockClaim } from "@octopii/dashboard";
 import { isStoreRejection, type Job } from "@octopii/store";
 import type { AdminClient } from "@octopii/store/admin";
-import { readPages } from "../commands/queue-command.js";
 import { describeRejection } from "../data/edit-row.js";
 import { fromJson, parseKey, parseValue, toJson } from "../data/json.js";
 import { validateNewKey } from "../data/validate-new-key.js";
@@ -56,7 +55,7 @@ export function createReads(admin: AdminClient): Served<DataReads> {
 export function createWrites(admin: AdminClient): DataWrites {
   return {
     edit: (input) => editRow(admin, input),
-    retryJobs: ({ name }) => retryJobs(admin, name),
+    retryJobs: async ({ name }) => void (await admin.jobs.retryAll(name)),
     controlJob: ({ action, target }) =>
       control(admin.jobs, ["retry", "cancel", "delete", "pause", "resume"], action, target),
     controlTimer: ({ action, target }) =>
@@ -86,19 +85,6 @@ async function editRow(
         : "Nothing was written, because the row has changed since you opened it. Open it again.",
     );
   });
-}
-
-/**
- * Retries all failed jobs of a type. It lists them all before it retries any, so that a job that
- * fails again meanwhile is not retried twice.
- */
-async function retryJobs({ jobs }: AdminClient, name: string): Promise<void> {
-  const ids = await readPages(Infinity, async (limit, cursor) => {
-    const page = await jobs.list({ name, state: "failed", limit, cursor });
-    return { items: page.jobs.map(({ id }) => id), cursor: page.cursor };
-  });
-  for (let at = 0; at < ids.length; at += limit)
-    await Promise.all(ids.slice(at, at + limit).map((id) => jobs.retry(id)));
 }
 
 async function control<Action extends string>(

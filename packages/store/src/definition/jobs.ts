@@ -210,6 +210,12 @@ export interface JobTable extends ReadonlyJobTable {
    * Returns false if no failed job has this id.
    */
   retry(id: string): boolean;
+  /**
+   * Starts a delayed job early: makes it waiting, and ends the wait that a {@link RetryAfterError}
+   * has imposed on its type and its group. A pause and all limits still apply. Returns false if no
+   * delayed job has this id, or if its group has reached its `rateLimit`.
+   */
+  promote(id: string): boolean;
   /** Deletes a finished job, and returns whether there was one. */
   delete(id: string): boolean;
   /**

@@ -163,7 +163,30 @@ export interface JobClient<D extends ModuleDefinition = ModuleDefinition> {
   status(options?: QueryOptions): Promise<JobTypeStatus[]>;
   cancel(id: string, options?: CommandOptions): Promise<boolean>;
   retry(id: string, options?: CommandOptions): Promise<boolean>;
+  promote(id: string, options?: CommandOptions): Promise<boolean>;
   delete(id: string, options?: CommandOptions): Promise<boolean>;
+  /**
+   * Cancels the jobs of a type that are in one of `states`, and resolves with their number. That
+   * includes jobs that enter such a state meanwhile, but none that is enqueued after the first
+   * transaction. Each transaction changes up to about 1,000 jobs, and has its own `timeoutMs`.
+   * @throws {StoreError} `UNKNOWN_NAME`, or as a command. If earlier transactions have changed jobs,
+   *   `outcome` is `unknown` and `details.count` is their number.
+   */
+  cancelAll(
+    name: string,
+    states: readonly ("blocked" | "delayed" | "waiting" | "active")[],
+    options?: CallOptions,
+  ): Promise<number>;
+  /** Like {@link cancelAll}, but retries each dead letter of a type once. */
+  retryAll(name: string, options?: CallOptions): Promise<number>;
+  /** Like {@link cancelAll}, but starts the delayed jobs of a type early. */
+  promoteAll(name: string, options?: CallOptions): Promise<number>;
+  /** Like {@link cancelAll}, but deletes finished jobs. */
+  deleteAll(
+    name: string,
+    states: readonly ("completed" | "cancelled" | "failed")[],
+    options?: CallOptions,
+  ): Promise<number>;
   pause(name: string, options?: CommandOptions): Promise<void>;
   resume(name: string, options?: CommandOptions): Promise<void>;
   /**

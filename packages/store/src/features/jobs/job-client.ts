@@ -1,11 +1,12 @@
-import { anObject, aSignal, aString, checkArgument, checkOptions } from "@octopii/common";
+import { anObject, anything, aSignal, aString, checkArgument, checkOptions } from "@octopii/common";
 import { decodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
-import { StoreError } from "../../definition/errors.js";
+import { isStoreError, StoreError } from "../../definition/errors.js";
 import type { JobFailure, JobState, WorkerOptions } from "../../definition/jobs.js";
 import type { LiveOptions } from "../../definition/live.js";
-import type { CommandOptions, JobClient } from "../../definition/store.js";
+import type { CallOptions, CommandOptions, JobClient } from "../../definition/store.js";
 import type { CallerRelease } from "../../schema/release.js";
+import { type BulkRequest, type BulkResponse, checkBulkRequest } from "./bulk-change.js";
 import { type JobConnection, JobWorker } from "./job-worker.js";
 
 /** The result of the query `$jobs.ending` for a finished job. */
@@ -56,7 +57,16 @@ export class JobService {
       status: bind(query, "status").bind(null, undefined),
       cancel: bind(command, "cancel"),
       retry: bind(command, "retry"),
+      promote: bind(command, "promote"),
       delete: bind(command, "delete"),
+      cancelAll: (name: string, states: JobState[], options?: CallOptions) =>
+        this.#changeAll({ action: "cancel", name, states }, options),
+      retryAll: (name: string, options?: CallOptions) =>
+        this.#changeAll({ action: "retry", name, states: ["failed"] }, options),
+      promoteAll: (name: string, options?: CallOptions) =>
+        this.#changeAll({ action: "promote", name, states: ["delayed"] }, options),
+      deleteAll: (name: string, states: JobState[], options?: CallOptions) =>
+        this.#changeAll({ action: "delete", name, states }, options),
       pause: bind(command, "pause"),
       resume: bind(command, "resume"),
       wait: (id: string, options?: LiveOptions) => this.#wait(id, options),
@@ -97,6 +107,28 @@ export class JobService {
   abandon(): void {
     this.#isClosed = true;
     for (const worker of this.#workers) worker.abandon();
+  }
+
+  async #changeAll(request: BulkRequest, options: CallOptions = {}): Promise<number> {
+    const call = `jobs.${request.action}All()`;
+    checkBulkRequest(request);
+    // Refuse an idempotency key, which cannot identify several commands.
+    checkOptions(call, options, { timeoutMs: anything, signal: aSignal });
+    let count = 0;
+    let progress: BulkResponse["progress"];
+    try {
+      do {
+        const step = { ...request, progress };
+        const response = await this.#connection.command("$jobs.changeAll", step, options);
+        count += (response as BulkResponse).count;
+        progress = (response as BulkResponse).progress;
+      } while (progress !== undefined);
+      return count;
+    } catch (cause) {
+      if (count === 0 || !isStoreError(cause)) throw cause;
+      const message = `${call} stopped after ${count} jobs. Repeat it for the others. ${cause.message}`;
+      throw new StoreError(cause.code, message, { cause, outcome: "unknown", details: { count } });
+    }
   }
 
   async #wait(id: string, options: LiveOptions = {}): Promise<unknown> {

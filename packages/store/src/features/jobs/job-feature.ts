@@ -5,7 +5,9 @@ import type { Transaction } from "../../execution/executor/transaction.js";
 import { type CallLease, checkLeaseCommand } from "../../execution/requests/batch.js";
 import type { RunCommand } from "../../execution/requests/run-batch.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
+import { type BulkRequest, runBulkStep } from "./bulk-change.js";
 import { claimJobs, createBudget, endAttempt, findLeased, renewLease } from "./claims.js";
+import type { JobAction } from "./job-changes.js";
 import { isFinished, JobReader, type JobRow, JobWriter } from "./job-rows.js";
 import { JobScheduler } from "./job-scheduler.js";
 import { Enqueuer, JobCommands, type JobHost, JobQueries } from "./job-table.js";
@@ -35,7 +37,7 @@ export function createJobFeature(
   host: JobHost,
   isRunHere: (name: string) => boolean,
 ): Feature {
-  const change = (method: "cancel" | "retry" | "delete" | "pause" | "resume") => [
+  const change = (method: JobAction | "pause" | "resume") => [
     `$jobs.${method}`,
     (tx: Transaction, id: string) => new JobCommands(tx, host)[method](id),
   ];
@@ -53,13 +55,14 @@ export function createJobFeature(
     },
     commands: {
       ...Object.fromEntries(
-        (["cancel", "retry", "delete", "pause", "resume"] as const).map(change),
+        (["cancel", "retry", "promote", "delete", "pause", "resume"] as const).map(change),
       ),
       "$jobs.enqueue"(tx, call: [name: string, input: unknown, options?: EnqueueOptions]) {
         checkArgument("jobs.enqueue()", "input", call, anArray);
         const [name, input, options] = call;
         return Enqueuer.run(tx, host, (enqueuer) => enqueuer.enqueue(name, input, options));
       },
+      "$jobs.changeAll": (tx, request: BulkRequest) => runBulkStep(tx, host, request),
       "$jobs.sync": (tx, request: SyncRequest) => sync(tx, host, request, isRunHere),
       "$jobs.renew"(tx, leases: Lease[]) {
         checkArgument("renew", "input", leases, leaseList);

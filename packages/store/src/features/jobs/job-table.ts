@@ -6,6 +6,7 @@ import {
   findOptionsError,
   integer,
   oneOf,
+  type Rule,
   rule,
   text,
 } from "@octopii/common";
@@ -32,6 +33,7 @@ import {
   type Transaction,
 } from "../../execution/executor/transaction.js";
 import type { ReleaseGate } from "../../schema/release-gate.js";
+import { type JobAction, jobChanges, type TimerHost } from "./job-changes.js";
 import {
   createUnknownJobError,
   decodeJobInput,
@@ -49,16 +51,14 @@ import {
   maxBatchJobs,
   type NewJob,
 } from "./job-rows.js";
-import { createId, getCreationTime, inputsTable, timerPrefix } from "./shared.js";
+import { createId, getCreationTime, inputsTable } from "./shared.js";
 
 /** The job types and settings of a node, for the transactions that read or change jobs. */
-export interface JobHost {
+export interface JobHost extends TimerHost {
   readonly jobs: ModuleDefinition["jobs"];
   /** On the leader, it also has the types that only other members declare. */
   readonly policies: Map<string, JobPolicy>;
   readonly random: Random;
-  /** Queues the dead letter of a timer as a timer again. Its input still exists. */
-  readonly retryTimer: (tx: Transaction, id: string, command: string, key: string) => void;
   /** How many bytes one call of a worker may write. The worker sends the rest in its next call. */
   readonly maxCallBytes: number;
   /** Whether the dead letters of timers get a stack. */
@@ -85,12 +85,13 @@ const enqueueRules = {
 };
 const groupRules = { id: aKey, concurrency: integer(1, 1_000), rateLimit: jobRules.rateLimit };
 const aState = oneOf(...jobStates);
+export const aCursor: Rule = text("the cursor of a page", /^(-?\d+(,\d+){3}|\d+,\d+,[\da-f]{36})$/);
 const selectionRules = {
   name: aString,
   state: aState,
   group: aKey,
   limit: integer(1, 1_000),
-  cursor: text("the cursor of a page", /^(-?\d+(,\d+){3}|\d+,\d+,[\da-f]{36})$/),
+  cursor: aCursor,
 };
 
 function findEnqueueError(options: EnqueueOptions): Error | null {
@@ -247,38 +248,19 @@ export class JobQueries implements ReadonlyJobTable {
 /** The `jobs` of a command's context. */
 export class JobCommands extends JobQueries implements JobTable {
   cancel(id: string): boolean {
-    return this.#change("cancel", id, (writer, job) => {
-      if (isFinished(job)) return false;
-      if (job.state === "active") writer.update(id, job, { isCancelled: true });
-      else writer.finish(id, job, "cancelled");
-      return true;
-    });
+    return this.#change("cancel", id);
   }
 
   retry(id: string): boolean {
-    return this.#change("retry", id, (writer, job) => {
-      if (job.state !== "failed") return false;
-      const { name, priority, key, dueAt = 0 } = job;
-      const [group, , limits] = job.group ?? [];
-      const { tx } = writer;
-      writer.remove(id, job, true);
-      const kept = { ...(priority && { priority }), ...(key && { key }) };
-      if (name.startsWith(timerPrefix))
-        this.host.retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
-      else {
-        if (group !== undefined && limits !== undefined && !writer.groups.get(group))
-          writer.setLimits(group, limits);
-        writer.add(id, { name, at: Math.max(tx.now, dueAt), attempts: 0, ...kept }, group);
-      }
-      return true;
-    });
+    return this.#change("retry", id);
+  }
+
+  promote(id: string): boolean {
+    return this.#change("promote", id);
   }
 
   delete(id: string): boolean {
-    return this.#change("delete", id, (writer, job) => {
-      if (isFinished(job)) writer.remove(id, job);
-      return isFinished(job);
-    });
+    return this.#change("delete", id);
   }
 
   pause(name: string): void {
@@ -298,11 +280,11 @@ export class JobCommands extends JobQueries implements JobTable {
     });
   }
 
-  #change(method: string, id: string, work: (writer: JobWriter, job: JobRow) => boolean): boolean {
-    checkArgument(`jobs.${method}()`, "id", id, aString);
+  #change(action: JobAction, id: string): boolean {
+    checkArgument(`jobs.${action}()`, "id", id, aString);
     return JobWriter.run(this.view as Transaction, this.host.policies, (writer) => {
       const job = writer.get(id);
-      return job !== undefined && work(writer, job);
+      return job !== undefined && jobChanges[action](writer, id, job, this.host);
     });
   }
 }
@@ -332,7 +314,7 @@ export function readStatus(view: ReadTransaction, defined: Iterable<string>): Jo
 }
 
 /** Yields the jobs of a queue after `cursor`. A position stays valid while other jobs leave. */
-function* scanQueue(
+export function* scanQueue(
   reader: JobReader,
   name: string,
   state: JobState,

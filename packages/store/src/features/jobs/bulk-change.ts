@@ -1,0 +1,131 @@
+import { aString, checkArgument, integer, oneOf, optional, rule } from "@octopii/common";
+import type { JobState } from "../../definition/jobs.js";
+import type { Transaction } from "../../execution/executor/transaction.js";
+import { type JobAction, jobChanges } from "./job-changes.js";
+import { createUnknownJobError } from "./job-input.js";
+import { JobReader, type JobRow, JobWriter } from "./job-rows.js";
+import { aCursor, type JobHost, scanQueue } from "./job-table.js";
+
+// A change to all jobs of a type is a series of bounded commands. The caller passes the progress
+// from each to the next, so the leader keeps no state, and the series continues across a failover.
+
+/** How far a bulk change has come. */
+interface BulkProgress {
+  /** The type's sequence at the start. Jobs that were enqueued or retried later are skipped. */
+  readonly endSequence: number;
+  /** The log time at the start. */
+  readonly startedAt: number;
+  /** The index of the state whose queue is being scanned, and the position in that queue. */
+  queue: number;
+  cursor: string | undefined;
+  /** Whether this pass over the queues has changed a job. */
+  hasChanged: boolean;
+}
+
+export interface BulkRequest {
+  readonly action: JobAction;
+  readonly name: string;
+  readonly states: readonly JobState[];
+  readonly progress?: BulkProgress | undefined;
+}
+
+export interface BulkResponse {
+  readonly count: number;
+  /** Undefined after the last step. */
+  readonly progress?: BulkProgress;
+}
+
+/** The states to which each action applies, in the order in which their queues are scanned. */
+const actionStates: Readonly<Record<JobAction, readonly JobState[]>> = {
+  // Blocked jobs come first, so that cancelling the first job of a group does not requeue them.
+  cancel: ["blocked", "delayed", "waiting", "active"],
+  retry: ["failed"],
+  promote: ["delayed"],
+  delete: ["completed", "cancelled", "failed"],
+};
+const maxScannedJobs = 1_000;
+const maxPageJobs = 128;
+
+const anAction = oneOf(...Object.keys(actionStates));
+const aProgress = rule("the progress of a bulk change", (value) => {
+  const { endSequence, startedAt, queue, cursor } = Object(value);
+  const numbers: unknown[] = [endSequence, startedAt, queue];
+  return numbers.every((one) => integer(0).accepts(one)) && optional(aCursor).accepts(cursor);
+});
+
+/** @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` */
+export function checkBulkRequest(request: BulkRequest): void {
+  checkArgument("jobs", "action", request?.action, anAction);
+  const call = `jobs.${request.action}All()`;
+  const allowed = actionStates[request.action];
+  const aStateList = rule(
+    `an array with one or more of ${allowed.join(", ")}`,
+    (list) => Array.isArray(list) && list.length > 0 && list.every((one) => allowed.includes(one)),
+  );
+  checkArgument(call, "name", request.name, aString);
+  checkArgument(call, "states", request.states, aStateList);
+  checkArgument(call, "progress", request.progress, optional(aProgress));
+}
+
+/** Changes the next jobs, until it has written `maxCallBytes` or scanned {@link maxScannedJobs}. */
+export function runBulkStep(tx: Transaction, host: JobHost, request: BulkRequest): BulkResponse {
+  checkBulkRequest(request);
+  const { action, name } = request;
+  const states = actionStates[action].filter((state) => request.states.includes(state));
+  const progress = { ...(request.progress ?? startProgress(tx, host, name)) };
+  const endBytes = tx.bytes + host.maxCallBytes;
+  let count = 0;
+  for (let scanned = 0; scanned < maxScannedJobs && tx.bytes < endBytes; ) {
+    const state = states[progress.queue];
+    if (state === undefined) {
+      // Between two steps, an unfinished job can move to a position that was already scanned.
+      // Cancelling therefore repeats until a pass finds nothing.
+      if (action !== "cancel" || !progress.hasChanged) return { count };
+      Object.assign(progress, { queue: 0, hasChanged: false });
+      continue;
+    }
+    const page = readPage(tx, name, state, progress.cursor);
+    scanned += page.length;
+    if (page.length === 0)
+      Object.assign(progress, { queue: progress.queue + 1, cursor: undefined });
+    JobWriter.run(tx, host.policies, (writer) => {
+      for (const [position, id] of page) {
+        if (writer.bytes >= endBytes) return;
+        progress.cursor = position;
+        // Read the job again, because the change of an earlier one may have unblocked it.
+        const job = writer.get(id) as JobRow;
+        if (job.state !== state || !isSelected(action, job, progress)) continue;
+        if (!jobChanges[action](writer, id, job, host)) continue;
+        progress.hasChanged = true;
+        count++;
+      }
+    });
+  }
+  return { count, progress };
+}
+
+function startProgress(tx: Transaction, host: JobHost, name: string): BulkProgress {
+  const { sequence } = new JobReader(tx).getType(name);
+  if (sequence === 0 && !host.policies.has(name)) throw createUnknownJobError(name);
+  const position = { queue: 0, cursor: undefined, hasChanged: false };
+  return { endSequence: sequence, startedAt: tx.now, ...position };
+}
+
+function readPage(
+  tx: Transaction,
+  name: string,
+  state: JobState,
+  cursor: string | undefined,
+): [position: string, id: string][] {
+  const page: [string, string][] = [];
+  for (const [position, id] of scanQueue(new JobReader(tx), name, state, cursor))
+    if (page.push([position, id]) === maxPageJobs) break;
+  return page;
+}
+
+/** Excludes newer jobs, and those that this bulk change has already changed. */
+function isSelected(action: JobAction, job: JobRow, progress: BulkProgress): boolean {
+  if (job.sequence >= progress.endSequence) return false;
+  if (action === "cancel") return !job.isCancelled;
+  return action !== "promote" || (job.startedAt ?? 0) <= progress.startedAt;
+}

@@ -1,0 +1,67 @@
+import type { Transaction } from "../../execution/executor/transaction.js";
+import type { GroupRow } from "./job-groups.js";
+import { isFinished, type JobRow, type JobWriter } from "./job-rows.js";
+import { countStartsLeft } from "./rate-limit.js";
+import { timerPrefix } from "./shared.js";
+
+export interface TimerHost {
+  /** Queues the dead letter of a timer as a timer again. Its input still exists. */
+  readonly retryTimer: (tx: Transaction, id: string, command: string, key: string) => void;
+}
+
+/** Changes one job. Returns false if the change does not apply to its state. */
+type JobChange = (writer: JobWriter, id: string, job: JobRow, host: TimerHost) => boolean;
+
+export type JobAction = "cancel" | "retry" | "promote" | "delete";
+
+const cancelJob: JobChange = (writer, id, job) => {
+  if (isFinished(job)) return false;
+  if (job.state === "active") writer.update(id, job, { isCancelled: true });
+  else writer.finish(id, job, "cancelled");
+  return true;
+};
+
+const retryJob: JobChange = (writer, id, job, host) => {
+  if (job.state !== "failed") return false;
+  const { name, priority, key, dueAt = 0 } = job;
+  const [group, , limits] = job.group ?? [];
+  const { tx } = writer;
+  writer.remove(id, job, true);
+  const kept = { ...(priority && { priority }), ...(key && { key }) };
+  if (name.startsWith(timerPrefix))
+    host.retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
+  else {
+    if (group !== undefined && limits !== undefined && !writer.groups.get(group))
+      writer.setLimits(group, limits);
+    writer.add(id, { name, at: Math.max(tx.now, dueAt), attempts: 0, ...kept }, group);
+  }
+  return true;
+};
+
+const promoteJob: JobChange = (writer, id, job) => {
+  if (job.state !== "delayed") return false;
+  const { now } = writer.tx;
+  if (job.group !== undefined) {
+    const [groupId] = job.group;
+    const { starts, limits } = writer.groups.get(groupId) as GroupRow;
+    if (countStartsLeft({ starts }, limits.rateLimit, now) === 0) return false;
+    // End the waits of a `RetryAfterError` too, because they would keep the job from being claimed.
+    delete writer.groups.edit(groupId).limitedUntil;
+  }
+  delete writer.editType(job.name).limitedUntil;
+  writer.requeue(id, job, now);
+  return true;
+};
+
+const deleteJob: JobChange = (writer, id, job) => {
+  if (isFinished(job)) writer.remove(id, job);
+  return isFinished(job);
+};
+
+/** The changes that `JobTable` applies to one job, and `JobClient` also to all jobs of a type. */
+export const jobChanges: Readonly<Record<JobAction, JobChange>> = {
+  cancel: cancelJob,
+  retry: retryJob,
+  promote: promoteJob,
+  delete: deleteJob,
+};
