@@ -37,7 +37,7 @@ const allowedImports = {
       "transport-quic",
       "transport-tcp",
     ],
-    npm: ["piscina", "sorted-btree"],
+    npm: ["@aws-sdk/client-s3", "age-encryption", "piscina", "sorted-btree"],
   },
   store: {
     packages: ["core", "rpc", "certificates"],

@@ -7,6 +7,7 @@ packages:
 # One version of each dependency for the whole repository. docs/dependencies.md explains each entry.
 catalog:
   "@arethetypeswrong/cli": 0.18.5
+  "@aws-sdk/client-s3": 3.1178.0
   "@biomejs/biome": 2.6.8
   "@changesets/cli": 2.31.1
   "@grpc/grpc-js": 1.14.7
@@ -26,6 +27,7 @@ catalog:
   "@types/pg": 8.23.1
   "@types/ws": 8.18.2
   "@vitest/coverage-v8": 4.1.12
+  age-encryption: 0.3.1
   bullmq: 6.9.0
   cbor-x: 1.6.9
   commander: 14.0.3

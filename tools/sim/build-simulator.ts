@@ -16,9 +16,9 @@ export async function buildSimulator(root: string, name: string): Promise<string
     target: "node20",
     outExtension: () => ({ js: ".mjs" }),
     tsconfig: join(packages, "simulator/tsconfig.json"),
-    // Real nodes load these two lazily, and simulated ones never do.
-    noExternal: [/^(?!@matrixai\/quic|piscina)/],
-    external: [/^@matrixai\/quic/, "piscina"],
+    // Real nodes load these lazily, and simulated ones never do.
+    noExternal: [/^(?!@matrixai\/quic|@aws-sdk|age-encryption|piscina)/],
+    external: [/^@matrixai\/quic/, /^@aws-sdk/, "age-encryption", "piscina"],
     splitting: false,
     dts: false,
     silent: true,

@@ -54,6 +54,7 @@ export const slowTests: readonly string[] = [
   "packages/core/test/server/admin",
   "packages/core/test/server/backup",
   "packages/core/test/server/continuous-backup",
+  "packages/core/test/server/backup-s3",
   "packages/core/test/server/bootstrap",
   "packages/core/test/server/close-on-signal",
   "packages/core/test/server/discovery",

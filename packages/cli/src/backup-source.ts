@@ -53,7 +53,11 @@ function parseRevision(text: string): number {
 export const isDestination = (location: string): boolean =>
   location.includes("://") || statSync(location, { throwIfNoEntry: false })?.isDirectory() === true;
 
-export const toBackupSource = (destination: string): BackupSource => ({ destination });
+/** The private key comes from a variable, because other users can read a process's arguments. */
+export const toBackupSource = (destination: string): BackupSource => ({
+  destination,
+  privateKey: process.env.OCTOPII_BACKUP_PRIVATE_KEY?.trim() || undefined,
+});
 
 /** Throws if a moment is selected, for a command that does not read a continuous backup. */
 export function rejectMoment({ at, atRevision, history }: MomentOptions, remedy: string): void {

@@ -8,6 +8,9 @@ export function mergeOptions<Options extends object>(defaults: Options, given: O
     const fallback = merged.get(name);
     if (isPlainObject(value) && isPlainObject(fallback))
       merged.set(name, mergeOptions(fallback, value));
+    // The short form of `backup` must not discard the other fields, such as the encryption key.
+    else if (name === "backup" && typeof value === "string" && isPlainObject(fallback))
+      merged.set(name, { ...fallback, destination: value });
     else if (value !== undefined) merged.set(name, value);
   }
   return Object.fromEntries(merged) as Options;

@@ -10,3 +10,10 @@ it("keeps the nested defaults that the given options omit", () => {
     backup: { directory: "b", keep: 1_000 },
   });
 });
+
+it("keeps the other fields of backup if only its destination is given", () => {
+  const defaults = { backup: { destination: "old", publicKey: "key" } };
+  expect(mergeOptions<object>(defaults, { backup: "new" })).toEqual({
+    backup: { destination: "new", publicKey: "key" },
+  });
+});

@@ -34,6 +34,8 @@ export function readNodeConfig(path: string | undefined, transport?: TransportCh
       .map((name) => [name, file.get(name)]),
   );
   if (file.get("credentials") !== undefined) file.problems.push('unknown option "credentials"');
+  // `octopii restore` needs OCTOPII_BACKUP_PRIVATE_KEY also for a node that has no backup itself.
+  if (Object.keys(Object(plain.backup)).join() === "privateKey") delete plain.backup;
   const options = {
     ...plain,
     transport:

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { generateIdentity, identityToRecipient } from "age-encryption";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { temporaryDirectory } from "../support/directories.js";
 import { octopii } from "../support/in-process.js";
@@ -66,6 +67,9 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
     stderr: expect.stringMatching(/revoked after this backup are valid again.*certs revoke"/),
   });
   expect((await octopii("restore", path("a.backup"), "--config", config)).code).toBe(2);
+  const privateKey = await generateIdentity();
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("OCTOPII_BACKUP_PUBLIC_KEY", await identityToRecipient(privateKey));
   const stopNew = await startNode(config, /Backup snapshot written/);
   expect((await octopii("kv", "get", "colour", ...options)).stdout).toContain("green");
   await octopii("kv", "put", "colour", "blue", ...options);
@@ -73,6 +77,9 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
 
   const destination = path("continuous");
   const [{ ranges }] = JSON.parse((await octopii("backup", "list", destination, "--json")).stdout);
+  expect((await octopii("backup", "verify", destination)).stderr).toContain("is encrypted");
+  vi.unstubAllEnvs();
+  vi.stubEnv("OCTOPII_BACKUP_PRIVATE_KEY", privateKey);
   const verified = await octopii("backup", "verify", destination, "--json");
   expect(JSON.parse(verified.stdout)).toMatchObject({ revision: ranges[0].to.revision });
   for (const time of ["2030-01-31T12:00", "2030-02-30T12:00Z"])

@@ -35,6 +35,7 @@ import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runAdminRequest } from "./admin/run-admin-request.js";
 import { ContinuousBackup } from "./backup/continuous-backup.js";
 import { NodeBackups } from "./backup/node-backups.js";
+import { openDestination } from "./backup/open-destination.js";
 import { restoreIfEmpty } from "./backup/restore-if-empty.js";
 import { startJoining } from "./bootstrap/start-joining.js";
 import { handOver, serveHandover } from "./handover.js";
@@ -367,6 +368,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   async #start(): Promise<void> {
     const { backup, maxEntryBytes } = this.#context.config;
+    // Fail now on an invalid key or a missing package, and not when this node becomes the leader.
+    if (backup) await openDestination(backup, this.#context.dependencies);
     if (backup?.restoreIfEmpty) await restoreIfEmpty(this.#context, backup);
     const running = await openNode(this.#context);
     if (backup) this.#continuousBackup = new ContinuousBackup(this.#context, running, backup);

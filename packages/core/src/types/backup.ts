@@ -51,12 +51,25 @@ export interface BackupDestination {
 
 /** Where a continuous backup is stored. */
 export interface BackupSource {
-  /** A directory that all nodes share, or your own storage. */
+  /**
+   * A directory that all nodes share, `s3://bucket/prefix`, or your own storage. S3 needs the
+   * package `@aws-sdk/client-s3`, and takes the URL parameters `endpoint` and `region`.
+   */
   readonly destination: string | BackupDestination;
+  /**
+   * The age identity (`AGE-SECRET-KEY-1…`) that decrypts the backup, or the text of a key file with
+   * several. A node needs it only for `restoreIfEmpty`. Unencrypted objects are read too.
+   */
+  readonly privateKey?: string | undefined;
 }
 
 /** The `backup` option of a node. Give every node the same one. */
 export interface ContinuousBackupOptions extends BackupSource {
+  /**
+   * Encrypts the objects to this age recipient (`age1…`), or to several on separate lines. Needs
+   * the package `age-encryption`. Default: no encryption.
+   */
+  readonly publicKey?: string | undefined;
   /** How long each moment stays restorable. Default: 604,800,000, one week. */
   readonly retentionMs?: number;
   /** How far a healthy backup may be behind. Uploads start after half of it. Default: 5,000. */

@@ -9,6 +9,8 @@ import {
 import type { FileSystem, Random } from "@octopii/interfaces";
 import { writeFile } from "../../client/write-backup.js";
 import type { BackupDestination, BackupSource } from "../../types/backup.js";
+import { type BackupKeys, withEncryption } from "./adapters/encryption.js";
+import { openS3Destination } from "./adapters/s3-destination.js";
 
 interface DestinationDependencies {
   readonly fileSystem: FileSystem;
@@ -21,24 +23,33 @@ const anObjectStore = withMethods("a destination", "put", "get", "list", "delete
 
 /** The rule for {@link BackupSource.destination}. */
 export const aDestination: Rule = rule(
-  "a directory, or an object with put(), get(), list() and delete()",
-  (value) => (aPath.accepts(value) && !isUrl(value as string)) || anObjectStore.accepts(value),
+  "a directory, an s3:// URL, or an object with put(), get(), list() and delete()",
+  (value) => (aPath.accepts(value) && !isOtherUrl(value as string)) || anObjectStore.accepts(value),
 );
 
-const isUrl = (text: string): boolean => /^[a-z][a-z\d]+:\/\//i.test(text);
+const isOtherUrl = (text: string): boolean =>
+  !text.startsWith("s3://") && /^[a-z][a-z\d]+:\/\//i.test(text);
 
-/** Names a destination in a message. */
+/** Names a destination in a message, without the parts of a URL that might hold a secret. */
 export const describeDestination = ({ destination }: BackupSource): string =>
-  typeof destination === "string" ? destination : "the destination";
+  typeof destination === "string"
+    ? destination.replace(/^(s3:\/\/)(?:.*@)?([^?]*).*/s, "$1$2")
+    : "the destination";
 
-/** Returns the storage that a source names. Does not access it yet. */
+/**
+ * Returns the storage that a source names. Does not access it yet.
+ * @throws {CoreError} `CONFIGURATION_INVALID` for an invalid URL or key, or a missing package.
+ */
 export async function openDestination(
-  { destination }: BackupSource,
+  source: BackupSource & BackupKeys,
   dependencies: DestinationDependencies,
 ): Promise<BackupDestination> {
-  return typeof destination === "string"
-    ? new DirectoryDestination(destination, dependencies)
-    : destination;
+  const { destination } = source;
+  if (typeof destination !== "string") return withEncryption(destination, source);
+  const storage = destination.startsWith("s3://")
+    ? await openS3Destination(destination)
+    : new DirectoryDestination(destination, dependencies);
+  return withEncryption(storage, source);
 }
 
 /** Stores each object as a file. Only `put` creates the directory. */

@@ -78,6 +78,9 @@ const table: OptionTable<OwnConfig & Pick<NodeOptions, "join" | "discovery" | "b
 
 const backupTable: OptionTable<BackupConfig> = {
   destination: [undefined, aDestination],
+  // The message of a rule would quote the key.
+  publicKey: [undefined, anything],
+  privateKey: [undefined, anything],
   retentionMs: [7 * 24 * 3_600_000, integer(1_000)],
   maxLagMs: [5_000, integer(200, 3_600_000)],
   restoreIfEmpty: [false, boolean],
@@ -260,6 +263,11 @@ function resolveBackup(
   if (backup === undefined) return null;
   const given = typeof backup === "string" ? { destination: backup } : backup;
   const config = validator.resolve(backupTable, given, "backup.");
+  for (const name of ["publicKey", "privateKey"] as const)
+    if (!["string", "undefined"].includes(typeof Object(given)[name]))
+      validator.add(`backup.${name}`, "must be the text of an age key");
+  if (config.restoreIfEmpty && config.publicKey !== undefined && config.privateKey === undefined)
+    validator.add("backup.restoreIfEmpty", "needs backup.privateKey to read an encrypted backup");
   if (config.restoreIfEmpty && (members?.length !== 1 || join || discovery !== undefined))
     validator.add(
       "backup.restoreIfEmpty",
