@@ -71,12 +71,15 @@ export class OverloadMonitor {
       subject: `the ${kind} ${name}`,
       share: (durationMs - (before[index]?.durationMs ?? 0)) / elapsedMs,
     }));
-    const { subject, share } = shares.reduce((a, b) => (b.share > a.share ? b : a));
-    const largest = `The largest handler is ${subject}, with ${Math.round(100 * share)}% of the time.`;
+    // A store that has only jobs has no handler.
+    const [first] = shares.toSorted((a, b) => b.share - a.share);
+    const largest = first
+      ? ` The largest handler is ${first.subject}, with ${Math.round(100 * first.share)}% of the time.`
+      : "";
     if (shares.reduce((sum, one) => sum + one.share, 0) >= 0.25)
-      return `Its handlers take too long. ${largest} Make it faster, or send fewer calls.`;
+      return `Its handlers take too long.${largest} Make it faster, or send fewer calls.`;
     if (executor.isWaitingForLog)
       return "Its log commits too slowly. Check the disks of the voters and the links between them, or write less.";
-    return `Other work keeps its event loop busy, such as the application's code or the number of calls. ${largest} Send fewer calls, or give the node a process of its own.`;
+    return `Other work keeps its event loop busy, such as the application's code or the number of calls.${largest} Send fewer calls, or give the node a process of its own.`;
   }
 }
