@@ -1,3 +1,4 @@
+import { benchBackup } from "./load/backup.js";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
@@ -35,6 +36,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "shipping-lane": benchShippingLane,
   busy: benchBusy,
   large: benchLarge,
+  backup: benchBackup,
   wan: (progress) => runIsolated("wan", progress),
   // First of its group, because the others grow the heap that it measures.
   "store-large": benchStoreLarge,

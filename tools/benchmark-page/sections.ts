@@ -125,6 +125,13 @@ catch-up of a new and a lagging node. A catch-up lasts from the start of the pro
 a linearizable read, whereas rsync only copies the snapshot.`,
   },
   {
+    title: "Continuous backup",
+    benchmarks: /^backup$/,
+    method: `A client keeps 256 writes of 1,000 bytes in flight to three nodes on TCP, which back up to
+a directory on the same disk. The restore replays 1,000,000 such rows in memory, and fills one data
+directory with them.`,
+  },
+  {
     title: "Long links",
     benchmarks: /^wan$/,
     method: `200 MiB cross a link with a round trip of 80 ms and no loss. On the slow link, of

@@ -89,6 +89,8 @@ export interface LoadSettings {
   readonly listenIp?: string;
   /** 0 makes a node that lags at all need a snapshot. */
   readonly trailingEntries?: number;
+  /** Writes a continuous backup to `backup` in the cluster's directory. */
+  readonly hasBackup?: boolean;
 }
 
 export interface LoadCluster {
@@ -100,7 +102,7 @@ export interface LoadCluster {
 
 /** Starts a cluster, calls `run`, and stops it. */
 export function withLoadCluster<Result>(
-  { size, transport, engine = "memory", hosts = [], listenIp, trailingEntries }: LoadSettings,
+  { size, transport, engine = "memory", hosts = [], listenIp, trailingEntries, hasBackup }: LoadSettings,
   run: (cluster: LoadCluster) => Promise<Result>,
 ): Promise<Result> {
   return withDirectory(async (directory) => {
@@ -125,6 +127,7 @@ export function withLoadCluster<Result>(
         members,
         engine,
         trailingEntries,
+        backup: hasBackup ? join(directory, "backup") : undefined,
         ...network,
         directory: join(directory, name),
       };

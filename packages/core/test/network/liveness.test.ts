@@ -254,9 +254,9 @@ describe("a snapshot between members with QUIC and TCP", () => {
   it("is not sent to another node that listens on the member's TCP port", async () => {
     const received: string[] = [];
     await catchUp(({ world, dns }, id) => {
-      dns.set(`tcp-n${id}:7000`, "stranger:7000");
-      void world.process("stranger", createIdentity(9)).transport.listen({
-        address: "stranger:7000",
+      dns.set(`tcp-n${id}:7000`, "impostor:7000");
+      void world.process("impostor", createIdentity(9)).transport.listen({
+        address: "impostor:7000",
         onConnection(connection) {
           connection.onStream = ({ protocol }) => void received.push(protocol);
         },
