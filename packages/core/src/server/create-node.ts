@@ -1,3 +1,4 @@
+import { configurationError } from "../types/errors.js";
 import type { NodeOptions } from "../types/node-options.js";
 import { ClusterNode } from "./cluster-node.js";
 import type { EmbeddedNode, Node } from "./node.js";
@@ -25,6 +26,8 @@ export function createEmbeddedNode(
   dependencies: EmbeddedNodeDependencies,
 ): EmbeddedNode {
   validateDependencies(dependencies, options?.maxDataBytes !== undefined);
+  if (options?.backup !== undefined && dependencies.stateMachine.snapshot === undefined)
+    throw configurationError(["backup needs a state machine with snapshot() and restore()"]);
   return new ClusterNode(
     resolveNodeOptions(options, dependencies.transport !== undefined),
     dependencies,

@@ -192,6 +192,12 @@ describe("a continuous backup", () => {
     expect(create).toThrow(expect.objectContaining({ code: "OCTOPII_CORE_CONFIGURATION_INVALID" }));
   });
 
+  it("needs a state machine with snapshots", () => {
+    const { apply, query } = keyValueStore();
+    const cluster = createCluster(() => ({ apply, query }), { options: { backup: "/b" } });
+    expect(() => cluster.create(1)).toThrow("backup needs a state machine with snapshot()");
+  });
+
   it("combines OCTOPII_BACKUP with the other variables", () => {
     const variables = { OCTOPII_BACKUP_MAX_LAG_MS: "1000", OCTOPII_BACKUP: "2030" };
     expect(readEnvironment({ variables }).backup).toEqual({ destination: "2030", maxLagMs: 1_000 });
