@@ -1,4 +1,3 @@
-import { benchBackup } from "./load/backup.js";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
@@ -10,6 +9,7 @@ import { benchClusterSweep } from "./cluster/sweep.js";
 import { benchEtcd } from "./etcd/etcd.js";
 import { benchFailover } from "./failover/failover.js";
 import { benchJobs } from "./jobs/jobs.js";
+import { benchBackup } from "./load/backup.js";
 import { benchBusy } from "./load/busy.js";
 import { runIsolated } from "./load/isolated.js";
 import { benchLarge } from "./load/large.js";

@@ -38,7 +38,11 @@ async function measureWrites({ client }: LoadCluster): Promise<number> {
   return (1_000 * count) / ms;
 }
 
-async function compare(backedUp: LoadCluster, plain: LoadCluster, progress: Progress): Promise<Row> {
+async function compare(
+  backedUp: LoadCluster,
+  plain: LoadCluster,
+  progress: Progress,
+): Promise<Row> {
   const samples = { backedUp: [] as number[], plain: [] as number[] };
   // The first round warms both clusters up.
   for (let round = 0; round <= rounds; round++) {
@@ -68,7 +72,9 @@ async function measureRestore(cluster: LoadCluster, progress: Progress): Promise
   const members = [{ id: 1, address: "127.0.0.1:7001" }];
   const options = { id: 1, cluster: "bench", members, directory: join(directory, "restored") };
   const ms = await time(async () => {
-    await replayBackup(source, file, { createStateMachine: () => createStoreMachine(loadStore.name) });
+    await replayBackup(source, file, {
+      createStateMachine: () => createStoreMachine(loadStore.name),
+    });
     await restoreBackup(file, options);
   });
   return createRow({ name: "backup/restore", unit: "s", better: "less", samples: [ms / 1_000] });
@@ -81,10 +87,14 @@ export async function benchBackup(progress: Progress): Promise<Row[]> {
   if (isSelected("throughput"))
     rows.push(
       await withLoadCluster(settings, (backedUp) =>
-        withLoadCluster({ ...settings, hasBackup: false }, (plain) => compare(backedUp, plain, progress)),
+        withLoadCluster({ ...settings, hasBackup: false }, (plain) =>
+          compare(backedUp, plain, progress),
+        ),
       ),
     );
   if (isSelected("restore"))
-    rows.push(await withLoadCluster({ ...settings, size: 1 }, (one) => measureRestore(one, progress)));
+    rows.push(
+      await withLoadCluster({ ...settings, size: 1 }, (one) => measureRestore(one, progress)),
+    );
   return rows;
 }

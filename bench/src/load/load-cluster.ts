@@ -102,7 +102,15 @@ export interface LoadCluster {
 
 /** Starts a cluster, calls `run`, and stops it. */
 export function withLoadCluster<Result>(
-  { size, transport, engine = "memory", hosts = [], listenIp, trailingEntries, hasBackup }: LoadSettings,
+  {
+    size,
+    transport,
+    engine = "memory",
+    hosts = [],
+    listenIp,
+    trailingEntries,
+    hasBackup,
+  }: LoadSettings,
   run: (cluster: LoadCluster) => Promise<Result>,
 ): Promise<Result> {
   return withDirectory(async (directory) => {

@@ -88,8 +88,7 @@ export async function withBackupFile<Result>(
       const { at: time, atRevision: revision, history: clusterId } = moment;
       const options = { createStateMachine, time, revision, clusterId, signal };
       const info = await replayBackup(toBackupSource(location), path, options);
-      for (const problem of info.problems)
-        io.stderr.write(`Warning: used an older snapshot, because of this: ${problem}.\n`);
+      for (const problem of info.problems) io.stderr.write(`Warning: ${problem}\n`);
       const lastWrite = new Date(info.createdAt).toISOString();
       io.stderr.write(`Read revision ${info.revision}, from ${lastWrite}.\n`);
       return run(path, info);

@@ -82,3 +82,25 @@ it("replays the same bytes each time, so that separately restored members bootst
   expect(files[0]).toBeInstanceOf(Uint8Array);
   expect(files[0]).toEqual(files[1]);
 });
+
+it("refuses a revision that a restore has skipped, and finds it in the old history", async () => {
+  const destination = new MemoryDestination();
+  const cluster = await startCluster(ledger, { size: 1, options: { backup: { destination } } });
+  const { world, run, leader } = cluster;
+  const { clusterId } = leader().cluster;
+  const replay = (options: { revision: number; clusterId?: number }) => {
+    const host = cluster.getProcess(1);
+    const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
+    return run(replayBackup({ destination }, "/past", { createStateMachine, ...options }, host));
+  };
+  for (const _ of [1, 2, 3]) await run(leader().commands.write());
+  await world.runFor(5_000);
+  await replay({ revision: 1 });
+  await cluster.restore("/past", "/restored");
+  await run(leader().commands.write());
+  await world.runFor(5_000);
+  // The new history starts either at the restored revision or after its jump.
+  const found = await replay({ revision: 3 }).then(({ revision }) => revision, String);
+  expect(String(found)).toMatch(/^3$|has no revision 3/);
+  expect(await replay({ revision: 3, clusterId })).toMatchObject({ revision: 3 });
+});

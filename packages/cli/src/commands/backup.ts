@@ -69,7 +69,7 @@ export function addBackupCommand(program: Command, { io }: CommandContext): void
         if (replayed?.problems.length)
           throw new CliError(
             "OCTOPII_CLI_FAILED",
-            `${location} can be restored, but has a damaged snapshot. Check its storage.`,
+            `${location} can be restored, but only with the warnings above.`,
           );
         const text = `${location} is an intact ${describeBackup(info)}.`;
         io.stdout.write(`${command.opts().json ? JSON.stringify(info) : text}\n`);

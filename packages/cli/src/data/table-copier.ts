@@ -99,7 +99,9 @@ export class TableCopier {
     }
   }
 
-  /** Saves the changes of all started tables up to the store's current revision, and no later ones. */
+  /**
+   * Saves the changes of all started tables up to the store's current revision, and no later ones.
+   */
   async #catchUp(): Promise<StoreDescription> {
     const store = await describeStore(this.#call);
     for (const table of this.#tables) {

@@ -73,6 +73,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   readonly #pending = new PendingWork();
   readonly #leaderPolls: LeaderPolls;
   readonly #backups: NodeBackups;
+  readonly #closed = new AbortController();
   #continuousBackup: ContinuousBackup | undefined;
   #running: StartedNode | null = null;
   #isAccepting = true;
@@ -370,7 +371,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const { backup, maxEntryBytes } = this.#context.config;
     // Fail now on an invalid key or a missing package, and not when this node becomes the leader.
     if (backup) await openDestination(backup, this.#context.dependencies);
-    if (backup?.restoreIfEmpty) await restoreIfEmpty(this.#context, backup);
+    if (backup?.restoreIfEmpty) await restoreIfEmpty(this.#context, backup, this.#closed.signal);
     const running = await openNode(this.#context);
     if (backup) this.#continuousBackup = new ContinuousBackup(this.#context, running, backup);
     this.#running = { ...running, forwarder: new Forwarder(this.#context, running) };
@@ -444,6 +445,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   async #shutDown(): Promise<void> {
     this.#leaderPolls.close();
+    this.#closed.abort(closed());
     const stopAccepting = (): boolean => (this.#isAccepting = false);
     if (this.#running === null) stopAccepting();
     else await handOver(this.#context, this.#running, this.#pending, stopAccepting);

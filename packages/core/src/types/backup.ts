@@ -1,3 +1,5 @@
+import { aPath, type Rule, rule, withMethods } from "@octopii/common";
+
 /** Describes a backup. */
 export interface BackupInfo {
   /** The name of the cluster that was backed up. */
@@ -43,7 +45,9 @@ export interface BackupDestination {
   put(name: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>;
   /** Resolves to null if the object does not exist. */
   get(name: string, signal?: AbortSignal): Promise<Uint8Array | null>;
-  /** Yields the names in `folder` that follow `after`, in ascending order and without the folder. */
+  /**
+   * Yields the names in `folder` that follow `after`, in ascending order and without the folder.
+   */
   list(folder: string, after?: string, signal?: AbortSignal): AsyncIterable<string>;
   /** Succeeds if the object does not exist. */
   delete(name: string, signal?: AbortSignal): Promise<void>;
@@ -98,3 +102,14 @@ export interface BackupHistory {
   /** The periods in which every moment can be restored, oldest first. */
   readonly ranges: readonly { readonly from: BackupMoment; readonly to: BackupMoment }[];
 }
+
+const anObjectStore = withMethods("a destination", "put", "get", "list", "delete");
+
+/** The rule for {@link BackupSource.destination}. */
+export const aDestination: Rule = rule(
+  "a directory, an s3:// URL, or an object with put(), get(), list() and delete()",
+  (value) => (aPath.accepts(value) && !isOtherUrl(value as string)) || anObjectStore.accepts(value),
+);
+
+const isOtherUrl = (text: string): boolean =>
+  !text.startsWith("s3://") && /^[a-z][a-z\d]+:\/\//i.test(text);

@@ -125,7 +125,7 @@ export interface TimeAlarm {
 }
 
 /**
- * The continuous backup fails, or is more than 30 seconds and three times `maxLagMs` behind. Writes
+ * The continuous backup fails, or is more than 10 seconds and twice `maxLagMs` behind. Writes
  * continue. Clears when the backup has caught up.
  */
 export interface BackupAlarm {

@@ -138,7 +138,7 @@ describe("a continuous backup", () => {
     await write();
     await world.runFor(10_000);
     const [first, second] = (await cluster.list())[0]?.ranges ?? [];
-    expect(second?.from.index).toBe(index);
+    expect(second?.from.index).toBeGreaterThanOrEqual(index);
     expect((await replay()).rows).toEqual(cluster.acknowledged);
     await expect(replay({ revision: index - 1 })).rejects.toMatchObject({
       ...invalid("the log is missing"),
@@ -164,6 +164,89 @@ describe("a continuous backup", () => {
     await cluster.run(keyValueClient(cluster.leader()).put("last", bytes("write")));
     await cluster.run(cluster.leader().close());
     expect((await cluster.replay()).rows.get("last")).toBe("write");
+  });
+
+  it("uploads a write when a single node closes directly after its start", async () => {
+    const cluster = await start({}, { size: 1 });
+    await cluster.powerCycle([1]);
+    await cluster.run(keyValueClient(cluster.leader()).put("last", bytes("write")));
+    await cluster.run(cluster.leader().close());
+    expect((await cluster.replay()).rows.get("last")).toBe("write");
+  });
+
+  it("starts a history with the current state, not with an old snapshot", async () => {
+    const cluster = withWrites(createCluster(keyValueStore, { size: 1 }));
+    await cluster.start();
+    await cluster.write(1);
+    await cluster.run(cluster.leader().snapshot());
+    await cluster.write(3);
+    const destination = new MemoryDestination();
+    await cluster.startNode(1, { options: { backup: { destination } } });
+    await cluster.world.runUntil(() => destination.find("histories/").length > 0);
+    expect((await readBackups(cluster, destination).replay()).rows).toEqual(cluster.acknowledged);
+  });
+
+  it("is not hidden by a start on an empty disk", async () => {
+    const cluster = await start({ retentionMs: 60_000 }, { size: 1 });
+    const { clusterId } = cluster.leader();
+    const image = cluster.image(1);
+    cluster.wipe(1);
+    await cluster.start(1);
+    await cluster.world.runFor(3_000);
+    cluster.crash(1);
+    cluster.getProcess(1).disk.restore(image);
+    await cluster.start(1);
+    await cluster.write(1);
+    await cluster.world.runFor(5_000);
+    expect(cluster.getAlarms()[0]?.message).toContain("newer history");
+    await expect(cluster.replay()).rejects.toMatchObject(invalid("two clusters"));
+    expect((await cluster.replay({ clusterId })).rows).toEqual(cluster.acknowledged);
+  });
+
+  it.each(["/log/", "/"])("starts again after losing the objects with %s", async (part) => {
+    const cluster = await start({ retentionMs: 100_000 });
+    await cluster.write(2);
+    for (const name of cluster.destination.find(part)) cluster.destination.objects.delete(name);
+    await cluster.world.runFor(15_000);
+    expect((await cluster.replay()).rows).toEqual(cluster.acknowledged);
+    expect(cluster.getAlarms()).toEqual([]);
+  });
+
+  it.each([3_600_000, -3_600_000])("ignores a leader's clock that is off by %i ms", async (ms) => {
+    const { world, leaderProcess, write, replay, acknowledged, now } = await start();
+    await write();
+    const [time, rows] = [now(), new Map(acknowledged)];
+    leaderProcess().stepWallClock(ms);
+    await world.runFor(2_000);
+    await write();
+    leaderProcess().stepWallClock(-ms);
+    expect((await replay({ time })).rows).toEqual(rows);
+    expect((await replay({ time: now() })).rows).toEqual(acknowledged);
+  });
+
+  it("warns if a restart has lost the time of the next write", async () => {
+    const cluster = await start({}, { size: 1 });
+    await cluster.run(keyValueClient(cluster.leader()).put("last", bytes("write")));
+    const time = cluster.now() + 1_000;
+    await cluster.powerCycle([1], 60_000);
+    await cluster.world.runFor(5_000);
+    expect((await cluster.replay({ time })).problems).toEqual([expect.stringContaining("restart")]);
+  });
+
+  it("detects a disk that was rolled back after the log has expired", async () => {
+    const cluster = await start({ retentionMs: 20_000 }, { size: 1 });
+    const image = cluster.image(1);
+    await cluster.write(3);
+    await cluster.world.runFor(40_000);
+    const rows = new Map(cluster.acknowledged);
+    cluster.crash(1);
+    cluster.getProcess(1).disk.restore(image);
+    await cluster.start(1);
+    await cluster.write(10);
+    await cluster.powerCycle([1]);
+    await cluster.write(1);
+    expect(cluster.getAlarms()[0]?.message).toContain("rolled back");
+    expect((await cluster.replay()).rows).toEqual(rows);
   });
 
   it("does not mix the log of a disk that was rolled back into the history", async () => {
@@ -223,17 +306,27 @@ describe("retention", () => {
     expect((await replay()).rows).toEqual(acknowledged);
   });
 
+  it("deletes nothing early after a single node's clock has stepped forward", async () => {
+    const cluster = await start({ retentionMs: 100_000 }, { size: 1 });
+    await cluster.write(1);
+    const [time, rows] = [cluster.now(), new Map(cluster.acknowledged)];
+    await cluster.write(1);
+    cluster.leaderProcess().stepWallClock(30 * 86_400_000);
+    await cluster.world.runFor(25_000);
+    expect((await cluster.replay({ time })).rows).toEqual(rows);
+  });
+
   it("replaces no snapshot with one that a majority has not confirmed", async () => {
     const { world, destination, digests, write } = await start({ retentionMs });
     const good = destination.find("/snapshots/");
     digests.set(1, "one").set(2, "two");
     await write();
     await world.runFor(2 * retentionMs);
-    expect(destination.find("/snapshots/")).toEqual([...good, expect.stringMatching(/0$/)]);
+    expect(destination.find("/snapshots/")).toEqual([...good, expect.stringMatching(/0\.\d+$/)]);
     digests.clear();
     await write();
     await world.runFor(2 * retentionMs);
-    expect(destination.find("/snapshots/")).toEqual([expect.stringMatching(/1$/)]);
+    expect(destination.find("/snapshots/")).toEqual([expect.stringMatching(/1\.\d+$/)]);
   });
 
   it("uses an older snapshot in place of a damaged one, and reports that", async () => {
@@ -322,6 +415,17 @@ describe("restoreIfEmpty", () => {
     const backup = { destination: cluster.destination, restoreIfEmpty: true };
     await expect(startOther(cluster, { backup })).rejects.toMatchObject(invalid("members 1, 2, 3"));
     expect(cluster.destination.find("superseded")).toEqual([]);
+  });
+
+  it("can be closed while the destination hangs", async () => {
+    const cluster = await startSingle();
+    cluster.wipe(1);
+    cluster.destination.before = () => new Promise(() => undefined);
+    const node = cluster.create(1);
+    const started = node.start().catch((error: unknown) => error);
+    await cluster.world.runFor(1_000);
+    await cluster.run(node.close());
+    expect(await started).toMatchObject({ code: "OCTOPII_CLOSED" });
   });
 
   it("refuses a destination that cannot be read, or a directory that is missing", async () => {

@@ -169,8 +169,8 @@ export interface JobClient<D extends ModuleDefinition = ModuleDefinition> {
    * Cancels the jobs of a type that are in one of `states`, and resolves with their number. That
    * includes jobs that enter such a state meanwhile, but none that is enqueued after the first
    * transaction. Each transaction changes up to about 1,000 jobs, and has its own `timeoutMs`.
-   * @throws {StoreError} `UNKNOWN_NAME`, or as a command. If earlier transactions have changed jobs,
-   *   `outcome` is `unknown` and `details.count` is their number.
+   * @throws {StoreError} `UNKNOWN_NAME`, or as a command. If earlier transactions have changed
+   *   jobs, `outcome` is `unknown` and `details.count` is their number.
    */
   cancelAll(
     name: string,

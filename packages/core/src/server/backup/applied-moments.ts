@@ -1,7 +1,7 @@
 import type { Clock } from "@octopii/interfaces";
 import type { BackupMoment } from "../../types/backup.js";
 
-/** About a quarter of an hour of constant writes. Older moments are thinned out. */
+/** About a quarter of an hour of constant writes. More moments are thinned out. */
 const maxMoments = 8_192;
 
 /** A moment, and when it was recorded on the monotonic clock. */
@@ -12,10 +12,13 @@ type RecordedMoment = BackupMoment & { readonly recordedAt: number };
  * is never too early, so a restore to a time includes no later write.
  */
 export class AppliedMoments {
+  /** The entries up to this index may have been applied long before this process started. */
+  readonly replayedIndex: number;
   readonly #clock: Clock;
   #moments: RecordedMoment[] = [];
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, replayedIndex: number) {
+    this.replayedIndex = replayedIndex;
     this.#clock = clock;
   }
 
@@ -24,12 +27,28 @@ export class AppliedMoments {
     return this.#moments.at(-1)?.index ?? 0;
   }
 
-  record(index: number, revision: number): void {
+  record({ index, time, revision }: BackupMoment): void {
     if (index <= this.lastIndex) return;
-    const time = Math.ceil(this.#clock.wallTime());
     const count = this.#moments.push({ index, time, revision, recordedAt: this.#clock.now() });
-    if (count > maxMoments)
-      this.#moments = this.#moments.filter((_, at) => at % 2 === 1 || at >= maxMoments / 2);
+    if (count > maxMoments) this.#thin();
+  }
+
+  /** Divides the span into equal slots, and keeps the last moment of each. */
+  #thin(): void {
+    const all = this.#moments;
+    const startedAt = (all[0] as RecordedMoment).recordedAt;
+    const spanMs = this.#clock.now() - startedAt;
+    const getSlot = ({ recordedAt }: RecordedMoment): number =>
+      Math.floor(((recordedAt - startedAt) / spanMs) * (maxMoments / 2));
+    this.#moments = all.filter(
+      (one, at) => getSlot(one) !== getSlot(all[at + 1] ?? one) || at === all.length - 1,
+    );
+  }
+
+  /** Forgets the moments before `index`, so that the others stay precise. */
+  dropBefore(index: number): void {
+    const count = this.#moments.findIndex((one) => one.index >= index);
+    if (count > 0) this.#moments.splice(0, count);
   }
 
   /** Returns the first moment that includes `index`. */

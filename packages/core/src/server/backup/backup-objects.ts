@@ -8,8 +8,8 @@ import type { BackupDestination, BackupMoment } from "../../types/backup.js";
 //
 //   histories/SEQUENCE.TIME.CLUSTER_ID.CLUSTER                  empty; follows the first snapshot
 //   CLUSTER_ID/parts/INDEX.TIME.NODE.NUMBER                     a backup file, cut into parts
-//   CLUSTER_ID/snapshots/INDEX.TIME.REVISION.NODE.BYTES.CONFIRMED   empty; follows the last part
-//   CLUSTER_ID/log/INDEX.TIME.REVISION.FIRST_INDEX.HASH         committed entries
+//   CLUSTER_ID/snapshots/INDEX.TIME.REVISION.NODE.BYTES.CONFIRMED.HASH   empty; follows the last
+//   part CLUSTER_ID/log/INDEX.TIME.REVISION.FIRST_INDEX.HASH         committed entries
 //   CLUSTER_ID/state/superseded                                 empty; a restored node took over
 
 /** The size of a snapshot's parts, and the size at which a log object ends. */
@@ -30,6 +30,8 @@ export interface SnapshotObject extends BackupMoment {
   readonly bytes: number;
   /** Whether a majority of the voters had the same state. */
   readonly isConfirmed: boolean;
+  /** See {@link hashEntry}. 0 if the last entry had been compacted. */
+  readonly lastHash: number;
 }
 
 /** Consecutive entries. The moment is that of the last one. */
@@ -40,12 +42,16 @@ export interface LogObject extends BackupMoment {
 }
 
 /** An entry, and a time at which it had been applied. */
-export type TimedEntry = Entry & { readonly time: number };
+export interface TimedEntry extends Entry {
+  readonly time: number;
+  /** Whether `time` is only that of a later restart. */
+  readonly isTimeLate?: boolean;
+}
 
 const join = (...numbers: number[]): string =>
   numbers.map((number) => String(number).padStart(16, "0")).join(".");
 
-type Numbers = [number, number, number, number, number, number];
+type Numbers = [number, number, number, number, number, number, number];
 
 /** Returns null for a foreign name, such as that of a temporary file. */
 function split(name: string, count: number): Numbers | null {
@@ -81,8 +87,10 @@ export class HistoryObjects {
     this.clusterId = clusterId;
   }
 
-  getSnapshotName({ index, time, revision, nodeId, bytes, isConfirmed }: SnapshotObject): string {
-    return `${this.clusterId}/snapshots/${join(index, time, revision, nodeId, bytes, Number(isConfirmed))}`;
+  getSnapshotName(snapshot: SnapshotObject): string {
+    const { index, time, revision, nodeId, bytes, isConfirmed, lastHash } = snapshot;
+    const name = join(index, time, revision, nodeId, bytes, Number(isConfirmed), lastHash);
+    return `${this.clusterId}/snapshots/${name}`;
   }
 
   getPartName({ index, time, nodeId }: SnapshotObject, number: number): string {
@@ -97,10 +105,18 @@ export class HistoryObjects {
   async listSnapshots(): Promise<SnapshotObject[]> {
     const snapshots: SnapshotObject[] = [];
     for await (const name of this.destination.list(`${this.clusterId}/snapshots`)) {
-      const numbers = split(name, 6);
+      const numbers = split(name, 7);
       if (numbers === null) continue;
-      const [index, time, revision, nodeId, bytes, confirmed] = numbers;
-      snapshots.push({ index, time, revision, nodeId, bytes, isConfirmed: confirmed === 1 });
+      const [index, time, revision, nodeId, bytes, confirmed, lastHash] = numbers;
+      snapshots.push({
+        index,
+        time,
+        revision,
+        nodeId,
+        bytes,
+        isConfirmed: confirmed === 1,
+        lastHash,
+      });
     }
     return snapshots;
   }
@@ -120,6 +136,20 @@ export class HistoryObjects {
     let last: LogObject | undefined;
     for await (const one of this.listLog(index)) last = one;
     return last;
+  }
+
+  /** Returns the last moment that the log reaches from `start` without a gap. */
+  async followLog(start: BackupMoment): Promise<BackupMoment> {
+    let end = start;
+    for await (const object of this.listLog(start.index + 1))
+      if (object.firstIndex <= end.index + 1) end = object;
+    return end;
+  }
+
+  /** Returns the newest moment that has an object, whether or not it can be restored. */
+  async findEnd(): Promise<BackupMoment | undefined> {
+    const snapshot = (await this.listSnapshots()).at(-1);
+    return (await this.findLastLog(snapshot?.index ?? 0)) ?? snapshot;
   }
 
   /** Yields the full names in a folder whose index is below `index`, with temporary files. */
@@ -149,21 +179,23 @@ export const hashEntry = ({ term, data }: Entry): number =>
   ((data.length > 0 ? crc32(data) : 0) ^ term) >>> 0;
 
 // A log object is a version byte, the entries, and the CRC-32 of its name and those bytes. An entry
-// is `term u64, time u64, length u32, kind u8` and its data. All integers are little-endian.
+// is `term u64, time u64, length u32, kind u8` and its data. `lateFlag` in the kind marks a late
+// time. All integers are little-endian.
 const logVersion = 1;
 const entryHeaderBytes = 21;
+const lateFlag = 0x80;
 const kinds = ["command", "noop", "configuration", "bootstrap"] as const;
 
 export const measureEntry = ({ data }: Entry): number => entryHeaderBytes + data.length;
 
 export function encodeLog(name: string, entries: readonly TimedEntry[]): Uint8Array {
   const parts: Uint8Array[] = [Uint8Array.of(logVersion)];
-  for (const { term, time, kind, data } of entries) {
+  for (const { term, time, isTimeLate, kind, data } of entries) {
     const header = new Uint8Array(entryHeaderBytes);
     writeU64(header, 0, term);
     writeU64(header, 8, time);
     writeU32(header, 16, data.length);
-    header[20] = kinds.indexOf(kind);
+    header[20] = kinds.indexOf(kind) | (isTimeLate ? lateFlag : 0);
     parts.push(header, data);
   }
   const bytes = concatBytes([...parts, new Uint8Array(4)]);
@@ -181,12 +213,34 @@ export function decodeLog(name: string, object: LogObject, bytes: Uint8Array): T
   const entries: TimedEntry[] = [];
   for (let at = 1, index = object.firstIndex; index <= object.index; index++) {
     const start = at + entryHeaderBytes;
-    const kind = kinds[bytes[at + 20] ?? kinds.length];
+    const flags = bytes[at + 20] ?? kinds.length;
+    const kind = kinds[flags & ~lateFlag];
     if (kind === undefined || start + readU32(bytes, at + 16) > end)
       throw new Error(`entry ${index} is invalid`);
     const data = bytes.subarray(start, start + readU32(bytes, at + 16));
-    entries.push({ index, term: readU64(bytes, at), time: readU64(bytes, at + 8), kind, data });
+    const [term, time] = [readU64(bytes, at), readU64(bytes, at + 8)];
+    entries.push({ index, term, time, isTimeLate: flags >= lateFlag, kind, data });
     at = start + data.length;
   }
   return entries;
+}
+
+/**
+ * Returns a cluster's newest history, if it has one.
+ * @throws if an earlier one was still written after that began, so that either may be the real one.
+ */
+export async function findNewestHistory(
+  destination: BackupDestination,
+  histories: readonly HistoryObject[],
+): Promise<HistoryObject | undefined> {
+  const newest = histories.at(-1);
+  for (const { clusterId, name } of histories.slice(0, -1)) {
+    const objects = new HistoryObjects(destination, clusterId);
+    if (await objects.isSuperseded()) continue;
+    if (((await objects.findEnd())?.time ?? 0) > (newest?.time ?? 0))
+      throw new Error(
+        `two clusters have written to it at once. Select a history, or delete the marker of the wrong one: ${name} or ${newest?.name}`,
+      );
+  }
+  return newest;
 }

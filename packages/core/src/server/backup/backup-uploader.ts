@@ -1,6 +1,5 @@
-import { concatBytes, onAbort, orAborted, sleep } from "@octopii/common";
-import type { Scheduler } from "@octopii/interfaces";
-import type { BackupDestination, BackupMoment } from "../../types/backup.js";
+import { concatBytes, orAborted, sleep } from "@octopii/common";
+import type { BackupMoment } from "../../types/backup.js";
 import type { BackupConfig } from "../../types/node-options.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import type { AppliedMoments } from "./applied-moments.js";
@@ -16,16 +15,17 @@ import {
   type TimedEntry,
 } from "./backup-objects.js";
 import { expectSpaceForFile } from "./backup-space.js";
+import { limitOperations } from "./limit-operations.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import { pruneBackup } from "./prune-backup.js";
 import { openSnapshotBackup, takeSnapshot, waitForConfirmation } from "./snapshot-backup.js";
 
 const stepMs = 100;
-const operationTimeoutMs = 60_000;
 const maxRetryDelayMs = 30_000;
 /** How often an idle cluster checks whether a restored node has taken over. */
 const supersededCheckMs = 10_000;
-const maxPruneIntervalMs = 3_600_000;
+/** How often the destination is checked for lost objects, and pruned. */
+const maxPruneIntervalMs = 600_000;
 /** A changed state gets a new snapshot this often, so that old objects can expire. */
 const maxSnapshotAgeMs = 24 * 3_600_000;
 /** A restore replays at most about this much log, or as much as its snapshot has. */
@@ -50,6 +50,10 @@ export class BackupUploader {
   #isListed = false;
   #checkedAt = -Infinity;
   #prunedAt = -Infinity;
+  /** The snapshot that this uploader has taken and not uploaded yet, or 0. */
+  #takenIndex = 0;
+  /** The cluster's time at the first pruning, and the monotonic time then. */
+  #firstPruning: { readonly time: number; readonly at: number } | undefined;
 
   constructor(
     context: NodeContext,
@@ -118,11 +122,19 @@ export class BackupUploader {
     const end = Math.max(last?.index ?? 0, newest?.index ?? 0);
     const { lastIndex, appliedIndex } = group.raft.status();
     if (end <= lastIndex && end > appliedIndex) return false;
-    const [own] = last && end <= lastIndex ? await group.history.read(last.index, last.index) : [];
-    if (end > lastIndex || (own?.index === last?.index && own && hashEntry(own) !== last?.lastHash))
-      return this.#refuseFork(end);
+    if (end > lastIndex) return this.#refuseFork(end);
+    for (const object of [last, newest]) {
+      const hash = object?.lastHash ? await this.#hashEntryAt(object.index) : 0;
+      if (hash !== 0 && hash !== object?.lastHash) return this.#refuseFork(end);
+    }
     this.#continueAfter(newest === undefined ? undefined : last);
     return true;
+  }
+
+  /** Returns 0 if the entry has been compacted. */
+  async #hashEntryAt(index: number): Promise<number> {
+    const [entry] = await this.#running.group.history.read(index, index);
+    return entry === undefined ? 0 : hashEntry(entry);
   }
 
   /** Uploads nothing for the rest of the term, because a longer log would hide the conflict. */
@@ -192,7 +204,8 @@ export class BackupUploader {
       const read = await this.#running.group.history.read(from + entries.length, to);
       if (read.length === 0) break;
       for (const entry of read) {
-        entries.push({ ...entry, time: this.#moments.describe(entry.index).time });
+        const { time } = this.#moments.describe(entry.index);
+        entries.push({ ...entry, time, isTimeLate: entry.index <= this.#moments.replayedIndex });
         bytes += measureEntry(entry);
         if (bytes >= partBytes) return entries;
       }
@@ -205,37 +218,47 @@ export class BackupUploader {
     const running = this.#running;
     const { retentionMs } = this.#options;
     const last = this.#snapshots.at(-1);
-    if (last !== undefined && !this.#isListed) await this.#listHistory(last);
-    if (this.#moments.lastIndex <= (last?.index ?? 0)) return;
+    if (last !== undefined && !this.#isListed && !this.#failures.has("lost"))
+      await this.#listHistory(last);
+    const isLost = this.#failures.has("lost");
+    if (this.#moments.lastIndex <= (isLost ? 0 : (last?.index ?? 0))) return;
     const ageMs = context.dependencies.clock.wallTime() - (last?.time ?? 0);
     const isNeeded =
-      this.#position === null || ageMs >= Math.min(maxSnapshotAgeMs, retentionMs / 2);
+      isLost || this.#position === null || ageMs >= Math.min(maxSnapshotAgeMs, retentionMs / 2);
     const isWanted =
       this.#logBytesSinceSnapshot >= Math.max(minLogBytesPerSnapshot, last?.bytes ?? 0) &&
       running.group.raft.status().snapshotIndex > (last?.index ?? 0);
     if (!isNeeded && !isWanted) return;
     running.group.expectMajorityState();
-    // A retry reuses the node's snapshot, so that a broken destination does not cause more of them.
-    const { snapshotIndex } = running.group.raft.status();
-    if (isNeeded && snapshotIndex <= (last?.index ?? 0))
-      await takeSnapshot(context, running, this.#signal);
-    const snapshot = await this.#uploadParts();
+    // An older snapshot would look like the newest state until the log has followed. A retry reuses
+    // this one, so that a broken destination does not cause a snapshot each time.
+    if (isNeeded) this.#takenIndex ||= await takeSnapshot(context, running, this.#signal);
+    const newestIndex = Math.max(this.#takenIndex, running.group.raft.status().snapshotIndex);
+    if (newestIndex > this.#moments.lastIndex) return;
+    const snapshot = await this.#uploadParts(newestIndex);
     await this.#objects.destination.put(this.#objects.getSnapshotName(snapshot), new Uint8Array(0));
     this.#snapshots.push(snapshot);
-    this.#logBytesSinceSnapshot = 0;
+    this.#logBytesSinceSnapshot = this.#takenIndex = 0;
+    if (isLost) this.#failures.delete("lost");
     if (!this.#isListed) await this.#listHistory(snapshot);
     if (this.#position === null) this.#continueAfter(snapshot);
     const { index, bytes, isConfirmed } = snapshot;
     context.dependencies.logger.info({ index, bytes, isConfirmed }, "Backup snapshot written");
   }
 
-  /** Uploads the node's newest snapshot. */
-  async #uploadParts(): Promise<SnapshotObject> {
+  async #uploadParts(index: number): Promise<SnapshotObject> {
     const context = this.#context;
     const { destination } = this.#objects;
-    const moment = this.#moments.describe(this.#running.group.raft.status().snapshotIndex);
+    const moment = this.#moments.describe(index);
+    const lastHash = await this.#hashEntryAt(index);
     const { info, chunks } = await openSnapshotBackup(context, this.#running, moment);
-    let snapshot = { ...moment, nodeId: context.config.id, bytes: info.bytes, isConfirmed: false };
+    let snapshot = {
+      ...moment,
+      nodeId: context.config.id,
+      bytes: info.bytes,
+      isConfirmed: false,
+      lastHash,
+    };
     let pending: Uint8Array[] = [];
     let pendingBytes = 0;
     let parts = 0;
@@ -280,52 +303,37 @@ export class BackupUploader {
     const { clock } = this.#context.dependencies;
     const { retentionMs } = this.#options;
     if (clock.now() - this.#prunedAt < Math.min(maxPruneIntervalMs, retentionMs / 10)) return;
-    // One node's wrong clock must not delete what the period still covers.
-    const now = Math.min(clock.wallTime(), this.#running.timekeeper.now() ?? 0);
-    await pruneBackup(this.#objects, now - retentionMs);
+    const time = this.#running.timekeeper.now();
+    if (time === null) return;
+    await this.#audit();
+    // A clock that steps forward must not delete what the period still covers.
+    this.#firstPruning ??= { time, at: clock.now() };
+    const latest = this.#firstPruning.time + 1.1 * (clock.now() - this.#firstPruning.at);
+    await pruneBackup(this.#objects, Math.min(time, latest) - retentionMs);
     this.#prunedAt = clock.now();
     this.#snapshots.splice(0, this.#snapshots.length - 1);
   }
-}
 
-/** Ends each operation after a timeout, or when `signal` aborts. */
-function limitOperations(
-  destination: BackupDestination,
-  scheduler: Scheduler,
-  signal: AbortSignal,
-): BackupDestination {
-  const timedOut = new Error(`it has not responded for ${operationTimeoutMs} ms`);
-  async function limit<Result>(
-    controller: AbortController,
-    operation: (signal: AbortSignal) => Promise<Result>,
-  ): Promise<Result> {
-    signal.throwIfAborted();
-    const timer = scheduler.setTimer(operationTimeoutMs, () => controller.abort(timedOut));
-    const stopListening = onAbort(signal, (reason) => controller.abort(reason));
-    try {
-      return await orAborted(operation(controller.signal), controller.signal);
-    } finally {
-      timer.cancel();
-      stopListening();
+  /** Checks that a restore would find this history, and reach what has been uploaded. */
+  async #audit(): Promise<void> {
+    const objects = this.#objects;
+    const position = this.#position;
+    if (position === null || !this.#isListed) return;
+    const newest = (await objects.listSnapshots()).at(-1);
+    if (newest === undefined || (await objects.followLog(newest)).index < position.index) {
+      this.#failures.set("lost", new Error("objects are missing, so it needs a new snapshot"));
+      this.#isListed = false;
+      return;
     }
+    const { cluster } = this.#context.config;
+    const histories = (await listHistories(objects.destination)).filter(
+      (one) => one.cluster === cluster,
+    );
+    this.#isListed = histories.some(({ clusterId }) => clusterId === objects.clusterId);
+    const last = histories.at(-1);
+    if (!this.#isListed || last?.clusterId === objects.clusterId)
+      return void this.#failures.delete("newer");
+    const message = `another cluster of this name has started a newer history. If that was a mistake, stop it and delete ${last?.name}`;
+    this.#failures.set("newer", new Error(message));
   }
-  return {
-    put: (name, bytes) => limit(new AbortController(), (own) => destination.put(name, bytes, own)),
-    get: (name) => limit(new AbortController(), (own) => destination.get(name, own)),
-    delete: (name) => limit(new AbortController(), (own) => destination.delete(name, own)),
-    async *list(folder, after) {
-      const controller = new AbortController();
-      const names = destination.list(folder, after, controller.signal)[Symbol.asyncIterator]();
-      try {
-        for (;;) {
-          const next = await limit(controller, () => names.next());
-          if (next.done === true) return;
-          yield next.value;
-        }
-      } finally {
-        // A listing that hangs would not return either.
-        names.return?.().catch(() => undefined);
-      }
-    },
-  };
 }

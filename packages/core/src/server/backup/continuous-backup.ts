@@ -8,8 +8,8 @@ import { describeDestination } from "./open-destination.js";
 
 /** The precision of a restore to a time. */
 const pollMs = 100;
-/** A shorter delay raises no alarm, because an election or a first snapshot causes one. */
-const minLateMs = 30_000;
+/** A shorter delay raises no alarm, because an election can cause one. */
+const minLateMs = 10_000;
 
 /**
  * Runs the continuous backup on one node. Only the leader uploads. Every member records times and
@@ -29,7 +29,10 @@ export class ContinuousBackup {
     this.#context = context;
     this.#running = running;
     this.#options = options;
-    this.#moments = new AppliedMoments(context.dependencies.clock);
+    this.#moments = new AppliedMoments(
+      context.dependencies.clock,
+      running.group.raft.status().lastIndex,
+    );
     this.#poll();
   }
 
@@ -43,8 +46,12 @@ export class ContinuousBackup {
   async flush(timeoutMs: number): Promise<void> {
     const { clock, scheduler, logger } = this.#context.dependencies;
     const deadline = clock.now() + timeoutMs;
-    this.#recordMoment();
-    while (this.#leading !== null && !this.#isComplete) {
+    const { raft } = this.#running.group;
+    const { appliedIndex } = raft.status();
+    while ((this.#running.backup.position?.index ?? 0) < appliedIndex) {
+      this.#followLeadership();
+      if (this.#leading === null) break;
+      this.#recordMoment();
       this.#leading.uploader.isUrgent = true;
       if (clock.now() >= deadline) {
         logger.warn({ timeoutMs }, "Closing before the backup has the last writes");
@@ -56,30 +63,35 @@ export class ContinuousBackup {
     this.#leading?.stopping.abort();
   }
 
-  get #isComplete(): boolean {
-    return (this.#running.backup.position?.index ?? 0) >= this.#moments.lastIndex;
-  }
-
-  #poll(): void {
-    const { config, dependencies } = this.#context;
-    const { group, bootstrapper, backup, wal } = this.#running;
-    const { role, currentTerm, leaderId, commitIndex } = group.raft.status();
+  /** Runs an uploader exactly while this node leads. */
+  #followLeadership(): void {
+    const { group, bootstrapper } = this.#running;
+    const { role, currentTerm } = group.raft.status();
     this.#isStopped ||= group.raft.stoppedBy !== null;
     const isLeader = role === "leader" && bootstrapper.clusterId !== 0 && !this.#isStopped;
     if (!isLeader || this.#leading?.term !== currentTerm) {
       this.#leading?.stopping.abort();
       this.#leading = null;
     }
+    if (isLeader && this.#leading === null) this.#startUploader(currentTerm);
+  }
+
+  #poll(): void {
+    const { config, dependencies } = this.#context;
+    const { group, backup, wal } = this.#running;
+    const { leaderId, commitIndex, snapshotIndex } = group.raft.status();
+    this.#followLeadership();
     if (this.#isStopped) return;
     dependencies.polls.setTimer(pollMs, () => this.#poll());
     this.#recordMoment();
-    if (isLeader && this.#leading === null) this.#startUploader(currentTerm);
+    this.#moments.dropBefore(Math.min(snapshotIndex, backup.position?.index ?? 0));
     if (leaderId !== 0 && (backup.position?.index ?? 0) >= commitIndex)
       this.#completeAt = Math.floor(dependencies.clock.wallTime());
     // Beyond this size, a gap in the backup is better than a full disk.
     const { maxCatchUpBytes = raftDefaults.maxCatchUpBytes } = config.raft;
     const mayRetain = wal.status().liveBytes < maxCatchUpBytes;
-    group.raft.retainLog(mayRetain ? (backup.position?.index ?? 0) : Infinity);
+    // The backup's last entry stays too, so that the next leader can compare it with its own.
+    group.raft.retainLog(mayRetain ? Math.max(0, (backup.position?.index ?? 0) - 1) : Infinity);
     this.#updateAlarm();
   }
 
@@ -89,7 +101,11 @@ export class ContinuousBackup {
     if (stateMachine.halt !== null || stateMachine.damage.description !== null) return;
     const { appliedIndex } = raft.status();
     const { revisions } = this.#context.dependencies.stateMachine;
-    this.#moments.record(appliedIndex, revisions?.getCurrent() ?? appliedIndex);
+    // The cluster's time follows a majority, so one wrong clock does not misdate the backup.
+    const time = appliedIndex > this.#moments.lastIndex ? this.#running.timekeeper.now() : null;
+    if (time === null) return;
+    const revision = revisions?.getCurrent() ?? appliedIndex;
+    this.#moments.record({ index: appliedIndex, time: Math.ceil(time), revision });
   }
 
   #startUploader(term: number): void {
@@ -103,7 +119,7 @@ export class ContinuousBackup {
   #updateAlarm(): void {
     const { group, backup } = this.#running;
     const { clock } = this.#context.dependencies;
-    const lateMs = Math.max(minLateMs, 3 * this.#options.maxLagMs);
+    const lateMs = Math.max(minLateMs, 2 * this.#options.maxLagMs);
     const oldest = this.#moments.find((backup.position?.index ?? 0) + 1);
     const isLate = oldest !== undefined && clock.now() - oldest.recordedAt > lateMs;
     const failure = this.#leading?.uploader.failure;

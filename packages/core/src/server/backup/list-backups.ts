@@ -1,8 +1,13 @@
 import { checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
-import type { BackupHistory, BackupMoment, BackupSource } from "../../types/backup.js";
+import {
+  aDestination,
+  type BackupHistory,
+  type BackupMoment,
+  type BackupSource,
+} from "../../types/backup.js";
 import { CoreError } from "../../types/errors.js";
 import { HistoryObjects, listHistories } from "./backup-objects.js";
-import { aDestination, describeDestination, openDestination } from "./open-destination.js";
+import { describeDestination, openDestination } from "./open-destination.js";
 import { resolveStorageDependencies, type StorageDependencies } from "./recover-cluster.js";
 
 /**
@@ -47,9 +52,7 @@ async function listRanges(objects: HistoryObjects): Promise<BackupHistory["range
   const ranges: { from: BackupMoment; to: BackupMoment }[] = [];
   for (const snapshot of await objects.listSnapshots()) {
     if (snapshot.index <= (ranges.at(-1)?.to.index ?? 0)) continue;
-    let to: BackupMoment = snapshot;
-    for await (const object of objects.listLog(snapshot.index + 1))
-      if (object.firstIndex <= to.index + 1) to = object;
+    const to = await objects.followLog(snapshot);
     ranges.push({ from: toMoment(snapshot), to: toMoment(to) });
   }
   return ranges;

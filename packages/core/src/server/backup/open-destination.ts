@@ -1,11 +1,4 @@
-import {
-  aPath,
-  getParentDirectory,
-  ifMissing,
-  type Rule,
-  rule,
-  withMethods,
-} from "@octopii/common";
+import { getParentDirectory, ifMissing } from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
 import { writeFile } from "../../client/write-backup.js";
 import type { BackupDestination, BackupSource } from "../../types/backup.js";
@@ -18,17 +11,6 @@ interface DestinationDependencies {
   /** Throws unless `bytes` more may be written to a directory. */
   readonly expectSpace?: (directory: string, bytes: number) => Promise<void>;
 }
-
-const anObjectStore = withMethods("a destination", "put", "get", "list", "delete");
-
-/** The rule for {@link BackupSource.destination}. */
-export const aDestination: Rule = rule(
-  "a directory, an s3:// URL, or an object with put(), get(), list() and delete()",
-  (value) => (aPath.accepts(value) && !isOtherUrl(value as string)) || anObjectStore.accepts(value),
-);
-
-const isOtherUrl = (text: string): boolean =>
-  !text.startsWith("s3://") && /^[a-z][a-z\d]+:\/\//i.test(text);
 
 /** Names a destination in a message, without the parts of a URL that might hold a secret. */
 export const describeDestination = ({ destination }: BackupSource): string =>

@@ -39,7 +39,9 @@ const listPartNames = (objects: HistoryObjects, snapshot: SnapshotObject): strin
     objects.getPartName(snapshot, number),
   );
 
-/** Deletes the snapshots first, so that an interruption leaves none without its parts or its log. */
+/**
+ * Deletes the snapshots first, so that an interruption leaves none without its parts or its log.
+ */
 async function deleteBefore(objects: HistoryObjects, index: number): Promise<void> {
   for (const folder of ["snapshots", "parts", "log"] as const) {
     // The log object that ends at `index` is only useful together with an older snapshot.

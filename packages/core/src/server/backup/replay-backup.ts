@@ -11,12 +11,23 @@ import {
   integer,
 } from "@octopii/common";
 import { writeFile } from "../../client/write-backup.js";
-import type { BackupInfo, BackupMoment, BackupSource } from "../../types/backup.js";
+import {
+  aDestination,
+  type BackupInfo,
+  type BackupMoment,
+  type BackupSource,
+} from "../../types/backup.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { StateMachine } from "../../types/state-machine.js";
-import { HistoryObjects, listHistories, type SnapshotObject } from "./backup-objects.js";
+import {
+  findNewestHistory,
+  HistoryObjects,
+  listHistories,
+  type SnapshotObject,
+} from "./backup-objects.js";
+import { limitOperations } from "./limit-operations.js";
 import { unreadableError } from "./list-backups.js";
-import { aDestination, describeDestination, openDestination } from "./open-destination.js";
+import { describeDestination, openDestination } from "./open-destination.js";
 import { resolveStorageDependencies, type StorageDependencies } from "./recover-cluster.js";
 import { Replay, type ReplayTarget } from "./replay.js";
 
@@ -32,7 +43,9 @@ export interface ReplayOptions {
    * before it may be left out too.
    */
   readonly time?: number | undefined;
-  /** Leaves out the writes after this revision of a store, or this log index of any other machine. */
+  /**
+   * Leaves out the writes after this revision of a store, or this log index of any other machine.
+   */
   readonly revision?: number | undefined;
   /** The cluster's name. Needed only if the destination has several. */
   readonly cluster?: string | undefined;
@@ -43,13 +56,15 @@ export interface ReplayOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Describes the file that {@link replayBackup} wrote. `createdAt` is the time of its last write. */
+/**
+ * Describes the file that {@link replayBackup} wrote. `createdAt` is the time of its last write.
+ */
 export interface ReplayInfo extends BackupInfo {
   readonly clusterId: number;
   readonly revision: number;
   /** The IDs of the cluster's members at that moment. */
   readonly members: readonly number[];
-  /** The snapshots that could not be read, so that an older one was used. One message for each. */
+  /** Warnings, such as for a damaged snapshot that an older one has replaced. */
   readonly problems: readonly string[];
 }
 
@@ -70,15 +85,27 @@ export async function replayBackup(
   checkDependencies("replayBackup()", provided);
   const dependencies = resolveStorageDependencies(provided);
   const { time = Infinity, revision = Infinity, stateDirectory = `${path}.state` } = options;
+  const { signal = new AbortController().signal } = options;
   const target = { time, revision };
   const { objects, bases } = await openDestination(source, dependencies)
+    .then((opened) => limitOperations(opened, dependencies.scheduler, signal))
     .then((destination) => findBases(source, destination, options, target))
     .catch((cause: unknown) => {
+      signal.throwIfAborted();
       throw isCoreError(cause) ? cause : unreadableError(source, cause);
     });
   const replay = new Replay(objects, { ...options, stateDirectory });
   try {
     const problems = await replayFromAny(source, replay, bases, target, options.signal);
+    const { revision: reached } = replay.moment as BackupMoment;
+    if (revision < Infinity && reached !== revision) {
+      const message = `History ${objects.clusterId} has no revision ${revision}: it skips ahead after revision ${reached}, as after a restore. Select an earlier history from "octopii backup list".`;
+      throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message);
+    }
+    if (replay.isEndUncertain)
+      problems.push(
+        `A restart has lost the times of the writes after revision ${reached}, so some of them may be older than the selected time. Select a revision to be exact.`,
+      );
     const { info, chunks } = await replay.encode();
     await writeFile(chunks, path, dependencies).catch((cause: unknown) => {
       const message = `Cannot write ${path}: ${getErrorMessage(cause)}. Check the directory and its free space.`;
@@ -128,6 +155,7 @@ async function findBases(
   );
   const names = [...new Set(histories.map((one) => one.cluster))];
   if (names.length > 1) fail(`${path} has the clusters ${names.join(", ")}. Name one of them.`);
+  await findNewestHistory(destination, histories);
   let oldest: BackupMoment | undefined;
   for (const history of histories.toReversed()) {
     const objects = new HistoryObjects(destination, history.clusterId);
@@ -135,7 +163,6 @@ async function findBases(
     const bases = all.filter((one) => one.time <= target.time && one.revision <= target.revision);
     bases.sort((a, b) => Number(b.isConfirmed) - Number(a.isConfirmed) || b.index - a.index);
     if (bases.length > 0) return { objects, bases };
-
     oldest =
       all[0] ??
       fail(
@@ -168,7 +195,7 @@ async function replayFromAny(
     if (base.index <= (lastGood?.index ?? 0)) continue;
     try {
       await replay.run(base, target);
-      return problems;
+      return problems.map((problem) => `Used another snapshot, because of this: ${problem}.`);
     } catch (error) {
       signal?.throwIfAborted();
       if (isCoreError(error, "OCTOPII_STATE_MACHINE_MISMATCH")) throw error;

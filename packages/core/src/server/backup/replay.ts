@@ -36,10 +36,14 @@ interface ReplayDependencies {
 const maxChunkBytes = 256 * 1024;
 const ignore = (): void => undefined;
 
-/** Applies a snapshot and the log of a continuous backup as a node would, with sessions and skips. */
+/**
+ * Applies a snapshot and the log of a continuous backup as a node would, with sessions and skips.
+ */
 export class Replay {
   /** The last state that {@link run} reached; null if it could not load the snapshot. */
   moment: BackupMoment | null = null;
+  /** Whether {@link run} stopped at an entry that may be older than its recorded time. */
+  isEndUncertain = false;
   readonly #objects: HistoryObjects;
   readonly #dependencies: ReplayDependencies;
   #machine: EmbeddedStateMachine | undefined;
@@ -156,6 +160,7 @@ export class Replay {
       const data = entry.time > target.time ? null : this.#truncate(entry, target.revision);
       if (data !== null) selected.push({ ...entry, data });
       isStopped = data !== entry.data;
+      this.isEndUncertain = entry.time > target.time && entry.isTimeLate === true;
       if (isStopped) break;
     }
     const last = selected.at(-1);
@@ -172,7 +177,9 @@ export class Replay {
     return isStopped;
   }
 
-  /** Returns the part of an entry's data up to `revision`: the same array, a shorter one or null. */
+  /**
+   * Returns the part of an entry's data up to `revision`: the same array, a shorter one or null.
+   */
   #truncate({ index, kind, data }: Entry, revision: number): Uint8Array | null {
     const revisions = this.#machine?.revisions;
     if (revisions === undefined) return index <= revision ? data : null;
@@ -255,7 +262,9 @@ export class Replay {
   }
 }
 
-/** Yields a state machine's snapshot in non-empty chunks that fit a snapshot file, and releases it. */
+/**
+ * Yields a state machine's snapshot in non-empty chunks that fit a snapshot file, and releases it.
+ */
 async function* splitChunks(source: SnapshotSource): AsyncGenerator<Uint8Array, void, void> {
   try {
     for await (const chunk of isIterable(source) ? source : source.chunks)

@@ -4,13 +4,16 @@ import { CoreError } from "../../types/errors.js";
 import type { BackupConfig } from "../../types/node-options.js";
 import { createDataDirectory } from "../disk/open-storage.js";
 import type { NodeContext } from "../node-context.js";
-import { HistoryObjects, listHistories } from "./backup-objects.js";
+import { findNewestHistory, HistoryObjects, listHistories } from "./backup-objects.js";
+import { limitOperations } from "./limit-operations.js";
 import { unreadableError } from "./list-backups.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import { replayBackup } from "./replay-backup.js";
 import { restoreInto } from "./restore-backup.js";
 
-/** The replayed state. While it exists without `node.json`, the other files are its partial copy. */
+/**
+ * The replayed state. While it exists without `node.json`, the other files are its partial copy.
+ */
 const replayedFile = "restoring.backup";
 
 /**
@@ -18,7 +21,11 @@ const replayedFile = "restoring.backup";
  * that history as superseded. It can be repeated after a crash.
  * @throws {CoreError} `BACKUP_INVALID`, or `STATE_MACHINE_MISMATCH`.
  */
-export async function restoreIfEmpty(context: NodeContext, options: BackupConfig): Promise<void> {
+export async function restoreIfEmpty(
+  context: NodeContext,
+  options: BackupConfig,
+  signal: AbortSignal,
+): Promise<void> {
   const { config, dependencies } = context;
   const { fileSystem } = dependencies;
   const list = (folder: string): Promise<string[]> =>
@@ -41,7 +48,7 @@ export async function restoreIfEmpty(context: NodeContext, options: BackupConfig
           const names = await list(folder);
           for (const name of names) await fileSystem.remove(`${config.directory}${folder}/${name}`);
         }
-        await restoreNewest(context, options);
+        await restoreNewest(context, options, signal);
       }
     } finally {
       await lock.release();
@@ -52,37 +59,40 @@ export async function restoreIfEmpty(context: NodeContext, options: BackupConfig
     if (name.startsWith(replayedFile)) await fileSystem.remove(`${config.directory}/${name}`);
 }
 
-async function restoreNewest(context: NodeContext, options: BackupConfig): Promise<void> {
+async function restoreNewest(
+  context: NodeContext,
+  options: BackupConfig,
+  signal: AbortSignal,
+): Promise<void> {
   const { config, dependencies } = context;
   const { clock, scheduler, fileSystem, random, logger, stateMachine } = dependencies;
   const source = describeDestination(options);
   const unreadable = (cause: unknown): never => {
+    signal.throwIfAborted();
     throw unreadableError(options, cause);
   };
   const refuse = (problem: string): never => {
     const message = `Node ${config.id} does not restore from ${source}, because ${problem}`;
     throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { path: source } });
   };
-  const objects = await findNewestHistory(context, options).catch(unreadable);
+  const objects = await openNewestHistory(context, options, signal).catch(unreadable);
   if (objects === null) return logger.warn({ source }, "Found no backup; starting without data");
-  const findEnd = async (): Promise<number> => {
-    const index = (await objects.listSnapshots()).at(-1)?.index ?? 0;
-    return (await objects.findLastLog(index))?.index ?? index;
-  };
+  const findEnd = async () => (await objects.findEnd())?.index;
   const end = await findEnd().catch(unreadable);
   const quietAt = clock.now() + options.maxLagMs;
   const path = `${config.directory}/${replayedFile}`;
   const replay = {
     clusterId: objects.clusterId,
     createStateMachine: () => stateMachine,
+    signal,
     stateDirectory: `${config.directory}/state`,
   };
-  const info = await replayBackup(options, path, replay, { fileSystem, random });
+  const info = await replayBackup(options, path, replay, { fileSystem, random, scheduler });
   if (info.members.length !== 1 || info.members[0] !== config.id)
     refuse(
       `its newest history has the members ${info.members.join(", ")}. If they still run, let this node join them. Otherwise use "octopii restore".`,
     );
-  await sleep(scheduler, Math.max(0, Math.ceil(quietAt - clock.now())));
+  await sleep(scheduler, Math.max(0, Math.ceil(quietAt - clock.now())), signal);
   if ((await findEnd().catch(unreadable)) !== end)
     refuse("another node is still writing to it. Stop that node first.");
   await objects.markSuperseded().catch(unreadable);
@@ -91,17 +101,22 @@ async function restoreNewest(context: NodeContext, options: BackupConfig): Promi
   logger.warn({ source, time, revision, problems }, "Restored the data directory from the backup");
 }
 
-async function findNewestHistory(
+async function openNewestHistory(
   { config, dependencies }: NodeContext,
   options: BackupConfig,
+  signal: AbortSignal,
 ): Promise<HistoryObjects | null> {
-  const { fileSystem, random } = dependencies;
+  const { fileSystem, random, scheduler } = dependencies;
   // A volume that is not mounted must not look like a backup without data.
   if (isDirectory(options.destination))
     await fileSystem.stat(options.destination, { mayHang: true });
-  const destination = await openDestination(options, { fileSystem, random });
+  const opened = await openDestination(options, { fileSystem, random });
+  const destination = limitOperations(opened, scheduler, signal);
   const histories = await listHistories(destination);
-  const newest = histories.findLast(({ cluster }) => cluster === config.cluster);
+  const newest = await findNewestHistory(
+    destination,
+    histories.filter(({ cluster }) => cluster === config.cluster),
+  );
   return newest === undefined ? null : new HistoryObjects(destination, newest.clusterId);
 }
 

@@ -21,6 +21,7 @@ import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { findNonTextFields, pemTextReason } from "../../network/certificates/credentials.js";
 import { maxEnvelopeOverheadBytes } from "../../protocol/envelope.js";
 import { maxSharedFrameBytes } from "../../storage/log/log-limits.js";
+import { aDestination } from "../../types/backup.js";
 import { CoreError, configurationError } from "../../types/errors.js";
 import {
   type BackupConfig,
@@ -31,7 +32,6 @@ import {
   type OwnConfig,
   raftOptionNames,
 } from "../../types/node-options.js";
-import { aDestination } from "../backup/open-destination.js";
 import { deriveMembers, resolveDiscovery } from "./discovery.js";
 
 const memberRules: Rules<Member> = {

@@ -100,7 +100,9 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
   };
 }
 
-/** Adds the operation and the error's name, because a message such as "Access Denied" lacks both. */
+/**
+ * Adds the operation and the error's name, because a message such as "Access Denied" lacks both.
+ */
 const reportFailure =
   (operation: string, name: string) =>
   (cause: unknown): never => {
