@@ -301,9 +301,11 @@ export interface Walrus extends WriteAheadLog {
    * Frees the space of truncated entries now, even in the active segment, instead of waiting for
    * whole segments of them. Copies the remaining entries, so it does nothing unless they are less
    * than half of the log. Resolves when the work has ended; a failure is logged.
+   * @param always - Rewrites the log however little that frees, so that no file keeps a truncated
+   *   entry. Default: false.
    * @throws {WalrusError} `OCTOPII_WALRUS_POISONED`, `_CLOSED`
    */
-  reclaim(): Promise<void>;
+  reclaim(always?: boolean): Promise<void>;
   /** Returns the current state and counters. */
   status(): WalrusStatus;
   /**

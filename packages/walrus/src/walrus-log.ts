@@ -299,9 +299,9 @@ export class WalrusLog implements Walrus {
     await this.#admission.barrier(true);
   }
 
-  async reclaim(): Promise<void> {
+  async reclaim(always = false): Promise<void> {
     this.#checkOpen();
-    await this.#reclaimer.force();
+    await this.#reclaimer.force(always === true);
   }
 
   get config(): Walrus["config"] {

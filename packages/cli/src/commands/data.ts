@@ -14,6 +14,7 @@ import { deleteRow, type EditOptions, setRow } from "../data/edit-row.js";
 import { type ExportFormat, exportBackup, exportCluster } from "../data/export.js";
 import { type ImportOptions, importRows } from "../data/import.js";
 import { parseKey } from "../data/json.js";
+import { purgeData } from "../data/purge.js";
 import { getRow, listTables, type ScanOptions, scanRows } from "../data/read.js";
 import { readValue } from "../data/read-value.js";
 import { parseFieldNames, parseFieldTypes } from "../data/records.js";
@@ -72,7 +73,14 @@ The whole input is validated first, and nothing is written if a line is bad. The
 rows are then written in several transactions. If that fails, run the command
 again with --resume, which writes no row twice. A pipe is copied to TMPDIR.`;
 
-export function addDataCommand(program: Command, { io }: CommandContext): void {
+const purgeHelp = `
+Drops the change history of every table. Then each member takes a snapshot and
+drops its log, once a continuous backup has it. Watches that are behind fail.
+Existing backups keep the values. Needs the admin role, and exits with 1 if a
+member failed: run it again when that member is back.`;
+
+export function addDataCommand(program: Command, context: CommandContext): void {
+  const { io } = context;
   const data = addMomentOptions(addClusterOptions(program.command("data"), defaultTimeoutMs))
     .description("Read, change, export and import the tables of any store")
     .option("--backup <backup>", "read a backup file or a continuous backup", parsePath)
@@ -84,6 +92,14 @@ export function addDataCommand(program: Command, { io }: CommandContext): void {
   addReadCommands(data, io);
   addEditCommands(data, io);
   addFileCommands(data, io);
+  data
+    .command("purge")
+    .description("Remove deleted values from the history, the logs and the snapshots")
+    .addHelpText("after", purgeHelp)
+    .action(async () => {
+      if (data.opts().backup !== undefined) throw usageError("data purge cannot change a backup");
+      context.exitCode = await purgeData(data, io);
+    });
   setDefaultAction(data, () => withReader(data, io, (call) => listTables(false, call)));
 }
 

@@ -39,6 +39,7 @@ import {
   backupMethod,
   isOwnMethod,
   proposeMethod,
+  purgeLogMethod,
   queryMethod,
   revokedMethod,
   snapshotMethod,
@@ -137,6 +138,13 @@ export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions> {
    * @returns The last index included in the snapshot.
    */
   snapshotAt(address: string, options?: CallOptions): Promise<number>;
+  /**
+   * Makes the member at `address` take a snapshot, and remove its older snapshots and all committed
+   * entries from its files, so that deleted values leave them. It first waits until a continuous
+   * backup has those entries. Needs a quorum and the permission `snapshot`.
+   * @returns The last index that was removed.
+   */
+  purgeLogAt(address: string, options?: CallOptions): Promise<number>;
   /**
    * Like `Node.backup`, taken by any member and written on this machine. Needs the `admin` role. An
    * interrupted transfer is not resumed.
@@ -256,6 +264,10 @@ class ClusterClient extends AdminBase implements Client {
 
   snapshotAt(address: string, options: CallOptions = {}): Promise<number> {
     return this.#call(snapshotMethod, undefined, options, pinTo(address));
+  }
+
+  purgeLogAt(address: string, options: CallOptions = {}): Promise<number> {
+    return this.#call(purgeLogMethod, undefined, options, pinTo(address));
   }
 
   backup(target: BackupTarget, options: BackupOptions = {}): Promise<BackupInfo> {

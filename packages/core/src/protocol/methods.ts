@@ -74,6 +74,12 @@ export const snapshotMethod: Method<void, number> = defineMethod("octopii.snapsh
   response: cborCodec<number>(),
 });
 
+/** Makes the receiving node drop its log and older snapshots. Returns the last index dropped. */
+export const purgeLogMethod: Method<void, number> = defineMethod("octopii.purge-log", {
+  request: voidCodec,
+  response: cborCodec<number>(),
+});
+
 /** Makes the receiving node take a backup. Streams its description, then its bytes. */
 export const backupMethod: StreamMethod<void, BackupInfo | Uint8Array> = defineStream(
   "octopii.backup",

@@ -38,6 +38,7 @@ import { NodeBackups } from "./backup/node-backups.js";
 import { openDestination } from "./backup/open-destination.js";
 import { restoreIfEmpty } from "./backup/restore-if-empty.js";
 import { startJoining } from "./bootstrap/start-joining.js";
+import { purgeLog } from "./disk/purge-log.js";
 import { handOver, serveHandover } from "./handover.js";
 import { openNode } from "./lifecycle/start.js";
 import { CommitTimer } from "./monitoring/commit-timer.js";
@@ -384,6 +385,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
       operate: (request, options, context) => this.#operate(request, options, context),
       listRevoked: (options) => this.#listRevoked(options),
       snapshot: (options) => this.snapshot(options),
+      purgeLog: (options) =>
+        this.#createRetryContext(options).run((limits) => purgeLog(this.#context, running, limits)),
       status: () => this.status(),
     };
     serveNode(running.rpc.router, served, maxEntryBytes);

@@ -40,7 +40,7 @@ export interface RunningNode {
   readonly links: Pick<Peers, "getConnectionError" | "describeUnreachable">;
   readonly rpc: Rpc;
   readonly memberCalls: MemberCalls;
-  readonly wal: Pick<Walrus, "status">;
+  readonly wal: Pick<Walrus, "status" | "bounds" | "sync" | "reclaim">;
   readonly group: RaftGroup;
   readonly snapshots: FileSnapshotStorage;
   readonly bootstrapper: Bootstrapper;

@@ -24,4 +24,9 @@ export {
 } from "../storage/snapshot-format.js";
 export { readSnapshotChunks, readSnapshotHeader } from "../storage/snapshot-reader.js";
 export { maxUnsyncedBytes } from "../storage/snapshot-writer.js";
-export { type LogOutline, type LogStorageWal, WalLogStorage } from "../storage/wal-log-storage.js";
+export {
+  entryTopic,
+  type LogOutline,
+  type LogStorageWal,
+  WalLogStorage,
+} from "../storage/wal-log-storage.js";

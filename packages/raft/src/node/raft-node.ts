@@ -245,13 +245,16 @@ export class RaftNode<Result> {
   /**
    * Takes a snapshot now, regardless of the thresholds, and compacts the log. If a snapshot is
    * already in progress, waits for that one. With `dropTrailing`, the compaction ignores
-   * `trailingEntries`, to free disk space.
+   * `trailingEntries`, to free disk space. `"unretained"` does the same, but obeys `retainLog`.
    * @throws {RaftError} `SNAPSHOT_FAILED`, `TIMEOUT`, `STOPPED`. After the last two the snapshot
    *   may still complete.
    */
-  snapshot(options: WaitOptions = {}, dropTrailing = false): Promise<SnapshotMetadata> {
+  snapshot(
+    options: WaitOptions = {},
+    dropTrailing: boolean | "unretained" = false,
+  ): Promise<SnapshotMetadata> {
     return this.#wait<SnapshotMetadata>(options, (waiter) =>
-      this.#context.snapshotCalls.add(waiter, dropTrailing === true),
+      this.#context.snapshotCalls.add(waiter, dropTrailing),
     );
   }
 

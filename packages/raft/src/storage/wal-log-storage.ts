@@ -261,6 +261,7 @@ export function hasHardState(wal: LogStorageWal, group: GroupId): boolean {
   return wal.bounds(hardStateTopic(group)).next > 1;
 }
 
+/** Returns the WAL topic of a group's entries. */
 export const entryTopic = (group: GroupId): string => `raft/${group}/entries`;
 export const hardStateTopic = (group: GroupId): string => `raft/${group}/hard-state`;
 export const baseTopic = (group: GroupId): string => `raft/${group}/base`;

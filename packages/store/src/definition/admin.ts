@@ -158,6 +158,13 @@ export interface AdminClient extends DataReader {
    *   for a table that is read-only, or as a command.
    */
   edit(edits: readonly RowEdit[], options?: CommandOptions): Promise<number>;
+  /**
+   * Drops the change history of every table up to now, and with it the deleted and overwritten
+   * values. A watch that is behind fails with `REVISION_UNAVAILABLE`. It needs the `admin` role,
+   * and is logged. Afterwards, call `Client.purgeLogAt` of `@octopii/core` for each member.
+   * @returns The last revision that was dropped.
+   */
+  purgeHistory(options?: CommandOptions): Promise<number>;
   /** Validates up to 1,000 edits without applying them. Ignores their `expected` values. */
   check(edits: readonly RowEdit[], options?: CallOptions): Promise<EditCheck[]>;
   /**

@@ -98,12 +98,12 @@ export class Reclaimer {
     });
   }
 
-  /** Rewrites and removes all current segments, if that at least halves the log. */
-  async force(): Promise<void> {
+  /** Rewrites and removes all current segments, if that at least halves the log, or `always`. */
+  async force(always: boolean): Promise<void> {
     const { segments } = this.#context.state;
     await this.settled();
     const deadBytes = segments.deadBytes + segments.uncertainBytes;
-    if (deadBytes <= Math.max(segments.bytes / 2, minForcedBytes)) return;
+    if (!always && deadBytes <= Math.max(segments.bytes / 2, minForcedBytes)) return;
     this.#forcedTo = segments.last;
     this.#failedAt = 0;
     this.maybeStart();

@@ -17,6 +17,7 @@ async function getSpace({ dependencies }: NodeContext, directory: string) {
 export async function expectSpaceForSnapshot(
   context: NodeContext,
   { group, snapshots }: RunningNode,
+  purpose: "backup" | "purge" = "backup",
 ): Promise<void> {
   const { config, dependencies } = context;
   const space = await getSpace(context, config.directory);
@@ -27,7 +28,7 @@ export async function expectSpaceForSnapshot(
   const marginBytes = Math.min(bytes, getMinFreeBytes(config, space.totalBytes));
   const neededBytes = Math.ceil(bytes + marginBytes + reservedBytes);
   if (neededBytes <= space.freeBytes) return;
-  const message = `Node ${config.id} needs ${neededBytes} free bytes in ${config.directory} to take the snapshot for a backup, but has ${space.freeBytes}. Free disk space, or back up another member.`;
+  const message = `Node ${config.id} needs ${neededBytes} free bytes in ${config.directory} to take the snapshot for a ${purpose}, but has ${space.freeBytes}. Free disk space${purpose === "backup" ? ", or back up another member" : ""}.`;
   throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message);
 }
 

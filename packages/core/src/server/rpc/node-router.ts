@@ -6,6 +6,7 @@ import {
   isOwnMethod,
   leaderMethod,
   proposeMethod,
+  purgeLogMethod,
   queryMethod,
   revokedMethod,
   snapshotMethod,
@@ -30,6 +31,7 @@ const operations = new Map<string, AnyOperation>([
   [revokedMethod.name, "query"],
   [proposeMethod.name, "propose"],
   [snapshotMethod.name, "snapshot"],
+  [purgeLogMethod.name, "snapshot"],
   [backupMethod.name, "backup"],
 ]);
 

@@ -4,6 +4,7 @@ import { type AdminRequest, adminMethod } from "../../protocol/admin-request.js"
 import { toRpcError } from "../../protocol/error-mapping.js";
 import {
   proposeMethod,
+  purgeLogMethod,
   queryMethod,
   revokedMethod,
   snapshotMethod,
@@ -20,6 +21,7 @@ export interface ServedNode {
   query(request: Uint8Array, options: QueryOptions, context: RpcContext): Promise<Uint8Array>;
   operate(request: AdminRequest, options: CallOptions, context: RpcContext): Promise<void>;
   snapshot(options: CallOptions): Promise<number>;
+  purgeLog(options: CallOptions): Promise<number>;
   listRevoked(options: CallOptions): Promise<readonly string[]>;
   status(): NodeStatus;
 }
@@ -59,6 +61,10 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
   router.handle(
     snapshotMethod,
     wrapHandler((_request: unknown, options) => node.snapshot(options)),
+  );
+  router.handle(
+    purgeLogMethod,
+    wrapHandler((_request: unknown, options) => node.purgeLog(options)),
   );
   router.handle(
     revokedMethod,

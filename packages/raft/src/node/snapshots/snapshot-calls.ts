@@ -30,8 +30,9 @@ export class SnapshotCalls {
     return this.#waiting.length + this.#inProgress.length;
   }
 
-  add(waiter: Waiter<SnapshotMetadata>, dropTrailing: boolean): void {
-    if (dropTrailing) this.#snapshots?.dropTrailingOnce();
+  add(waiter: Waiter<SnapshotMetadata>, dropTrailing: boolean | "unretained"): void {
+    if (dropTrailing === true || dropTrailing === "unretained")
+      this.#snapshots?.dropTrailingOnce(dropTrailing === true);
     if (this.#snapshots === null)
       waiter.reject(snapshotFailed("this node has no snapshot storage"));
     else this.#waiting.push(waiter);

@@ -59,6 +59,7 @@ export class Snapshots {
   /** The size of the last snapshot that this process has taken. */
   #lastBytes = 0;
   #isDroppingTrailing = false;
+  #isDroppingRetained = false;
   /**
    * The index of the newest local snapshot if it was unreadable and must be replaced; otherwise 0.
    */
@@ -92,8 +93,9 @@ export class Snapshots {
     this.#retained.applied(this.#bytesSince);
   }
 
-  /** Makes the next snapshot compact the whole log before it. */
-  dropTrailingOnce(): void {
+  /** Makes the next snapshot compact the whole log before it, or up to `retainedIndex`. */
+  dropTrailingOnce(dropRetained: boolean): void {
+    this.#isDroppingRetained ||= dropRetained;
     this.#isDroppingTrailing = true;
   }
 
@@ -233,7 +235,8 @@ export class Snapshots {
   #compact(metadata: SnapshotMetadata): void {
     const { snapshotBytes } = this.#context.config;
     const trailingEntries = this.#isDroppingTrailing ? 0 : this.#context.config.trailingEntries;
-    const limit = this.#isDroppingTrailing ? Infinity : this.retainedIndex;
+    const limit = this.#isDroppingRetained ? Infinity : this.retainedIndex;
+    this.#isDroppingRetained = false;
     this.#isDroppingTrailing = false;
     const wanted = Math.max(
       metadata.index - trailingEntries,

@@ -56,6 +56,8 @@ export interface BatchResponse {
 
 /** The built-in command that only an operator may call. */
 export const editCommand = "$data.edit";
+/** Drops the change history. It needs the same permission as {@link editCommand}. */
+export const purgeCommand = "$data.purge";
 
 /** The built-in command that imports rows. It needs the same role as {@link editCommand}. */
 export const importCommand = "$data.import";

@@ -1,12 +1,13 @@
 import { writesAny } from "../../data/machine/entry.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
+import { purgeCommand } from "../../execution/requests/batch.js";
 import { readManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
 import { Feed } from "./feed.js";
 import { FeedClient } from "./feed-client.js";
 import { FeedSession } from "./feed-session.js";
-import { recordChanges, setHistoryLimit } from "./history.js";
+import { dropHistory, recordChanges, setHistoryLimit } from "./history.js";
 import { LiveQueryRunner } from "./live-queries.js";
 import type { OpenSession } from "./messages.js";
 import { hasClusterIdChanged, recoveryKey, skipLostRevisions } from "./recovery.js";
@@ -64,6 +65,14 @@ export function createFeedFeature(
     open,
     watches,
     live,
+    commands: {
+      [purgeCommand](tx) {
+        // The applied revision is the end of an entry, so no history row spans it.
+        const { revision } = machine.head;
+        dropHistory(tx, revision);
+        return revision;
+      },
+    },
     async recover() {
       // Commands wait for this commit, so an ordinary change of leader skips it.
       if (reads.read((view) => hasClusterIdChanged(view, cluster)))

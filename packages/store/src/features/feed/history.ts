@@ -52,11 +52,17 @@ export const maxPageBytes: number = 16 * 1024;
 /** Stays below the number of items that a CBOR message may have. */
 const maxPageChanges = 50_000;
 const limitKey = encodeKey("$settings", "maxHistoryBytes");
+const droppedKey = encodeKey("$settings", "droppedHistory");
 
 /** Replicates the size limit of each table's history. */
 export function setHistoryLimit(tx: Transaction, bytes: number): void {
   const settings = tx.table<number>("$settings");
   if (settings.get("maxHistoryBytes") !== bytes) settings.set("maxHistoryBytes", bytes);
+}
+
+/** Makes every replica drop the history up to `revision`, which must be the last of an entry. */
+export function dropHistory(tx: Transaction, revision: number): void {
+  tx.table<number>("$settings").set("droppedHistory", revision);
 }
 
 /**
@@ -74,12 +80,10 @@ export function recordChanges(
   for (const { revision, writes } of entry.transactions) {
     changedBytes += transactionHeaderBytes;
     for (const write of writes) {
-      if (write.key === limitKey) {
-        history.maxBytes = write.value === undefined ? 0 : (decodeValue(write.value) as number);
-        // A lower limit also applies to the tables that are no longer written.
-        for (const table of history.tables.keys()) trim(rows, history, table, 0);
+      if (write.key[0] === "$") {
+        if (write.key === limitKey || write.key === droppedKey) applySetting(rows, history, write);
+        continue;
       }
-      if (write.key[0] === "$") continue;
       changedBytes += measureRow(write);
       const table = getTableName(write.key);
       const commits = byTable.get(table);
@@ -101,22 +105,42 @@ export function recordChanges(
   return byTable.values();
 }
 
-/** Counts `addedBytes`, and removes the oldest rows until the history is within its limit. */
-function trim(rows: CheckedRows, history: HistorySummary, table: string, addedBytes: number): void {
+/** Applies a new limit or a drop to every table, including those that are no longer written. */
+function applySetting(rows: CheckedRows, history: HistorySummary, { key, value }: Write): void {
+  const setting = value === undefined ? 0 : (decodeValue(value) as number);
+  if (key === limitKey) history.maxBytes = setting;
+  for (const table of history.tables.keys())
+    trim(rows, history, table, 0, key === droppedKey ? setting : 0);
+}
+
+/**
+ * Counts `addedBytes`, and removes the oldest rows until the history is within its limit and starts
+ * after `droppedRevision`.
+ */
+function trim(
+  rows: CheckedRows,
+  history: HistorySummary,
+  table: string,
+  addedBytes: number,
+  droppedRevision = 0,
+): void {
   const extent = history.tables.get(table) ?? { bytes: 0, compactedRevision: 0 };
   history.tables.set(table, extent);
   extent.bytes += addedBytes;
-  if (extent.bytes <= history.maxBytes) return;
+  if (extent.bytes <= history.maxBytes && droppedRevision === 0) return;
   const evicted: string[] = [];
   for (const [key, old] of scan(rows, table, extent.compactedRevision + 1, true)) {
+    if (extent.bytes <= history.maxBytes && getRevision(key) > droppedRevision) break;
     evicted.push(key);
     extent.bytes -= old.length + rowOverheadBytes;
-    if (extent.bytes <= history.maxBytes) break;
+    if (extent.bytes <= history.maxBytes && droppedRevision === 0) break;
   }
   for (const key of evicted) rows.write(key, undefined);
-  if (evicted.length > 0)
-    extent.compactedRevision = (decodeKey(evicted.at(-1) as string) as number[])[1] as number;
+  if (evicted.length > 0) extent.compactedRevision = getRevision(evicted.at(-1) as string);
 }
+
+const getRevision = (historyKey: string): number =>
+  (decodeKey(historyKey) as number[])[1] as number;
 
 /**
  * Reads the next changes of a table whose row keys start with `prefix`.

@@ -3,7 +3,7 @@ import { defaultPageRows } from "../../data/tables/row-range.js";
 import type { AdminClient, RowPage } from "../../definition/admin.js";
 import { isStoreError } from "../../definition/errors.js";
 import type { TimerClient } from "../../definition/operations.js";
-import { editCommand, importCommand } from "../../execution/requests/batch.js";
+import { editCommand, importCommand, purgeCommand } from "../../execution/requests/batch.js";
 import { type ConnectOptions, openConnection } from "../../remote/client/connect.js";
 import { encodeMissing } from "./convert-missing.js";
 import { decodeChangePage, type EncodedChangePage } from "./read-row-changes.js";
@@ -43,6 +43,7 @@ export function connectAdmin(
       return decodeChangePage(page as EncodedChangePage);
     },
     edit: (edits, limits) => command(editCommand, edits, limits) as never,
+    purgeHistory: (limits) => command(purgeCommand, undefined, limits) as never,
     check: (edits, limits) => query("$data.check", edits, limits) as never,
     importRows: (batch, limits) => command(importCommand, batch, limits) as never,
     checkImport: (batch, limits) => query("$data.checkImport", batch, limits) as never,

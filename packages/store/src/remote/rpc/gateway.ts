@@ -15,6 +15,7 @@ import {
   largeResponseBytes,
   type Packed,
   pack,
+  purgeCommand,
   type Result,
   unpack,
 } from "../../execution/requests/batch.js";
@@ -122,6 +123,8 @@ export class Gateway {
         for (const [name, input] of request.calls)
           if (name === editCommand || name === importCommand)
             local.cluster.authorizeEdit(context, describeEdits(name, input));
+          else if (name === purgeCommand)
+            local.cluster.authorizeEdit(context, { purgeHistory: true });
       if (consistency === undefined && local.isExecuting())
         return local.execute(request, timeoutMs);
     } catch (error) {

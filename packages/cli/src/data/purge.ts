@@ -1,0 +1,38 @@
+import type { Command } from "commander";
+import { withAdmin, withCluster } from "../cluster-command.js";
+import type { Io } from "../command.js";
+import { describeError } from "../errors.js";
+import { fetchLeaderStatus } from "../leader-status.js";
+
+/** Each member waits for the backup and writes a snapshot. */
+const purgeTimeoutMs = 60_000;
+
+/**
+ * Drops the change history, and then the log and the older snapshots of every member.
+ * @returns The exit code.
+ */
+export async function purgeData(data: Command, io: Io): Promise<number> {
+  const revision = await withAdmin(data, io, ({ client }) => client.purgeHistory());
+  return withCluster(data, io, async ({ client, config, timeoutMs, json }) => {
+    const purgeMember = async (id: number, address: string | null) => {
+      if (address === null) return { id, address, error: "Its address is unknown." };
+      try {
+        await client.purgeLogAt(address, { timeoutMs: timeoutMs ?? purgeTimeoutMs });
+        return { id, address, error: null };
+      } catch (error) {
+        return { id, address, error: describeError(error) };
+      }
+    };
+    const status = await fetchLeaderStatus(client, config, timeoutMs);
+    const members = await Promise.all(status.members.map((m) => purgeMember(m.id, m.address)));
+    if (json) io.stdout.write(`${JSON.stringify({ revision, members })}\n`);
+    else {
+      io.stdout.write(`Dropped the history up to revision ${revision}.\n`);
+      for (const { id, error } of members) {
+        if (error === null) io.stdout.write(`Node ${id} dropped its log and older snapshots.\n`);
+        else io.stderr.write(`octopii: Node ${id} may still have deleted values: ${error}\n`);
+      }
+    }
+    return members.every(({ error }) => error === null) ? 0 : 1;
+  });
+}

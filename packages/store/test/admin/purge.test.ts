@@ -1,0 +1,92 @@
+import { createClient } from "@octopii/core";
+import { expect, it } from "vitest";
+import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
+import {
+  asClient,
+  type ClusterSettings,
+  getSystem,
+  members,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
+import { connectAdmin } from "../../src/admin.js";
+import { board } from "../feed/board.js";
+
+const secret = "deleted-password";
+const addresses = members.map(({ address }) => address);
+const unavailable = { code: "OCTOPII_STORE_REVISION_UNAVAILABLE" };
+
+/** Starts a cluster in which `secret` was in a snapshot and has been deleted. */
+async function start(options: ClusterSettings<typeof board>["options"] = {}, definition = board) {
+  const cluster = await startCluster(definition, { options });
+  const { run, leader, world } = cluster;
+  const write = (key: string, value: string | null) => run(leader().commands.write([[key, value]]));
+  await write("ada", secret);
+  await run(leader().cluster.snapshot());
+  await write("ada", null);
+  const connectAs = (role: string) => {
+    const getHost = (name: string) => getSystem(world.process(name, { identity: asClient(role) }));
+    return {
+      admin: connectAdmin({ addresses }, getHost(`${role}-store`)),
+      core: createClient({ addresses }, getHost(`${role}-core`)),
+    };
+  };
+  const listHolders = () =>
+    [1, 2, 3].filter((id) =>
+      ["/data/log", "/data/snapshots"].some((directory) =>
+        cluster.getProcess(id).disk.containsDurable(directory, new TextEncoder().encode(secret)),
+      ),
+    );
+  const readOldest = () => run(leader().watch("notes", { afterRevision: 0 }).next());
+  return { ...cluster, write, connectAs, listHolders, readOldest };
+}
+
+it("removes a deleted value from the history and from every member's files", async () => {
+  const { run, leader, write, connectAs, listHolders, readOldest, restart, logs } = await start();
+  const { admin, core } = connectAs("admin");
+  const revision = await run(admin.purgeHistory());
+  await expect(readOldest()).rejects.toMatchObject(unavailable);
+  await write("bob", "kept");
+  expect(listHolders()).toEqual([1, 2, 3]);
+  for (const address of [...addresses, ...addresses]) await run(core.purgeLogAt(address));
+  expect(listHolders()).toEqual([]);
+  expect(logs.join()).toContain("Administrative operation allowed");
+  const next = await run(leader().watch("notes", { afterRevision: revision }).next());
+  expect(next.value).toMatchObject({ key: "bob", value: "kept" });
+  for (const { id } of members) await restart(id);
+  expect(await run(admin.get("notes", "bob"))).toMatchObject({ value: "kept" });
+});
+
+it("denies a purge without the admin role", async () => {
+  const { run, connectAs } = await start();
+  const { admin, core } = connectAs("read-write");
+  const denied = { code: "OCTOPII_PERMISSION_DENIED" };
+  await expect(run(admin.purgeHistory())).rejects.toMatchObject(denied);
+  await expect(run(core.purgeLogAt("n1:7000"))).rejects.toMatchObject(denied);
+});
+
+it("keeps the entries that the continuous backup lacks", async () => {
+  const destination = new MemoryDestination();
+  const cluster = await start({ backup: { destination, maxLagMs: 400 } });
+  const { run, world, write, connectAs, listHolders } = cluster;
+  const { admin, core } = connectAs("admin");
+  await world.runUntil(() => destination.find("histories/").length > 0);
+  destination.before = () => Promise.reject(new Error("500 Internal Error"));
+  await run(admin.purgeHistory());
+  await expect(run(core.purgeLogAt("n1:7000", { timeoutMs: 1_000 }))).rejects.toThrow(
+    /the continuous backup lacks entry/,
+  );
+  destination.before = () => undefined;
+  const purges = addresses.map((address) => core.purgeLogAt(address, { timeoutMs: 50_000 }));
+  let isDone = false;
+  const done = Promise.all(purges).finally(() => {
+    isDone = true;
+  });
+  while (!isDone) {
+    await write("bob", "busy");
+    await world.runFor(30);
+  }
+  await done;
+  await world.runFor(2_000);
+  expect(listHolders()).toEqual([]);
+  expect(cluster.logs.filter((line) => /gap/i.test(line))).toEqual([]);
+});
