@@ -38,6 +38,7 @@ import { NodeBackups } from "./backup/node-backups.js";
 import { openDestination } from "./backup/open-destination.js";
 import { restoreIfEmpty } from "./backup/restore-if-empty.js";
 import { startJoining } from "./bootstrap/start-joining.js";
+import { expireLog } from "./disk/expire-log.js";
 import { purgeLog } from "./disk/purge-log.js";
 import { handOver, serveHandover } from "./handover.js";
 import { openNode } from "./lifecycle/start.js";
@@ -391,6 +392,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     };
     serveNode(running.rpc.router, served, maxEntryBytes);
     this.#backups.start(running.rpc.router);
+    expireLog(this.#context, running);
     serveSerialNumbers(running);
     serveHandover(running, () => this.#closing === null && this.#isElectionEnabled);
     running.rpc.router.handle(leaderMethod, (afterTerm) => this.#leaderPolls.poll(afterTerm));

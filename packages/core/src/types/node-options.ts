@@ -88,6 +88,11 @@ export interface NodeTuning extends Omit<RaftNodeOptions, (typeof raftOptionName
    * reconnects within an election timeout.
    */
   readonly reconnectMaxMs?: number;
+  /**
+   * How long the log may hold an entry before the node takes a snapshot and drops the whole log, so
+   * that deleted values leave its files. Default: 7 days.
+   */
+  readonly logRetentionMs?: number;
 }
 
 /** A node's identity, addresses and settings. */
@@ -215,6 +220,7 @@ export interface NodeConfig extends OwnConfig {
   /** How long a node must be without a leader before it accepts an unknown node as one. */
   readonly nonMemberDelayMs: number;
   readonly logSegmentBytes: number;
+  readonly logRetentionMs: number;
   readonly shippingLane: ShippingLaneOptions;
   readonly backup: BackupConfig | null;
   readonly tickMs: number;

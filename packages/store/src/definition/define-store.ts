@@ -158,6 +158,11 @@ export interface StoreOptions<M, T, C, Q, CN extends string, CS, QS, JN extends 
   readonly minCallerVersion?: number;
   /** How much history each table keeps for `watch`. Default: 16 MiB. */
   readonly maxHistoryBytes?: number;
+  /**
+   * How long a change stays in the history, and with it a deleted or overwritten value. It is
+   * removed at most a fifth of this time later. At least 1,000. Default: 7 days.
+   */
+  readonly historyRetentionMs?: number;
   /** For each version, the step that upgrades the data from the version before it. */
   readonly migrations?: Readonly<
     Record<number, Migration<T, NoInfer<ContextOf<M, T, CN, CS, JN, JS>>>>
@@ -234,6 +239,7 @@ export function defineStore(options: object): StoreDefinition {
     "minCallerVersion",
     "migrations",
     "maxHistoryBytes",
+    "historyRetentionMs",
   ]);
   const { name, version = 1, migrations = {} } = options as StoreDefinition;
   if (typeof name !== "string" || !/^[\w.-]{1,48}$/.test(name))
@@ -252,12 +258,29 @@ export function defineStore(options: object): StoreDefinition {
     throw invalid(
       `maxHistoryBytes must be a positive integer, got ${formatValue(maxHistoryBytes)}`,
     );
+  const { historyRetentionMs } = options as StoreDefinition;
+  if (
+    historyRetentionMs !== undefined &&
+    !(Number.isSafeInteger(historyRetentionMs) && historyRetentionMs >= 1_000)
+  )
+    throw invalid(
+      `historyRetentionMs must be an integer of at least 1000, got ${formatValue(historyRetentionMs)}`,
+    );
   for (const [key, migration] of getEntries("migrations", migrations)) {
     if (!/^[1-9]\d*$/.test(key) || Number(key) < 2 || Number(key) > version)
       throw invalid(`migrations.${key} must be for a version from 2 to version (${version})`);
     checkSynchronous(`migrations.${key}`, migration);
   }
-  return { ...module, name, version, release, minCallerVersion, migrations, maxHistoryBytes };
+  return {
+    ...module,
+    name,
+    version,
+    release,
+    minCallerVersion,
+    migrations,
+    maxHistoryBytes,
+    ...(historyRetentionMs !== undefined && { historyRetentionMs }),
+  };
 }
 
 const checks = {

@@ -65,5 +65,6 @@ export interface StoreDefinition<Types extends ModuleTypes = ModuleTypes>
   readonly release: number;
   readonly minCallerVersion: number;
   readonly maxHistoryBytes: number;
+  readonly historyRetentionMs?: number | undefined;
   readonly migrations: Readonly<Record<number, Migration>>;
 }

@@ -17,6 +17,8 @@ export interface Manifest extends Release {
   /** The `settings` of its modules. */
   readonly settings: ReadonlyMap<string, unknown>;
   readonly maxHistoryBytes: number;
+  /** Absent if the definition uses the default. */
+  readonly historyRetentionMs?: number;
 }
 
 export interface TableManifest {
@@ -34,6 +36,7 @@ export type Manifests = ReadonlyMap<NodeId, Manifest>;
 export const manifestsTable = "$manifests";
 
 export function createManifest(definition: StoreDefinition): Manifest {
+  const { historyRetentionMs } = definition;
   const describe = <Part, Data>(parts: Readonly<Record<string, Part>>, map: (one: Part) => Data) =>
     new Map(Object.entries(parts).map(([name, one]) => [name, map(one)]));
   return {
@@ -50,6 +53,7 @@ export function createManifest(definition: StoreDefinition): Manifest {
     ),
     settings: new Map(Object.entries(definition.settings)),
     maxHistoryBytes: definition.maxHistoryBytes,
+    ...(historyRetentionMs !== undefined && { historyRetentionMs }),
     commands: describe(definition.commands, (command) => hashSchema(Object(command).input)),
     jobs: describe(definition.jobs, (job) => {
       const { input, run, ...policy }: JobPolicy & Record<string, unknown> = getPolicy(job);

@@ -90,3 +90,22 @@ it("keeps the entries that the continuous backup lacks", async () => {
   expect(listHolders()).toEqual([]);
   expect(cluster.logs.filter((line) => /gap/i.test(line))).toEqual([]);
 });
+
+it("expires a deleted value on an idle cluster, across restarts, and then writes nothing", async () => {
+  const definition = { ...board, historyRetentionMs: 4_000 };
+  const cluster = await start({ tuning: { logRetentionMs: 4_000 } }, definition);
+  const { world, leader, listHolders, readOldest } = cluster;
+  await world.runFor(3_000);
+  expect((await readOldest()).value).toMatchObject({ value: secret });
+  await cluster.powerCycle([1, 2, 3]);
+  await cluster.elect();
+  await world.runFor(1_500);
+  await expect(readOldest()).rejects.toMatchObject(unavailable);
+  await world.runFor(5_000);
+  expect(listHolders()).toEqual([]);
+  const { commitIndex } = leader().cluster.status();
+  await world.runFor(6_000);
+  expect(leader().cluster.status().commitIndex).toBe(commitIndex);
+  for (const { id } of members)
+    expect(cluster.getProcess(id).disk.listDirectory("/data")).not.toContain("unpurged-since");
+});

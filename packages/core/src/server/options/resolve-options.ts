@@ -88,11 +88,12 @@ const backupTable: OptionTable<BackupConfig> = {
 
 /** The `tuning` options that are not Raft's. Their own packages validate the first two. */
 const tuningTable: OptionTable<
-  Pick<NodeConfig, "logSegmentBytes" | "shippingLane" | "reconnectMaxMs">
+  Pick<NodeConfig, "logSegmentBytes" | "shippingLane" | "reconnectMaxMs" | "logRetentionMs">
 > = {
   logSegmentBytes: [walrusDefaults.segmentBytes, anything],
   shippingLane: [{}, anything],
   reconnectMaxMs: [500, positive(maxTimerMs)],
+  logRetentionMs: [7 * 24 * 60 * 60 * 1000, positive(Number.MAX_SAFE_INTEGER)],
 };
 
 /** The names of all {@link NodeOptions}, for programs that read them from a configuration file. */

@@ -4,6 +4,7 @@ import { purgeCommand } from "../../execution/requests/batch.js";
 import { readManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
+import { expireHistory } from "./expire-history.js";
 import { Feed } from "./feed.js";
 import { FeedClient } from "./feed-client.js";
 import { FeedSession } from "./feed-session.js";
@@ -79,6 +80,7 @@ export function createFeedFeature(
         await executor.submit((tx) => skipLostRevisions(tx, cluster));
     },
     prepare: updateHistoryLimit,
+    lead: (signal) => expireHistory(parts, signal),
     // If this fails, the leadership has ended, and the next leader sets the limit.
     onMembersChanged: () => void executor.submit(updateHistoryLimit).catch(() => undefined),
     close() {

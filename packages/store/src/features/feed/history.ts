@@ -65,6 +65,17 @@ export function dropHistory(tx: Transaction, revision: number): void {
   tx.table<number>("$settings").set("droppedHistory", revision);
 }
 
+/** Whether the history of any table has a change after `revision`. */
+export function hasHistoryAfter(
+  engine: EngineReader,
+  history: HistorySummary,
+  revision: number,
+): boolean {
+  for (const table of history.tables.keys())
+    for (const _ of scan(engine, table, revision + 1, true)) return true;
+  return false;
+}
+
 /**
  * Adds the changes of an applied entry to the history.
  * @returns The commits of each table that changed.
@@ -157,7 +168,7 @@ export function readChanges(
   const first = after.rowKey === undefined ? after.revision + 1 : after.revision;
   const compacted = history.tables.get(table)?.compactedRevision ?? 0;
   if (compacted > 0 && first <= compacted) {
-    const message = `The changes of table ${table} after revision ${after.revision} are no longer available: its history starts after revision ${compacted}. Read the table again and watch from the revision of that read, or raise maxHistoryBytes.`;
+    const message = `The changes of table ${table} after revision ${after.revision} are no longer available: its history starts after revision ${compacted}. Read the table again and watch from the revision of that read. Raise maxHistoryBytes or historyRetentionMs to keep more.`;
     const details = { table, oldestRevision: compacted, currentRevision: revision };
     throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
   }
