@@ -259,7 +259,11 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   listRevokedCertificates(options: CallOptions = {}): Promise<readonly string[]> {
-    return this.#listRevoked(options);
+    return this.#createRetryContext(options).run(async (attempt) => {
+      const { raft, stateMachine } = this.#expectReady().group;
+      await raft.readIndex(attempt);
+      return stateMachine.revoked.list();
+    }, new RetryState(true));
   }
 
   protected operate(request: AdminRequest, options: CallOptions): Promise<void> {
@@ -384,7 +388,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
       },
       query: (request, options, context) => this.#query(request, options, context),
       operate: (request, options, context) => this.#operate(request, options, context),
-      listRevoked: (options) => this.#listRevoked(options),
+      listRevoked: (options) => this.listRevokedCertificates(options),
       snapshot: (options) => this.snapshot(options),
       purgeLog: (options) =>
         this.#createRetryContext(options).run((limits) => purgeLog(this.#context, running, limits)),
@@ -428,14 +432,6 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const expectReady = (): StartedNode => this.#expectReady();
     const dependencies = { node: this.#context, running: this.#running, expectReady };
     return runAdminRequest(dependencies, request, this.#createRetryContext(options), context);
-  }
-
-  #listRevoked(options: CallOptions): Promise<readonly string[]> {
-    return this.#createRetryContext(options).run(async (attempt) => {
-      const { raft, stateMachine } = this.#expectReady().group;
-      await raft.readIndex(attempt);
-      return stateMachine.revoked.list();
-    }, new RetryState(true));
   }
 
   async #close(): Promise<void> {
