@@ -83,7 +83,9 @@ async function disturb(cluster: LoadCluster, progress: Progress): Promise<Record
   return { "new-node": newNodeMs, restart: restartMs, backup: backupMs, "lagging-node": laggingMs };
 }
 
-/** Restarts the cluster on the default transport, and returns how long a new node takes to catch up. */
+/**
+ * Restarts the cluster on the default transport, and returns how long a new node takes to catch up.
+ */
 async function catchUpOnAuto(
   { nodes }: LoadCluster,
   startUpdates: () => () => unknown,

@@ -50,7 +50,7 @@ function parseRevision(text: string): number {
 }
 
 /** Whether a location is the destination of a continuous backup, as opposed to a backup file. */
-export const isDestination = (location: string): boolean =>
+const isDestination = (location: string): boolean =>
   location.includes("://") || statSync(location, { throwIfNoEntry: false })?.isDirectory() === true;
 
 /** The private key comes from a variable, because other users can read a process's arguments. */

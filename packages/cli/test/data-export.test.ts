@@ -112,7 +112,7 @@ describe("an export without the admin role", () => {
     }
     const busy: AdminClient = {
       ...client,
-      scan: (selection) => client.scan(selection).finally(write),
+      scan: (selection) => client.scan(selection).then((page) => write().then(() => page)),
       readChanges: (table, after) => write().then(() => client.readChanges(table, after)),
     };
     const config = {

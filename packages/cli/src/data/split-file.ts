@@ -41,8 +41,7 @@ export class SplitError extends Error {
 
 /** Detects the format from the first bytes, unless `name` ends in `.csv`. */
 export async function inspectFile(path: string, name: string): Promise<InputFile> {
-  const file = await open(path);
-  const { buffer, bytesRead } = await file.read().finally(() => file.close());
+  const { buffer, bytesRead } = await readStart(path);
   const start = buffer.subarray(0, 3).equals(byteOrderMark) ? 3 : 0;
   const text = buffer.toString("latin1", start, bytesRead).trimStart();
   if (/\.csv$/i.test(name) || /^[^[{]/.test(text)) return { path, format: "csv", start };
@@ -165,4 +164,13 @@ export function decodeFields(fields: CsvFields): CsvFields {
     if (!isUtf8(bytes)) throw new Error("The row is not valid UTF-8. Convert the file.");
     return bytes.toString();
   });
+}
+
+async function readStart(path: string): Promise<{ buffer: Buffer; bytesRead: number }> {
+  const file = await open(path);
+  try {
+    return await file.read();
+  } finally {
+    await file.close();
+  }
 }

@@ -31,7 +31,7 @@ export function parkLease(context: Context, input: { lease: number; session: num
 }
 
 /** Makes a lease expire on its own again. Does nothing if it is not parked. */
-export function unparkLease(context: Context, lease: number): void {
+function unparkLease(context: Context, lease: number): void {
   const { db } = context;
   const stored = db.leases.get(lease);
   if (stored?.session === undefined) return;

@@ -1,5 +1,3 @@
-import { aPath, type Rule, rule, withMethods } from "@octopii/common";
-
 /** Describes a backup. */
 export interface BackupInfo {
   /** The name of the cluster that was backed up. */
@@ -102,14 +100,3 @@ export interface BackupHistory {
   /** The periods in which every moment can be restored, oldest first. */
   readonly ranges: readonly { readonly from: BackupMoment; readonly to: BackupMoment }[];
 }
-
-const anObjectStore = withMethods("a destination", "put", "get", "list", "delete");
-
-/** The rule for {@link BackupSource.destination}. */
-export const aDestination: Rule = rule(
-  "a directory, an s3:// URL, or an object with put(), get(), list() and delete()",
-  (value) => (aPath.accepts(value) && !isOtherUrl(value as string)) || anObjectStore.accepts(value),
-);
-
-const isOtherUrl = (text: string): boolean =>
-  !text.startsWith("s3://") && /^[a-z][a-z\d]+:\/\//i.test(text);

@@ -1,11 +1,7 @@
 import { checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
-import {
-  aDestination,
-  type BackupHistory,
-  type BackupMoment,
-  type BackupSource,
-} from "../../types/backup.js";
+import type { BackupHistory, BackupMoment, BackupSource } from "../../types/backup.js";
 import { CoreError } from "../../types/errors.js";
+import { aDestination } from "../options/destination-rule.js";
 import { HistoryObjects, listHistories } from "./backup-objects.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import { resolveStorageDependencies, type StorageDependencies } from "./recover-cluster.js";

@@ -11,14 +11,10 @@ import {
   integer,
 } from "@octopii/common";
 import { writeFile } from "../../client/write-backup.js";
-import {
-  aDestination,
-  type BackupInfo,
-  type BackupMoment,
-  type BackupSource,
-} from "../../types/backup.js";
+import type { BackupInfo, BackupMoment, BackupSource } from "../../types/backup.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { StateMachine } from "../../types/state-machine.js";
+import { aDestination } from "../options/destination-rule.js";
 import {
   findNewestHistory,
   HistoryObjects,
@@ -136,6 +132,7 @@ function checkArguments(source: BackupSource, path: string, options: ReplayOptio
 }
 
 const describeMoment = ({ time, revision }: BackupMoment): string =>
+  // oxlint-disable-next-line no-restricted-globals -- It formats a time, and reads no clock.
   `revision ${revision} at ${new Date(time).toISOString()}`;
 
 /** Selects the history, and returns its snapshots before the target, the best one first. */

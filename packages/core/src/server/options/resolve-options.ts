@@ -21,7 +21,6 @@ import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { findNonTextFields, pemTextReason } from "../../network/certificates/credentials.js";
 import { maxEnvelopeOverheadBytes } from "../../protocol/envelope.js";
 import { maxSharedFrameBytes } from "../../storage/log/log-limits.js";
-import { aDestination } from "../../types/backup.js";
 import { CoreError, configurationError } from "../../types/errors.js";
 import {
   type BackupConfig,
@@ -32,6 +31,7 @@ import {
   type OwnConfig,
   raftOptionNames,
 } from "../../types/node-options.js";
+import { aDestination } from "./destination-rule.js";
 import { deriveMembers, resolveDiscovery } from "./discovery.js";
 
 const memberRules: Rules<Member> = {
