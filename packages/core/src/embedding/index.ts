@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 
+export { downloadHistory } from "../server/backup/download-history.js";
 export { readBackupState } from "../server/backup/restore-backup.js";
 export { createEmbeddedNode } from "../server/create-node.js";
 export type { EmbeddedNode, LeaderCallOptions } from "../server/node.js";

@@ -90,6 +90,14 @@ export const backupMethod: StreamMethod<void, BackupInfo | Uint8Array> = defineS
   },
 );
 
+/**
+ * Streams the receiving node's snapshot and log as backup objects: each one's bytes, then its name.
+ */
+export const historyMethod: StreamMethod<void, Uint8Array | string> = defineStream(
+  "octopii.history",
+  { request: voidCodec, response: cborCodec<Uint8Array | string>(), cancelOnClose: true },
+);
+
 /** Returns the serial numbers of the revoked certificates. */
 export const revokedMethod: Method<void, readonly string[]> = defineMethod("octopii.revoked", {
   request: voidCodec,

@@ -145,6 +145,8 @@ export interface EmbeddedStateMachine extends StateMachine {
   /** Lets a continuous backup be restored to the state machine's own revisions, not log indexes. */
   readonly revisions?: {
     getCurrent(): number;
+    /** Returns the time of the last write, or of the next command, in milliseconds since 1970. */
+    getTime(command?: Uint8Array): number;
     /** Returns the part of a command up to `revision`: the same array, a shorter one, or null. */
     truncate(command: Uint8Array, revision: number): Uint8Array | null;
   };

@@ -8,12 +8,17 @@ import type { BackupDestination, BackupMoment } from "../../types/backup.js";
 //
 //   histories/SEQUENCE.TIME.CLUSTER_ID.CLUSTER                  empty; follows the first snapshot
 //   CLUSTER_ID/parts/INDEX.TIME.NODE.NUMBER                     a backup file, cut into parts
-//   CLUSTER_ID/snapshots/INDEX.TIME.REVISION.NODE.BYTES.CONFIRMED.HASH   empty; follows the last
-//   part CLUSTER_ID/log/INDEX.TIME.REVISION.FIRST_INDEX.HASH         committed entries
+//   CLUSTER_ID/snapshots/INDEX.TIME.REVISION.NODE.BYTES.CONFIRMED.HASH   empty; follows the parts
+//   CLUSTER_ID/log/INDEX.TIME.REVISION.FIRST_INDEX.HASH         committed entries
 //   CLUSTER_ID/state/superseded                                 empty; a restored node took over
 
 /** The size of a snapshot's parts, and the size at which a log object ends. */
 export const partBytes: number = 8 * 1024 * 1024;
+
+/**
+ * The time of everything that was copied from a node. The replay takes it from the state machine.
+ */
+export const unknownTime = 0;
 
 /** One cluster ID in a destination. */
 export interface HistoryObject {
@@ -77,13 +82,11 @@ export async function listHistories(destination: BackupDestination): Promise<His
 export const getHistoryName = (history: Omit<HistoryObject, "name">): string =>
   `histories/${join(history.sequence, history.time, history.clusterId)}.${history.cluster}`;
 
-/** Names and lists the objects of one cluster ID. */
-export class HistoryObjects {
-  readonly destination: BackupDestination;
+/** Names the objects of one cluster ID. */
+export class HistoryNames {
   readonly clusterId: number;
 
-  constructor(destination: BackupDestination, clusterId: number) {
-    this.destination = destination;
+  constructor(clusterId: number) {
     this.clusterId = clusterId;
   }
 
@@ -99,6 +102,16 @@ export class HistoryObjects {
 
   getLogName({ index, time, revision, firstIndex, lastHash }: LogObject): string {
     return `${this.clusterId}/log/${join(index, time, revision, firstIndex, lastHash)}`;
+  }
+}
+
+/** Lists the objects of one cluster ID. */
+export class HistoryObjects extends HistoryNames {
+  readonly destination: BackupDestination;
+
+  constructor(destination: BackupDestination, clusterId: number) {
+    super(clusterId);
+    this.destination = destination;
   }
 
   /** Returns the snapshots, oldest first. */

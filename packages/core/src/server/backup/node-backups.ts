@@ -2,13 +2,14 @@ import { getErrorCode, getErrorMessage, getParentDirectory } from "@octopii/comm
 import type { RpcRouter } from "@octopii/rpc";
 import { type BackupMessages, writeBackup } from "../../client/write-backup.js";
 import { toCallerError, toRpcError } from "../../protocol/error-mapping.js";
-import { backupMethod } from "../../protocol/methods.js";
+import { backupMethod, historyMethod } from "../../protocol/methods.js";
 import { type RetryContext, RetryState } from "../../protocol/retry.js";
 import { readIndexForClient } from "../../replication/read-index.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../../types/backup.js";
 import type { CallOptions } from "../../types/call-options.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
+import { HistoryNames } from "./backup-objects.js";
 import { expectSpaceForFile } from "./backup-space.js";
 import {
   confirmationTimeoutMs,
@@ -16,6 +17,7 @@ import {
   takeSnapshot,
   waitForConfirmation,
 } from "./snapshot-backup.js";
+import { type ObjectMessages, streamHistory } from "./stream-history.js";
 
 /** The dependencies of {@link NodeBackups}. */
 interface NodeBackupsDependencies {
@@ -46,6 +48,22 @@ export class NodeBackups {
   /** Serves clients. */
   start(router: RpcRouter): void {
     router.handleStream(backupMethod, (_requests, { signal }) => this.#serve(signal));
+    router.handleStream(historyMethod, (_requests, { signal }) => this.#serveHistory(signal));
+  }
+
+  async *#serveHistory(signal: AbortSignal): ObjectMessages {
+    try {
+      await this.#catchUp(signal, true);
+      const running = this.#deps.expectReady();
+      const names = new HistoryNames(running.bootstrapper.clusterId);
+      yield* streamHistory(this.#context, running, names);
+    } catch (error) {
+      signal.throwIfAborted();
+      const cause = toCallerError(error);
+      if (isCoreError(cause)) throw toRpcError(cause);
+      const message = `Node ${this.#context.config.id} could not send its snapshot and log: ${getErrorMessage(cause).replace(/\.$/, "")}. Retry, or read a continuous backup.`;
+      throw toRpcError(new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause }));
+    }
   }
 
   async *#serve(signal: AbortSignal): BackupMessages {

@@ -25,7 +25,7 @@ import { limitOperations } from "./limit-operations.js";
 import { unreadableError } from "./list-backups.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import { resolveStorageDependencies, type StorageDependencies } from "./recover-cluster.js";
-import { Replay, type ReplayTarget } from "./replay.js";
+import { describeMoment, Replay, type ReplayTarget } from "./replay.js";
 
 /** Options of {@link replayBackup}. Without `time` and `revision`, it selects the newest state. */
 export interface ReplayOptions {
@@ -43,6 +43,11 @@ export interface ReplayOptions {
    * Leaves out the writes after this revision of a store, or this log index of any other machine.
    */
   readonly revision?: number | undefined;
+  /**
+   * Replays the log from before this moment, or else from the oldest snapshot, for a state machine
+   * that observes the commands. Default: from the last snapshot before the time or the revision.
+   */
+  readonly start?: Pick<ReplayOptions, "time" | "revision"> | undefined;
   /** The cluster's name. Needed only if the destination has several. */
   readonly cluster?: string | undefined;
   /** Selects a history. Default: the newest one that began before the time or the revision. */
@@ -58,6 +63,8 @@ export interface ReplayOptions {
 export interface ReplayInfo extends BackupInfo {
   readonly clusterId: number;
   readonly revision: number;
+  /** The revision of the snapshot from which the log was replayed. */
+  readonly startRevision: number;
   /** The IDs of the cluster's members at that moment. */
   readonly members: readonly number[];
   /** Warnings, such as for a damaged snapshot that an older one has replaced. */
@@ -108,7 +115,8 @@ export async function replayBackup(
       throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
     });
     const { size: bytes } = await dependencies.fileSystem.stat(path);
-    return { ...info, bytes, clusterId: objects.clusterId, problems };
+    const { startRevision } = replay;
+    return { ...info, bytes, startRevision, clusterId: objects.clusterId, problems };
   } finally {
     await replay.close();
   }
@@ -124,6 +132,7 @@ function checkArguments(source: BackupSource, path: string, options: ReplayOptio
     createStateMachine: aFunction,
     time: integer(0, 8.64e15),
     revision: integer(0),
+    start: anObject,
     cluster: aString,
     clusterId: integer(1),
     stateDirectory: aPath,
@@ -131,15 +140,11 @@ function checkArguments(source: BackupSource, path: string, options: ReplayOptio
   });
 }
 
-const describeMoment = ({ time, revision }: BackupMoment): string =>
-  // oxlint-disable-next-line no-restricted-globals -- It formats a time, and reads no clock.
-  `revision ${revision} at ${new Date(time).toISOString()}`;
-
 /** Selects the history, and returns its snapshots before the target, the best one first. */
 async function findBases(
   source: BackupSource,
   destination: HistoryObjects["destination"],
-  { cluster, clusterId }: ReplayOptions,
+  { cluster, clusterId, start }: ReplayOptions,
   target: ReplayTarget,
 ): Promise<{ objects: HistoryObjects; bases: SnapshotObject[] }> {
   const path = describeDestination(source);
@@ -158,6 +163,11 @@ async function findBases(
     const objects = new HistoryObjects(destination, history.clusterId);
     const all = await objects.listSnapshots();
     const bases = all.filter((one) => one.time <= target.time && one.revision <= target.revision);
+    if (start !== undefined && bases[0] !== undefined) {
+      const { time = Infinity, revision = Infinity } = start;
+      const base = bases.findLast((one) => one.time <= time && one.revision <= revision);
+      return { objects, bases: [base ?? bases[0]] };
+    }
     bases.sort((a, b) => Number(b.isConfirmed) - Number(a.isConfirmed) || b.index - a.index);
     if (bases.length > 0) return { objects, bases };
     oldest =
@@ -189,13 +199,14 @@ async function replayFromAny(
   let cause: unknown;
   for (const base of bases) {
     // The replay of an older snapshot would end at the same problem in the log.
-    if (base.index <= (lastGood?.index ?? 0)) continue;
+    if (base.index <= (lastGood?.index ?? -1)) continue;
     try {
       await replay.run(base, target);
       return problems.map((problem) => `Used another snapshot, because of this: ${problem}.`);
     } catch (error) {
       signal?.throwIfAborted();
       if (isCoreError(error, "OCTOPII_STATE_MACHINE_MISMATCH")) throw error;
+      if (isCoreError(error, "OCTOPII_CORE_BACKUP_INVALID")) throw error;
       cause = error;
       problems.push(getErrorMessage(error).replace(/\.$/, ""));
       lastGood = replay.moment ?? lastGood;

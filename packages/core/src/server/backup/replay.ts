@@ -13,6 +13,7 @@ import { decodeEnvelope, encodePlain } from "../../protocol/envelope.js";
 import { AddressBook } from "../../replication/address-book.js";
 import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
 import type { BackupMoment } from "../../types/backup.js";
+import { CoreError } from "../../types/errors.js";
 import { type EmbeddedStateMachine, stateMachineMismatchError } from "../../types/state-machine.js";
 import { encodeManifest, type Manifest, streamBackup } from "./backup-format.js";
 import {
@@ -21,10 +22,15 @@ import {
   partBytes,
   type SnapshotObject,
   type TimedEntry,
+  unknownTime,
 } from "./backup-objects.js";
 
 /** Where a replay stops. Infinity means no limit. */
 export type ReplayTarget = Pick<BackupMoment, "time" | "revision">;
+
+export const describeMoment = ({ time, revision }: BackupMoment): string =>
+  // oxlint-disable-next-line no-restricted-globals -- It formats a time, and reads no clock.
+  `revision ${revision} at ${new Date(time).toISOString()}`;
 
 interface ReplayDependencies {
   createStateMachine(name: string | null): EmbeddedStateMachine;
@@ -44,6 +50,8 @@ export class Replay {
   moment: BackupMoment | null = null;
   /** Whether {@link run} stopped at an entry that may be older than its recorded time. */
   isEndUncertain = false;
+  /** The revision of the snapshot that {@link run} loaded. */
+  startRevision = 0;
   readonly #objects: HistoryObjects;
   readonly #dependencies: ReplayDependencies;
   #machine: EmbeddedStateMachine | undefined;
@@ -61,10 +69,12 @@ export class Replay {
   async run(base: SnapshotObject, target: ReplayTarget): Promise<void> {
     this.moment = null;
     await this.#load(base);
+    if (base.time === unknownTime) this.#expectCovered(target);
+    // Whether an entry reaches the revision, and its own time, may depend on the state before it.
+    const isStepwise = target.revision < Infinity || base.time === unknownTime;
     let isStopped = false;
     for await (const entries of this.#readLog(base.index + 1, () => this.#hasReached(target))) {
-      // Whether an entry reaches the revision may depend on the state before it.
-      const batches = target.revision < Infinity ? entries.map((entry) => [entry]) : [entries];
+      const batches = isStepwise ? entries.map((entry) => [entry]) : [entries];
       for (const batch of batches) isStopped ||= await this.#apply(batch, target);
       await this.#flush();
       if (isStopped) break;
@@ -99,6 +109,22 @@ export class Replay {
     await this.#machine?.persistence?.close();
   }
 
+  /** The name of a snapshot that was copied from a node does not say which moment it has. */
+  #expectCovered(target: ReplayTarget): void {
+    const oldest = this.moment as BackupMoment;
+    if (target.time < Infinity && this.#machine?.revisions === undefined)
+      throw new Error("the log of this state machine has no times");
+    if (oldest.revision <= target.revision && oldest.time <= target.time) return;
+    const message = `The node's snapshot and log start later, with ${describeMoment(oldest)}. Choose a later moment, or read a backup.`;
+    throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { oldest } });
+  }
+
+  #getTime({ kind, data, time }: TimedEntry): number {
+    const envelope = kind === "command" && time === unknownTime ? decodeEnvelope(data) : null;
+    if (envelope?.kind !== "plain") return time;
+    return this.#machine?.revisions?.getTime(envelope.command) ?? time;
+  }
+
   #hasReached(target: ReplayTarget): boolean {
     const { time, revision } = this.moment as BackupMoment;
     return revision >= target.revision || time >= target.time;
@@ -128,11 +154,15 @@ export class Replay {
       repaired: ignore,
     };
     this.#replica = new ReplicatedStateMachine(machine, new AddressBook([]), history, observer);
-    await this.#replica.forRaft().restore?.(chunks);
+    // Index 0 stands for the state before the first entry.
+    await (base.index === 0
+      ? this.#replica.initialize()
+      : this.#replica.forRaft().restore?.(chunks));
     this.#manifest = manifest;
     this.#metadata = metadata;
     this.#members = new Set(listMembers(metadata.configuration));
     this.#recordMoment(base.time);
+    this.startRevision = (this.moment as BackupMoment).revision;
   }
 
   async #createMachine(name: string | null): Promise<EmbeddedStateMachine> {
@@ -157,7 +187,8 @@ export class Replay {
     const selected: TimedEntry[] = [];
     let isStopped = false;
     for (const entry of entries) {
-      const data = entry.time > target.time ? null : this.#truncate(entry, target.revision);
+      const data =
+        this.#getTime(entry) > target.time ? null : this.#truncate(entry, target.revision);
       if (data !== null) selected.push({ ...entry, data });
       isStopped = data !== entry.data;
       this.isEndUncertain = entry.time > target.time && entry.isTimeLate === true;
@@ -189,9 +220,11 @@ export class Replay {
     return command === envelope.command ? data : command && encodePlain(command);
   }
 
-  #recordMoment(time: number): void {
+  #recordMoment(recorded: number): void {
     const { index } = this.#metadata;
-    this.moment = { index, time, revision: this.#machine?.revisions?.getCurrent() ?? index };
+    const revisions = this.#machine?.revisions;
+    const time = recorded === unknownTime ? (revisions?.getTime() ?? recorded) : recorded;
+    this.moment = { index, time, revision: revisions?.getCurrent() ?? index };
   }
 
   #changeMembers({ kind, data }: Entry): void {

@@ -3,6 +3,7 @@ import { adminMethod } from "../../protocol/admin-request.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import {
   backupMethod,
+  historyMethod,
   isOwnMethod,
   leaderMethod,
   proposeMethod,
@@ -33,6 +34,7 @@ const operations = new Map<string, AnyOperation>([
   [snapshotMethod.name, "snapshot"],
   [purgeLogMethod.name, "snapshot"],
   [backupMethod.name, "backup"],
+  [historyMethod.name, "backup"],
 ]);
 
 type Handler<Input, Result> = (input: Input, context: RpcContext) => Result;

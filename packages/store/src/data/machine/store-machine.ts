@@ -45,6 +45,8 @@ export interface MachineListener {
 }
 
 export const headKey: string = encodeKey("$head", 0);
+/** The row that holds the log time minus the store time. */
+export const timeOffsetKey: string = encodeKey("$settings", "timeOffset");
 const sealBytes = 8;
 /**
  * Returned from `persistence.open()` if the stored rows are damaged. Null would mean that there is
@@ -73,6 +75,7 @@ export class StoreMachine implements EmbeddedStateMachine {
   readonly persistence?: StatePersistence;
   readonly revisions: NonNullable<EmbeddedStateMachine["revisions"]> = {
     getCurrent: () => this.head.revision,
+    getTime: (command) => this.#getTime(command),
     truncate: (command, revision) => this.#truncate(command, revision),
   };
   readonly #time: SnapshotTime;
@@ -152,6 +155,14 @@ export class StoreMachine implements EmbeddedStateMachine {
     this.#head = { id, revision, time, dataBytes, requests, history: head.history };
     for (const listener of this.#listeners) listener.onApplied(entry, encoded);
     return Uint8Array.of(1);
+  }
+
+  /** Returns a store time. An entry that the predecessor check discards does not advance it. */
+  #getTime(command: Uint8Array | undefined): number {
+    const { head } = this;
+    const entry = command && parseEntry(command);
+    const time = Math.max(head.time, entry?.predecessor === head.id ? entry.time : 0);
+    return time - (readValue<number>(this.rows, timeOffsetKey) ?? 0);
   }
 
   #truncate(command: Uint8Array, revision: number): Uint8Array | null {

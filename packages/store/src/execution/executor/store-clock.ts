@@ -1,7 +1,8 @@
 import type { Clock } from "@octopii/interfaces";
 import { readValue } from "../../data/encoding/values.js";
 import type { Head, StoreMachine } from "../../data/machine/store-machine.js";
-import { type Transaction, timeOffsetKey } from "./transaction.js";
+import { timeOffsetKey } from "../../data/machine/store-machine.js";
+import type { Transaction } from "./transaction.js";
 
 /** If log time is ahead of the cluster time by at most this, it pauses until that catches up. */
 const maxStandstillMs = 1_000;

@@ -1,4 +1,3 @@
-import { encodeKey } from "../../data/encoding/keys.js";
 import { measureRow, type Write } from "../../data/encoding/rows.js";
 import { encodeValue, readValue } from "../../data/encoding/values.js";
 import { countRows } from "../../data/engine/count-rows.js";
@@ -10,6 +9,7 @@ import {
   type RequestSummary,
   transactionHeaderBytes,
 } from "../../data/machine/entry.js";
+import { timeOffsetKey } from "../../data/machine/store-machine.js";
 import type { RowAccess } from "../../data/tables/row-access.js";
 import { RowTable } from "../../data/tables/row-table.js";
 import type { StoredDeviations } from "../../data/tables/stored-deviations.js";
@@ -17,9 +17,6 @@ import type { TableDefinition } from "../../definition/define-table.js";
 import { StoreError } from "../../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../../definition/table.js";
 import type { Overlay, RowSource } from "./overlay.js";
-
-/** The row that holds {@link ReadTransaction.timeOffsetMs}. */
-export const timeOffsetKey: string = encodeKey("$settings", "timeOffset");
 
 /** A consistent view of all tables. It and its tables are valid only until the work returns. */
 export interface ReadTransaction extends RowAccess {

@@ -2,13 +2,12 @@ import { readValue } from "../../../data/encoding/values.js";
 import type { Engine, EngineReader } from "../../../data/engine/engine.js";
 import { catalogKey, decodeCatalog } from "../../../data/machine/catalog.js";
 import { maxEntryHeaderBytes, transactionHeaderBytes } from "../../../data/machine/entry.js";
-import { type Head, headKey } from "../../../data/machine/store-machine.js";
+import { type Head, headKey, timeOffsetKey } from "../../../data/machine/store-machine.js";
 import { Overlay, type RowSource } from "../../../execution/executor/overlay.js";
 import {
   OverlayTransaction,
   ReadView,
   type Transaction,
-  timeOffsetKey,
 } from "../../../execution/executor/transaction.js";
 
 /** An engine on disk holds writes in memory until they are persisted. */
