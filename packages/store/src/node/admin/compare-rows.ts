@@ -1,0 +1,57 @@
+import { isDeepStrictEqual } from "node:util";
+import { encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
+import type { Row } from "../../definition/admin.js";
+import type { Key } from "../../definition/table.js";
+
+/** The keys of a table that satisfy all given bounds, as in a scan. */
+export interface TableRange extends Partial<Record<"prefix" | "gt" | "gte" | "lt" | "lte", Key>> {
+  readonly table: string;
+}
+
+/** A row whose value or expiry differs between two states. Undefined means that it is absent. */
+export interface RowDifference {
+  readonly key: Key;
+  readonly before: Row | undefined;
+  readonly after: Row | undefined;
+}
+
+/** Returns a test for the row keys of a range. */
+export function createRangeFilter(range: TableRange): (rowKey: string) => boolean {
+  const [from, to] = getPrefixRange(range.table, range.prefix);
+  const [gt, gte = from, lt = to, lte = to] = [range.gt, range.gte, range.lt, range.lte].map(
+    (key) => (key === undefined ? undefined : encodeKey(range.table, key)),
+  );
+  return (key) =>
+    key >= from && key < to && key > (gt ?? "") && key >= gte && key < lt && key <= lte;
+}
+
+/** Yields the differences within a range, in constant memory. Both inputs must be in key order. */
+export async function* compareRows(
+  range: TableRange,
+  before: AsyncIterable<Row>,
+  after: AsyncIterable<Row>,
+): AsyncGenerator<RowDifference, void, void> {
+  const isSelected = createRangeFilter(range);
+  async function* select(rows: AsyncIterable<Row>): AsyncGenerator<[string, Row], void, void> {
+    for await (const { key, value, expiresAt } of rows) {
+      const rowKey = encodeKey(range.table, key);
+      if (isSelected(rowKey))
+        yield [rowKey, expiresAt === undefined ? { key, value } : { key, value, expiresAt }];
+    }
+  }
+  const earlier = select(before);
+  try {
+    let old = await earlier.next();
+    for await (const [rowKey, row] of select(after)) {
+      for (; !old.done && old.value[0] < rowKey; old = await earlier.next())
+        yield { key: old.value[1].key, before: old.value[1], after: undefined };
+      const match = !old.done && old.value[0] === rowKey ? old.value[1] : undefined;
+      if (!isDeepStrictEqual(match, row)) yield { key: row.key, before: match, after: row };
+      if (match !== undefined) old = await earlier.next();
+    }
+    for (; !old.done; old = await earlier.next())
+      yield { key: old.value[1].key, before: old.value[1], after: undefined };
+  } finally {
+    await earlier.return();
+  }
+}

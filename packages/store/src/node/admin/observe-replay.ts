@@ -1,0 +1,43 @@
+import type { StateMachine } from "@octopii/core";
+import { decodeStored } from "../../data/encoding/expiry.js";
+import { decodeKey } from "../../data/encoding/keys.js";
+import type { StoreMachine } from "../../data/machine/store-machine.js";
+import type { Key } from "../../definition/table.js";
+import { getFinalWrites } from "../../features/feed/history.js";
+import { createRangeFilter, type TableRange } from "./compare-rows.js";
+
+/** One write in a store's log. */
+export interface LoggedChange {
+  readonly revision: number;
+  /** The store time, in milliseconds since the epoch. */
+  readonly time: number;
+  readonly key: Key;
+  /** Undefined if the row was deleted. */
+  readonly value: unknown;
+}
+
+/** Reports each change of a range that a machine from `createStoreMachine` applies, in order. */
+export function observeReplay(
+  machine: StateMachine,
+  range: TableRange,
+  onChange: (change: LoggedChange) => void,
+): void {
+  const store = machine as StoreMachine;
+  const isSelected = createRangeFilter(range);
+  // A skipped entry makes the replay apply earlier entries again.
+  let reported = 0;
+  store.subscribe({
+    onRestored: () => undefined,
+    onApplied({ transactions }) {
+      for (const { revision, writes } of transactions) {
+        if (revision <= reported) continue;
+        reported = revision;
+        for (const [rowKey, stored] of getFinalWrites(writes, `${range.table}\0`)) {
+          if (!isSelected(rowKey)) continue;
+          const value = stored && decodeStored(stored.slice());
+          onChange({ revision, time: store.revisions.getTime(), key: decodeKey(rowKey), value });
+        }
+      }
+    },
+  });
+}
