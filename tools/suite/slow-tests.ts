@@ -18,6 +18,7 @@ export const slowTests: readonly string[] = [
   "packages/adapters/test/failover",
   "packages/cli/test/data",
   "packages/cli/test/data-import",
+  "packages/cli/test/data-undo",
   "packages/cli/test/integration/backup",
   "packages/cli/test/integration/bad-input",
   "packages/cli/test/integration/blocked-output",

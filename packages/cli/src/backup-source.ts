@@ -5,12 +5,15 @@ import {
   type BackupSource,
   keyValueStore,
   type ReplayInfo,
+  type ReplayOptions,
   replayBackup,
   type StateMachine,
 } from "@octopii/core";
+import { downloadHistory } from "@octopii/core/embedding";
 import { createStoreMachine } from "@octopii/store/admin";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { integerParser } from "./argument-parsers.js";
+import { withCluster } from "./cluster-command.js";
 import { type Io, usageError } from "./command.js";
 import { withTemporaryPath } from "./data/replace-file.js";
 import { Interruption } from "./interruption.js";
@@ -22,12 +25,30 @@ export interface MomentOptions {
   readonly history?: number;
 }
 
-/** Adds the options that select a moment of a continuous backup. */
+/** What {@link withBackupFile} reads. */
+interface ReadOptions extends MomentOptions {
+  readonly replay?: Pick<ReplayOptions, "createStateMachine" | "start">;
+  readonly isFromNode?: true;
+}
+
+/** A continuous backup, or a temporary copy of a node's snapshot and log. */
+export interface PastSource {
+  readonly location: string;
+  readonly options: ReadOptions;
+}
+
+export const hasMoment = ({ at, atRevision }: MomentOptions): boolean =>
+  (at ?? atRevision) !== undefined;
+
+export const parseMoment = (text: string): MomentOptions =>
+  /^\d+$/.test(text) ? { atRevision: parseRevision(text) } : { at: parseTime(text) };
+
+/** Adds the options that select a past moment. */
 export function addMomentOptions(command: Command): Command {
   return command
-    .option("--at <time>", "a time in a continuous backup, such as 2030-01-31T12:00Z", parseTime)
+    .option("--at <time>", "a past time, such as 2030-01-31T12:00Z", parseTime)
     .addOption(
-      new Option("--at-revision <revision>", "a revision in a continuous backup")
+      new Option("--at-revision <revision>", "a past revision")
         .argParser(parseRevision)
         .conflicts("at"),
     )
@@ -50,7 +71,7 @@ function parseRevision(text: string): number {
 }
 
 /** Whether a location is the destination of a continuous backup, as opposed to a backup file. */
-const isDestination = (location: string): boolean =>
+export const isDestination = (location: string): boolean =>
   location.includes("://") || statSync(location, { throwIfNoEntry: false })?.isDirectory() === true;
 
 /** The private key comes from a variable, because other users can read a process's arguments. */
@@ -71,7 +92,7 @@ export function rejectMoment({ at, atRevision, history }: MomentOptions, remedy:
  */
 export async function withBackupFile<Result>(
   location: string,
-  moment: MomentOptions,
+  moment: ReadOptions,
   io: Io,
   run: (path: string, replayed?: ReplayInfo) => Promise<Result>,
 ): Promise<Result> {
@@ -86,8 +107,13 @@ export async function withBackupFile<Result>(
     return await withTemporaryPath(directory, signal, async () => {
       const path = join(directory, "backup");
       const { at: time, atRevision: revision, history: clusterId } = moment;
-      const options = { createStateMachine, time, revision, clusterId, signal };
-      const info = await replayBackup(toBackupSource(location), path, options);
+      const options = { createStateMachine, time, revision, clusterId, signal, ...moment.replay };
+      // The copy of a node's log is never encrypted, and its temporary path means nothing to users.
+      const source = moment.isFromNode ? { destination: location } : toBackupSource(location);
+      const info = await replayBackup(source, path, options).catch((error: Error) => {
+        if (moment.isFromNode) error.message = error.message.replaceAll(location, "the node's log");
+        throw error;
+      });
       for (const problem of info.problems) io.stderr.write(`Warning: ${problem}\n`);
       const lastWrite = new Date(info.createdAt).toISOString();
       io.stderr.write(`Read revision ${info.revision}, from ${lastWrite}.\n`);
@@ -96,6 +122,49 @@ export async function withBackupFile<Result>(
   } finally {
     interruption.release();
   }
+}
+
+/**
+ * Calls `run` with the continuous backup that `data` names, or else with a copy from the cluster.
+ */
+export async function withPastSource<Result>(
+  data: Command,
+  io: Io,
+  run: (source: PastSource) => Promise<Result>,
+): Promise<Result> {
+  const { backup, history } = data.opts<MomentOptions & { backup?: string }>();
+  if (backup !== undefined && isDestination(backup))
+    return run({ location: backup, options: history === undefined ? {} : { history } });
+  if (history !== undefined) throw usageError("--history needs a continuous backup in --backup");
+  if (backup !== undefined)
+    io.stderr.write(
+      `${backup} is not a continuous backup, so the cluster's log is read instead.\n`,
+    );
+  const location = mkdtempSync(join(tmpdir(), "octopii-log-"));
+  const interruption = new Interruption("Reading the log was interrupted.");
+  const { signal } = interruption;
+  try {
+    return await withTemporaryPath(location, signal, async () => {
+      await withCluster(data, io, ({ client }) => downloadHistory(client, location, { signal }));
+      return run({ location, options: { isFromNode: true } });
+    });
+  } finally {
+    interruption.release();
+  }
+}
+
+/** Calls `run` with a backup file of the past state that the options of `data` select. */
+export function withPastFile<Result>(
+  data: Command,
+  io: Io,
+  run: (path: string) => Promise<Result>,
+): Promise<Result> {
+  const moment = data.opts<MomentOptions & { backup?: string }>();
+  if (moment.backup !== undefined && !hasMoment(moment))
+    return withBackupFile(moment.backup, moment, io, run);
+  return withPastSource(data, io, ({ location, options }) =>
+    withBackupFile(location, { ...moment, ...options }, io, run),
+  );
 }
 
 function createStateMachine(name: string | null): StateMachine {

@@ -1,12 +1,7 @@
 import { openBackup } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import { integerParser, parsePath } from "../argument-parsers.js";
-import {
-  addMomentOptions,
-  type MomentOptions,
-  rejectMoment,
-  withBackupFile,
-} from "../backup-source.js";
+import { addMomentOptions, hasMoment, withPastFile } from "../backup-source.js";
 import { addClusterOptions, withAdmin } from "../cluster-command.js";
 import { type CommandContext, type Io, setDefaultAction, usageError } from "../command.js";
 import type { AdminCall, ReadCall } from "../data/calls.js";
@@ -20,6 +15,7 @@ import { readValue } from "../data/read-value.js";
 import { parseFieldNames, parseFieldTypes } from "../data/records.js";
 import { type WatchOptions, watchTable } from "../data/watch.js";
 import { defaultTimeoutMs } from "../requests.js";
+import { addBoundOptions, addUndoCommands } from "./data-undo.js";
 
 const help = `
 Examples:
@@ -29,12 +25,15 @@ Examples:
   octopii data set stock tea 12 --if-value 10
   octopii data set users ada '{"age":37}' --merge
   octopii data export all.jsonl --backup today.backup
+  octopii data scan orders --at 2030-01-31T12:00Z
+  octopii data revert orders --from 1042
 
 A key is text, a number, or JSON: ada, 42, '"42"', '["acme",7]'. A value is
 JSON, with tags for other types: {"$date":"2030-01-31T12:00:00Z"},
 {"$bigint":"1"}, {"$bytes":"BASE64"}, {"$set":[]}, {"$map":[[KEY,VALUE]]}.
 
-set, delete and import need the admin role. The leader validates each row with
+Reading the past needs the admin role, unless --backup names a backup.
+set, delete and import need it too. The leader validates each row with
 its table's schema, maintains the indexes, and logs the caller and the keys.
 
 Exit codes: 0 success; 1 row not found, condition not met, duplicate in a unique
@@ -84,9 +83,6 @@ export function addDataCommand(program: Command, context: CommandContext): void 
   const data = addMomentOptions(addClusterOptions(program.command("data"), defaultTimeoutMs))
     .description("Read, change, export and import the tables of any store")
     .option("--backup <backup>", "read a backup file or a continuous backup", parsePath)
-    .hook("preAction", () => {
-      if (data.opts().backup === undefined) rejectMoment(data.opts(), "Name it with --backup");
-    })
     .enablePositionalOptions(false)
     .addHelpText("after", help);
   addReadCommands(data, io);
@@ -97,9 +93,10 @@ export function addDataCommand(program: Command, context: CommandContext): void 
     .description("Remove deleted values from the history, the logs and the snapshots")
     .addHelpText("after", purgeHelp)
     .action(async () => {
-      if (data.opts().backup !== undefined) throw usageError("data purge cannot change a backup");
+      if (readsPast(data)) throw usageError("data purge cannot change a backup or a past moment");
       context.exitCode = await purgeData(data, io);
     });
+  addUndoCommands(data, io);
   setDefaultAction(data, () => withReader(data, io, (call) => listTables(false, call)));
 }
 
@@ -117,15 +114,9 @@ function addReadCommands(data: Command, io: Io): void {
     .action((table: string, key: string) =>
       withReader(data, io, (call) => getRow(table, parseKey(key), call)),
     );
-  data
-    .command("scan <table>")
+  addBoundOptions(data.command("scan <table>"))
     .description("List rows in the order of their keys, or of an index")
     .option("--index <name>", "select and order by this index")
-    .option("--prefix <key>", "only rows that start with this")
-    .option("--gt <key>", "only rows above this")
-    .option("--gte <key>", "only rows at or above this")
-    .option("--lt <key>", "only rows below this")
-    .option("--lte <key>", "only rows at or below this")
     .option("--reverse", "start with the highest")
     .option("--limit <count>", "list at most this many rows", integerParser(1), 100)
     .option("--cursor <cursor>", "continue an earlier scan")
@@ -192,10 +183,10 @@ function addFileCommands(data: Command, io: Io): void {
     )
     .addHelpText("after", exportHelp)
     .action((file: string, tables: string[], { format }: { format?: ExportFormat }) => {
-      const { backup, json } = data.opts<{ backup?: string; json?: true }>();
-      return backup === undefined
+      const { json } = data.opts<{ json?: true }>();
+      return !readsPast(data)
         ? withAdmin(data, io, (call) => exportCluster(file, tables, call, format))
-        : withBackupFile(backup, data.opts<MomentOptions>(), io, (path) =>
+        : withPastFile(data, io, (path) =>
             exportBackup(file, tables, path, { io, json: json === true }, format),
           );
     });
@@ -222,14 +213,17 @@ function addFileCommands(data: Command, io: Io): void {
     );
 }
 
+const readsPast = (data: Command): boolean =>
+  hasMoment(data.opts()) || (data.opts().backup ?? data.opts().history) !== undefined;
+
 async function withReader(
   data: Command,
   io: Io,
   run: (call: ReadCall) => Promise<void>,
 ): Promise<void> {
-  const { backup, json } = data.opts<{ backup?: string; json?: true }>();
-  if (backup === undefined) return withAdmin(data, io, run);
-  return withBackupFile(backup, data.opts<MomentOptions>(), io, async (path) =>
+  const { json } = data.opts<{ json?: true }>();
+  if (!readsPast(data)) return withAdmin(data, io, run);
+  return withPastFile(data, io, async (path) =>
     run({ client: await openBackup(path), timeoutMs: undefined, json: json === true, io }),
   );
 }
@@ -239,7 +233,9 @@ function withLiveStore(
   io: Io,
   run: (call: AdminCall) => Promise<void>,
 ): Promise<void> {
-  if (data.opts().backup !== undefined)
-    throw usageError("--backup works only with tables, get, scan and export");
+  if (readsPast(data))
+    throw usageError(
+      "--backup works only with tables, get, scan, export, diff, history and revert, and --at and --at-revision with the first five",
+    );
   return withAdmin(data, io, run);
 }

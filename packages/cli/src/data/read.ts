@@ -85,8 +85,11 @@ export async function requireRow(table: string, key: Key, call: ReadCall): Promi
 
 const boundNames = ["prefix", "gt", "gte", "lt", "lte"] as const;
 
+/** The options that select a range. */
+export type BoundOptions = Partial<Record<(typeof boundNames)[number], string>>;
+
 /** The options of `octopii data scan`. */
-export interface ScanOptions extends Partial<Record<(typeof boundNames)[number], string>> {
+export interface ScanOptions extends BoundOptions {
   readonly index?: string;
   readonly reverse?: true;
   readonly limit: number;
@@ -120,7 +123,7 @@ export async function scanRows(table: string, options: ScanOptions, call: ReadCa
     io.stderr.write(`More rows follow. Raise --limit, or add --cursor=${cursor}\n`);
 }
 
-function toSelection(table: string, options: ScanOptions): RowSelection {
+export function toSelection(table: string, options: Partial<ScanOptions>): RowSelection {
   const { index, reverse } = options;
   const bounds = boundNames.flatMap((name) => {
     const text = options[name];

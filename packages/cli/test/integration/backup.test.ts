@@ -85,7 +85,7 @@ it("backs up a node, verifies the file and restores it", { timeout: 120_000 }, a
   for (const time of ["2030-01-31T12:00", "2030-02-30T12:00Z"])
     expect((await octopii("backup", "verify", destination, "--at", time)).code).toBe(2);
   expect((await octopii("backup", "verify", path("a.backup"), "--at-revision", "1")).code).toBe(2);
-  expect((await octopii("data", "tables", "--at-revision", "1", ...options)).code).toBe(2);
+  expect((await octopii("data", "watch", "kv", "--at-revision", "1", ...options)).code).toBe(2);
   const past = node.configure("past", { directory: "past" });
   const moment = ["--at-revision", String(ranges[0].to.revision - 1)];
   expect((await octopii("restore", destination, ...moment, "--config", past)).code).toBe(0);

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { issueClientCertificate } from "@octopii/certificates";
+import type { NodeOptions } from "@octopii/core";
 import {
   defineStore,
   type ModuleDefinition,
@@ -61,6 +62,7 @@ export interface RunningApplication {
 export async function startApplication(
   directory: string,
   include: readonly ModuleDefinition[] = [],
+  options: Pick<NodeOptions, "trailingEntries" | "backup"> = {},
 ): Promise<RunningApplication> {
   const { authority, port, data } = await createSingleNode(directory);
   const address = `127.0.0.1:${port}`;
@@ -81,6 +83,7 @@ export async function startApplication(
     directory: data,
     certificates: directory,
     tickMs: 10,
+    ...options,
   });
   return { node, admin: await createClient("admin"), reader: await createClient("read-only") };
 }

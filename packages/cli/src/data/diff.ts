@@ -1,0 +1,61 @@
+import {
+  type BackupReader,
+  compareRows,
+  type Row,
+  type RowDifference,
+  type TableRange,
+} from "@octopii/store/admin";
+import { writeAndDrain } from "../output.js";
+import { runQuery } from "../requests.js";
+import { type AdminCall, describeStore, validateTables } from "./calls.js";
+import { showKey, showValue } from "./json.js";
+import { showTime } from "./row-table.js";
+
+/** Prints how the live rows of a range differ from those of a past state. */
+export async function diffRows(
+  range: TableRange,
+  past: BackupReader,
+  call: AdminCall,
+): Promise<void> {
+  const { json, io } = call;
+  validateTables([range.table], await describeStore(call));
+  const counts = { added: 0, changed: 0, deleted: 0 };
+  const rows = compareRows(range, readPastRows(past, range.table), readLiveRows(range, call));
+  for await (const difference of rows) {
+    counts[classify(difference)]++;
+    if (!(await writeAndDrain(io.stdout, formatDifference(difference, json)))) return;
+  }
+  const { added, changed, deleted } = counts;
+  io.stderr.write(`Since then: ${added} added, ${changed} changed, ${deleted} deleted.\n`);
+}
+
+/** Yields nothing for a table that was empty, which a backup does not list. */
+export async function* readPastRows(past: BackupReader, table: string): AsyncGenerator<Row> {
+  const { tables } = await past.describe();
+  if (tables.some(({ name }) => name === table)) yield* past.rows([table]);
+}
+
+async function* readLiveRows(range: TableRange, call: AdminCall): AsyncGenerator<Row> {
+  let cursor: string | undefined;
+  do {
+    const request = { ...range, cursor, limit: 1_000 };
+    const page = await runQuery((timeoutMs) => call.client.scan(request, { timeoutMs }), call);
+    yield* page.rows;
+    cursor = page.cursor;
+  } while (cursor !== undefined);
+}
+
+const classify = ({ before, after }: RowDifference) =>
+  before === undefined ? "added" : after === undefined ? "deleted" : "changed";
+
+function formatDifference(difference: RowDifference, json: boolean): string {
+  const { key, before, after } = difference;
+  const change = classify(difference);
+  if (json)
+    return `${showValue({ change, key, ...(before && { before }), ...(after && { after }) })}\n`;
+  const rows = [before, after].filter((row) => row !== undefined);
+  return `${change} ${showKey(key)} ${rows.map(showRow).join(" -> ")}\n`;
+}
+
+const showRow = ({ value, expiresAt }: Row): string =>
+  showValue(value) + (expiresAt === undefined ? "" : ` (expires ${showTime(expiresAt)})`);

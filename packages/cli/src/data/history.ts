@@ -1,0 +1,73 @@
+import {
+  createStoreMachine,
+  type LoggedChange,
+  observeReplay,
+  openBackup,
+  type TableRange,
+} from "@octopii/store/admin";
+import { type MomentOptions, type PastSource, withBackupFile } from "../backup-source.js";
+import { usageError } from "../command.js";
+import { writeAndDrain } from "../output.js";
+import type { ReadCall } from "./calls.js";
+import { showKey, showValue } from "./json.js";
+import { showTime } from "./row-table.js";
+
+/** The options of `octopii data history`. Both ends of the window are inclusive. */
+export interface HistoryOptions {
+  readonly from?: MomentOptions;
+  readonly to?: MomentOptions;
+  readonly deletes?: true;
+  readonly limit: number;
+}
+
+/** Returns the last moment before a revision or a time. */
+export const getMomentBefore = ({ at = 0, atRevision }: MomentOptions): MomentOptions =>
+  atRevision === undefined
+    ? { at: Math.max(0, at - 1) }
+    : { atRevision: Math.max(0, atRevision - 1) };
+
+/** Replays the log, and prints the last changes of a range, oldest first. */
+export async function listChanges(
+  range: TableRange,
+  { from = { atRevision: 0 }, to, deletes, limit }: HistoryOptions,
+  source: PastSource,
+  { json, io }: Pick<ReadCall, "io" | "json">,
+): Promise<void> {
+  if (range.table[0] === "$")
+    throw usageError(`${range.table} has no revisions, and so no history`);
+  const changes: LoggedChange[] = [];
+  let count = 0;
+  const createStateMachine = (name: string | null) => {
+    if (!name?.startsWith("store/")) throw usageError("Only a store has a history of rows");
+    const machine = createStoreMachine(name.slice("store/".length));
+    observeReplay(machine, range, (change) => {
+      if (change.revision < (from.atRevision ?? 0) || change.time < (from.at ?? 0)) return;
+      if (deletes && change.value !== undefined) return;
+      count++;
+      if (changes.push(change) >= 2 * limit) changes.splice(0, limit);
+    });
+    return machine;
+  };
+  const { at: time, atRevision: revision } = getMomentBefore(from);
+  const replay = { createStateMachine, start: { time, revision } };
+  const options = { ...source.options, ...to, replay };
+  await withBackupFile(source.location, options, io, async (path, info) => {
+    io.stderr.write(`The changes after revision ${info?.startRevision} were searched.\n`);
+    if (count > 0) return;
+    const { tables } = await (await openBackup(path)).describe();
+    const isKnown = tables.some(({ name }) => name === range.table);
+    io.stderr.write(`No changes.${isKnown ? "" : " The table is empty or does not exist."}\n`);
+  });
+  for (const change of changes.slice(-limit))
+    if (!(await writeAndDrain(io.stdout, `${formatChange(change, json)}\n`))) return;
+  if (count > limit)
+    io.stderr.write(`Earlier changes not shown: ${count - limit}. Raise --limit, or use --to.\n`);
+}
+
+function formatChange({ value, ...change }: LoggedChange, json: boolean): string {
+  if (json)
+    return showValue({ ...change, ...(value === undefined ? { deleted: true } : { value }) });
+  const key = showKey(change.key);
+  const what = value === undefined ? `delete ${key}` : `set ${key} ${showValue(value)}`;
+  return `${change.revision} ${showTime(change.time)} ${what}`;
+}

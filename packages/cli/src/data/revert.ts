@@ -1,0 +1,136 @@
+import { isDeepStrictEqual } from "node:util";
+import { isStoreError, isStoreRejection, type Key } from "@octopii/store";
+import {
+  type BackupReader,
+  compareRows,
+  type Row,
+  type RowDifference,
+  type RowEdit,
+  type TableRange,
+} from "@octopii/store/admin";
+import { usageError } from "../command.js";
+import { CliError } from "../errors.js";
+import { Interruption } from "../interruption.js";
+import { writeAndDrain } from "../output.js";
+import { runChange, runQuery } from "../requests.js";
+import { type AdminCall, describeStore, formatRowCount, validateTables } from "./calls.js";
+import { readPastRows } from "./diff.js";
+import { describeRejection } from "./edit-row.js";
+import { escapeText, showKey, showValue } from "./json.js";
+
+const maxBatchRows = 200;
+const maxBatchChars = 128 * 1024;
+
+type Outcome = "reverted" | "unchanged" | "conflict";
+
+/** The state of one revert. */
+interface Revert extends AdminCall {
+  readonly table: string;
+  readonly isDryRun: boolean;
+  readonly counts: Record<Outcome, number>;
+}
+
+/**
+ * Gives the rows that differ between two past states their earlier value and expiry, unless they
+ * have changed again. A second run skips the rows that the first one reverted.
+ * @throws {CliError} `FAILED` after the last row, if any row was in conflict.
+ */
+export async function revertRows(
+  range: TableRange,
+  [start, end]: readonly [BackupReader, BackupReader],
+  isDryRun: boolean,
+  call: AdminCall,
+): Promise<void> {
+  const { table } = range;
+  await validateStates(table, [start, end], call);
+  const counts = { reverted: 0, unchanged: 0, conflict: 0 };
+  const run = { ...call, table, isDryRun, counts };
+  const rows = compareRows(range, readPastRows(start, table), readPastRows(end, table));
+  const interruption = new Interruption("The revert was interrupted. Run it again to finish.");
+  try {
+    const batch: RowDifference[] = [];
+    let chars = 0;
+    for await (const row of rows) {
+      interruption.signal.throwIfAborted();
+      chars += showValue(row).length;
+      if (batch.push(row) < maxBatchRows && chars < maxBatchChars) continue;
+      await revertBatch(batch.splice(0), run);
+      chars = 0;
+    }
+    await revertBatch(batch, run);
+  } finally {
+    interruption.release();
+  }
+  call.io.stderr.write(
+    `${isDryRun ? "Would revert" : "Reverted"} ${formatRowCount(counts.reverted)}. Nothing to do: ${counts.unchanged}. Conflicts: ${counts.conflict}.\n`,
+  );
+  if (counts.conflict === 0) return;
+  const message = `Cannot revert ${formatRowCount(counts.conflict)}. Review each conflict with "octopii data history", and change the row with "octopii data set" if needed.`;
+  throw new CliError("OCTOPII_CLI_FAILED", message);
+}
+
+async function validateStates(table: string, states: BackupReader[], call: AdminCall) {
+  const store = await describeStore(call);
+  validateTables([table], store);
+  if (store.tables.some(({ name, isReadOnly }) => name === table && isReadOnly))
+    throw usageError(`${table} belongs to a module or to the store, so it cannot be reverted`);
+  for (const state of states) {
+    const { name, version, revision, isMigrating } = await state.describe();
+    if (name !== store.name)
+      throw usageError(`The backup is of the store ${name}, but the cluster runs ${store.name}`);
+    if (isMigrating || store.isMigrating || version !== store.version)
+      throw usageError(
+        `The rows of revision ${revision} have schema version ${version}, and the store has version ${store.version}. Choose a window after the last migration has finished`,
+      );
+  }
+}
+
+async function revertBatch(batch: readonly RowDifference[], run: Revert): Promise<void> {
+  const { client, table } = run;
+  const read = (key: Key) => runQuery((timeoutMs) => client.get(table, key, { timeoutMs }), run);
+  const live = await Promise.all(batch.map(({ key }) => read(key)));
+  const edits: RowEdit[] = [];
+  for (const [at, { key, before, after }] of batch.entries()) {
+    const { value, expiresAt = Infinity } = before ?? {};
+    const hasExpired = live[at] === undefined && expiresAt <= Date.now();
+    if (hasExpired || isSameRow(live[at], before)) run.counts.unchanged++;
+    else if (isSameRow(live[at], after))
+      edits.push({ table, key, value, expiresAt, expected: { value: after?.value } });
+    else await report("conflict", key, run, "The row has changed again.");
+  }
+  if (edits.length > 0) await applyEdits(edits, run);
+}
+
+const isSameRow = (a: Row | undefined, b: Row | undefined): boolean =>
+  isDeepStrictEqual(a?.value, b?.value) && a?.expiresAt === b?.expiresAt;
+
+/**
+ * Applies the edits in one transaction. If the store rejects that, applies each half separately.
+ */
+async function applyEdits(edits: readonly RowEdit[], run: Revert): Promise<void> {
+  const { client, table, timeoutMs } = run;
+  const change = { what: "the last rows were reverted", check: `octopii data history ${table}` };
+  try {
+    if (!run.isDryRun)
+      await runChange((ms) => client.edit(edits, { timeoutMs: ms }), { ...change, timeoutMs });
+  } catch (error) {
+    const isInvalid =
+      isStoreError(error, "OCTOPII_STORE_INVALID_VALUE") ||
+      isStoreError(error, "OCTOPII_TOO_LARGE");
+    if (!isInvalid && !isStoreRejection(error)) throw error;
+    const reason = isStoreRejection(error) ? describeRejection(error) : (error as Error).message;
+    if (edits.length === 1) return report("conflict", (edits[0] as RowEdit).key, run, reason);
+    await applyEdits(edits.slice(0, edits.length >> 1), run);
+    return applyEdits(edits.slice(edits.length >> 1), run);
+  }
+  for (const { key } of edits) await report("reverted", key, run);
+}
+
+async function report(outcome: Outcome, key: Key, run: Revert, reason?: string): Promise<void> {
+  run.counts[outcome]++;
+  const word = run.isDryRun && outcome === "reverted" ? "would revert" : outcome;
+  const line = run.json
+    ? showValue({ outcome, key, ...(reason && { reason }) })
+    : `${word} ${showKey(key)}${reason ? ` ${escapeText(reason)}` : ""}`;
+  await writeAndDrain(run.io.stdout, `${line}\n`);
+}

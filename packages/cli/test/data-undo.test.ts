@@ -1,0 +1,151 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { coordination } from "@octopii/coordination";
+import { type AdminClient, connectAdmin } from "@octopii/store/admin";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { type RunningApplication, startApplication } from "./support/application.js";
+import { temporaryDirectory } from "./support/directories.js";
+import { octopii } from "./support/in-process.js";
+
+const directory = temporaryDirectory();
+let app: RunningApplication;
+let client: AdminClient;
+
+const getOptions = () => ({ addresses: [`${app.admin[1]}`], certificates: `${app.admin[3]}` });
+
+beforeAll(async () => {
+  app = await startApplication(join(directory, "node"), [coordination()]);
+  client = connectAdmin(getOptions());
+});
+afterAll(async () => {
+  await client.close();
+  await app.node.close();
+});
+
+async function replaceNode(name: string, options: Parameters<typeof startApplication>[2]) {
+  await client.close();
+  await app.node.close();
+  app = await startApplication(join(directory, name), [], options);
+  client = connectAdmin(getOptions());
+}
+
+const data = (line: string, ...more: string[]) =>
+  octopii("data", ...line.split(" "), ...more, ...app.admin);
+const failure = (code: number, text: string) => ({ code, stderr: expect.stringContaining(text) });
+const write = (table: string, ...rows: [key: string | number, value?: unknown][]) =>
+  client.edit(rows.map(([key, value]) => ({ table, key, value })));
+const scan = async (table: string) => (await client.scan({ table })).rows;
+
+it('follows the runbook "I deleted the wrong rows"', async () => {
+  await write("counts", [6, 60], [7, 70], [8, 80], [9, 90]);
+  const mistake = await write("counts", [6], [7], [8]);
+  await write("counts", [7, 71], [9], [10, 100]);
+  const { snapshotIndex } = app.node.cluster.status();
+  const guide = readFileSync(new URL("../../../docs/guides/backups.md", import.meta.url), "utf8");
+  const results = [];
+  for (const [, line = ""] of guide.matchAll(/^ {3}octopii data (.*)$/gm)) {
+    const revisions = (text: string) => String(Number(text) - 1042 + mistake);
+    const { code, stdout } = await data(
+      line.replace("orders", "counts").replace(/104\d/, revisions),
+    );
+    results.push([
+      code,
+      ...stdout
+        .replaceAll(/ \S+Z /g, " ")
+        .trimEnd()
+        .split("\n"),
+    ]);
+  }
+  const conflict = "conflict 7 The row has changed again.";
+  expect(results).toEqual([
+    [0, ...[6, 7, 8].map((key) => `${mistake} delete ${key}`), `${mistake + 1} delete 9`],
+    [0, "key  value", "6    60", "7    70", "8    80", "9    90"],
+    [0, "deleted 6 60", "changed 7 70 -> 71", "deleted 8 80", "deleted 9 90", "added 10 100"],
+    [1, conflict, "would revert 6", "would revert 8"],
+    [1, conflict, "reverted 6", "reverted 8"],
+    [0, `${mistake - 1} set 7 70`, `${mistake} delete 7`, `${mistake + 1} set 7 71`],
+  ]);
+  expect((await scan("counts")).map(({ value }) => value)).toEqual([60, 71, 80, 100]);
+  expect(app.node.cluster.status().snapshotIndex).toBe(snapshotIndex);
+});
+
+it("reverts a range over several revisions, with its expiries, and only once", async () => {
+  await write("sessions", ["a1", "old"], ["a2", "old"], ["b1", "old"]);
+  await client.edit([{ table: "sessions", key: "a2", value: "old", ttlMs: Infinity }]);
+  const before = await scan("sessions");
+  const from = await write("sessions", ["a1"], ["a2", "bad"], ["b1"]);
+  const to = await write("sessions", ["a3", "bad"]);
+  const line = `revert sessions --prefix a --from ${from} --to ${to}`;
+  expect(await data(line)).toMatchObject(failure(0, "Reverted 3 rows"));
+  expect(await scan("sessions")).toEqual(before.slice(0, 2));
+  expect(await data(line)).toMatchObject(failure(0, "Reverted 0 rows. Nothing to do: 3."));
+});
+
+it("reverts the other rows if a unique index rejects one", async () => {
+  await write("users", ["ada", { email: "a" }], ["bob", { email: "b" }]);
+  const mistake = await write("users", ["ada"], ["bob"]);
+  await write("users", ["eve", { email: "a" }]);
+  const { stdout } = await data(`revert users --from ${mistake}`);
+  expect(stdout).toMatch(/^conflict ada Row eve .* byEmail.\nreverted bob\n$/);
+});
+
+it("selects a moment by the time of its write", async () => {
+  await write("things", ["timed", 1]);
+  const { time } = JSON.parse((await data("history things timed --json")).stdout);
+  await write("things", ["timed", 2]);
+  const at = (ms: number) => data(`get things timed --at ${new Date(ms).toISOString()}`);
+  expect(await at(time)).toMatchObject({ code: 0, stdout: "1\n" });
+  expect((await at(time - 1)).code).not.toBe(0);
+  expect(await data("tables --at 2001-01-01T00:00Z")).toMatchObject(failure(0, "revision 0"));
+});
+
+it.for([
+  ["revert kv --from 2", "belongs to a module"],
+  ["revert counts --from 3 --to 2", "--to is before --from"],
+  ["revert counts --from 2030-01-31T12:00Z", "requires --to"],
+  ["delete counts 6 --at-revision 2", "works only with"],
+  ["diff counts", "requires --at"],
+  ["purge --at-revision 2", "cannot change"],
+  ["tables --at-revision 99999", "the node's log: it ends before revision 99999"],
+] as const)("rejects %s", async ([line, text]) => {
+  const { code, stderr } = await data(line);
+  expect(stderr).toContain(text);
+  expect(code).not.toBe(0);
+});
+
+it("denies the past to a reader", async () => {
+  const { code, stderr } = await octopii("data", "--at-revision", "1", ...app.reader);
+  expect(stderr).toContain("admin");
+  expect(code).not.toBe(0);
+});
+
+it("replays from a snapshot, and names the oldest moment after a compaction", async () => {
+  await replaceNode("compacted", { trailingEntries: 0 });
+  await write("counts", [1, 1]);
+  const oldest = await write("counts", [1, 2]);
+  await app.node.backup(join(directory, "file"));
+  await write("counts", [1, 3]);
+  expect((await data(`get counts 1 --at-revision ${oldest}`)).stdout).toBe("2\n");
+  for (const moment of [`--at-revision ${oldest - 1}`, "--at 2001-01-01T00:00Z"])
+    expect((await data(`get counts 1 ${moment}`)).stderr).toContain(`with revision ${oldest} at`);
+});
+
+it("lists and reverts changes from a continuous backup", async () => {
+  const destination = join(directory, "backup");
+  await replaceNode("continuous", { backup: { destination, maxLagMs: 200 } });
+  const run = (line: string) => data(line, "--backup", destination);
+  const waitFor = (revision: number) =>
+    expect
+      .poll(async () => (await run(`tables --at-revision ${revision}`)).code, { timeout: 60_000 })
+      .toBe(0);
+  await expect.poll(() => app.node.cluster.status().lastBackupAt, { timeout: 60_000 }).toBeTruthy();
+  await write("things", ["x", 1], ["y", 2], ["z", 3]);
+  const mistake = await write("things", ["x"], ["y"], ["z"]);
+  await waitFor(mistake);
+  expect(await run(`history things --gt x --limit 1 --from ${mistake}`)).toMatchObject({
+    ...failure(0, "Earlier changes not shown: 1."),
+    stdout: expect.stringMatching(/^\d+ \S+ delete z\n$/),
+  });
+  expect((await run(`revert things --lt z --from ${mistake}`)).code).toBe(0);
+  expect((await scan("things")).map(({ key }) => key)).toEqual(["x", "y"]);
+});
