@@ -38,6 +38,13 @@ describe("values as JSON", () => {
     expect(() => parseValue(text)).toThrow(/not valid JSON: \$\w+ must be/);
   });
 
+  it("rejects a decimal that it would round, but not a double printed with more digits", () => {
+    for (const text of ["99999999999999.99", "1e-400", "0.12345678901234569999"])
+      expect(() => parseValue(text)).toThrow(/would be stored as/);
+    for (const text of ["0.10000000000000001", "19.989999999999998436", "1.50000000000000000"])
+      expect(parseValue(text)).toBe(Number(text));
+  });
+
   it("rejects a number that it would change", () => {
     for (const text of ["9007199254740993", '{"a\\"":[-12345678901234567891]}', "1e999"])
       expect(() => parseValue(text)).toThrow(/would be stored as/);

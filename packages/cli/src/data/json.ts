@@ -142,17 +142,30 @@ export function parseValue(text: string, subject = "The value"): unknown {
  * as 64-bit IDs, and turns 1e999 into Infinity.
  */
 function validateNumbers(json: string): void {
-  if (!/\d{16}|\de\+?\d{3}/i.test(json)) return;
+  if (!/\d{16}|[\d.]{17}|\de[+-]?\d{3}/i.test(json)) return;
   for (const [token] of json.replace(/\\./g, "").matchAll(/"[^"]*"|\d[\d.eE+-]*/g)) {
     if (token[0] === '"' || isNumeral(token)) continue;
     const number = Number(token);
     const whole = /^(\d+)(?:\.\d*)?$/.exec(token)?.[1];
-    if (number <= Number.MAX_SAFE_INTEGER) continue;
-    if (number < Infinity && (whole === undefined || BigInt(whole) === BigInt(number))) continue;
+    const isExact =
+      number <= Number.MAX_SAFE_INTEGER
+        ? hasSameDigits(token, number)
+        : number < Infinity && (whole === undefined || BigInt(whole) === BigInt(number));
+    if (isExact) continue;
     throw new RangeError(
       `${token.slice(0, 40)} would be stored as ${number}. Write it as a string, or as {"$bigint":"DIGITS"}`,
     );
   }
+}
+
+/** Compares up to 17 digits. Programs print a double with more, but not all of them correctly. */
+function hasSameDigits(token: string, number: number): boolean {
+  const getDigits = (text: string): string => text.replace(/e.*|\./gi, "").replace(/^0+/, "");
+  const given = getDigits(token).replace(/0+$/, "");
+  if (given === "" || given === getDigits(String(number))) return true;
+  const count = Math.min(given.length, 17);
+  const error = BigInt(getDigits(number.toExponential(count - 1))) - BigInt(given.slice(0, count));
+  return error === 0n || (given.length > count && error === 1n);
 }
 
 /**
