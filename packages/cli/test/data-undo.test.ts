@@ -89,6 +89,35 @@ it("reverts the other rows if a unique index rejects one", async () => {
   expect(stdout).toMatch(/^conflict ada Row eve .* byEmail.\nreverted bob\n$/);
 });
 
+it("reads tuple bounds as a scan does", async () => {
+  const keys = ["acme", "beta", "core"].map((tenant): [string, number] => [tenant, 1]);
+  await client.edit(keys.map((key) => ({ table: "things", key, value: 1 })));
+  const mistake = await client.edit(keys.map((key) => ({ table: "things", key })));
+  const { stdout } = await data(`revert things --gt ["acme"] --lte ["beta"] --from ${mistake}`);
+  expect(stdout).toBe('reverted ["beta",1]\n');
+});
+
+it("does not bring back a row that was created and deleted again later", async () => {
+  await write("things", ["gone", 1]);
+  const mistake = await write("things", ["gone"]);
+  await write("things", ["gone", 2]);
+  await write("things", ["gone"]);
+  expect((await data(`revert things --from ${mistake}`)).stdout).toMatch(/^conflict gone /);
+});
+
+it("reverts an expiry that has removed the row", async () => {
+  await write("things", ["kept", 1]);
+  const mistake = await client.edit([{ table: "things", key: "kept", value: 1, ttlMs: 1 }]);
+  await expect.poll(() => client.get("things", "kept")).toBeUndefined();
+  expect((await data(`revert things --from ${mistake}`)).stdout).toBe("reverted kept\n");
+});
+
+it("reverts to the stored value, without applying the schema again", async () => {
+  await client.edit([{ table: "users", key: "old", value: { mail: "o" }, skipSchema: true }]);
+  await data(`revert users --from ${await write("users", ["old"])}`);
+  expect((await client.get("users", "old"))?.value).toEqual({ mail: "o" });
+});
+
 it("selects a moment by the time of its write", async () => {
   await write("things", ["timed", 1]);
   const { time } = JSON.parse((await data("history things timed --json")).stdout);
@@ -140,12 +169,22 @@ it("lists and reverts changes from a continuous backup", async () => {
       .toBe(0);
   await expect.poll(() => app.node.cluster.status().lastBackupAt, { timeout: 60_000 }).toBeTruthy();
   await write("things", ["x", 1], ["y", 2], ["z", 3]);
+  const writtenAt = Date.now();
+  // Let the two writes differ in their times.
+  await expect.poll(() => Date.now(), { interval: 1 }).toBeGreaterThan(writtenAt + 5);
   const mistake = await write("things", ["x"], ["y"], ["z"]);
   await waitFor(mistake);
   expect(await run(`history things --gt x --limit 1 --from ${mistake}`)).toMatchObject({
     ...failure(0, "Earlier changes not shown: 1."),
     stdout: expect.stringMatching(/^\d+ \S+ delete z\n$/),
   });
-  expect((await run(`revert things --lt z --from ${mistake}`)).code).toBe(0);
+  const { time } = JSON.parse((await run("history things z --deletes --json")).stdout);
+  const at = new Date(time).toISOString();
+  expect((await run(`revert things --lt z --from ${at} --to ${at}`)).code).toBe(0);
   expect((await scan("things")).map(({ key }) => key)).toEqual(["x", "y"]);
+  await replaceNode("unrelated", {});
+  await write("things", ["own", 1]);
+  expect(await run(`revert things --from ${mistake}`)).toMatchObject(
+    failure(2, "not this cluster's"),
+  );
 });

@@ -1,3 +1,4 @@
+import type { ReplayInfo } from "@octopii/core";
 import { openBackup, type TableRange } from "@octopii/store/admin";
 import type { Command } from "commander";
 import { integerParser } from "../argument-parsers.js";
@@ -12,17 +13,24 @@ import {
 } from "../backup-source.js";
 import { withAdmin } from "../cluster-command.js";
 import { type Io, usageError } from "../command.js";
+import { type AdminCall, describeStore } from "../data/calls.js";
 import { diffRows } from "../data/diff.js";
-import { getMomentBefore, type HistoryOptions, listChanges } from "../data/history.js";
+import {
+  findLaterChanges,
+  getMomentBefore,
+  type HistoryOptions,
+  listChanges,
+} from "../data/history.js";
 import { parseKey } from "../data/json.js";
 import { type BoundOptions, toSelection } from "../data/read.js";
 import { revertRows } from "../data/revert.js";
+import { runQuery } from "../requests.js";
 
 const revertHelp = `
 A moment is a revision from "octopii data history", or a time with its zone.
 Each row that the window changed gets its earlier value and expiry back, if it
 is still as the window left it. Any other row is a conflict: it stays as it is,
-and the exit code is 1. A dry run does not check schemas or unique indexes.
+and the exit code is 1. A dry run does not check unique indexes.
 
 The rows are written in several transactions. It is safe to run it again.`;
 
@@ -92,11 +100,38 @@ function revert(table: string, options: RevertOptions, data: Command, io: Io): P
           throw usageError("The window spans a restore. Select one history with --history");
         if (Number(start?.revision) > Number(end?.revision))
           throw usageError("--to is before --from");
-        const states = [await openBackup(startPath), await openBackup(endPath)] as const;
-        await withAdmin(data, io, (call) => revertRows(range, states, dryRun, call));
+        const { clusterId, revision } = end as ReplayInfo;
+        const source = {
+          location,
+          options: { ...shared, ...(!shared.isFromNode && { history: clusterId }) },
+        };
+        const states = { start: await openBackup(startPath), end: await openBackup(endPath) };
+        const { later, lastRevision } = await findLaterChanges(range, revision, source, io);
+        await withAdmin(data, io, async (call) => {
+          if (!shared.isFromNode && shared.history === undefined)
+            await expectCluster(clusterId, call);
+          const isCutShort = to.at !== undefined && !shared.isFromNode && lastRevision === revision;
+          if (isCutShort && (await describeStore(call)).revision > revision)
+            throw usageError(
+              `The backup ends at revision ${revision}, and may lack writes before --to. Retry when it has caught up, or omit --backup`,
+            );
+          await revertRows(range, { ...states, later }, dryRun, call);
+        });
       }),
     ),
   );
+}
+
+/** Rejects the backup of another cluster, or of a history that a restore has abandoned. */
+async function expectCluster(clusterId: number, call: AdminCall): Promise<void> {
+  const row = await runQuery(
+    (timeoutMs) => call.client.get("$settings", "clusterId", { timeoutMs }),
+    call,
+  );
+  if (row?.value !== clusterId)
+    throw usageError(
+      `The window is in history ${clusterId}, which is not this cluster's. To use it anyway, add --history ${clusterId}`,
+    );
 }
 
 function validateWindow(data: Command, { from, to }: Pick<HistoryOptions, "from" | "to">): void {

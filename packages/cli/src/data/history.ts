@@ -64,6 +64,36 @@ export async function listChanges(
     io.stderr.write(`Earlier changes not shown: ${count - limit}. Raise --limit, or use --to.\n`);
 }
 
+/**
+ * The keys that changed after a revision, as `showValue` prints them. A key whose only change is a
+ * delete has the time of that delete, and any other has -Infinity.
+ */
+export type LaterChanges = ReadonlyMap<string, number>;
+
+/** Replays the log from `revision` to its end, and returns the last revision too. */
+export async function findLaterChanges(
+  range: TableRange,
+  revision: number,
+  { location, options }: PastSource,
+  io: ReadCall["io"],
+): Promise<{ later: LaterChanges; lastRevision: number }> {
+  const later = new Map<string, number>();
+  const createStateMachine = (name: string | null) => {
+    const machine = createStoreMachine(String(name).slice("store/".length));
+    observeReplay(machine, range, (change) => {
+      if (change.revision <= revision) return;
+      const key = showValue(change.key);
+      later.set(key, change.value === undefined && !later.has(key) ? change.time : -Infinity);
+    });
+    return machine;
+  };
+  const replay = { createStateMachine, start: { revision } };
+  return withBackupFile(location, { ...options, replay }, io, async (_, info) => ({
+    later,
+    lastRevision: info?.revision ?? revision,
+  }));
+}
+
 function formatChange({ value, ...change }: LoggedChange, json: boolean): string {
   if (json)
     return showValue({ ...change, ...(value === undefined ? { deleted: true } : { value }) });

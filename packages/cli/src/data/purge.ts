@@ -33,6 +33,7 @@ export async function purgeData(data: Command, io: Io): Promise<number> {
         else io.stderr.write(`octopii: Node ${id} may still have deleted values: ${error}\n`);
       }
     }
+    io.stderr.write("Backups and the free pages of an LMDB file may still hold deleted values.\n");
     return members.every(({ error }) => error === null) ? 0 : 1;
   });
 }

@@ -16,6 +16,7 @@ import { runChange, runQuery } from "../requests.js";
 import { type AdminCall, describeStore, formatRowCount, validateTables } from "./calls.js";
 import { readPastRows } from "./diff.js";
 import { describeRejection } from "./edit-row.js";
+import type { LaterChanges } from "./history.js";
 import { escapeText, showKey, showValue } from "./json.js";
 
 const maxBatchRows = 200;
@@ -23,9 +24,17 @@ const maxBatchChars = 128 * 1024;
 
 type Outcome = "reverted" | "unchanged" | "conflict";
 
+/** The states before and after the changes to undo. */
+export interface RevertWindow {
+  readonly start: BackupReader;
+  readonly end: BackupReader;
+  readonly later: LaterChanges;
+}
+
 /** The state of one revert. */
 interface Revert extends AdminCall {
   readonly table: string;
+  readonly later: LaterChanges;
   readonly isDryRun: boolean;
   readonly counts: Record<Outcome, number>;
 }
@@ -37,14 +46,14 @@ interface Revert extends AdminCall {
  */
 export async function revertRows(
   range: TableRange,
-  [start, end]: readonly [BackupReader, BackupReader],
+  { start, end, later }: RevertWindow,
   isDryRun: boolean,
   call: AdminCall,
 ): Promise<void> {
   const { table } = range;
   await validateStates(table, [start, end], call);
   const counts = { reverted: 0, unchanged: 0, conflict: 0 };
-  const run = { ...call, table, isDryRun, counts };
+  const run = { ...call, table, later, isDryRun, counts };
   const rows = compareRows(range, readPastRows(start, table), readPastRows(end, table));
   const interruption = new Interruption("The revert was interrupted. Run it again to finish.");
   try {
@@ -93,9 +102,13 @@ async function revertBatch(batch: readonly RowDifference[], run: Revert): Promis
   for (const [at, { key, before, after }] of batch.entries()) {
     const { value, expiresAt = Infinity } = before ?? {};
     const hasExpired = live[at] === undefined && expiresAt <= Date.now();
+    // A row that is gone only because of an expiry from the window is still as the window left it.
+    const changedAt = run.later.get(showValue(key)) ?? Infinity;
+    const isSwept = !live[at] && (after?.expiresAt ?? Infinity) <= Math.min(changedAt, Date.now());
+    const expected = { value: live[at]?.value };
     if (hasExpired || isSameRow(live[at], before)) run.counts.unchanged++;
-    else if (isSameRow(live[at], after))
-      edits.push({ table, key, value, expiresAt, expected: { value: after?.value } });
+    else if (isSwept || (changedAt === Infinity && isSameRow(live[at], after)))
+      edits.push({ table, key, value, expiresAt, expected, skipSchema: true });
     else await report("conflict", key, run, "The row has changed again.");
   }
   if (edits.length > 0) await applyEdits(edits, run);

@@ -97,6 +97,10 @@ export interface RowEdit {
   readonly ttlMs?: number | undefined;
   /** An alternative to `ttlMs`: a store time, or Infinity. A past time deletes the row. */
   readonly expiresAt?: number | undefined;
+  /**
+   * Stores the value as it is, without the table's schema. For one that the table has had before.
+   */
+  readonly skipSchema?: boolean | undefined;
   /** The value that the row must have. `{ value: undefined }` requires that it does not exist. */
   readonly expected?: { readonly value: unknown } | undefined;
 }

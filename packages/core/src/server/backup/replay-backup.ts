@@ -35,8 +35,8 @@ export interface ReplayOptions {
    */
   createStateMachine(name: string | null): StateMachine;
   /**
-   * Leaves out the writes after this time, in milliseconds since 1970. Those of the last 100 ms
-   * before it may be left out too.
+   * Leaves out the writes after this time, in milliseconds since 1970. Except in a store, those of
+   * the last 100 ms before it may be left out too.
    */
   readonly time?: number | undefined;
   /**

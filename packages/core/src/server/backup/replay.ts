@@ -71,7 +71,8 @@ export class Replay {
     await this.#load(base);
     if (base.time === unknownTime) this.#expectCovered(target);
     // Whether an entry reaches the revision, and its own time, may depend on the state before it.
-    const isStepwise = target.revision < Infinity || base.time === unknownTime;
+    const hasOwnTime = target.time < Infinity && this.#machine?.revisions !== undefined;
+    const isStepwise = target.revision < Infinity || hasOwnTime;
     let isStopped = false;
     for await (const entries of this.#readLog(base.index + 1, () => this.#hasReached(target))) {
       const batches = isStepwise ? entries.map((entry) => [entry]) : [entries];
@@ -119,10 +120,13 @@ export class Replay {
     throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { oldest } });
   }
 
+  /** Prefers the state machine's own time, which is exact, to the recorded upper bound. */
   #getTime({ kind, data, time }: TimedEntry): number {
-    const envelope = kind === "command" && time === unknownTime ? decodeEnvelope(data) : null;
-    if (envelope?.kind !== "plain") return time;
-    return this.#machine?.revisions?.getTime(envelope.command) ?? time;
+    const revisions = this.#machine?.revisions;
+    if (revisions === undefined) return time;
+    const envelope = kind === "command" ? decodeEnvelope(data) : null;
+    const own = revisions.getTime(envelope?.kind === "plain" ? envelope.command : undefined);
+    return time === unknownTime ? own : Math.min(time, own);
   }
 
   #hasReached(target: ReplayTarget): boolean {
@@ -187,11 +191,11 @@ export class Replay {
     const selected: TimedEntry[] = [];
     let isStopped = false;
     for (const entry of entries) {
-      const data =
-        this.#getTime(entry) > target.time ? null : this.#truncate(entry, target.revision);
+      const isLater = target.time < Infinity && this.#getTime(entry) > target.time;
+      const data = isLater ? null : this.#truncate(entry, target.revision);
       if (data !== null) selected.push({ ...entry, data });
       isStopped = data !== entry.data;
-      this.isEndUncertain = entry.time > target.time && entry.isTimeLate === true;
+      this.isEndUncertain = isLater && entry.isTimeLate === true && !this.#machine?.revisions;
       if (isStopped) break;
     }
     const last = selected.at(-1);
@@ -223,7 +227,8 @@ export class Replay {
   #recordMoment(recorded: number): void {
     const { index } = this.#metadata;
     const revisions = this.#machine?.revisions;
-    const time = recorded === unknownTime ? (revisions?.getTime() ?? recorded) : recorded;
+    const own = revisions?.getTime() ?? recorded;
+    const time = recorded === unknownTime ? own : Math.min(recorded, own);
     this.moment = { index, time, revision: revisions?.getCurrent() ?? index };
   }
 

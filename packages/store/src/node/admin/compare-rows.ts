@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
+import { encodeKey, endOfKeys, getPrefixRange } from "../../data/encoding/keys.js";
 import type { Row } from "../../definition/admin.js";
 import type { Key } from "../../definition/table.js";
 
@@ -18,11 +18,14 @@ export interface RowDifference {
 /** Returns a test for the row keys of a range. */
 export function createRangeFilter(range: TableRange): (rowKey: string) => boolean {
   const [from, to] = getPrefixRange(range.table, range.prefix);
-  const [gt, gte = from, lt = to, lte = to] = [range.gt, range.gte, range.lt, range.lte].map(
-    (key) => (key === undefined ? undefined : encodeKey(range.table, key)),
-  );
-  return (key) =>
-    key >= from && key < to && key > (gt ?? "") && key >= gte && key < lt && key <= lte;
+  const at = (bound: Key | undefined) =>
+    bound === undefined ? bound : encodeKey(range.table, bound);
+  // A tuple bound stands for every key that starts with its elements.
+  const after = (bound: Key | undefined) =>
+    bound === undefined ? bound : at(bound) + (Array.isArray(bound) ? endOfKeys : "\0");
+  const starts = [from, at(range.gte) ?? from, after(range.gt) ?? from];
+  const ends = [to, at(range.lt) ?? to, after(range.lte) ?? to];
+  return (key) => starts.every((start) => key >= start) && ends.every((end) => key < end);
 }
 
 /** Yields the differences within a range, in constant memory. Both inputs must be in key order. */

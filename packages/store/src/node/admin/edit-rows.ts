@@ -4,6 +4,7 @@ import {
   anObject,
   anything,
   aString,
+  boolean,
   describeCause,
   findOptionsError,
   rule,
@@ -39,6 +40,7 @@ const editRules = {
   ttlMs: aTtl,
   expiresAt: rule("a time", (value) => typeof value === "number" && !Number.isNaN(value)),
   expected: anObject,
+  skipSchema: boolean,
 };
 
 /** Implements `AdminClient.edit`. The caller rolls back if it throws. */
@@ -126,7 +128,9 @@ function* listUniqueEntries(
 
 export function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
   const { table, key, value, expiresAt } = edit;
-  const rows = tx.table<unknown, Key>(table, tables[table]);
+  const own = tables[table];
+  const definition = own && edit.skipSchema ? { ...own, schema: undefined } : own;
+  const rows = tx.table<unknown, Key>(table, definition);
   const ttlMs = expiresAt === undefined ? edit.ttlMs : expiresAt + tx.timeOffsetMs - tx.now;
   if (value === undefined || (ttlMs !== undefined && ttlMs <= 0)) rows.delete(key);
   else rows.set(key, value, { ttlMs });
