@@ -222,12 +222,13 @@ describe("a repair", () => {
     const write = async (log: Walrus): Promise<void> => {
       for (let i = 1; i <= 5; i++)
         await log.appendBatch(
-          ["a", "b", "c", "d"].map((topic) => ({ topic, append: [text(`${topic}${i}`)] })),
+          ["a", "b", "c", "d"].map((topic) => ({ topic, append: [text(`entry ${topic}${i}`)] })),
         );
     };
     for (const topic of ["b", "c", "d"]) {
-      const { lost, entries } = await repaired(await createLog(write), "a3", 24, 1, topic);
-      expect(entries).toEqual(range(topic, 1, 5));
+      // A shorter payload may also occur in the random log ID or in a checksum.
+      const { lost, entries } = await repaired(await createLog(write), "entry a3", 24, 1, topic);
+      expect(entries).toEqual(range(`entry ${topic}`, 1, 5));
       expect(lost).toEqual([{ topic: "a", first: 3, next: 4 }]);
     }
   });
