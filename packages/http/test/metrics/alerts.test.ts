@@ -36,8 +36,6 @@ const healthy: Series = {
   event_loop_delay_seconds_count: "0+1200x60",
   'certificate_expiration_timestamp_seconds{kind="node"}': 15 * 86_400,
   'certificate_lifetime_seconds{kind="node"}': 365 * 86_400,
-  backup_last_success_timestamp_seconds: "0+60x60",
-  backup_interval_seconds: 600,
   store_dead_letters: 0,
   store_failed_indexes: 0,
 };
@@ -83,7 +81,7 @@ const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
     },
     "CertificateExpiring",
   ],
-  [{ backup_last_success_timestamp_seconds: 0 }, "BackupOverdue"],
+  [{ 'alarm_active{type="backupLate"}': 1 }, "BackupOverdue"],
   [{ store_dead_letters: 1 }, "DeadLetters"],
   [{ store_failed_indexes: 1 }, "IndexFailed"],
 ];
