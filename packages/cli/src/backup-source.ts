@@ -81,7 +81,7 @@ export const toBackupSource = (destination: string): BackupSource => ({
 });
 
 /** Throws if a moment is selected, for a command that does not read a continuous backup. */
-export function rejectMoment({ at, atRevision, history }: MomentOptions, remedy: string): void {
+function rejectMoment({ at, atRevision, history }: MomentOptions, remedy: string): void {
   if ((at ?? atRevision ?? history) !== undefined)
     throw usageError(`--at, --at-revision and --history need a continuous backup. ${remedy}`);
 }

@@ -1,6 +1,7 @@
 import { concatBytes, orAborted, sleep } from "@octopii/common";
 import type { BackupMoment } from "../../types/backup.js";
 import type { BackupConfig } from "../../types/node-options.js";
+import { expectSpaceForFile } from "../disk/expect-space.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import type { AppliedMoments } from "./applied-moments.js";
 import {
@@ -14,7 +15,6 @@ import {
   type SnapshotObject,
   type TimedEntry,
 } from "./backup-objects.js";
-import { expectSpaceForFile } from "./backup-space.js";
 import { limitOperations } from "./limit-operations.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import { pruneBackup } from "./prune-backup.js";

@@ -8,9 +8,9 @@ import { readIndexForClient } from "../../replication/read-index.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../../types/backup.js";
 import type { CallOptions } from "../../types/call-options.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
+import { expectSpaceForFile } from "../disk/expect-space.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { HistoryNames } from "./backup-objects.js";
-import { expectSpaceForFile } from "./backup-space.js";
 import {
   confirmationTimeoutMs,
   openSnapshotBackup,

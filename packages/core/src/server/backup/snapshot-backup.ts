@@ -1,8 +1,8 @@
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { BackupMoment } from "../../types/backup.js";
+import { expectSpaceForSnapshot } from "../disk/expect-space.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { type EncodedBackup, encodeBackup } from "./backup-format.js";
-import { expectSpaceForSnapshot } from "./backup-space.js";
 
 /** Members exchange hashes once a second. */
 export const confirmationTimeoutMs = 5_000;

@@ -1,8 +1,8 @@
 import { entryTopic } from "@octopii/raft/adapters";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import { CoreError } from "../../types/errors.js";
-import { expectSpaceForSnapshot } from "../backup/backup-space.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
+import { expectSpaceForSnapshot } from "./expect-space.js";
 
 const pollMs = 50;
 

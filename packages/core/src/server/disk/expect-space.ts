@@ -1,7 +1,7 @@
 import { CoreError } from "../../types/errors.js";
-import { getMinFreeBytes } from "../disk/disk-monitor.js";
-import { reservedBytes } from "../disk/space-reclaimer.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
+import { getMinFreeBytes } from "./disk-monitor.js";
+import { reservedBytes } from "./space-reclaimer.js";
 
 /** Returns null if the size is unknown. Some network file systems report a size of 0. */
 async function getSpace({ dependencies }: NodeContext, directory: string) {
