@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { replayBackup, restoreBackup } from "@octopii/core";
 import { createStoreMachine } from "@octopii/store/admin";
 import { createRow, type Row } from "../row.js";
@@ -65,7 +64,6 @@ async function measureRestore(cluster: LoadCluster, progress: Progress): Promise
   const { directory, nodes } = cluster;
   progress(`backup: loading ${rowCount} rows`);
   await nodes[0].call("fill", rowCount);
-  await sleep(200);
   await waitForBackup(cluster);
   await nodes[0].kill();
   const [source, file] = [{ destination: join(directory, "backup") }, join(directory, "replayed")];

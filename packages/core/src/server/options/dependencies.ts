@@ -168,7 +168,7 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly replicatedTime: ReplicatedTime | null;
   readonly mayHandOverTo: (id: number) => boolean;
   readonly faults: NetworkFaults | null;
-  /** The node's timers and its periodic work, such as scheduled backups. */
+  /** The node's timers and its background work, such as joining a cluster. */
   readonly tasks: TaskGroup;
   /** Cancels the tasks and timers, and closes the runtime if the node owns it. */
   readonly closeTasks: () => Promise<void>;
