@@ -13,7 +13,8 @@ import {
 } from "./load-cluster.js";
 import { loadStore } from "./load-store.js";
 
-const rounds = readSize("OCTOPII_BENCH_ROUNDS", 5);
+/** Rounds differ by far more than the cost of a backup, so the ratio needs many. */
+const rounds = readSize("OCTOPII_BENCH_ROUNDS", 11);
 const rowCount = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
 const callsInFlight = 256;
 /** Long enough for several uploads. */
