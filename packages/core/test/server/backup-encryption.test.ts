@@ -71,6 +71,12 @@ describe("the encryption of a backup", () => {
     }
   });
 
+  it("rejects a private key that cannot read what the public key writes", async () => {
+    const { open } = setUp();
+    await expect(open({ publicKey, privateKey: otherKey })).rejects.toThrow("does not match");
+    await open({ publicKey, privateKey: `${otherKey}\n${privateKey}` });
+  });
+
   it("keeps a node with an invalid key from starting", async () => {
     const backup = { destination: new MemoryDestination(), publicKey: null as never };
     const start = async () => createCluster(keyValueStore, { options: { backup } }).start();

@@ -19,6 +19,12 @@ describe("readEnvironment", () => {
     expect(Object.keys(options)).toEqual(names);
   });
 
+  it("rejects an empty key, which would turn off the encryption of a backup", () => {
+    const variables = { OCTOPII_BACKUP_PUBLIC_KEY: "" };
+    expect(() => read(variables)).toThrow("OCTOPII_BACKUP_PUBLIC_KEY is empty");
+    expect(read({ ...variables, OCTOPII_BACKUP: "" }).options).toEqual({});
+  });
+
   it("parses numbers, booleans, members and nested options", () => {
     const { options, warnings } = read({
       OCTOPII_CLUSTER: "2026",

@@ -35,7 +35,7 @@ const textPattern = /(^|_)(CLUSTER|DIRECTORY|DESTINATION|CERTIFICATES|NAME)$/;
  * No variable turns off a safety mechanism: `tuning`, `leaseReads` and
  * `transportOptions.insecureKeyLogFile` have none, and `OCTOPII_MIN_FREE_BYTES` cannot be 0.
  * @throws {CoreError} `CONFIGURATION_INVALID` if `OCTOPII_ID`, `OCTOPII_MEMBERS` or
- *   `OCTOPII_MIN_FREE_BYTES` is malformed.
+ *   `OCTOPII_MIN_FREE_BYTES` is malformed, or `OCTOPII_BACKUP_PUBLIC_KEY` is empty.
  */
 export function readEnvironment(settings: EnvironmentOptions = {}): Partial<NodeOptions> {
   checkOptions("readEnvironment()", settings, {
@@ -44,6 +44,11 @@ export function readEnvironment(settings: EnvironmentOptions = {}): Partial<Node
     logger: withMethods("a logger", "warn"),
   });
   const { variables = process.env, names = [], logger } = settings;
+  // A failed `$(age-keygen -y …)` or a missing secret must not turn off the encryption.
+  if (variables.OCTOPII_BACKUP_PUBLIC_KEY?.trim() === "" && variables.OCTOPII_BACKUP !== "")
+    throw configurationError([
+      "OCTOPII_BACKUP_PUBLIC_KEY is empty. Set the key, or unset it for an unencrypted backup",
+    ]);
   const readable = [...nodeOptionNames, ...names].filter((name) => !unreadableNames.includes(name));
   const known = new Map(readable.map((name) => [toSnakeCase(name), name]));
   const options: Record<string, unknown> = {};

@@ -34,6 +34,11 @@ export async function withEncryption(
 ): Promise<BackupDestination> {
   const encrypt = publicKey === undefined ? markPlain : await createEncrypt(publicKey);
   const decrypt = privateKey === undefined ? refuseEncrypted : await createDecrypt(privateKey);
+  // Otherwise the mismatch would show only in a restore, when the data exists nowhere else.
+  if (publicKey !== undefined && privateKey !== undefined)
+    await decrypt(await encrypt(ageMagic, undefined), undefined).catch(() => {
+      throw configurationError(["the backup's privateKey does not match its publicKey"]);
+    });
   return {
     async put(name, bytes, signal) {
       await destination.put(name, bytes.length > 0 ? await encrypt(bytes, signal) : bytes, signal);
