@@ -203,14 +203,17 @@ describe("a continuous backup", () => {
     expect((await cluster.replay({ clusterId })).rows).toEqual(cluster.acknowledged);
   });
 
-  it.each(["/log/", "/"])("starts again after losing the objects with %s", async (part) => {
-    const cluster = await start({ retentionMs: 100_000 });
-    await cluster.write(2);
-    for (const name of cluster.destination.find(part)) cluster.destination.objects.delete(name);
-    await cluster.world.runFor(15_000);
-    expect((await cluster.replay()).rows).toEqual(cluster.acknowledged);
-    expect(cluster.getAlarms()).toEqual([]);
-  });
+  it.each(["/log/", "/parts/", "/"])(
+    "starts again after losing the objects with %s",
+    async (part) => {
+      const cluster = await start({ retentionMs: 100_000 });
+      await cluster.write(2);
+      for (const name of cluster.destination.find(part)) cluster.destination.objects.delete(name);
+      await cluster.world.runFor(15_000);
+      expect((await cluster.replay()).rows).toEqual(cluster.acknowledged);
+      expect(cluster.getAlarms()).toEqual([]);
+    },
+  );
 
   it.each([3_600_000, -3_600_000])("ignores a leader's clock that is off by %i ms", async (ms) => {
     const { world, leaderProcess, write, replay, acknowledged, now } = await start();

@@ -100,6 +100,11 @@ export class HistoryNames {
     return `${this.clusterId}/parts/${join(index, time, nodeId, number)}`;
   }
 
+  listPartNames(snapshot: SnapshotObject): string[] {
+    const length = Math.ceil(snapshot.bytes / partBytes);
+    return Array.from({ length }, (_, number) => this.getPartName(snapshot, number));
+  }
+
   getLogName({ index, time, revision, firstIndex, lastHash }: LogObject): string {
     return `${this.clusterId}/log/${join(index, time, revision, firstIndex, lastHash)}`;
   }
@@ -132,6 +137,14 @@ export class HistoryObjects extends HistoryNames {
       });
     }
     return snapshots;
+  }
+
+  /** Returns the snapshots that have all of their parts, oldest first. */
+  async listWholeSnapshots(): Promise<SnapshotObject[]> {
+    const snapshots = await this.listSnapshots();
+    const parts = new Set<string>();
+    for await (const name of this.listBefore("parts", Number.MAX_SAFE_INTEGER)) parts.add(name);
+    return snapshots.filter((one) => this.listPartNames(one).every((name) => parts.has(name)));
   }
 
   /** Yields the log objects that end at `index` or later. Those of two leaders may overlap. */

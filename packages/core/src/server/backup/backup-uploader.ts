@@ -319,7 +319,7 @@ export class BackupUploader {
     const objects = this.#objects;
     const position = this.#position;
     if (position === null || !this.#isListed) return;
-    const newest = (await objects.listSnapshots()).at(-1);
+    const newest = (await objects.listWholeSnapshots()).at(-1);
     if (newest === undefined || (await objects.followLog(newest)).index < position.index) {
       this.#failures.set("lost", new Error("objects are missing, so it needs a new snapshot"));
       this.#isListed = false;

@@ -46,7 +46,7 @@ const toMoment = ({ index, time, revision }: BackupMoment): BackupMoment => ({
 /** A range starts at a snapshot, and lasts as long as the log has no gap. */
 async function listRanges(objects: HistoryObjects): Promise<BackupHistory["ranges"]> {
   const ranges: { from: BackupMoment; to: BackupMoment }[] = [];
-  for (const snapshot of await objects.listSnapshots()) {
+  for (const snapshot of await objects.listWholeSnapshots()) {
     if (snapshot.index <= (ranges.at(-1)?.to.index ?? 0)) continue;
     const to = await objects.followLog(snapshot);
     ranges.push({ from: toMoment(snapshot), to: toMoment(to) });

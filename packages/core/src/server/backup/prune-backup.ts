@@ -1,4 +1,4 @@
-import { HistoryObjects, listHistories, partBytes, type SnapshotObject } from "./backup-objects.js";
+import { HistoryObjects, listHistories } from "./backup-objects.js";
 
 /**
  * Deletes the objects that no moment from `cutoff` on needs. The newest state always stays.
@@ -9,17 +9,16 @@ export async function pruneBackup(objects: HistoryObjects, cutoff: number): Prom
   const snapshots = await objects.listSnapshots();
   const newest = snapshots.at(-1);
   if (newest === undefined) return;
-  const missingParts = new Set(snapshots.flatMap((one) => listPartNames(objects, one)));
+  const usedParts = new Set(snapshots.flatMap((one) => objects.listPartNames(one)));
   // Parts without a snapshot are left from a failed upload, unless they are newer.
   for await (const name of objects.listBefore("parts", newest.index + 1))
-    if (!missingParts.delete(name) && name < objects.getPartName(newest, 0))
+    if (!usedParts.has(name) && name < objects.getPartName(newest, 0))
       await destination.delete(name);
 
-  const isWhole = (one: SnapshotObject): boolean =>
-    !listPartNames(objects, one).some((name) => missingParts.has(name));
-  const base = snapshots.findLast((one) => one.isConfirmed && one.time <= cutoff && isWhole(one));
+  const confirmed = (await objects.listWholeSnapshots()).filter((one) => one.isConfirmed);
+  if (confirmed.length === 0) return;
+  const base = confirmed.findLast((one) => one.time <= cutoff);
   if (base !== undefined) await deleteBefore(objects, base.index);
-  if (!snapshots.some((one) => one.isConfirmed && isWhole(one))) return;
 
   const histories = await listHistories(destination);
   const own = histories.find(({ clusterId }) => clusterId === objects.clusterId);
@@ -33,11 +32,6 @@ export async function pruneBackup(objects: HistoryObjects, cutoff: number): Prom
     await destination.delete(history.name);
   }
 }
-
-const listPartNames = (objects: HistoryObjects, snapshot: SnapshotObject): string[] =>
-  Array.from({ length: Math.ceil(snapshot.bytes / partBytes) }, (_, number) =>
-    objects.getPartName(snapshot, number),
-  );
 
 /**
  * Deletes the snapshots first, so that an interruption leaves none without its parts or its log.
