@@ -227,6 +227,23 @@ describe("a continuous backup", () => {
     expect((await replay({ time: now() })).rows).toEqual(acknowledged);
   });
 
+  it("takes no extra snapshots on a leader whose clock is days ahead", async () => {
+    const { world, leaderProcess, write, destination } = await start();
+    leaderProcess().stepWallClock(2 * 86_400_000);
+    await world.runFor(2_000);
+    await write();
+    expect(destination.find("/snapshots/")).toHaveLength(1);
+  });
+
+  it("does not end a restore at a write that a wrong clock has dated ahead", async () => {
+    const { leaderProcess, write, replay, now } = await start({}, { size: 1 });
+    for (const ms of [3_600_000, -3_600_000]) {
+      leaderProcess().stepWallClock(ms);
+      await write();
+    }
+    await expect(replay({ time: now() })).rejects.toMatchObject(invalid("clock was wrong"));
+  });
+
   it("warns if a restart has lost the time of the next write", async () => {
     const cluster = await start({}, { size: 1 });
     await cluster.run(keyValueClient(cluster.leader()).put("last", bytes("write")));

@@ -222,7 +222,10 @@ export class BackupUploader {
       await this.#listHistory(last);
     const isLost = this.#failures.has("lost");
     if (this.#moments.lastIndex <= (isLost ? 0 : (last?.index ?? 0))) return;
-    const ageMs = context.dependencies.clock.wallTime() - (last?.time ?? 0);
+    const time = running.timekeeper.now();
+    if (time === null) return;
+    // A snapshot that a wrong clock has dated ahead must be replaced too.
+    const ageMs = Math.abs(time - (last?.time ?? 0));
     const isNeeded =
       isLost || this.#position === null || ageMs >= Math.min(maxSnapshotAgeMs, retentionMs / 2);
     const isWanted =

@@ -40,6 +40,8 @@ interface ReplayDependencies {
 
 /** The size limit of a chunk in a snapshot file. */
 const maxChunkBytes = 256 * 1024;
+/** The members' clocks may differ by this much without an alarm. */
+const maxSkewMs = 5_000;
 const ignore = (): void => undefined;
 
 /**
@@ -120,6 +122,16 @@ export class Replay {
     throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { oldest } });
   }
 
+  /** Throws if the log after an entry is dated before it, so that a stop there may be early. */
+  async #expectOrderedTimes(entry: TimedEntry): Promise<void> {
+    const time = this.#getTime(entry);
+    for await (const later of this.#objects.listLog(entry.index)) {
+      if (later.time === unknownTime || later.time >= time - maxSkewMs) continue;
+      const message = `Cannot select a moment by this time: the cluster's clock was wrong around entry ${entry.index}, which is dated after later ones. Select a revision instead.`;
+      throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message);
+    }
+  }
+
   /** Prefers the state machine's own time, which is exact, to the recorded upper bound. */
   #getTime({ kind, data, time }: TimedEntry): number {
     const revisions = this.#machine?.revisions;
@@ -196,6 +208,7 @@ export class Replay {
       if (data !== null) selected.push({ ...entry, data });
       isStopped = data !== entry.data;
       this.isEndUncertain = isLater && entry.isTimeLate === true && !this.#machine?.revisions;
+      if (isLater && !this.isEndUncertain) await this.#expectOrderedTimes(entry);
       if (isStopped) break;
     }
     const last = selected.at(-1);

@@ -22,7 +22,7 @@ const maxPieceBytes = 256 * 1024;
  */
 export async function* streamHistory(
   { config, dependencies }: NodeContext,
-  { group, snapshots }: RunningNode,
+  { group, snapshots, timekeeper }: RunningNode,
   names: HistoryNames,
 ): ObjectMessages {
   const { cluster, id: nodeId } = config;
@@ -54,7 +54,9 @@ export async function* streamHistory(
     const read = await group.history.read(firstIndex, appliedIndex);
     if (read.length === 0) throw new Error(`entry ${firstIndex} has just been compacted`);
     const index = firstIndex + read.length - 1;
-    const name = names.getLogName({ ...moment, index, firstIndex });
+    // The present time lets the replay detect entries that a wrong clock has dated ahead.
+    const time = Math.ceil(timekeeper.now() ?? unknownTime);
+    const name = names.getLogName({ ...moment, time, index, firstIndex });
     const entries = read.map((entry) => ({ ...entry, time: unknownTime }));
     const bytes = encodeLog(name, entries);
     for (let at = 0; at < bytes.length; at += maxPieceBytes)
