@@ -4,6 +4,7 @@ import { join } from "node:path";
 import {
   type BackupSource,
   keyValueStore,
+  listBackups,
   type ReplayInfo,
   type ReplayOptions,
   replayBackup,
@@ -174,4 +175,16 @@ function createStateMachine(name: string | null): StateMachine {
   throw usageError(
     "This backup is of a custom state machine, so only its code can replay the log. Call replayBackup() of @octopii/core, and pass the file that it writes",
   );
+}
+
+/** Returns the other histories of the cluster that wrote `clusterId`, oldest first. */
+export async function listOtherHistories(
+  { location, options }: PastSource,
+  clusterId: number | undefined,
+): Promise<{ earlier: number[]; later: number[] }> {
+  const all = options.isFromNode ? [] : await listBackups(toBackupSource(location));
+  const own = all.find((one) => one.clusterId === clusterId);
+  const ids = all.filter((one) => one.cluster === own?.cluster).map((one) => one.clusterId);
+  const at = ids.indexOf(clusterId ?? 0);
+  return { earlier: ids.slice(0, at), later: ids.slice(at + 1) };
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { coordination } from "@octopii/coordination";
 import { type AdminClient, connectAdmin } from "@octopii/store/admin";
@@ -187,4 +187,29 @@ it("lists and reverts changes from a continuous backup", async () => {
   expect(await run(`revert things --from ${mistake}`)).toMatchObject(
     failure(2, "not this cluster's"),
   );
+});
+
+it("finds a mistake from before a restore, and keeps the changes after that", async () => {
+  const destination = join(directory, "histories");
+  mkdirSync(destination);
+  const backup = { destination, maxLagMs: 200, restoreIfEmpty: true };
+  const run = (line: string) => data(line, "--backup", destination);
+  const startOn = async (disk: string): Promise<void> => {
+    await replaceNode(disk, { backup });
+    const getBackupTime = () => app.node.cluster.status().lastBackupAt;
+    await expect.poll(getBackupTime, { timeout: 60_000 }).toBeTruthy();
+  };
+  await startOn("old-disk");
+  await write("things", ["x", 1], ["y", 1]);
+  const mistake = await write("things", ["x"], ["y"]);
+  const { clusterId } = app.node.cluster;
+  await startOn("new-disk");
+  await write("things", ["y", 2]);
+  const last = await write("things", ["y"]);
+  await expect
+    .poll(async () => (await run(`tables --at-revision ${last}`)).code, { timeout: 60_000 })
+    .toBe(0);
+  expect((await run("history things")).stderr).toContain(`--history ${clusterId}`);
+  const { stdout } = await run(`revert things --from ${mistake} --history ${clusterId}`);
+  expect(stdout).toBe("conflict y The row has changed again.\nreverted x\n");
 });

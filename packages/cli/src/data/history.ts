@@ -5,7 +5,12 @@ import {
   openBackup,
   type TableRange,
 } from "@octopii/store/admin";
-import { type MomentOptions, type PastSource, withBackupFile } from "../backup-source.js";
+import {
+  listOtherHistories,
+  type MomentOptions,
+  type PastSource,
+  withBackupFile,
+} from "../backup-source.js";
 import { usageError } from "../command.js";
 import { writeAndDrain } from "../output.js";
 import type { ReadCall } from "./calls.js";
@@ -53,6 +58,9 @@ export async function listChanges(
   const options = { ...source.options, ...to, replay };
   await withBackupFile(source.location, options, io, async (path, info) => {
     io.stderr.write(`The changes after revision ${info?.startRevision} were searched.\n`);
+    const previous = (await listOtherHistories(source, info?.clusterId)).earlier.at(-1);
+    if (previous !== undefined)
+      io.stderr.write(`For the changes before the last restore, add --history ${previous}.\n`);
     if (count > 0) return;
     const { tables } = await (await openBackup(path)).describe();
     const isKnown = tables.some(({ name }) => name === range.table);
@@ -70,11 +78,14 @@ export async function listChanges(
  */
 export type LaterChanges = ReadonlyMap<string, number>;
 
-/** Replays the log from `revision` to its end, and returns the last revision too. */
+/**
+ * Replays the log from `revision` to its end, and then each history that a restore has started
+ * since. Also returns the last revision of the first one.
+ */
 export async function findLaterChanges(
   range: TableRange,
   revision: number,
-  { location, options }: PastSource,
+  source: PastSource,
   io: ReadCall["io"],
 ): Promise<{ later: LaterChanges; lastRevision: number }> {
   const later = new Map<string, number>();
@@ -88,10 +99,14 @@ export async function findLaterChanges(
     return machine;
   };
   const replay = { createStateMachine, start: { revision } };
-  return withBackupFile(location, { ...options, replay }, io, async (_, info) => ({
-    later,
-    lastRevision: info?.revision ?? revision,
-  }));
+  const read = (selection: MomentOptions) =>
+    withBackupFile(source.location, { ...source.options, ...selection, replay }, io, (_, info) =>
+      Promise.resolve(info),
+    );
+  const end = await read({});
+  for (const history of (await listOtherHistories(source, end?.clusterId)).later)
+    await read({ history });
+  return { later, lastRevision: end?.revision ?? revision };
 }
 
 function formatChange({ value, ...change }: LoggedChange, json: boolean): string {
