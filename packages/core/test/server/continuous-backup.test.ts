@@ -430,6 +430,15 @@ describe("restoreIfEmpty", () => {
     expect(cluster.destination.find("superseded")).toEqual([]);
   });
 
+  it("lets only one of two new nodes take over", async () => {
+    const cluster = await startSingle();
+    await cluster.write(1);
+    cluster.wipe(1);
+    void cluster.create(1).start();
+    await cluster.world.runFor(1_000);
+    await expect(startOther(cluster)).rejects.toMatchObject(invalid("another node"));
+  });
+
   it("refuses a history with other members", async () => {
     const cluster = await start();
     const backup = { destination: cluster.destination, restoreIfEmpty: true };

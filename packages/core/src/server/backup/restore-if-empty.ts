@@ -77,8 +77,13 @@ async function restoreNewest(
   };
   const objects = await openNewestHistory(context, options, signal).catch(unreadable);
   if (objects === null) return logger.warn({ source }, "Found no backup; starting without data");
-  const findEnd = async () => (await objects.findEnd())?.index;
-  const end = await findEnd().catch(unreadable);
+  // Changes if the old node writes, or if another new node takes over first.
+  const readActivity = async (): Promise<string> => {
+    const histories = await listHistories(objects.destination);
+    const newest = histories.findLast(({ cluster }) => cluster === config.cluster);
+    return [newest?.name, (await objects.findEnd())?.index, await objects.isSuperseded()].join();
+  };
+  const activity = await readActivity().catch(unreadable);
   const quietAt = clock.now() + options.maxLagMs;
   const path = `${config.directory}/${replayedFile}`;
   const replay = {
@@ -93,7 +98,7 @@ async function restoreNewest(
       `its newest history has the members ${info.members.join(", ")}. If they still run, let this node join them. Otherwise use "octopii restore".`,
     );
   await sleep(scheduler, Math.max(0, Math.ceil(quietAt - clock.now())), signal);
-  if ((await findEnd().catch(unreadable)) !== end)
+  if ((await readActivity().catch(unreadable)) !== activity)
     refuse("another node is still writing to it. Stop that node first.");
   await objects.markSuperseded().catch(unreadable);
   await restoreInto(context, path);
