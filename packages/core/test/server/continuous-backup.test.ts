@@ -140,6 +140,10 @@ describe("a continuous backup", () => {
     const [first, second] = (await cluster.list())[0]?.ranges ?? [];
     expect(second?.from.index).toBeGreaterThanOrEqual(index);
     expect((await replay()).rows).toEqual(cluster.acknowledged);
+    expect(await replay({ start: { revision: 0 } })).toMatchObject({
+      rows: cluster.acknowledged,
+      problems: [expect.stringContaining("the log is missing")],
+    });
     await expect(replay({ revision: index - 1 })).rejects.toMatchObject({
       ...invalid("the log is missing"),
       details: { lastGood: first?.to },

@@ -165,8 +165,9 @@ async function findBases(
     const bases = all.filter((one) => one.time <= target.time && one.revision <= target.revision);
     if (start !== undefined && bases[0] !== undefined) {
       const { time = Infinity, revision = Infinity } = start;
-      const base = bases.findLast((one) => one.time <= time && one.revision <= revision);
-      return { objects, bases: [base ?? bases[0]] };
+      const first = bases.findLastIndex((one) => one.time <= time && one.revision <= revision);
+      // After a gap in the log, the replay continues from a later snapshot, with a warning.
+      return { objects, bases: bases.slice(Math.max(0, first)) };
     }
     bases.sort((a, b) => Number(b.isConfirmed) - Number(a.isConfirmed) || b.index - a.index);
     if (bases.length > 0) return { objects, bases };
