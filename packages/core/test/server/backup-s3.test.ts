@@ -133,7 +133,9 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
     const options = { createStateMachine: keyValueStore };
     await expect(replayBackup({ destination }, file, options)).rejects.toThrow("is encrypted");
     const wrong = { restoreIfEmpty: true, privateKey: await generateIdentity() };
-    await expect(start("second", wrong)).rejects.toThrow("private key is the wrong one");
+    await expect(start("second", wrong)).rejects.toThrow("does not match");
+    const otherPair = { ...wrong, publicKey: await identityToRecipient(wrong.privateKey) };
+    await expect(start("second", otherPair)).rejects.toThrow("private key is the wrong one");
     const second = await start("second", { restoreIfEmpty: true, privateKey });
     for (const [key, value] of Object.entries({ early: "1", late: "2" }))
       expect(Buffer.from((await keyValueClient(second).get(key)) ?? []).toString()).toBe(value);
