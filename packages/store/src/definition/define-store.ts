@@ -160,9 +160,15 @@ export interface StoreOptions<M, T, C, Q, CN extends string, CS, QS, JN extends 
   readonly maxHistoryBytes?: number;
   /**
    * How long a change stays in the history, and with it a deleted or overwritten value. It is
-   * removed at most a fifth of this time later. At least 1,000. Default: 7 days.
+   * removed at most a quarter of this time later. At least 1,000. Default: 7 days.
    */
   readonly historyRetentionMs?: number;
+  /**
+   * How far a watch of a client without the `admin` role may be behind, and so how long that client
+   * can read a value that has been deleted or overwritten. A change stays readable for at most an
+   * eighth of this time longer. At least 1,000. Default: 24 hours.
+   */
+  readonly resumeWindowMs?: number;
   /** For each version, the step that upgrades the data from the version before it. */
   readonly migrations?: Readonly<
     Record<number, Migration<T, NoInfer<ContextOf<M, T, CN, CS, JN, JS>>>>
@@ -240,6 +246,7 @@ export function defineStore(options: object): StoreDefinition {
     "migrations",
     "maxHistoryBytes",
     "historyRetentionMs",
+    "resumeWindowMs",
   ]);
   const { name, version = 1, migrations = {} } = options as StoreDefinition;
   if (typeof name !== "string" || !/^[\w.-]{1,48}$/.test(name))
@@ -258,14 +265,10 @@ export function defineStore(options: object): StoreDefinition {
     throw invalid(
       `maxHistoryBytes must be a positive integer, got ${formatValue(maxHistoryBytes)}`,
     );
-  const { historyRetentionMs } = options as StoreDefinition;
-  if (
-    historyRetentionMs !== undefined &&
-    !(Number.isSafeInteger(historyRetentionMs) && historyRetentionMs >= 1_000)
-  )
-    throw invalid(
-      `historyRetentionMs must be an integer of at least 1000, got ${formatValue(historyRetentionMs)}`,
-    );
+  const { historyRetentionMs, resumeWindowMs } = options as StoreDefinition;
+  for (const [option, ms] of Object.entries({ historyRetentionMs, resumeWindowMs }))
+    if (ms !== undefined && !(Number.isSafeInteger(ms) && ms >= 1_000))
+      throw invalid(`${option} must be an integer of at least 1000, got ${formatValue(ms)}`);
   for (const [key, migration] of getEntries("migrations", migrations)) {
     if (!/^[1-9]\d*$/.test(key) || Number(key) < 2 || Number(key) > version)
       throw invalid(`migrations.${key} must be for a version from 2 to version (${version})`);
@@ -280,6 +283,7 @@ export function defineStore(options: object): StoreDefinition {
     migrations,
     maxHistoryBytes,
     ...(historyRetentionMs !== undefined && { historyRetentionMs }),
+    ...(resumeWindowMs !== undefined && { resumeWindowMs }),
   };
 }
 

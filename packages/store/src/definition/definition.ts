@@ -66,5 +66,6 @@ export interface StoreDefinition<Types extends ModuleTypes = ModuleTypes>
   readonly minCallerVersion: number;
   readonly maxHistoryBytes: number;
   readonly historyRetentionMs?: number | undefined;
+  readonly resumeWindowMs?: number | undefined;
   readonly migrations: Readonly<Record<number, Migration>>;
 }

@@ -109,3 +109,16 @@ it("expires a deleted value on an idle cluster, across restarts, and then writes
   for (const { id } of members)
     expect(cluster.getProcess(id).disk.listDirectory("/data")).not.toContain("unpurged-since");
 });
+
+it("leaves a deleted value out of a new backup file once the history has expired", async () => {
+  const cluster = await start({}, { ...board, historyRetentionMs: 1_000 });
+  const { run, world, leader } = cluster;
+  const { disk } = cluster.getProcess(leader().cluster.id);
+  const isInNewBackup = async (): Promise<boolean> => {
+    await run(leader().backup("/data/new.backup"));
+    return disk.containsDurable("/data", new TextEncoder().encode(secret));
+  };
+  expect(await isInNewBackup()).toBe(true);
+  await world.runFor(1_250);
+  expect(await isInNewBackup()).toBe(false);
+});

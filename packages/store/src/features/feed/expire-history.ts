@@ -1,16 +1,53 @@
 import { onAbort } from "@octopii/common";
+import { encodeKey } from "../../data/encoding/keys.js";
+import { readValue } from "../../data/encoding/values.js";
+import type { EngineReader } from "../../data/engine/engine.js";
+import type { StoreDefinition } from "../../definition/definition.js";
+import { StoreError } from "../../definition/errors.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { readManifests } from "../../schema/manifest.js";
 import type { StoreParts } from "../../schema/store-parts.js";
-import { dropHistory, hasHistoryAfter } from "./history.js";
+import { type ChangePage, dropHistory, hasHistoryAfter } from "./history.js";
 
 const defaultRetentionMs = 7 * 24 * 60 * 60 * 1000;
+const defaultResumeWindowMs = 24 * 60 * 60 * 1000;
 const maxCheckIntervalMs = 60 * 60 * 1000;
 /** More marks make the expiry more precise, and each costs up to two log entries. */
-const marksPerRetention = 16;
+const marksPerPeriod = 16;
+const marksKey = encodeKey("$settings", "historyMarks");
 
 /** The changes up to `revision` were made before the store time `time`. */
 type Mark = [time: number, revision: number];
+
+const getResumeWindowMs = (definition: StoreDefinition): number =>
+  definition.resumeWindowMs ?? defaultResumeWindowMs;
+
+const getMarkIntervalMs = (definition: StoreDefinition, retentionMs = defaultRetentionMs): number =>
+  Math.min(retentionMs, getResumeWindowMs(definition)) / marksPerPeriod;
+
+/**
+ * Checks a page of the history for a reader without the `admin` role. Only the changes count, so
+ * that an old position in a quiet range of keys stays valid.
+ * @param now - The log time.
+ * @throws {StoreError} `REVISION_UNAVAILABLE` if it has a change from before `resumeWindowMs`.
+ */
+export function checkResumeWindow(
+  { definition, machine }: Pick<StoreParts, "definition" | "machine">,
+  table: string,
+  { changes: [first] }: ChangePage,
+  now: number,
+): void {
+  if (first === undefined) return;
+  const windowMs = getResumeWindowMs(definition);
+  const marks = readMarks(machine.rows);
+  const [, oldestRevision = 0] = marks.findLast(([time]) => time + windowMs <= now) ?? [];
+  if (first[0] > oldestRevision) return;
+  const message = `The changes of table ${table} up to revision ${oldestRevision} are older than resumeWindowMs (${windowMs}), so only a watch with the role admin may read them. Read the table again and watch from the revision of that read, or raise resumeWindowMs.`;
+  const details = { table, oldestRevision, currentRevision: machine.head.revision };
+  throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
+}
+
+const readMarks = (rows: EngineReader): Mark[] => readValue<Mark[]>(rows, marksKey) ?? [];
 
 /**
  * Drops the history that is older than `historyRetentionMs`, until `signal` aborts. History rows
@@ -18,7 +55,7 @@ type Mark = [time: number, revision: number];
  */
 export function expireHistory(parts: StoreParts, signal: AbortSignal): void {
   const { definition, executor, reads, scheduler, logger } = parts;
-  const stepMs = (definition.historyRetentionMs ?? defaultRetentionMs) / marksPerRetention;
+  const stepMs = getMarkIntervalMs(definition, definition.historyRetentionMs);
   const schedule = () => scheduler.setTimer(Math.min(stepMs, maxCheckIntervalMs), () => void run());
   const run = async (): Promise<void> => {
     try {
@@ -45,13 +82,19 @@ function planExpiry({ definition, machine }: StoreParts, view: ReadTransaction, 
   const retentionMs = Math.max(
     ...declarers.map((one) => one.historyRetentionMs ?? defaultRetentionMs),
   );
-  const stored = view.table<Mark[]>("$settings").get("historyMarks") ?? [];
+  const stored = readMarks(view.reader);
   const expiredCount = stored.findLastIndex(([time]) => time + retentionMs <= now) + 1;
-  const marks = stored.slice(expiredCount);
+  // Before the resume window, only the expiry needs marks, so one for each of its steps remains.
+  const getStep = ([time]: Mark): number => Math.floor(time / (retentionMs / marksPerPeriod));
+  const isNeeded = (mark: Mark, next: Mark | undefined): boolean =>
+    next === undefined ||
+    next[0] + getResumeWindowMs(definition) > now ||
+    getStep(next) !== getStep(mark);
+  const marks = stored.slice(expiredCount).filter((mark, at, all) => isNeeded(mark, all[at + 1]));
   const [lastTime, lastRevision] = stored.at(-1) ?? [-Infinity, 0];
   const { rows, head } = machine;
   const isMarkDue =
-    Math.abs(now - lastTime) >= retentionMs / marksPerRetention &&
+    Math.abs(now - lastTime) >= getMarkIntervalMs(definition, retentionMs) &&
     hasHistoryAfter(rows, head.history, lastRevision);
   if (isMarkDue) marks.push([now, head.revision]);
   return isMarkDue || expiredCount > 0 ? { expired: stored[expiredCount - 1], marks } : null;

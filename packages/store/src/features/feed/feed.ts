@@ -2,6 +2,7 @@ import { getErrorCode, getErrorMessage, RangeIndex } from "@octopii/common";
 import { StoreError } from "../../definition/errors.js";
 import type { ReleaseGate } from "../../schema/release-gate.js";
 import type { StoreParts } from "../../schema/store-parts.js";
+import { checkResumeWindow } from "./expire-history.js";
 import {
   type ChangePage,
   type Commit,
@@ -86,7 +87,7 @@ export class Feed {
    * @throws {StoreError} `REVISION_UNAVAILABLE`, or as {@link ReleaseGate.checkWatch}.
    */
   read(subscription: Subscription): ChangePage {
-    const { machine, releaseGate } = this.#parts;
+    const { machine, releaseGate, storeClock } = this.#parts;
     const { head, rows } = machine;
     const { revision } = head;
     const { request, changes, position } = subscription;
@@ -101,6 +102,7 @@ export class Feed {
       revision < position.revision
         ? { ...position, changes: [] }
         : readChanges(rows, request, position, head);
+    if (request.isRecentOnly) checkResumeWindow(this.#parts, request.table, page, storeClock.now());
     subscription.position = { revision: page.revision, rowKey: page.rowKey };
     if (revision < page.revision || (revision === page.revision && page.rowKey === undefined)) {
       // The code units of a row key are below 0x100, so this range covers the whole prefix.

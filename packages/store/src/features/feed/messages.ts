@@ -14,6 +14,8 @@ export interface FeedRequest {
   readonly after?: Position | undefined;
   /** The caller's release. If it is absent, the node checks no release or schema version. */
   readonly release?: CallerRelease | undefined;
+  /** Applies `resumeWindowMs`. A node sets it for a client without the `admin` role. */
+  readonly isRecentOnly?: boolean | undefined;
 }
 
 /** Selects the results of a live query. */

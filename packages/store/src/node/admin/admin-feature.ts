@@ -51,7 +51,7 @@ export function createAdminFeature({
       "$data.get": (view, [table, key]: [string, Key]) => read(view).get(table, key),
       "$data.scan": (view, selection: RowSelection) => read(view).scan(selection),
       "$data.readChanges": (view, request: [string, ChangePosition]) =>
-        readRowChanges(view, machine.head, request, executor.maxEntryBytes),
+        readRowChanges(view, { definition, machine }, request, executor.maxEntryBytes),
       "$data.check": (view, edits: RowEdit[]) => {
         const tables = getTables(view);
         return checkEdits(view, edits, executor.maxEntryBytes, (tx, edit) => {

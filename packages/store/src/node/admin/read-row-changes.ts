@@ -1,11 +1,12 @@
 import { checkArgument, integer, text } from "@octopii/common";
 import { decodeStored } from "../../data/encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
-import type { Head } from "../../data/machine/store-machine.js";
 import { getRowExpiry } from "../../data/tables/expiries.js";
 import type { ChangePosition, RowChangePage } from "../../definition/admin.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
+import { checkResumeWindow } from "../../features/feed/expire-history.js";
 import { measureChange, type Position, readChanges } from "../../features/feed/history.js";
+import type { StoreParts } from "../../schema/store-parts.js";
 
 /** A page whose values are still encoded, so that its bytes alone decide whether it can be sent. */
 export interface EncodedChangePage {
@@ -23,13 +24,17 @@ const maxPageBytes = 512 * 1024;
 const maxSteps = 32;
 const aTableName = text("the name of a table without $", /^[a-zA-Z][\w.-]{0,63}$/);
 
-/** Implements `AdminClient.readChanges` on a node. */
+/**
+ * Implements `AdminClient.readChanges` on a node. A query does not know its caller, so the resume
+ * window applies to every role.
+ */
 export function readRowChanges(
   view: ReadTransaction,
-  head: Head,
+  parts: Pick<StoreParts, "definition" | "machine">,
   [table, after]: [string, ChangePosition],
   maxEntryBytes: number,
 ): EncodedChangePage {
+  const { head } = parts.machine;
   checkArgument("readChanges()", "table", table, aTableName);
   checkArgument("readChanges()", "after.revision", after?.revision, integer(0, head.revision));
   const selection = { table, prefix: getPrefixRange(table)[0] };
@@ -41,6 +46,7 @@ export function readRowChanges(
   };
   for (let step = 0, bytes = 0; step < maxSteps; step++) {
     const page = readChanges(view.reader, selection, next, head);
+    checkResumeWindow(parts, table, page, view.now);
     for (const [, rowKey, stored] of page.changes) bytes += measureChange(rowKey, stored);
     if (changes.length > 0 && bytes > maxBytes) break;
     for (const [revision, rowKey, stored] of page.changes) {

@@ -1,5 +1,5 @@
 import { TimeShare } from "@octopii/common";
-import { type Consistency, CoreError, isCoreError } from "@octopii/core";
+import { type Consistency, CoreError } from "@octopii/core";
 import { toRpcError } from "@octopii/core/client";
 import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { Clock, Scheduler } from "@octopii/interfaces";
@@ -21,6 +21,7 @@ import {
 } from "../../execution/requests/batch.js";
 import { encodeError } from "../../execution/requests/wire-error.js";
 import type { CallerRelease } from "../../schema/release.js";
+import { mayEdit } from "./may-edit.js";
 import {
   type BatchReply,
   type BatchRequest,
@@ -104,10 +105,8 @@ export class Gateway {
     router.handle(inputLimitMethod, () => local.maxEntryBytes);
     router.handle(mayEditMethod, (_, { peer }) => {
       try {
-        local.cluster.checkPermission(peer, "edit");
-        return true;
+        return mayEdit(local.cluster, peer);
       } catch (error) {
-        if (isCoreError(error, "OCTOPII_PERMISSION_DENIED")) return false;
         throw toRpcError(error);
       }
     });

@@ -1,5 +1,6 @@
 import { describeCause } from "@octopii/common";
 import type { Node } from "@octopii/core";
+import type { PeerIdentity } from "@octopii/interfaces";
 import { cborCodec, defineStream, type RpcRouter, type StreamMethod } from "@octopii/rpc";
 import { maxKeyBytes } from "../../data/encoding/keys.js";
 import { isStoreError, StoreError } from "../../definition/errors.js";
@@ -12,6 +13,7 @@ import {
 } from "../../features/feed/messages.js";
 import { isCallerRelease } from "../../schema/release.js";
 import type { StoreParts } from "../../schema/store-parts.js";
+import { mayEdit } from "./may-edit.js";
 import { checkStoreName, fromReply, toErrorReply } from "./protocol.js";
 
 /** A command on the wire. One that opens a watch names the store that the caller expects. */
@@ -73,15 +75,20 @@ export function serveFeed(
   open: OpenSession,
   { name, cluster }: { readonly name: string; readonly cluster: Node },
 ): void {
-  async function* accept(requests: AsyncIterable<WatchRequest>): AsyncGenerator<FeedCommand> {
+  async function* accept(
+    requests: AsyncIterable<WatchRequest>,
+    peer: PeerIdentity,
+  ): AsyncGenerator<FeedCommand> {
     for await (const request of requests) {
       checkStoreName(request.store, name);
-      yield request;
+      // The flag is never cleared, because a member may be forwarding the request of a client.
+      const isRecentOnly = request.type === "open" && !mayEdit(cluster, peer);
+      yield isRecentOnly ? { ...request, isRecentOnly } : request;
     }
   }
   router.handleStream(watchMethod, async function* (requests, { peer, signal }) {
     try {
-      for await (const message of open(accept(requests), signal, peer.nodeId !== null)) {
+      for await (const message of open(accept(requests, peer), signal, peer.nodeId !== null)) {
         // Check before every message, because the permission can be revoked while the stream is
         // open.
         cluster.checkPermission(peer, "query");
