@@ -109,6 +109,7 @@ export const slowTests: readonly string[] = [
   "packages/store-lmdb/test/kill",
   "packages/store/test/admin/admin",
   "packages/store/test/admin/check-schema",
+  "packages/store/test/admin/purge",
   "packages/store/test/crashes/",
   "packages/store/test/feed/live-queries",
   "packages/store/test/feed/progress",

@@ -89,8 +89,8 @@ export interface NodeTuning extends Omit<RaftNodeOptions, (typeof raftOptionName
    */
   readonly reconnectMaxMs?: number;
   /**
-   * How long the log may hold an entry before the node takes a snapshot and drops the whole log, so
-   * that deleted values leave its files. Default: 7 days.
+   * How long the log may hold an entry, so that deleted values leave the node's files. The expiry
+   * keeps the last half of this time, unless the disk is low. Default: 7 days.
    */
   readonly logRetentionMs?: number;
 }

@@ -246,12 +246,14 @@ export class RaftNode<Result> {
    * Takes a snapshot now, regardless of the thresholds, and compacts the log. If a snapshot is
    * already in progress, waits for that one. With `dropTrailing`, the compaction ignores
    * `trailingEntries`, to free disk space. `"unretained"` does the same, but obeys `retainLog`.
+   * `"previous"` obeys it too, and compacts only up to the snapshot before the new one. It keeps
+   * that snapshot until the next one begins, so that the states in between can still be replayed.
    * @throws {RaftError} `SNAPSHOT_FAILED`, `TIMEOUT`, `STOPPED`. After the last two the snapshot
    *   may still complete.
    */
   snapshot(
     options: WaitOptions = {},
-    dropTrailing: boolean | "unretained" = false,
+    dropTrailing: boolean | "unretained" | "previous" = false,
   ): Promise<SnapshotMetadata> {
     return this.#wait<SnapshotMetadata>(options, (waiter) =>
       this.#context.snapshotCalls.add(waiter, dropTrailing),

@@ -1,4 +1,5 @@
-import { createClient } from "@octopii/core";
+import { createClient, replayBackup } from "@octopii/core";
+import { downloadHistory } from "@octopii/core/embedding";
 import { expect, it } from "vitest";
 import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import {
@@ -8,7 +9,8 @@ import {
   members,
   startCluster,
 } from "../../../../tools/suite/simulated-cluster.js";
-import { connectAdmin } from "../../src/admin.js";
+import { connectAdmin, createStoreMachine } from "../../src/admin.js";
+import { memoryEngine } from "../../src/data/engine/memory-engine.js";
 import { board } from "../feed/board.js";
 
 const secret = "deleted-password";
@@ -121,4 +123,44 @@ it("leaves a deleted value out of a new backup file once the history has expired
   expect(await isInNewBackup()).toBe(true);
   await world.runFor(1_250);
   expect(await isInNewBackup()).toBe(false);
+});
+
+it("can always replay the last half of the log's retention, and never more than all", async () => {
+  const { run, world, leader, write, connectAs } = await start({
+    tuning: { logRetentionMs: 2_000 },
+  });
+  const { core } = connectAs("admin");
+  const { clock, scheduler, random, fileSystem } = world.process("operator");
+  const host = { clock, scheduler, random, fileSystem };
+  const createStateMachine = () => createStoreMachine("board", memoryEngine(), host);
+  const revisions: number[] = [];
+  for (let step = 0; step < 14; step++) {
+    await write("bob", `step ${step}`);
+    revisions.push(await run(leader().queries.revision()));
+    await world.runFor(200);
+    const destination = `/log-${step}`;
+    await run(downloadHistory(core, destination, {}, host));
+    const replay = (revision: number | undefined) =>
+      run(replayBackup({ destination }, "/past", { createStateMachine, revision }, host));
+    if (step >= 2) await replay(revisions.at(-3));
+    if (step === 13) await expect(replay(revisions[0])).rejects.toThrow("start later");
+  }
+  // A purge also removes the snapshot that the expiry has kept.
+  for (const address of addresses) await run(core.purgeLogAt(address));
+});
+
+it("keeps the previous snapshot only on a disk that has room for a third", async () => {
+  const minFreeBytes = 2 ** 30;
+  const cluster = await start({ minFreeBytes, tuning: { logRetentionMs: 4_000 } });
+  const { run, world, write, getProcess } = cluster;
+  for (const node of cluster.nodes) await run(node.cluster.snapshot());
+  const { disk, fileSystem } = getProcess(1);
+  disk.configure({ capacityBytes: 2 ** 40 });
+  const { freeBytes = 0 } = (await run(Promise.resolve(fileSystem.getSpace?.("/data")))) ?? {};
+  disk.configure({ capacityBytes: 2 ** 40 - freeBytes + minFreeBytes + 100_000 });
+  await write("bob", "later");
+  await world.runFor(2_500);
+  const countSnapshots = (id: number) =>
+    getProcess(id).disk.listDirectory("/data/snapshots").length;
+  expect([1, 2].map(countSnapshots)).toEqual([1, 2]);
 });

@@ -9,6 +9,27 @@ async function getSpace({ dependencies }: NodeContext, directory: string) {
   return space?.totalBytes ? space : null;
 }
 
+async function estimateSnapshotBytes(
+  { dependencies }: NodeContext,
+  { group, snapshots }: RunningNode,
+): Promise<number> {
+  const { snapshotIndex } = group.raft.status();
+  const lastBytes = snapshotIndex === 0 ? 0 : await snapshots.getFileBytes(0, snapshotIndex);
+  return Math.max(lastBytes, dependencies.stateMachine.getDataBytes?.() ?? 0);
+}
+
+/** Whether another snapshot would still fit if the node kept its current one beside a new one. */
+export async function hasSpaceForTwoSnapshots(
+  context: NodeContext,
+  running: RunningNode,
+): Promise<boolean> {
+  const { config } = context;
+  const space = await getSpace(context, config.directory);
+  if (space === null) return true;
+  const bytes = await estimateSnapshotBytes(context, running);
+  return 2 * bytes + getMinFreeBytes(config, space.totalBytes) + reservedBytes <= space.freeBytes;
+}
+
 /**
  * A snapshot that filled the data volume would make the next append fail, which stops the node. A
  * snapshot may use part of `minFreeBytes`, so that small data can be backed up from a low disk.
@@ -16,15 +37,14 @@ async function getSpace({ dependencies }: NodeContext, directory: string) {
  */
 export async function expectSpaceForSnapshot(
   context: NodeContext,
-  { group, snapshots }: RunningNode,
+  running: RunningNode,
   purpose: "backup" | "purge" = "backup",
 ): Promise<void> {
-  const { config, dependencies } = context;
+  const { config } = context;
   const space = await getSpace(context, config.directory);
-  const { appliedIndex, snapshotIndex } = group.raft.status();
+  const { appliedIndex, snapshotIndex } = running.group.raft.status();
   if (space === null || snapshotIndex >= appliedIndex) return;
-  const lastBytes = snapshotIndex === 0 ? 0 : await snapshots.getFileBytes(0, snapshotIndex);
-  const bytes = Math.max(lastBytes, dependencies.stateMachine.getDataBytes?.() ?? 0);
+  const bytes = await estimateSnapshotBytes(context, running);
   const marginBytes = Math.min(bytes, getMinFreeBytes(config, space.totalBytes));
   const neededBytes = Math.ceil(bytes + marginBytes + reservedBytes);
   if (neededBytes <= space.freeBytes) return;

@@ -1,12 +1,15 @@
 import { ifMissing } from "@octopii/common";
 import type { NodeContext, RunningNode } from "../node-context.js";
+import { hasSpaceForTwoSnapshots } from "./expect-space.js";
 import { purgeLog } from "./purge-log.js";
 
 const maxCheckIntervalMs = 60 * 60 * 1000;
 
 /**
- * Purges the log once it has held an entry for `logRetentionMs`, until the node closes. The time is
- * that of an empty file, so that it survives restarts. An idle node writes nothing.
+ * Keeps entries from staying in the log for longer than `logRetentionMs`, until the node closes.
+ * Twice in that time, it takes a snapshot and purges the log up to the snapshot before it, so that
+ * the last half of the period can still be replayed. The time is that of an empty file, so that it
+ * survives restarts. An idle node writes nothing.
  */
 export function expireLog(context: NodeContext, running: RunningNode): void {
   const { directory, logRetentionMs } = context.config;
@@ -16,14 +19,26 @@ export function expireLog(context: NodeContext, running: RunningNode): void {
   const path = `${directory}/unpurged-since`;
   const intervalMs = Math.min(maxCheckIntervalMs, logRetentionMs / 16);
   let purgedIndex = 0;
+  const mark = async (): Promise<void> => {
+    const file = await fileSystem.open(path, { mode: "create" });
+    // The file system's own clock may differ from the one that `check` reads.
+    await file.setAttributes({ modifiedAtMs: clock.wallTime() }).finally(() => file.close());
+  };
   const check = async (): Promise<void> => {
     if (raft.status().appliedIndex <= purgedIndex) return;
     const marker = await fileSystem.stat(path).catch(ifMissing(null));
-    if (marker === null) return (await fileSystem.open(path, { mode: "create" })).close();
+    if (marker === null) return mark();
     // A time far ahead comes from a wrong clock, and must not postpone the purge indefinitely.
-    if (Math.abs(clock.wallTime() - marker.modifiedAtMs) < logRetentionMs) return;
-    purgedIndex = await purgeLog(context, running, { timeoutMs: maxCheckIntervalMs });
+    if (Math.abs(clock.wallTime() - marker.modifiedAtMs) < logRetentionMs / 2) return;
+    const keepsPrevious = await hasSpaceForTwoSnapshots(context, running);
+    purgedIndex = await purgeLog(
+      context,
+      running,
+      { timeoutMs: maxCheckIntervalMs },
+      keepsPrevious,
+    );
     await fileSystem.remove(path);
+    if (raft.status().appliedIndex > purgedIndex) await mark();
   };
   const schedule = (): void => {
     if (raft.stoppedBy !== null) return;

@@ -9,6 +9,8 @@ const pollMs = 50;
 /**
  * Removes every committed entry and every older snapshot from this node's files, so that they hold
  * no value that has been deleted. Waits until a continuous backup has those entries.
+ * @param keepsPrevious - Keeps the node's current snapshot and the log after it. A new snapshot is
+ *   still taken, so that the next call removes them.
  * @returns The last index that was removed.
  * @throws {CoreError} `TIMEOUT`, `UNAVAILABLE`, or `BACKUP_FAILED` if a snapshot does not fit.
  */
@@ -16,6 +18,7 @@ export async function purgeLog(
   context: NodeContext,
   running: RunningNode,
   limits: AttemptLimits,
+  keepsPrevious = false,
 ): Promise<number> {
   const { config, dependencies, retryTimers } = context;
   const { group, wal, snapshots, backup } = running;
@@ -35,7 +38,8 @@ export async function purgeLog(
     const names = await dependencies.fileSystem.readDirectory(snapshotsPath);
     return names.filter((name) => name.endsWith(".snapshot")).length === current.length;
   };
-  const index = await raft.readIndex(limits);
+  const committed = await raft.readIndex(limits);
+  const index = keepsPrevious ? raft.status().snapshotIndex : committed;
   if (config.backup !== null) {
     await waitUntil(
       () => (backup.position?.index ?? 0) >= index,
@@ -44,8 +48,9 @@ export async function purgeLog(
     raft.retainLog(index);
   }
   await expectSpaceForSnapshot(context, running, "purge");
-  // A call may join a snapshot that began before `index`.
-  for (let taken = 0; taken < index; ) taken = (await raft.snapshot(limits, "unretained")).index;
+  const compaction = keepsPrevious ? "previous" : "unretained";
+  // A call may join a snapshot that began before `committed`.
+  for (let taken = 0; taken < committed; ) taken = (await raft.snapshot(limits, compaction)).index;
   await waitUntil(
     async () => wal.bounds(entryTopic(0)).first > index && (await hasOnlySnapshotsFrom(index)),
     "a member that is catching up or a backup is reading it. Retry when that has finished",

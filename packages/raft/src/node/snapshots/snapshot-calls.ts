@@ -30,9 +30,10 @@ export class SnapshotCalls {
     return this.#waiting.length + this.#inProgress.length;
   }
 
-  add(waiter: Waiter<SnapshotMetadata>, dropTrailing: boolean | "unretained"): void {
+  add(waiter: Waiter<SnapshotMetadata>, dropTrailing: boolean | "unretained" | "previous"): void {
     if (dropTrailing === true || dropTrailing === "unretained")
       this.#snapshots?.dropTrailingOnce(dropTrailing === true);
+    else if (dropTrailing === "previous") this.#snapshots?.keepPreviousOnce();
     if (this.#snapshots === null)
       waiter.reject(snapshotFailed("this node has no snapshot storage"));
     else this.#waiting.push(waiter);

@@ -60,6 +60,10 @@ export class Snapshots {
   #lastBytes = 0;
   #isDroppingTrailing = false;
   #isDroppingRetained = false;
+  /** The snapshot at which the next compaction stops, or null to follow the configuration. */
+  #indexToKeep: Index | null = null;
+  /** A superseded snapshot that stays until the next snapshot begins or arrives. */
+  #keptIndex: Index = Infinity;
   /**
    * The index of the newest local snapshot if it was unreadable and must be replaced; otherwise 0.
    */
@@ -99,6 +103,11 @@ export class Snapshots {
     this.#isDroppingTrailing = true;
   }
 
+  /** Makes the next snapshot keep the current one and the log after it, and nothing older. */
+  keepPreviousOnce(): void {
+    this.#indexToKeep = this.#lastIndex;
+  }
+
   /**
    * Counts an applied batch.
    * @returns whether a snapshot threshold is reached.
@@ -127,11 +136,12 @@ export class Snapshots {
   take(metadata: SnapshotMetadata): Promise<SnapshotMetadata> {
     if (this.#taking !== null) return this.#taking;
     if (metadata.index === this.#lastIndex && metadata.index !== this.#unreadableIndex) {
-      if (this.#isDroppingTrailing) this.#compact(metadata);
+      if (this.#isDroppingTrailing || this.#indexToKeep !== null) this.#compact(metadata);
       return Promise.resolve(metadata);
     }
     this.#entriesSince = 0;
     this.#bytesSince = 0;
+    this.#keptIndex = Infinity;
     this.#retained.snapshotAt(metadata.index);
     if (this.#lastIndex > this.#unreadableIndex) this.#makeRoom(metadata.index);
     const taking = this.#context.track(this.#takeNow(metadata));
@@ -236,6 +246,9 @@ export class Snapshots {
     const { snapshotBytes } = this.#context.config;
     const trailingEntries = this.#isDroppingTrailing ? 0 : this.#context.config.trailingEntries;
     const limit = this.#isDroppingRetained ? Infinity : this.retainedIndex;
+    const kept = this.#isDroppingTrailing ? null : this.#indexToKeep;
+    this.#keptIndex = kept ?? Infinity;
+    this.#indexToKeep = null;
     this.#isDroppingRetained = false;
     this.#isDroppingTrailing = false;
     const wanted = Math.max(
@@ -244,7 +257,7 @@ export class Snapshots {
     );
     const compactTo = this.#retained.compactableTo(
       metadata.index,
-      Math.min(wanted, limit),
+      Math.min(kept ?? wanted, limit),
       (peer) => this.#events.getMatchIndex(peer),
     );
     this.#events.taken(metadata, compactTo);
@@ -279,14 +292,15 @@ export class Snapshots {
   /** Records that the leader's snapshot at `index` replaced the log. */
   installed(index: Index): void {
     this.#lastIndex = Math.max(this.#lastIndex, index);
+    this.#keptIndex = Infinity;
     this.#entriesSince = 0;
     this.#bytesSince = 0;
     this.#retained.snapshotAt(index);
   }
 
-  /** Removes snapshots below `index`, except those whose transfer may be resumed. */
+  /** Removes snapshots below `index`, except a kept one and those of resumable transfers. */
   async removeBelow(index: Index): Promise<void> {
-    const below = Math.min(index, this.#retained.oldestUndelivered);
+    const below = Math.min(index, this.#keptIndex, this.#retained.oldestUndelivered);
     const removed = this.#context.dependencies.storage.removeBelow(
       this.#context.dependencies.group,
       below,
