@@ -6,6 +6,10 @@ import { fetchLeaderStatus } from "../leader-status.js";
 
 /** Each member waits for the backup and writes a snapshot. */
 const purgeTimeoutMs = 60_000;
+const remainingCopies = `Backups and the free pages of an LMDB file may still hold deleted values.
+To clear an LMDB file, stop its node, delete the folder "state" in the data
+directory, and start the node. Do this for one node at a time.
+`;
 
 /**
  * Drops the change history, and then the log and the older snapshots of every member.
@@ -33,7 +37,7 @@ export async function purgeData(data: Command, io: Io): Promise<number> {
         else io.stderr.write(`octopii: Node ${id} may still have deleted values: ${error}\n`);
       }
     }
-    io.stderr.write("Backups and the free pages of an LMDB file may still hold deleted values.\n");
+    io.stderr.write(remainingCopies);
     return members.every(({ error }) => error === null) ? 0 : 1;
   });
 }
