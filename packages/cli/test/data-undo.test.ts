@@ -1,5 +1,6 @@
-import { mkdirSync, readFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { noopLogger } from "@octopii/common";
 import { coordination } from "@octopii/coordination";
 import { type AdminClient, connectAdmin } from "@octopii/store/admin";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -159,6 +160,65 @@ it("replays from a snapshot, and names the oldest moment after a compaction", as
     expect((await data(`get counts 1 ${moment}`)).stderr).toContain(`with revision ${oldest} at`);
 });
 
+it("audits the keys of a revert, but not their values", async () => {
+  const records: object[] = [];
+  const logger = { ...noopLogger, warn: (fields: object) => void records.push(fields) };
+  await replaceNode("audited", { logger });
+  await write("things", ["ada", "private"]);
+  const mistake = await write("things", ["ada"], ["bob", "private"]);
+  const listEdits = () => records.filter((fields) => Object(fields).operation === "edit");
+  records.length = 0;
+  await data(`revert things --from ${mistake} --dry-run`);
+  expect(listEdits()).toEqual([]);
+  await data(`revert things --from ${mistake}`);
+  const rows = ["set 'things' 'ada'", "delete 'things' 'bob'"];
+  expect(listEdits()).toMatchObject([
+    { audit: true, caller: "admin", role: "admin", arguments: { count: 2, rows } },
+  ]);
+  expect(JSON.stringify(records)).not.toContain("private");
+});
+
+it("refuses to revert rows of another schema version", async () => {
+  await write("things", ["old", 1]);
+  const mistake = await write("things", ["old"]);
+  await client.close();
+  app = await app.migrate();
+  await app.node.commands.add(1);
+  client = connectAdmin(getOptions());
+  expect(await data(`revert things --from ${mistake}`)).toMatchObject(
+    failure(2, "have schema version 1, and the store has version 2"),
+  );
+  expect(await client.get("things", "old")).toBeUndefined();
+});
+
+it("purges a deleted value from the history, the node's files and new backups", async () => {
+  await replaceNode("purged", {});
+  const secret = "deleted-password";
+  await write("things", ["ada", secret], ["bob", "kept"]);
+  const revision = await write("things", ["ada"]);
+  const root = join(directory, "purged");
+  const listHolders = () =>
+    readdirSync(root, { recursive: true, encoding: "utf8" })
+      .filter((name) => /\.(wal|snapshot|backup)$/.test(name))
+      .filter((name) => readFileSync(join(root, name)).includes(secret));
+  expect(await octopii("data", "purge", ...app.reader)).toMatchObject(
+    failure(2, "Permission denied"),
+  );
+  expect(listHolders()).not.toEqual([]);
+  expect(await data("purge")).toMatchObject({
+    ...failure(0, "Backups and the free pages"),
+    stdout: `Dropped the history up to revision ${revision}.\nNode 1 dropped its log and older snapshots.\n`,
+  });
+  await app.node.backup(join(root, "new.backup"));
+  expect(listHolders()).toEqual([]);
+  const watch = ["data", "watch", "things", "--after-revision", "0"];
+  expect(await octopii(...watch, ...app.reader)).toMatchObject(failure(1, "no longer available"));
+  expect(await scan("things")).toEqual([{ key: "bob", value: "kept" }]);
+  expect(JSON.parse((await data("purge --json")).stdout).members).toMatchObject([
+    { id: 1, error: null },
+  ]);
+});
+
 it("lists and reverts changes from a continuous backup", async () => {
   const destination = join(directory, "backup");
   await replaceNode("continuous", { backup: { destination, maxLagMs: 200 } });
@@ -180,6 +240,15 @@ it("lists and reverts changes from a continuous backup", async () => {
   });
   const { time } = JSON.parse((await run("history things z --deletes --json")).stdout);
   const at = new Date(time).toISOString();
+  // A copy of the backup stands for one that lags behind the cluster.
+  const lagging = join(directory, "lagging");
+  cpSync(destination, lagging, { recursive: true, filter: (path) => !path.endsWith(".tmp") });
+  await write("counts", [1, 1]);
+  expect(
+    await data(`revert things --from ${at} --to 2100-01-01T00:00Z --backup`, lagging),
+  ).toMatchObject(failure(2, `The backup ends at revision ${mistake}`));
+  expect(await scan("things")).toEqual([]);
+  await waitFor(mistake + 1);
   expect((await run(`revert things --lt z --from ${at} --to ${at}`)).code).toBe(0);
   expect((await scan("things")).map(({ key }) => key)).toEqual(["x", "y"]);
   await replaceNode("unrelated", {});

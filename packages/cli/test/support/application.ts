@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { issueClientCertificate } from "@octopii/certificates";
 import type { NodeOptions } from "@octopii/core";
+import type { Logger } from "@octopii/interfaces";
 import {
   defineStore,
   type ModuleDefinition,
@@ -56,13 +57,18 @@ export interface RunningApplication {
   readonly node: StoreNode<typeof application>;
   readonly admin: string[];
   readonly reader: string[];
+  /** Restarts the node with the next schema version. */
+  migrate(): Promise<RunningApplication>;
 }
 
 /** @param include - Modules to add to the application. */
 export async function startApplication(
   directory: string,
   include: readonly ModuleDefinition[] = [],
-  options: Pick<NodeOptions, "trailingEntries" | "backup"> = {},
+  {
+    logger,
+    ...options
+  }: Pick<NodeOptions, "trailingEntries" | "backup"> & { logger?: Logger } = {},
 ): Promise<RunningApplication> {
   const { authority, port, data } = await createSingleNode(directory);
   const address = `127.0.0.1:${port}`;
@@ -75,8 +81,8 @@ export async function startApplication(
     writeFileSync(join(path, "tls.key"), issued.privateKey);
     return ["--addresses", address, "--certificates", path];
   };
-  const extended = defineStore({ name: "app", include: [application, ...include] });
-  const node = await startNode(extended as unknown as typeof application, {
+  const clients = { admin: await createClient("admin"), reader: await createClient("read-only") };
+  const nodeOptions = {
     cluster: "lone",
     id: 1,
     members: [{ id: 1, address }],
@@ -84,6 +90,16 @@ export async function startApplication(
     certificates: directory,
     tickMs: 10,
     ...options,
-  });
-  return { node, admin: await createClient("admin"), reader: await createClient("read-only") };
+  };
+  const start = async (version: number): Promise<RunningApplication> => {
+    const extended = defineStore({
+      name: "app",
+      include: [application, ...include],
+      version,
+      migrations: version === 1 ? {} : { [version]: () => undefined },
+    }) as unknown as typeof application;
+    const node = await startNode(extended, nodeOptions, logger && { logger });
+    return { node, ...clients, migrate: () => node.close().then(() => start(version + 1)) };
+  };
+  return start(1);
 }
