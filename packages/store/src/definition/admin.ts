@@ -170,8 +170,6 @@ export interface AdminClient extends DataReader {
    * @returns The last revision that was dropped.
    */
   purgeHistory(options?: CommandOptions): Promise<number>;
-  /** Validates up to 1,000 edits without applying them. Ignores their `expected` values. */
-  check(edits: readonly RowEdit[], options?: CallOptions): Promise<EditCheck[]>;
   /**
    * Imports rows in one transaction, which also decides whether each row exists. It deletes no row.
    * Like {@link edit}, it needs the `admin` role and is logged.

@@ -123,10 +123,12 @@ describe("an operator's edit", () => {
     const { run, admin } = await start();
     const revision = await run(admin.edit([addUser(1)]));
     const edits = [addUser(1), addUser(2, { email: "1@a" }), addUser(3, { age: null })];
-    const [own, taken, invalid] = await run(admin.check(edits));
+    const [own, taken, invalid] = await run(
+      admin.checkImport({ rows: edits, ifExists: "replace", validation: "strict" }),
+    );
     const id = own?.uniqueEntries[0]?.id;
-    expect(own).toEqual({ uniqueEntries: [{ index: "email", id }] });
-    expect(taken).toEqual({ uniqueEntries: [{ index: "email", id, owner: 1 }] });
+    expect(own?.uniqueEntries).toEqual([{ index: "email", id }]);
+    expect(taken?.uniqueEntries).toEqual([{ index: "email", id, owner: 1 }]);
     expect(invalid?.error).toMatch(/age/);
     expect(await run(admin.describe())).toMatchObject({ revision });
   });

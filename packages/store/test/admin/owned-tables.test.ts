@@ -27,8 +27,10 @@ it("rejects edits of a module's tables, and marks them in a backup too", async (
   for (const value of [5, undefined]) {
     const edits = [{ table: "balances", key: "ada", value }];
     await expect(run(admin.edit(edits))).rejects.toThrow(remedy);
-    expect((await run(admin.check(edits)))[0]?.error).toMatch(remedy);
   }
+  const rows = [{ table: "balances", key: "ada", value: 5 }];
+  const [check] = await run(admin.checkImport({ rows, ifExists: "replace", validation: "strict" }));
+  expect(check?.error).toMatch(remedy);
   await run(admin.edit(["notes", "users"].map((name) => ({ table: name, key: "a", value: 1 }))));
 
   await run(follower().backup("/a.backup"));

@@ -10,7 +10,7 @@ import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { editCommand, importCommand } from "../../execution/requests/batch.js";
 import { readManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
-import { applyEdit, checkEdits, editRows, validateEdit } from "./edit-rows.js";
+import { editRows } from "./edit-rows.js";
 import { checkImport, importRows } from "./import-rows.js";
 import { getOperatorTables } from "./operator-tables.js";
 import { readRowChanges } from "./read-row-changes.js";
@@ -52,13 +52,6 @@ export function createAdminFeature({
       "$data.scan": (view, selection: RowSelection) => read(view).scan(selection),
       "$data.readChanges": (view, request: [string, ChangePosition]) =>
         readRowChanges(view, { definition, machine }, request, executor.maxEntryBytes),
-      "$data.check": (view, edits: RowEdit[]) => {
-        const tables = getTables(view);
-        return checkEdits(view, edits, executor.maxEntryBytes, (tx, edit) => {
-          validateEdit(tx, tables, edit);
-          applyEdit(tx, tables, edit);
-        });
-      },
       "$data.checkImport": (view, batch: ImportBatch) =>
         checkImport(view, { tables: getTables(view), version }, batch, executor.maxEntryBytes),
     },

@@ -44,7 +44,6 @@ export function connectAdmin(
     },
     edit: (edits, limits) => command(editCommand, edits, limits) as never,
     purgeHistory: (limits) => command(purgeCommand, undefined, limits) as never,
-    check: (edits, limits) => query("$data.check", edits, limits) as never,
     importRows: (batch, limits) => command(importCommand, batch, limits) as never,
     checkImport: (batch, limits) => query("$data.checkImport", batch, limits) as never,
     async measure(table, index, limits) {

@@ -66,7 +66,7 @@ export function editRows(tx: Transaction, tables: Tables, edits: readonly RowEdi
   return tx.writeCount === writeCount ? tx.revision - 1 : tx.revision;
 }
 
-/** Implements `AdminClient.check`. It calls `apply` for each edit, and discards the writes. */
+/** Calls `apply` for each edit separately, and discards the writes. */
 export function checkEdits(
   view: ReadTransaction,
   edits: readonly RowEdit[],
