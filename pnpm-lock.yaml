@@ -848,6 +848,9 @@ importers:
       '@octopii/etcd':
         specifier: workspace:*
         version: link:../etcd
+      '@octopii/store-lmdb':
+        specifier: workspace:*
+        version: link:../store-lmdb
       '@octopii/system':
         specifier: workspace:*
         version: link:../system

@@ -1,9 +1,8 @@
-import { mkdtempSync, statSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   type BackupSource,
-  keyValueStore,
   listBackups,
   type ReplayInfo,
   type ReplayOptions,
@@ -11,11 +10,11 @@ import {
   type StateMachine,
 } from "@octopii/core";
 import { downloadHistory } from "@octopii/core/embedding";
-import { createStoreMachine } from "@octopii/store/admin";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { integerParser } from "./argument-parsers.js";
 import { withCluster } from "./cluster-command.js";
 import { type Io, usageError } from "./command.js";
+import { createReplayMachine } from "./create-replay-machine.js";
 import { withTemporaryPath } from "./data/replace-file.js";
 import { Interruption } from "./interruption.js";
 
@@ -28,7 +27,9 @@ export interface MomentOptions {
 
 /** What {@link withBackupFile} reads. */
 interface ReadOptions extends MomentOptions {
-  readonly replay?: Pick<ReplayOptions, "createStateMachine" | "start">;
+  readonly start?: ReplayOptions["start"];
+  /** Receives the state machine of a store before the replay. */
+  readonly observe?: (machine: StateMachine) => void;
   readonly isFromNode?: true;
 }
 
@@ -107,14 +108,26 @@ export async function withBackupFile<Result>(
   try {
     return await withTemporaryPath(directory, signal, async () => {
       const path = join(directory, "backup");
-      const { at: time, atRevision: revision, history: clusterId } = moment;
-      const options = { createStateMachine, time, revision, clusterId, signal, ...moment.replay };
+      const stateDirectory = join(directory, "state");
+      const { at: time, atRevision: revision, history: clusterId, start, observe } = moment;
+      const createStateMachine = (name: string | null, snapshotBytes: number) =>
+        createReplayMachine({ name, snapshotBytes, observe }, io);
+      const options = {
+        createStateMachine,
+        time,
+        revision,
+        clusterId,
+        start,
+        stateDirectory,
+        signal,
+      };
       // The copy of a node's log is never encrypted, and its temporary path means nothing to users.
       const source = moment.isFromNode ? { destination: location } : toBackupSource(location);
       const info = await replayBackup(source, path, options).catch((error: Error) => {
         if (moment.isFromNode) error.message = error.message.replaceAll(location, "the node's log");
         throw error;
       });
+      rmSync(stateDirectory, { recursive: true, force: true });
       for (const problem of info.problems) io.stderr.write(`Warning: ${problem}\n`);
       const lastWrite = new Date(info.createdAt).toISOString();
       io.stderr.write(`Read revision ${info.revision}, from ${lastWrite}.\n`);
@@ -165,15 +178,6 @@ export function withPastFile<Result>(
     return withBackupFile(moment.backup, moment, io, run);
   return withPastSource(data, io, ({ location, options }) =>
     withBackupFile(location, { ...moment, ...options }, io, run),
-  );
-}
-
-function createStateMachine(name: string | null): StateMachine {
-  if (name?.startsWith("store/")) return createStoreMachine(name.slice("store/".length));
-  const machine = keyValueStore();
-  if (machine.name === name) return machine;
-  throw usageError(
-    "This backup is of a custom state machine, so only its code can replay the log. Call replayBackup() of @octopii/core, and pass the file that it writes",
   );
 }
 

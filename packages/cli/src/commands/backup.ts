@@ -38,7 +38,8 @@ Examples:
 Exit codes: 0 success; 1 unreadable or empty; 2 invalid input.`;
 
 const verifyHelp = `
-A continuous backup is restored in memory, and written to a file in TMPDIR.
+A continuous backup is restored to a file in TMPDIR. A store that does not fit
+in memory needs the package @octopii/store-lmdb.
 
 Examples:
   octopii backup verify today.backup

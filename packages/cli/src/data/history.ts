@@ -1,5 +1,5 @@
+import type { StateMachine } from "@octopii/core";
 import {
-  createStoreMachine,
   type LoggedChange,
   observeReplay,
   openBackup,
@@ -42,20 +42,15 @@ export async function listChanges(
     throw usageError(`${range.table} has no revisions, and so no history`);
   const changes: LoggedChange[] = [];
   let count = 0;
-  const createStateMachine = (name: string | null) => {
-    if (!name?.startsWith("store/")) throw usageError("Only a store has a history of rows");
-    const machine = createStoreMachine(name.slice("store/".length));
+  const observe = (machine: StateMachine): void =>
     observeReplay(machine, range, (change) => {
       if (change.revision < (from.atRevision ?? 0) || change.time < (from.at ?? 0)) return;
       if (deletes && change.value !== undefined) return;
       count++;
       if (changes.push(change) >= 2 * limit) changes.splice(0, limit);
     });
-    return machine;
-  };
   const { at: time, atRevision: revision } = getMomentBefore(from);
-  const replay = { createStateMachine, start: { time, revision } };
-  const options = { ...source.options, ...to, replay };
+  const options = { ...source.options, ...to, observe, start: { time, revision } };
   await withBackupFile(source.location, options, io, async (path, info) => {
     io.stderr.write(`The changes after revision ${info?.startRevision} were searched.\n`);
     const previous = (await listOtherHistories(source, info?.clusterId)).earlier.at(-1);
@@ -89,18 +84,15 @@ export async function findLaterChanges(
   io: ReadCall["io"],
 ): Promise<{ later: LaterChanges; lastRevision: number }> {
   const later = new Map<string, number>();
-  const createStateMachine = (name: string | null) => {
-    const machine = createStoreMachine(String(name).slice("store/".length));
+  const observe = (machine: StateMachine): void =>
     observeReplay(machine, range, (change) => {
       if (change.revision <= revision) return;
       const key = showValue(change.key);
       later.set(key, change.value === undefined && !later.has(key) ? change.time : -Infinity);
     });
-    return machine;
-  };
-  const replay = { createStateMachine, start: { revision } };
+  const options = { ...source.options, observe, start: { revision } };
   const read = (selection: MomentOptions) =>
-    withBackupFile(source.location, { ...source.options, ...selection, replay }, io, (_, info) =>
+    withBackupFile(source.location, { ...options, ...selection }, io, (_, info) =>
       Promise.resolve(info),
     );
   const end = await read({});

@@ -32,8 +32,12 @@ export interface ReplayOptions {
   /**
    * Creates the state machine that replays the log. It must apply commands as the cluster's did.
    * @param name - The name of the state machine that was backed up; null if it has none.
+   * @param snapshotBytes - The size of the snapshot that it will load first.
    */
-  createStateMachine(name: string | null): StateMachine;
+  createStateMachine(
+    name: string | null,
+    snapshotBytes: number,
+  ): StateMachine | Promise<StateMachine>;
   /**
    * Leaves out the writes after this time, in milliseconds since 1970. Except in a store, those of
    * the last 100 ms before it may be left out too.

@@ -33,7 +33,10 @@ export const describeMoment = ({ time, revision }: BackupMoment): string =>
   `revision ${revision} at ${new Date(time).toISOString()}`;
 
 interface ReplayDependencies {
-  createStateMachine(name: string | null): EmbeddedStateMachine;
+  createStateMachine(
+    name: string | null,
+    snapshotBytes: number,
+  ): EmbeddedStateMachine | Promise<EmbeddedStateMachine>;
   readonly stateDirectory: string;
   readonly signal?: AbortSignal | undefined;
 }
@@ -150,7 +153,7 @@ export class Replay {
     const name = this.#objects.getSnapshotName(base);
     const open = () => streamBackup(this.#openParts(base), name);
     const { manifest, metadata, chunks } = await open();
-    const machine = this.#machine ?? (await this.#createMachine(manifest.stateMachine));
+    const machine = this.#machine ?? (await this.#createMachine(manifest.stateMachine, base.bytes));
     const history = {
       snapshotIndex: base.index,
       appliedIndex: base.index,
@@ -181,8 +184,8 @@ export class Replay {
     this.startRevision = (this.moment as BackupMoment).revision;
   }
 
-  async #createMachine(name: string | null): Promise<EmbeddedStateMachine> {
-    const machine = this.#dependencies.createStateMachine(name);
+  async #createMachine(name: string | null, snapshotBytes: number): Promise<EmbeddedStateMachine> {
+    const machine = await this.#dependencies.createStateMachine(name, snapshotBytes);
     if ((machine.name ?? null) !== name || machine.restore === undefined) {
       const remedy = "Use the state machine that wrote it, with snapshot() and restore()";
       throw stateMachineMismatchError("The backup is of", name ?? undefined, machine.name, remedy);
