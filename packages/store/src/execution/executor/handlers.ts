@@ -388,8 +388,9 @@ function call(subject: string, run: () => unknown): unknown {
 }
 
 /**
- * The codes that a handler's context can throw, which reach the caller unchanged. Other errors are
- * wrapped in `HANDLER_FAILED`, so that a handler that throws `UNAVAILABLE` cannot trigger a retry.
+ * The codes that a handler's context or a built-in can throw, which reach the caller unchanged.
+ * Other errors are wrapped in `HANDLER_FAILED`, so that a handler that throws `UNAVAILABLE` cannot
+ * trigger a retry.
  */
 const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_STORE_INVALID_DEFINITION",
@@ -398,6 +399,7 @@ const contextCodes: ReadonlySet<StoreErrorCode> = new Set([
   "OCTOPII_STORE_INDEX_NOT_READY",
   "OCTOPII_STORE_UNKNOWN_NAME",
   "OCTOPII_STORE_LEASE_LOST",
+  "OCTOPII_STORE_REVISION_UNAVAILABLE",
   "OCTOPII_STORE_HANDLER_FAILED",
   "OCTOPII_TOO_LARGE",
 ]);
