@@ -1,11 +1,15 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { CreateBucketCommand, S3Client } from "@aws-sdk/client-s3";
 import { noopLogger } from "@octopii/common";
+import { createRandom } from "@octopii/testing";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { findProgram } from "../../../../tools/shared/find-program.js";
 import { createRealCluster, kill } from "../../../../tools/suite/real-cluster.js";
 import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
@@ -14,9 +18,11 @@ import {
   createNode,
   keyValueClient,
   keyValueStore,
+  listBackups,
   replayBackup,
 } from "../../src/index.js";
 import { openS3Destination } from "../../src/server/backup/adapters/s3-destination.js";
+import type { NodeReport } from "../support/backed-up-node.js";
 
 const minio = findProgram("minio");
 const [user, password] = ["octopii", "not-a-secret"];
@@ -26,6 +32,30 @@ async function collect(names: AsyncIterable<string>): Promise<string[]> {
   const all: string[] = [];
   for await (const name of names) all.push(name);
   return all;
+}
+
+/** Forwards connections to a local port. During an outage, it closes them all. */
+async function startProxy(port: number) {
+  const sockets = new Set<Socket>();
+  const outage = { isActive: false, refusals: 0 };
+  const server = createServer((socket) => {
+    if (outage.isActive) {
+      outage.refusals++;
+      return void socket.destroy();
+    }
+    sockets.add(socket);
+    pipeline(socket, connect(port, "127.0.0.1"), socket, () => sockets.delete(socket));
+  });
+  const cut = (): void => {
+    outage.isActive = true;
+    for (const socket of sockets) socket.destroy();
+  };
+  onTestFinished(() => {
+    cut();
+    server.close();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return { port: (server.address() as AddressInfo).port, outage, cut };
 }
 
 it.for([
@@ -139,5 +169,76 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
     const second = await start("second", { restoreIfEmpty: true, privateKey });
     for (const [key, value] of Object.entries({ early: "1", late: "2" }))
       expect(Buffer.from((await keyValueClient(second).get(key)) ?? []).toString()).toBe(value);
+  });
+
+  it("restores any revision after a leader kill, a partition and an outage", async () => {
+    const real = await createRealCluster();
+    const proxy = await startProxy(Number(new URL(endpoint).port));
+    const destination = `s3://backups/faults?endpoint=http://127.0.0.1:${proxy.port}`;
+    const script = new URL("../support/backed-up-node.ts", import.meta.url);
+    const children = new Map<number, ChildProcess>();
+    const states = new Map<number, string>();
+    let newest = { leaderId: 0, term: 0 };
+    const start = async (id: number): Promise<void> => {
+      const options = { tickMs: 50, backup: { destination, maxLagMs: 200 }, s3Port: proxy.port };
+      const child = await real.fork(script, id, options);
+      children.set(id, child);
+      child.on("message", (report: NodeReport) => {
+        if ("state" in report) states.set(report.index, report.state);
+        else if (report.term > newest.term) newest = report;
+      });
+    };
+    const getLeader = () => children.get(newest.leaderId) as ChildProcess;
+    let count = 0;
+    /** Writes until five more commands are committed, and returns their revisions. */
+    const write = async (): Promise<number[]> => {
+      const before = Math.max(0, ...states.keys());
+      const listNew = () => [...states.keys()].filter((index) => index > before);
+      await vi.waitUntil(() => {
+        // The leader may be the one that was killed.
+        getLeader().send(++count, () => undefined);
+        return listNew().length >= 5;
+      }, wait);
+      return listNew();
+    };
+    const source = { destination: locate("backups/faults") };
+    const waitForBackup = (index: number) =>
+      vi.waitUntil(async () => {
+        const [history] = await listBackups(source);
+        return (history?.ranges[0]?.to.index ?? 0) >= index;
+      }, wait);
+
+    await Promise.all([1, 2, 3].map(start));
+    await waitForBackup(1);
+    const phases = [await write()];
+
+    const killed = newest.leaderId;
+    await kill(getLeader());
+    phases.push(await write());
+    await start(killed);
+
+    // The isolated leader can still reach the bucket.
+    const [isolated, { leaderId }] = [getLeader(), newest];
+    isolated.send("isolate");
+    await vi.waitUntil(() => newest.leaderId !== leaderId, wait);
+    phases.push(await write());
+    isolated.send("heal");
+
+    // The next leader must upload the writes of the outage.
+    proxy.cut();
+    phases.push(await write());
+    await vi.waitUntil(() => proxy.outage.refusals >= 3, wait);
+    await kill(getLeader());
+    proxy.outage.isActive = false;
+    phases.push(await write());
+
+    await waitForBackup(Math.max(...states.keys()));
+    const random = createRandom("revisions");
+    for (const revision of phases.flatMap((phase) => random.shuffle(phase).slice(0, 2))) {
+      const machine = keyValueStore();
+      const options = { createStateMachine: () => machine, revision };
+      await replayBackup(source, join(real.root, "replayed"), options);
+      expect(machine.entries().join(" ")).toBe(states.get(revision));
+    }
   });
 });
