@@ -10,7 +10,10 @@ const ledger = defineStore({
   tables: { rows: table<number, number>() },
   commands: {
     /** Each revision overwrites one of five rows with its own number. */
-    write: ({ db, revision }) => db.rows.set(revision % 5, revision),
+    write: ({ db, revision }) => {
+      db.rows.set(revision % 5, revision);
+      return revision;
+    },
   },
 });
 
@@ -103,4 +106,33 @@ it("refuses a revision that a restore has skipped, and finds it in the old histo
   const found = await replay({ revision: 3 }).then(({ revision }) => revision, String);
   expect(String(found)).toMatch(/^3$|has no revision 3/);
   expect(await replay({ revision: 3, clusterId })).toMatchObject({ revision: 3 });
+});
+
+it("does not advise the old history for a write that precedes the new one's snapshot", async () => {
+  const destination = new MemoryDestination();
+  const cluster = await startCluster(ledger, { size: 1, options: { backup: { destination } } });
+  const { world, run, leader } = cluster;
+  const replay = (options: { revision?: number; time?: number }) => {
+    const host = cluster.getProcess(1);
+    const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
+    return run(replayBackup({ destination }, "/past", { createStateMachine, ...options }, host));
+  };
+  await run(leader().commands.write());
+  await world.runFor(5_000);
+  await replay({});
+  destination.before = () => Promise.reject(new Error("500 Internal Error"));
+  await cluster.restore("/past", "/restored");
+  const revision = await run(leader().commands.write());
+  await world.runFor(200);
+  const time = Math.floor(cluster.getProcess(1).clock.wallTime());
+  await world.runFor(200);
+  await run(leader().commands.write());
+  destination.before = () => undefined;
+  await expect(replay({ revision })).rejects.toThrow(/ends before .* may not have arrived yet/);
+
+  await world.runUntil(() => destination.find("histories/").length === 2);
+  const next = `starts with revision ${revision + 1} at`;
+  await expect(replay({ revision })).rejects.toThrow(next);
+  expect((await replay({ time })).problems).toEqual([expect.stringContaining(next)]);
+  expect(await replay({ revision: revision + 1 })).toMatchObject({ problems: [] });
 });

@@ -94,7 +94,7 @@ export async function replayBackup(
   const { time = Infinity, revision = Infinity, stateDirectory = `${path}.state` } = options;
   const { signal = new AbortController().signal } = options;
   const target = { time, revision };
-  const { objects, bases } = await openDestination(source, dependencies)
+  const { objects, bases, next } = await openDestination(source, dependencies)
     .then((opened) => limitOperations(opened, dependencies.scheduler, signal))
     .then((destination) => findBases(source, destination, options, target))
     .catch((cause: unknown) => {
@@ -105,6 +105,12 @@ export async function replayBackup(
   try {
     const problems = await replayFromAny(source, replay, bases, target, options.signal);
     const { revision: reached } = replay.moment as BackupMoment;
+    if (replay.hasEndedEarly && revision < Infinity)
+      throw endedEarlyError(source, revision, replay.moment as BackupMoment, next);
+    if (replay.hasEndedEarly && next !== undefined)
+      problems.push(
+        `History ${objects.clusterId} ends before the selected time. ${describeNextHistory(next)}`,
+      );
     if (revision < Infinity && reached !== revision) {
       const message = `History ${objects.clusterId} has no revision ${revision}: it skips ahead after revision ${reached}, as after a restore. Select an earlier history from "octopii backup list".`;
       throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message);
@@ -126,6 +132,25 @@ export async function replayBackup(
   }
 }
 
+const describeNextHistory = (start: BackupMoment): string =>
+  `The next history starts with ${describeMoment(start)}, which is the first moment that has any write of the restored cluster.`;
+
+/** Nothing is damaged here, and a restore of the last moment could discard newer writes. */
+function endedEarlyError(
+  source: BackupSource,
+  revision: number,
+  lastGood: BackupMoment,
+  next: BackupMoment | undefined,
+): CoreError {
+  const path = describeDestination(source);
+  const remedy =
+    next === undefined
+      ? "A newer write may not have arrived yet, above all just after a restore. Check the revision, and retry."
+      : `${describeNextHistory(next)} Choose one of these moments.`;
+  const message = `Cannot restore from ${path}: it ends before revision ${revision}, with ${describeMoment(lastGood)}. ${remedy}`;
+  return new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { path, lastGood } });
+}
+
 function checkArguments(source: BackupSource, path: string, options: ReplayOptions): void {
   const name = "replayBackup()";
   checkArgument(name, "source.destination", source?.destination, aDestination);
@@ -144,13 +169,16 @@ function checkArguments(source: BackupSource, path: string, options: ReplayOptio
   });
 }
 
-/** Selects the history, and returns its snapshots before the target, the best one first. */
+/**
+ * Selects the history, and returns its snapshots before the target, the best one first. `next` is
+ * the oldest moment of the history after it, if there is one.
+ */
 async function findBases(
   source: BackupSource,
   destination: HistoryObjects["destination"],
   { cluster, clusterId, start }: ReplayOptions,
   target: ReplayTarget,
-): Promise<{ objects: HistoryObjects; bases: SnapshotObject[] }> {
+): Promise<{ objects: HistoryObjects; bases: SnapshotObject[]; next: BackupMoment | undefined }> {
   const path = describeDestination(source);
   const fail = (problem: string): never => {
     throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", problem, { details: { path } });
@@ -171,10 +199,10 @@ async function findBases(
       const { time = Infinity, revision = Infinity } = start;
       const first = bases.findLastIndex((one) => one.time <= time && one.revision <= revision);
       // After a gap in the log, the replay continues from a later snapshot, with a warning.
-      return { objects, bases: bases.slice(Math.max(0, first)) };
+      return { objects, bases: bases.slice(Math.max(0, first)), next: oldest };
     }
     bases.sort((a, b) => Number(b.isConfirmed) - Number(a.isConfirmed) || b.index - a.index);
-    if (bases.length > 0) return { objects, bases };
+    if (bases.length > 0) return { objects, bases, next: oldest };
     oldest =
       all[0] ??
       fail(

@@ -55,6 +55,8 @@ export class Replay {
   moment: BackupMoment | null = null;
   /** Whether {@link run} stopped at an entry that may be older than its recorded time. */
   isEndUncertain = false;
+  /** Whether {@link run} reached the end of an intact history before the target. */
+  hasEndedEarly = false;
   /** The revision of the snapshot that {@link run} loaded. */
   startRevision = 0;
   readonly #objects: HistoryObjects;
@@ -70,7 +72,7 @@ export class Replay {
     this.#dependencies = dependencies;
   }
 
-  /** @throws unless it reaches the target. It may then be called with another snapshot. */
+  /** @throws if an object is missing or damaged. It may then be called with another snapshot. */
   async run(base: SnapshotObject, target: ReplayTarget): Promise<void> {
     this.moment = null;
     await this.#load(base);
@@ -94,7 +96,7 @@ export class Replay {
     const later = await this.#objects.findLastLog(index + 1);
     if (later !== undefined || (await this.#objects.listSnapshots()).some(isLater))
       throw new Error(`the log is missing after entry ${index}`);
-    if (target.revision < Infinity) throw new Error(`it ends before revision ${target.revision}`);
+    this.hasEndedEarly = true;
   }
 
   /** Returns the state as a backup file, whose size is not known yet. */
