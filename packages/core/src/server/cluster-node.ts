@@ -35,8 +35,7 @@ import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runAdminRequest } from "./admin/run-admin-request.js";
 import { ContinuousBackup } from "./backup/continuous-backup.js";
 import { NodeBackups } from "./backup/node-backups.js";
-import { openDestination } from "./backup/open-destination.js";
-import { restoreIfEmpty } from "./backup/restore-if-empty.js";
+import { prepareBackup } from "./backup/prepare-backup.js";
 import { startJoining } from "./bootstrap/start-joining.js";
 import { expireLog } from "./disk/expire-log.js";
 import { purgeLog } from "./disk/purge-log.js";
@@ -375,9 +374,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   async #start(): Promise<void> {
     const { backup, maxEntryBytes } = this.#context.config;
-    // Fail now on an invalid key or a missing package, and not when this node becomes the leader.
-    if (backup) await openDestination(backup, this.#context.dependencies);
-    if (backup?.restoreIfEmpty) await restoreIfEmpty(this.#context, backup, this.#closed.signal);
+    if (backup) await prepareBackup(this.#context, backup, this.#closed.signal);
     const running = await openNode(this.#context);
     if (backup) this.#continuousBackup = new ContinuousBackup(this.#context, running, backup);
     this.#running = { ...running, forwarder: new Forwarder(this.#context, running) };

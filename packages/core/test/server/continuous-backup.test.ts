@@ -419,12 +419,37 @@ describe("restoreIfEmpty", () => {
     const cluster = await startSingle();
     await cluster.write(1);
     await startOther(cluster);
-    for (const _ of [1, 2]) {
-      await cluster.world.runFor(11_000);
-      expect(cluster.node(1).status().role).toBe("stopped");
-      cluster.crash(1);
-      await cluster.start(1);
-    }
+    await cluster.world.runFor(11_000);
+    expect(cluster.node(1).status().role).toBe("stopped");
+    cluster.crash(1);
+    let requests = 0;
+    cluster.destination.before = () =>
+      ++requests < 3 ? Promise.reject(new Error("503 Slow Down")) : cluster.sleep(500);
+    await expect(cluster.start(1)).rejects.toThrow("Node 1 is superseded");
+  });
+
+  it("stops a superseded node at its first write, without waiting for the upload", async () => {
+    const cluster = await startSingle();
+    await cluster.write(1);
+    await cluster.world.runFor(10_000);
+    await cluster.destination.put(`${cluster.leader().clusterId}/state/superseded`, bytes(""));
+    await cluster.run(keyValueClient(cluster.leader()).put("lost", bytes("write")));
+    await cluster.world.runFor(300);
+    expect(cluster.node(1).status().role).toBe("stopped");
+  });
+
+  it.each([
+    ["fails", () => Promise.reject(new Error("503 Slow Down"))],
+    ["hangs", () => new Promise<void>(() => undefined)],
+  ])("delays a restart by at most 3 s while the destination %s", async (_, fault) => {
+    const cluster = await startSingle();
+    cluster.crash(1);
+    cluster.destination.before = fault;
+    const crashedAt = cluster.world.now();
+    await cluster.start(1);
+    expect(cluster.world.now() - crashedAt).toBeLessThan(3_100);
+    expect(cluster.logs.join()).toContain("starting anyway");
+    await cluster.write(1);
   });
 
   it("refuses a history that is still being written", async () => {

@@ -16,7 +16,8 @@ import {
   type TimedEntry,
 } from "./backup-objects.js";
 import { limitOperations } from "./limit-operations.js";
-import { describeDestination, openDestination } from "./open-destination.js";
+import { openDestination } from "./open-destination.js";
+import { describeSuperseded } from "./prepare-backup.js";
 import { pruneBackup } from "./prune-backup.js";
 import { openSnapshotBackup, takeSnapshot, waitForConfirmation } from "./snapshot-backup.js";
 
@@ -50,6 +51,8 @@ export class BackupUploader {
   #isListed = false;
   #checkedAt = -Infinity;
   #prunedAt = -Infinity;
+  /** When the last upload of the log began. */
+  #uploadedAt = -Infinity;
   /** The snapshot that this uploader has taken and not uploaded yet, or 0. */
   #takenIndex = 0;
   /** The cluster's time at the first pruning, and the monotonic time then. */
@@ -159,15 +162,24 @@ export class BackupUploader {
       );
   }
 
+  /**
+   * A restored node takes over only from an idle one, so the first write after a pause is checked
+   * at once.
+   * @param writtenAt - When the oldest entry that the backup lacks was applied.
+   */
+  #isCheckDue(writtenAt: number): boolean {
+    const followsPause = writtenAt - this.#uploadedAt >= this.#options.maxLagMs / 2;
+    if (followsPause && writtenAt > this.#checkedAt) return true;
+    return this.#context.dependencies.clock.now() - this.#checkedAt >= supersededCheckMs;
+  }
+
   /** Stops the node if a restored one has taken over its history. */
   async #expectCurrent(): Promise<void> {
     const { config, dependencies } = this.#context;
     const isSuperseded = await this.#objects.isSuperseded();
     this.#checkedAt = dependencies.clock.now();
     if (!isSuperseded) return;
-    const error = new Error(
-      `Node ${config.id} is superseded: another node was restored from ${describeDestination(this.#options)} and has taken over. Do not start this node again. To read its data, start it without the backup option, where no client can reach it.`,
-    );
+    const error = new Error(describeSuperseded(config.id, this.#options));
     this.#running.group.raft.fail(error);
     throw error;
   }
@@ -178,8 +190,9 @@ export class BackupUploader {
     const oldest = start && this.#moments.find(start.index + 1);
     const ageMs = oldest ? clock.now() - oldest.recordedAt : -1;
     const isDue = ageMs >= (this.isUrgent ? 0 : this.#options.maxLagMs / 2);
-    if (isDue || clock.now() - this.#checkedAt >= supersededCheckMs) await this.#expectCurrent();
+    if (isDue || this.#isCheckDue(oldest?.recordedAt ?? -Infinity)) await this.#expectCurrent();
     if (!isDue) return;
+    this.#uploadedAt = clock.now();
     this.#running.group.expectConsistentLog();
     const end = this.#moments.lastIndex;
     for (let position = start as BackupMoment; position.index < end; ) {
