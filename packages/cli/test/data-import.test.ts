@@ -58,7 +58,7 @@ it("names every bad line", async () => {
   const lines = ["{}", thing("good", 1), thing(1043, 2), "{", system, header()];
   const { stdout, stderr } = await run(lines);
   expect(stderr.match(/(?<=line )\d(?=:)/g)).toEqual(["1", "3", "4", "5", "6"]);
-  expect(stderr).toContain("has a number where table things has a string");
+  expect(stderr).toContain('The key 1043 has another type than "1043"');
   expect(stdout).toMatch(/^Would add 1 row/);
   expect(await read("things", "good")).toBeUndefined();
   expect((await run([thing(1043, 2)], "--any-key-type")).stdout).toMatch(/^Added 1 row/);
@@ -109,7 +109,7 @@ it("imports CSV from a pipe, and removes its copy", async () => {
   const temporary = join(directory, "tmp");
   mkdirSync(temporary);
   vi.stubEnv("TMPDIR", temporary);
-  const options = `--table things --key a,b --types b=number --omit a,b`.split(" ");
+  const options = `--table things --key a,b --types b=number --omit a,b --any-key-type`.split(" ");
   const args = ["data", "import", "-", ...options, "--checkpoint", `${file}.progress`];
   const stdin = new PassThrough().end("a,b,c\nx,1,007\n");
   expect(await octopiiWithInput(stdin, ...args, ...app.admin)).toMatchObject({ code: 0 });

@@ -9,8 +9,6 @@ export type {
   BackupReader,
   ChangePosition,
   DataReader,
-  EditCheck,
-  ImportCheck,
   Row,
   RowChangePage,
   RowEdit,
@@ -22,6 +20,7 @@ export type {
 } from "./definition/admin.js";
 export type {
   ImportBatch,
+  ImportCheck,
   ImportOutcome,
   ImportRejectionCode,
   ImportResult,

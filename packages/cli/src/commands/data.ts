@@ -202,7 +202,7 @@ function addFileCommands(data: Command, io: Io): void {
     .option("--types <list>", "convert fields, as in age=number,born=date", parseFieldTypes)
     .option("--omit <fields>", "leave these fields out of the values", parseFieldNames)
     .option("--omit-nulls", "leave out the fields that are null")
-    .option("--any-key-type", "accept numbers among digit strings, and the reverse")
+    .option("--any-key-type", "accept keys of another type than those of the table")
     .option("--coerce", "let a schema convert values and add defaults")
     .addOption(new Option("--skip-schema", "accept any value of an export").conflicts("coerce"))
     .addOption(new Option("--resume", "continue an import that failed").conflicts("dryRun"))

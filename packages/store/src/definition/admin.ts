@@ -1,5 +1,5 @@
 import type { IndexDefinition } from "./define-table.js";
-import type { ImportBatch, ImportOutcome, ImportRejectionCode, ImportResult } from "./import.js";
+import type { ImportBatch, ImportCheck, ImportResult } from "./import.js";
 import type { HandlerStats, TimerClient } from "./operations.js";
 import type { CallOptions, CommandOptions, JobClient, QueryOptions } from "./store.js";
 import type { IndexStatus, Key, Selection } from "./table.js";
@@ -105,20 +105,6 @@ export interface RowEdit {
   readonly expected?: { readonly value: unknown } | undefined;
 }
 
-/** The result of validating one edit, independently of the other edits in the call. */
-export interface EditCheck {
-  /** Why it would fail. Undefined if it is valid. */
-  readonly error?: string;
-  /** The entries that the row would have in unique indexes, to detect conflicts between edits. */
-  readonly uniqueEntries: readonly {
-    readonly index: string;
-    /** Identifies the entry. Two different rows with the same `id` violate the index. */
-    readonly id: string;
-    /** The key of another row that has the entry now. */
-    readonly owner?: Key;
-  }[];
-}
-
 /** A place in the history of a table: after a revision, or after the change of `key` within it. */
 export interface ChangePosition {
   readonly revision: number;
@@ -131,14 +117,6 @@ export interface RowChangePage {
   readonly changes: readonly (Row & { readonly revision: number })[];
   /** Where to continue. After the last change, it is the store's revision without a key. */
   readonly next: ChangePosition;
-}
-
-/** The result of validating one row of an import. */
-export interface ImportCheck extends EditCheck {
-  /** Undefined if there is an `error`. */
-  readonly outcome?: ImportOutcome;
-  /** Classifies the `error`, if another rule or type for the import would avoid it. */
-  readonly code?: ImportRejectionCode;
 }
 
 /** A client for operators and their tools. It needs neither the store's code nor its types. */
@@ -173,7 +151,7 @@ export interface AdminClient extends DataReader {
   /**
    * Imports rows in one transaction, which also decides whether each row exists. It deletes no row.
    * Like {@link edit}, it needs the `admin` role and is logged.
-   * @throws {StoreRejection} `UNIQUE_VIOLATION`, or an {@link ImportRejectionCode} with the row's
+   * @throws {StoreRejection} `UNIQUE_VIOLATION`, or an `ImportRejectionCode` with the row's
    *   `table` and `key`. Only {@link checkImport} reports `KEY_TYPE`.
    * @throws {StoreError} `INVALID_INPUT` for rows of another version, or as {@link edit}.
    */

@@ -49,6 +49,24 @@ export interface ImportResult {
  * - `ROW_EXISTS`: the stored row differs, and `ifExists` is `fail`.
  * - `VALUE_REJECTED`: the schema does not accept the value.
  * - `VALUE_CHANGED`: the schema would change the value, and `validation` is `strict`.
- * - `KEY_TYPE`: the key has a number where the table has digit strings, or the reverse.
+ * - `KEY_TYPE`: the key is new, and its type differs from that of the table's keys.
  */
 export type ImportRejectionCode = "ROW_EXISTS" | "VALUE_REJECTED" | "VALUE_CHANGED" | "KEY_TYPE";
+
+/** The result of validating one row, independently of the other rows of its batch. */
+export interface ImportCheck {
+  /** Undefined if there is an `error`. */
+  readonly outcome?: ImportOutcome;
+  /** Why the row would fail. Undefined if it is valid. */
+  readonly error?: string;
+  /** Classifies the `error`, if another rule or type for the import would avoid it. */
+  readonly code?: ImportRejectionCode;
+  /** The entries that the row would have in unique indexes, to detect conflicts between rows. */
+  readonly uniqueEntries: readonly {
+    readonly index: string;
+    /** Identifies the entry. Two different rows with the same `id` violate the index. */
+    readonly id: string;
+    /** The key of another row that has the entry now. */
+    readonly owner?: Key;
+  }[];
+}

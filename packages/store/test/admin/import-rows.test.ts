@@ -116,6 +116,18 @@ describe("an import", () => {
     expect(await check([cart("7"), cart(["a", 2]), cart("x")])).toEqual(Array(3).fill("added"));
   });
 
+  it.for<[stored: Key[], key: Key]>([
+    [[["acme", 1]], ["globex", "1"]],
+    [[["acme", 1]], '["acme",2]'],
+    [["ada"], ["acme", 1]],
+    [[1, "settings"], "2"],
+    [[0.5], "1.5"],
+  ])("rejects a key of another type than %j: %j", async ([stored, key]) => {
+    const { write, check } = await start();
+    await write(stored.map((one) => cart(one)));
+    expect(await check([cart(key)])).toEqual(["KEY_TYPE"]);
+  });
+
   it("refuses rows of another version, and callers without the admin role", async () => {
     const { run, write, check, connectAs } = await start();
     const from = (version: number) => ({ source: { ...source, version } });

@@ -1,34 +1,13 @@
-import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import {
-  anObject,
-  anything,
-  aString,
-  boolean,
-  describeCause,
-  findOptionsError,
-  rule,
-} from "@octopii/common";
-import { decodeStored } from "../../data/encoding/expiry.js";
-import { decodeKey, encodeKey, formatKey } from "../../data/encoding/keys.js";
-import {
-  findOwner,
-  isExclusive,
-  isPresent,
-  toIndexEntry,
-} from "../../data/tables/index-entries.js";
-import type { EditCheck, RowEdit } from "../../definition/admin.js";
+import { anObject, anything, aString, boolean, findOptionsError, rule } from "@octopii/common";
+import { formatKey } from "../../data/encoding/keys.js";
+import type { RowEdit } from "../../definition/admin.js";
 import type { Tables } from "../../definition/context.js";
 import { isStoreError, StoreError, StoreRejection } from "../../definition/errors.js";
 import type { Key } from "../../definition/table.js";
 import { aTtl } from "../../definition/ttl-rule.js";
 import { shorten } from "../../definition/validate.js";
-import { Overlay } from "../../execution/executor/overlay.js";
-import {
-  OverlayTransaction,
-  type ReadTransaction,
-  type Transaction,
-} from "../../execution/executor/transaction.js";
+import type { Transaction } from "../../execution/executor/transaction.js";
 import type { OperatorTables } from "./operator-tables.js";
 import { createRowReader } from "./read-rows.js";
 
@@ -66,67 +45,7 @@ export function editRows(tx: Transaction, tables: Tables, edits: readonly RowEdi
   return tx.writeCount === writeCount ? tx.revision - 1 : tx.revision;
 }
 
-/** Calls `apply` for each edit separately, and discards the writes. */
-export function checkEdits(
-  view: ReadTransaction,
-  edits: readonly RowEdit[],
-  maxBytes: number,
-  apply: (tx: Transaction, edit: RowEdit) => void,
-): EditCheck[] {
-  validateList(edits);
-  const overlay = new Overlay({ rows: view.reader, catalog: view.catalog });
-  return edits.map((edit) => {
-    const tx = new OverlayTransaction(overlay, view.now, view.revision, maxBytes);
-    try {
-      // Remove rows with a conflicting unique entry from the overlay, because an earlier edit may
-      // change them. The caller finds the real conflicts from `uniqueEntries`.
-      for (let owner = tryEdit(() => apply(tx, edit)); owner !== undefined; ) {
-        tx.table<unknown, Key>(edit.table).delete(owner);
-        owner = tryEdit(() => apply(tx, edit));
-      }
-      return { uniqueEntries: [...listUniqueEntries(view, tx, edit)] };
-    } catch (error) {
-      if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;
-      return {
-        error: isStoreError(error) ? error.message : describeCause(error),
-        uniqueEntries: [],
-      };
-    } finally {
-      overlay.clear();
-    }
-  });
-}
-
-/** Applies an edit. If it violates a unique index, returns the key of the conflicting row. */
-function tryEdit(apply: () => void): Key | undefined {
-  try {
-    apply();
-    return undefined;
-  } catch (error) {
-    if (error instanceof StoreRejection && error.code === "UNIQUE_VIOLATION") return error.data.key;
-    throw error;
-  }
-}
-
-function* listUniqueEntries(
-  before: ReadTransaction,
-  after: ReadTransaction,
-  { table, key }: RowEdit,
-): Generator<EditCheck["uniqueEntries"][number]> {
-  const rowKey = encodeKey(table, key);
-  const stored = after.reader.get(rowKey);
-  if (stored === undefined) return;
-  for (const index of before.catalog.tables.get(table)?.indexes ?? []) {
-    const entry = index.isUnique && toIndexEntry(table, index, rowKey, decodeStored(stored));
-    if (!entry || entry instanceof Error || !isExclusive(index, entry.values)) continue;
-    const id = createHash("sha256").update(entry.key, "latin1").digest("base64url").slice(0, 22);
-    const owner = findOwner(before, table, entry.key);
-    const isTaken = owner !== undefined && owner !== rowKey && isPresent(before, owner);
-    yield { index: index.name, id, ...(isTaken && { owner: decodeKey(owner) }) };
-  }
-}
-
-export function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
+function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
   const { table, key, value, expiresAt } = edit;
   const own = tables[table];
   const definition = own && edit.skipSchema ? { ...own, schema: undefined } : own;

@@ -1,9 +1,8 @@
 import { inspect, isDeepStrictEqual } from "node:util";
 import { anObject, anything, findOptionsError, integer, oneOf } from "@octopii/common";
-import { decodeKey, encodeKey, formatKey } from "../../data/encoding/keys.js";
+import { formatKey } from "../../data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { copyRow, inspectRow } from "../../data/tables/inspect-row.js";
-import type { ImportCheck } from "../../definition/admin.js";
 import { table as defineTable } from "../../definition/define-table.js";
 import type { StoreDefinition } from "../../definition/definition.js";
 import { StoreError, StoreRejection } from "../../definition/errors.js";
@@ -21,9 +20,9 @@ import {
   shorten,
   toUnknownIssue,
 } from "../../definition/validate.js";
-import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
+import type { Transaction } from "../../execution/executor/transaction.js";
 import { skipRevisionsAfter } from "../../features/feed/recovery.js";
-import { checkEdits, validateEdit, validateList } from "./edit-rows.js";
+import { validateEdit, validateList } from "./edit-rows.js";
 
 type Definition = Pick<StoreDefinition, "tables" | "version">;
 
@@ -56,31 +55,7 @@ export function importRows(
   return { revision: counts.added + counts.replaced > 0 ? tx.revision : tx.revision - 1, counts };
 }
 
-/** Implements `AdminClient.checkImport`. */
-export function checkImport(
-  view: ReadTransaction,
-  definition: Definition,
-  batch: ImportBatch,
-  maxBytes: number,
-): ImportCheck[] {
-  validateBatch(definition, batch);
-  const results = new Map<unknown, Partial<ImportCheck>>();
-  const checks = checkEdits(view, batch.rows, maxBytes, (tx, edit) => {
-    const row = edit as ImportRow;
-    try {
-      const outcome = importRow(tx, definition, batch, row);
-      // The keys of an export already have the application's types.
-      if (outcome === "added" && batch.source === undefined) validateKeyType(view, row);
-      results.set(row, { outcome });
-    } catch (error) {
-      if (!(error instanceof StoreRejection) || error.code === "UNIQUE_VIOLATION") throw error;
-      results.set(row, { code: error.code as ImportRejectionCode, error: error.message });
-    }
-  });
-  return checks.map((check, at) => ({ ...check, ...results.get(batch.rows[at]) }));
-}
-
-function validateBatch({ version }: Definition, batch: ImportBatch): void {
+export function validateBatch({ version }: Definition, batch: ImportBatch): void {
   const { rows, ifExists, validation, source } = Object(batch);
   const error =
     findOptionsError("importRows()", batch ?? null, batchRules) ??
@@ -99,7 +74,7 @@ function validateBatch({ version }: Definition, batch: ImportBatch): void {
   );
 }
 
-function importRow(
+export function importRow(
   tx: Transaction,
   { tables }: Definition,
   { ifExists, validation }: ImportBatch,
@@ -162,35 +137,6 @@ function describeChange(before: unknown, after: unknown, path: readonly string[]
         return describeChange(before[name], after[name], [...path, name]);
   const show = (value: unknown) => shorten(inspect(value, { depth: 0, breakLength: Infinity }));
   return `${shorten(path.join(".")) || "the value"} from ${show(before)} to ${show(after)}`;
-}
-
-/**
- * Rejects a new key that has 42 where the table has "42" or only such digit strings, and the
- * reverse. The application would never read that row.
- */
-function validateKeyType({ reader }: ReadTransaction, row: ImportRow): void {
-  const { table, key } = row;
-  const parts = [key].flat();
-  const encode = (prefix: (string | number)[]): string =>
-    encodeKey(table, Array.isArray(key) ? prefix : (prefix[0] as Key));
-  for (const [at, part] of parts.entries()) {
-    const isNumber = typeof part === "number";
-    if (!isNumber && !/^-?\d{1,16}$/.test(part)) continue;
-    const findFirst = (from: string | number, to: string): Key | undefined => {
-      const [lower, upper] = [from, to].map((bound) => encode([...parts.slice(0, at), bound]));
-      const [first] = reader.range(lower as string, upper as string, false, true);
-      return first && decodeKey(first[0]);
-    };
-    const twin = encode(parts.with(at, isNumber ? String(part) : Number(part)));
-    const [numeric, digits] = [findFirst(-Infinity, ""), findFirst("0", ":")];
-    let other = reader.get(twin, true) && decodeKey(twin);
-    if (!isNumber && digits === undefined) other ??= numeric;
-    if (isNumber && numeric === undefined && /^\d+$/.test(`${[digits].flat()[at]}`))
-      other ??= digits;
-    if (other === undefined) continue;
-    const message = `The key ${formatKey(key)} has a ${typeof part} where table ${table} has a ${isNumber ? "string" : "number"}, as in ${formatKey(other)}.`;
-    throw reject("KEY_TYPE", row, message);
-  }
 }
 
 const describeRow = ({ table, key }: ImportRow): string =>
