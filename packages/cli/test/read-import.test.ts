@@ -41,6 +41,13 @@ describe("the records of an import", () => {
     ]);
   });
 
+  it("tell null from empty text after quoted fields", async () => {
+    expect(await read('id,a,b,c\r\n"""1"",",,"",\r\n"\r\n","",,""\r\n')).toEqual([
+      { id: '"1",', a: null, b: "", c: null },
+      { id: "\r\n", a: "", b: null, c: "" },
+    ]);
+  });
+
   it("may span the chunks in which the file is read", async () => {
     const records = ["1", "2", "3"].map((id) => ({ id, a: 'é\\"}'.repeat(9_001) }));
     const lines = records.map(({ id, a }) => `${id},"${a.replaceAll('"', '""')}"`);

@@ -122,7 +122,7 @@ export function parseValue(text: string, subject = "The value"): unknown {
   try {
     const json: unknown = JSON.parse(text);
     validateNumbers(text);
-    return fromJson(json);
+    return mayHaveTags(text) ? fromJson(json) : json;
   } catch (cause) {
     const reason = escapeText(describeCause(cause)).replace(/\.$/, "");
     const hint =
@@ -137,12 +137,15 @@ export function parseValue(text: string, subject = "The value"): unknown {
   }
 }
 
+/** False if no field name in the JSON text starts with `$`, so that its value needs no conversion. */
+export const mayHaveTags = (json: string): boolean => /"(\$|\\u0024)/.test(json);
+
 /**
  * Throws if `JSON.parse` would silently change a number in the text. It rounds long integers, such
  * as 64-bit IDs, and turns 1e999 into Infinity.
  */
 function validateNumbers(json: string): void {
-  if (!/\d{16}|[\d.]{17}|\de[+-]?\d{3}/i.test(json)) return;
+  if (!/\d[\d.]{15}|\de[+-]?\d{3}/i.test(json)) return;
   for (const [token] of json.replace(/\\./g, "").matchAll(/"[^"]*"|\d[\d.eE+-]*/g)) {
     if (token[0] === '"' || isNumeral(token)) continue;
     const number = Number(token);

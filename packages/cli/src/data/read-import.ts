@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { crc32 } from "node:zlib";
 import { getErrorMessage } from "@octopii/common";
 import type { ImportRow } from "@octopii/store/admin";
 import { CliError } from "../errors.js";
@@ -35,8 +35,8 @@ export interface Line {
   readonly bytes: number;
   /** The number of bytes that have been read up to its end. */
   readonly end: number;
-  /** The SHA-256 of the mapping and the rows up to here, so that `--resume` detects a change. */
-  readonly digest: string;
+  /** The CRC-32 of the mapping and the rows up to here, so that `--resume` detects a change. */
+  readonly digest: number;
 }
 
 /** A piece whose parsing is deferred. */
@@ -90,20 +90,19 @@ function parseHeader(text: string): ExportSource {
  */
 export async function* readLines(input: ImportInput, after: number): AsyncGenerator<Line> {
   const { format, mapping } = input;
-  const hash = createHash("sha256").update(JSON.stringify(mapping ?? null));
+  let digest = crc32(JSON.stringify(mapping ?? null));
   let previousEnd = 0;
   try {
     const pieces = format === "csv" && mapping ? readCsv(input, mapping) : readJson(input);
     for await (const { number, content, end, parse } of pieces) {
-      hash.update(`\n${number} `).update(content);
+      digest = crc32(content, crc32(`\n${number} `, digest));
       previousEnd = end;
       if (number <= after) continue;
-      const digest = hash.copy().digest("hex");
       yield { number, row: tryParse(parse), bytes: content.length, end, digest };
     }
   } catch (error) {
     if (!(error instanceof SplitError)) throw error;
-    yield { number: error.number, row: error, bytes: 0, end: previousEnd, digest: "" };
+    yield { number: error.number, row: error, bytes: 0, end: previousEnd, digest };
   }
 }
 

@@ -2,7 +2,7 @@
 import type { ImportRow } from "@octopii/store/admin";
 import { InvalidArgumentError } from "commander";
 import { truncate } from "../text.js";
-import { fromJson, isKey, parseValue, showValue } from "./json.js";
+import { fromJson, isKey, mayHaveTags, parseValue, showValue } from "./json.js";
 
 type Fields = Record<string, unknown>;
 
@@ -67,41 +67,41 @@ export function validateColumns(
 /** Parses a JSON object, which may be in MongoDB's Extended JSON. */
 export function parseRecord(text: string, { types = [] }: RecordMapping): Fields {
   const json = types.length === 0 ? text : quoteNumbers(text, new Map(types));
-  const record = convertExtendedJson(parseValue(json, "The row"));
+  const parsed = parseValue(json, "The row");
+  const record = mayHaveTags(json) ? convertExtendedJson(parsed) : parsed;
   if (!isPlainObject(record)) throw new Error("Expected an object.");
   return record;
 }
 
-export function toRow(record: Fields, mapping: RecordMapping): ImportRow {
+/** @param fields - Is changed, and becomes the value of the row. */
+export function toRow(fields: Fields, mapping: RecordMapping): ImportRow {
   const { table, key: keyFields, types = [], omit = [], omitNulls } = mapping;
-  const fields = new Map(Object.entries(record));
   for (const [name, type] of types)
-    if ((fields.get(name) ?? null) !== null)
-      fields.set(name, convertField(name, fields.get(name), type));
+    if (Object.hasOwn(fields, name) && (fields[name] ?? null) !== null)
+      fields[name] = convertField(name, fields[name], type);
   const parts = keyFields.map((name) => {
-    const part = fields.get(name);
+    const part = Object.hasOwn(fields, name) ? fields[name] : undefined;
     if (typeof part === "string" || typeof part === "number") return part;
     if (keyFields.length === 1 && isKey(part)) return part;
     const found = part === undefined ? "missing" : show(part);
     throw new Error(`The key field ${showValue(name)} is ${found}. Use a string or a number.`);
   });
-  const isKept = ([name, field]: [string, unknown]): boolean =>
-    !omit.includes(name) && !(omitNulls && field === null);
-  const key = (parts.length === 1 ? parts[0] : parts) as ImportRow["key"];
-  return { table, key, value: Object.fromEntries([...fields].filter(isKept)) };
+  for (const name of omit) delete fields[name];
+  if (omitNulls) for (const name of Object.keys(fields)) if (fields[name] === null) delete fields[name];
+  return { table, key: (parts.length === 1 ? parts[0] : parts) as ImportRow["key"], value: fields };
 }
 
 function convertField(name: string, field: unknown, type: FieldType): unknown {
   const isText = typeof field === "string";
   if (!isText && (type === "json" || (type === "date" && field instanceof Date))) return field;
-  const subject = `Field ${showValue(name)} is ${show(field)}`;
+  const describe = (): string => `Field ${showValue(name)} is ${show(field)}`;
   let value: unknown;
   try {
     if (typeof field !== "object") value = converters[type](String(field));
   } catch (cause) {
-    throw new Error(`${subject}: ${(cause as Error).message}`, { cause });
+    throw new Error(`${describe()}: ${(cause as Error).message}`, { cause });
   }
-  if (value === undefined) throw new Error(`${subject}, which does not have the type ${type}.`);
+  if (value === undefined) throw new Error(`${describe()}, which does not have the type ${type}.`);
   return value;
 }
 

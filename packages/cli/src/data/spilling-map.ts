@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from "node:crypto";
+import { hash, randomUUID } from "node:crypto";
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -31,7 +31,7 @@ export class SpillingMap {
 
   get(key: string): number | undefined {
     const digest = toDigest(key);
-    let value = this.#memory.get(digest.toString("latin1"));
+    let value = this.#memory.get(digest);
     for (const level of this.#levels) value ??= this.#probe(level, digest).value;
     return value;
   }
@@ -40,13 +40,13 @@ export class SpillingMap {
   add(key: string, value: number): void {
     const digest = toDigest(key);
     if (this.#memory.size < this.#maxMemoryEntries) {
-      this.#memory.set(digest.toString("latin1"), value);
+      this.#memory.set(digest, value);
       return;
     }
     const last = this.#levels.at(-1);
     const level = last !== undefined && last.used < last.slots / 2 ? last : this.#addLevel(last);
     const { position } = this.#probe(level, digest);
-    this.#slot.writeDoubleLE(value, digest.copy(this.#slot));
+    this.#slot.writeDoubleLE(value, this.#slot.write(digest, "latin1"));
     writeSync(this.#fd, this.#slot, 0, slotBytes, position);
     level.used++;
   }
@@ -70,16 +70,15 @@ export class SpillingMap {
   }
 
   /** Finds the slot that has `digest`, or the empty slot in which it belongs. */
-  #probe({ start, slots }: Level, digest: Buffer): { position: number; value?: number } {
-    for (let index = digest.readUIntLE(0, 6); ; index++) {
+  #probe({ start, slots }: Level, digest: string): { position: number; value?: number } {
+    for (let index = Buffer.from(digest, "latin1").readUIntLE(0, 6); ; index++) {
       const position = start + (index % slots) * slotBytes;
       readSync(this.#fd, this.#slot.fill(0), 0, slotBytes, position);
       const value = this.#slot.readDoubleLE(digestBytes);
       if (value === 0) return { position };
-      if (digest.compare(this.#slot, 0, digestBytes) === 0) return { position, value };
+      if (this.#slot.toString("latin1", 0, digestBytes) === digest) return { position, value };
     }
   }
 }
 
-const toDigest = (key: string): Buffer =>
-  createHash("sha256").update(key).digest().subarray(0, digestBytes);
+const toDigest = (key: string): string => hash("sha256", key, "binary").slice(0, digestBytes);

@@ -135,10 +135,11 @@ export async function* splitCsv(file: InputFile): AsyncGenerator<Piece<CsvFields
     record_delimiter: ["\r\n", "\n"],
     relax_column_count: true,
     max_record_size: maxRowBytes,
-    cast: (field, { quoting }) => (field === "" && !quoting ? null : field),
-    on_record(content: CsvFields, { bytes }) {
-      pieces.push({ number, content, end: bytes });
-      number += content.join("").split("\n").length;
+    raw: true,
+    on_record(parsed: unknown, { bytes }) {
+      const { record, raw } = parsed as { record: string[]; raw: string };
+      pieces.push({ number, content: markNulls(record, raw), end: bytes });
+      number += record.join("").split("\n").length;
       return null;
     },
   });
@@ -156,10 +157,24 @@ export async function* splitCsv(file: InputFile): AsyncGenerator<Piece<CsvFields
   yield* feed();
 }
 
+/**
+ * Replaces each empty field that has no quotes in `raw` with null. The parser's `cast` option knows
+ * about quotes too, but makes it several times slower.
+ */
+function markNulls(record: string[], raw: string): CsvFields {
+  let at = 0;
+  return record.map((field) => {
+    const isQuoted = raw[at] === '"';
+    // Pass the field, its doubled and enclosing quotes, and the comma.
+    at += field.length + (isQuoted ? field.split('"').length + 1 : 0) + 1;
+    return field === "" && !isQuoted ? null : field;
+  });
+}
+
 /** Decodes the fields that {@link splitCsv} yields. */
 export function decodeFields(fields: CsvFields): CsvFields {
   return fields.map((field) => {
-    if (!field) return field;
+    if (field === null || !/[\x80-\xff]/.test(field)) return field;
     const bytes = Buffer.from(field, "latin1");
     if (!isUtf8(bytes)) throw new Error("The row is not valid UTF-8. Convert the file.");
     return bytes.toString();

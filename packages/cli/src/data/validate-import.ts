@@ -140,9 +140,12 @@ export class ImportValidator {
   }
 }
 
-/**
- * Returns a string that identifies a row. Numbers are converted to tagged text, so that 0 and -0
- * are the same key, as in the store, and JSON does not turn infinities into null.
- */
+/** Returns a string that identifies a row. As in the store, 0 and -0 are the same key. */
 const toRowId = (table: string, key: Key): string =>
-  JSON.stringify([table, key], (_, part) => (typeof part === "number" ? { n: `${part}` } : part));
+  `${JSON.stringify(table)}${toKeyId(key)}`;
+
+/** Numbers avoid JSON, which turns infinities into null. */
+function toKeyId(key: Key): string {
+  if (typeof key === "object") return `[${key.map(toKeyId)}]`;
+  return typeof key === "number" ? String(key) : JSON.stringify(key);
+}
