@@ -30,6 +30,7 @@ describe("the records of an import", () => {
   it.for([
     ["psql --csv", `id,a,b\n1,${csv},\n2,"",007\n`],
     ["sqlite3 -csv, after a byte order mark", `\ufeffid,a,b\r\n1,${csv},\r\n2,"",007`],
+    ["a spreadsheet that ends lines with CR", `id,a,b\r1,${csv},\r2,"",007\r`],
     ["psql with row_to_json", `${first}\n${second}\n`],
     ["psql with json_agg", `[${first}, \n ${second}]\n`],
     ["sqlite3 -json", `[${first},\n${second}]\n`],
@@ -84,6 +85,15 @@ describe("the records of an import", () => {
     expect(await read(`id\n${long}\n007\n`, "id=number")).toEqual([
       problem("2: .*would be stored as"),
       problem("3: .*does not have the type number"),
+    ]);
+  });
+
+  it("never lose a field whose name repeats", async () => {
+    const lines = ['{"id":1,"a":2,"id":3}', '{"id":1,"a":{"b":1,"b":2}}', '{"a":{"id":"id"},"id":1}'];
+    expect(await read(lines.join("\n"))).toEqual([
+      problem('1: Two fields have the name "id"'),
+      problem('2: Two fields have the name "b"'),
+      { a: { id: "id" }, id: 1 },
     ]);
   });
 

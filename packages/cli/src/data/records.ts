@@ -66,7 +66,7 @@ export function validateColumns(
 
 /** Parses a JSON object, which may be in MongoDB's Extended JSON. */
 export function parseRecord(text: string, { types = [] }: RecordMapping): Fields {
-  const json = types.length === 0 ? text : quoteNumbers(text, new Map(types));
+  const json = prepareFields(text, types);
   const parsed = parseValue(json, "The row");
   const record = mayHaveTags(json) ? convertExtendedJson(parsed) : parsed;
   if (!isPlainObject(record)) throw new Error("Expected an object.");
@@ -112,14 +112,25 @@ function parseTimestamp(text: string): unknown {
   return day && fromJson({ $date: `${day}T${time}${hours}:${minutes}` });
 }
 
-/** Puts the numbers of the given top-level fields in quotes, so that parsing keeps their digits. */
-function quoteNumbers(json: string, fields: ReadonlyMap<string, unknown>): string {
-  let depth = 0;
-  const tokens = /("[^"\\]*(?:\\.[^"\\]*)*")(?:\s*:\s*(-?\d[\d.eE+-]*))?|[{}]/g;
-  return json.replace(tokens, (token, name: string, digits: string | undefined) => {
-    if (token === "{") depth++;
-    if (token === "}") depth--;
-    const isListed = digits !== undefined && depth === 1 && fields.has(JSON.parse(name));
+/**
+ * Prepares JSON text so that parsing loses nothing. Puts the numbers of the top-level fields in
+ * `types` in quotes, which keeps their digits. Throws if a name repeats, as in the result of a join.
+ */
+function prepareFields(json: string, types: NonNullable<RecordMapping["types"]>): string {
+  // The field names so far of each open object.
+  const objects: Set<string>[] = [];
+  const tokens = /("[^"\\]*(?:\\.[^"\\]*)*"?)(?:\s*(:)\s*(-?\d[\d.eE+-]*)?)?|[{}]/g;
+  return json.replace(tokens, (token, name: string, colon?: string, digits?: string) => {
+    if (token === "{") objects.push(new Set());
+    if (token === "}") objects.pop();
+    if (colon === undefined) return token;
+    if (objects.at(-1)?.has(name))
+      throw new Error(`Two fields have the name ${truncate(name, 200)}. Rename one.`);
+    objects.at(-1)?.add(name);
+    const isListed =
+      digits !== undefined &&
+      objects.length === 1 &&
+      types.some(([field]) => field === JSON.parse(name));
     return isListed ? `${name}:"${digits}"` : token;
   });
 }

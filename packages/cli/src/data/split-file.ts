@@ -132,7 +132,7 @@ export async function* splitCsv(file: InputFile): AsyncGenerator<Piece<CsvFields
   const parser = parse({
     // UTF-8 would silently replace invalid bytes.
     encoding: "latin1",
-    record_delimiter: ["\r\n", "\n"],
+    record_delimiter: ["\r\n", "\n", "\r"],
     relax_column_count: true,
     max_record_size: maxRowBytes,
     raw: true,
