@@ -56,6 +56,7 @@ describe("the tables of modules", () => {
       const { stdout, stderr } = await octopii("data", "export", "-", ...source);
       const [{ $export: header }, ...rows] = parseLines(stdout);
       expect(header).toMatchObject({ format: 1, store: "app", version: 1 });
+      expect(header.clusterId).toBe((await client.describe()).clusterId);
       expect(header.tables).toContain("sessions");
       expect(header.omitted).toContainEqual({ table: "kv", reason: "belongs to a module" });
       expect(header.omitted).not.toContainEqual(expect.objectContaining({ table: "topic.events" }));

@@ -11,6 +11,8 @@ export interface ExportHeader {
   readonly version: number;
   /** The revision at which the store had exactly these rows. */
   readonly revision: number;
+  /** Identifies the cluster that has issued the revision. */
+  readonly clusterId: number;
   /** When the export was written, in ISO 8601. */
   readonly createdAt: string;
   /** The exported tables. Some may have no rows. */
@@ -28,6 +30,7 @@ export function createExportHeader(
     store: store.name,
     version: store.version,
     revision: store.revision,
+    clusterId: store.clusterId,
     createdAt: new Date(systemClock.wallTime()).toISOString(),
     tables,
     omitted: store.tables

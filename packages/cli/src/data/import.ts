@@ -153,12 +153,13 @@ async function chooseRules(
   }
   if (mapping !== undefined)
     throw usageError(`${name} is an export, which names its tables. Remove --table and --key`);
-  if (header.store !== store.name) {
-    const message = `${name} is an export of the store ${escapeText(header.store)}, not of ${store.name}. If its rows are meant for this store, remove its first line.`;
+  const { store: storeName, ...source } = header;
+  if (storeName !== store.name) {
+    const message = `${name} is an export of the store ${escapeText(storeName)}, not of ${store.name}. If its rows are meant for this store, change "store" in its first line.`;
     throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
   }
   const validation = (skipSchema && "none") ?? (coerce && "coerce") ?? "lenient";
-  return { ifExists, validation, source: { version: header.version, revision: header.revision } };
+  return { ifExists, validation, source };
 }
 
 class Import {
@@ -183,7 +184,8 @@ class Import {
   async run({ resume, dryRun, anyKeyType }: ImportOptions): Promise<void> {
     const { input, rules, store, call, progress } = this.#context;
     const { io, json } = call;
-    const isBehind = store.revision < (rules.source?.revision ?? 0);
+    const { revision = 0, clusterId = store.clusterId } = rules.source ?? {};
+    const isBehind = store.revision < revision || store.clusterId !== clusterId;
     try {
       if (resume) await this.#resume();
       const plan = await this.#validate(anyKeyType === true);
@@ -191,7 +193,7 @@ class Import {
       progress.clear();
       if (isBehind)
         io.stderr.write(
-          `The export is ahead of the store, so revisions and topic offsets ${dryRun ? "would skip" : "have skipped"} ahead, as after a restore. Open watches must then read their tables again.\n`,
+          `The export is from another cluster or a later revision, so revisions and topic offsets ${dryRun ? "would skip" : "have skipped"} ahead, as after a restore. Open watches may have to read their tables again.\n`,
         );
       if (rules.source === undefined && input.mapping === undefined)
         io.stderr.write(

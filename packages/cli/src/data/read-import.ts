@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { getErrorMessage } from "@octopii/common";
-import type { ImportRow } from "@octopii/store/admin";
+import type { ImportBatch, ImportRow } from "@octopii/store/admin";
 import { CliError } from "../errors.js";
 import type { ExportHeader } from "./export-header.js";
 import { escapeText, isKey, parseValue, showValue } from "./json.js";
@@ -25,7 +25,7 @@ export interface ImportInput extends InputFile {
 }
 
 /** The fields of an export's header that an import checks. */
-type ExportSource = Pick<ExportHeader, "store" | "version" | "revision">;
+type ExportSource = Pick<ExportHeader, "store"> & ImportBatch["source"];
 
 /** One row of a file, or the reason why it cannot be read. */
 export interface Line {
@@ -76,12 +76,13 @@ export async function readHeader(input: ImportInput): Promise<ExportSource | und
 
 function parseHeader(text: string): ExportSource {
   const header = Object(Object(parseValue(text, "The header")).$export);
-  const { format, store, version, revision } = header;
+  const { format, store, version, revision, clusterId } = header;
   if (format !== 1)
     throw new Error(`The export has format ${showValue(format)}. Use the CLI that wrote it.`);
   if (typeof store !== "string" || ![version, revision].every(Number.isSafeInteger))
     throw new Error('The header needs "store", "version" and "revision". Export the rows again.');
-  return { store, version, revision };
+  // Omit an undefined field, because a batch must be the same after a checkpoint has saved it.
+  return { store, version, revision, ...(clusterId !== undefined && { clusterId }) };
 }
 
 /**

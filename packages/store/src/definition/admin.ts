@@ -33,6 +33,8 @@ export interface StoreDescription {
   /** Whether a migration has converted some of the rows to the next version. */
   readonly isMigrating: boolean;
   readonly revision: number;
+  /** Identifies the cluster that has issued the revision. A restore changes it. */
+  readonly clusterId: number;
   /** The tables that the node's definition declares, and any others that contain rows. */
   readonly tables: readonly TableDescription[];
   /** Empty for a backup, which has no code. */

@@ -138,6 +138,20 @@ describe("an import", () => {
     ).rejects.toMatchObject({ code: "OCTOPII_PERMISSION_DENIED" });
   });
 
+  it("skips the offsets of another cluster once, even if that had fewer writes", async () => {
+    const { run, admin, write, issue } = await start();
+    const { id } = await issue();
+    const { clusterId } = await run(admin.describe());
+    await write([], { source: { ...source, revision: id, clusterId } });
+    expect(await issue()).toEqual({ id: id + 1, offset: 0 });
+    const foreign = { source: { ...source, revision: 1, clusterId: clusterId + 1 } };
+    await write([], foreign);
+    const next = await issue();
+    expect(next.offset).toBeGreaterThan(2 ** 32);
+    await write([], foreign);
+    expect(await issue()).toEqual({ ...next, id: next.id + 1 });
+  });
+
   it("skips the revisions and offsets that its source has issued", async () => {
     const { run, admin, write, issue } = await start();
     const { id } = await issue();

@@ -20,6 +20,10 @@ export const recoveryKey: string = encodeKey("$settings", "recoveryRevision");
 export const getRecoveryRevision = (view: ReadTransaction): number =>
   readValue<number>(view.reader, recoveryKey) ?? 0;
 
+/** Returns the ID of the cluster that has issued the latest revisions, or 0 before it has one. */
+export const getClusterId = (view: ReadTransaction): number =>
+  view.table<number>("$settings").get("clusterId") ?? 0;
+
 /** Whether {@link skipLostRevisions} has yet to commit in this cluster. */
 export const hasClusterIdChanged = (
   view: ReadTransaction,

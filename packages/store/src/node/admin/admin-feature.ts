@@ -15,7 +15,7 @@ import { editRows } from "./edit-rows.js";
 import { importRows } from "./import-rows.js";
 import { getOperatorTables } from "./operator-tables.js";
 import { readRowChanges } from "./read-row-changes.js";
-import { createRowReader, describeVersion, listStoredTables } from "./read-rows.js";
+import { createRowReader, describeState, listStoredTables } from "./read-rows.js";
 
 /** Returns the commands and queries behind the rows of an `AdminClient`. */
 export function createAdminFeature({
@@ -37,8 +37,7 @@ export function createAdminFeature({
     queries: {
       "$data.describe": (view): StoreDescription => ({
         name,
-        ...describeVersion(view, version),
-        revision: view.revision,
+        ...describeState(view, version),
         tables: read(view).describe(
           listStoredTables(view.reader),
           getTables(view),

@@ -21,7 +21,7 @@ import {
   toUnknownIssue,
 } from "../../definition/validate.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
-import { skipRevisionsAfter } from "../../features/feed/recovery.js";
+import { getClusterId, getRecoveryRevision, skipRevisionsAfter } from "../../features/feed/recovery.js";
 import { validateEdit, validateList } from "./edit-rows.js";
 
 type Definition = Pick<StoreDefinition, "tables" | "version">;
@@ -34,7 +34,7 @@ const batchRules = {
 };
 /** Leaves 10¹⁵ safe integers for the revisions that follow an import. */
 const maxSourceRevision = 8e15;
-const sourceRules = { version: integer(0), revision: integer(0, maxSourceRevision) };
+const sourceRules = { version: integer(0), revision: integer(0, maxSourceRevision), clusterId: integer(0) };
 
 /** Implements `AdminClient.importRows`. The caller rolls back if it throws. */
 export function importRows(
@@ -44,15 +44,23 @@ export function importRows(
 ): ImportResult {
   validateBatch(definition, batch);
   const { rows, source } = batch;
-  const isBehind = source !== undefined && tx.revision <= source.revision;
+  const isBehind = source !== undefined && mayRepeatIds(tx, source);
   // A skip would renumber the earlier commands of this transaction. After this error, the caller
   // sends the command again at the start of a new one.
   if (isBehind && tx.writes.length > 0)
     throw new StoreError("OCTOPII_TOO_LARGE", "The import needs a transaction of its own.");
   const counts = { added: 0, replaced: 0, unchanged: 0, existing: 0, expired: 0 };
   for (const row of rows) counts[importRow(tx, definition, batch, row)]++;
-  if (isBehind) skipRevisionsAfter(tx, source.revision);
+  if (isBehind) skipRevisionsAfter(tx, Math.max(tx.revision, source.revision));
   return { revision: counts.added + counts.replaced > 0 ? tx.revision : tx.revision - 1, counts };
+}
+
+/** Whether this store could issue a revision or a topic offset that `source` has issued. */
+function mayRepeatIds(tx: Transaction, source: NonNullable<ImportBatch["source"]>): boolean {
+  const { revision, clusterId = getClusterId(tx) } = source;
+  // Topic offsets start at the recovery revision, however many writes this store has had.
+  if (clusterId !== getClusterId(tx)) return getRecoveryRevision(tx) <= revision;
+  return tx.revision <= revision;
 }
 
 export function validateBatch({ version }: Definition, batch: ImportBatch): void {

@@ -16,7 +16,7 @@ import type { Key } from "../../definition/table.js";
 import { ReadView } from "../../execution/executor/transaction.js";
 import { manifestsTable, readManifests } from "../../schema/manifest.js";
 import { getOperatorTables } from "./operator-tables.js";
-import { describeVersion, RowReader } from "./read-rows.js";
+import { describeState, RowReader } from "./read-rows.js";
 
 type StoredRow = [rowKey: string, stored: Uint8Array];
 type ReadRows = () => AsyncIterable<StoredRow[]>;
@@ -45,8 +45,7 @@ export async function openBackup(
   return {
     describe: async () => ({
       name: stateMachine.slice("store/".length),
-      ...describeVersion(backup.view(), 1),
-      revision: backup.view().revision,
+      ...describeState(backup.view(), 1),
       tables: backup.reader().describe([...backup.sizes.keys()], declared),
       commands: [],
       queries: [],

@@ -23,6 +23,7 @@ import { StoreError } from "../../definition/errors.js";
 import type { Key } from "../../definition/table.js";
 import { shorten } from "../../definition/validate.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
+import { getClusterId } from "../../features/feed/recovery.js";
 import { readSchema } from "../../schema/stored-schema.js";
 import { decodeMissing } from "./convert-missing.js";
 import type { OperatorTables } from "./operator-tables.js";
@@ -57,13 +58,13 @@ export function listStoredTables(reader: EngineReader): string[] {
   }
 }
 
-/** Returns the schema version of the rows. A store has none until its first leader writes it. */
-export function describeVersion(
-  { reader }: ReadTransaction,
+/** Describes the state of the rows. A store has no version until its first leader writes it. */
+export function describeState(
+  view: ReadTransaction,
   initialVersion: number,
-): Pick<StoreDescription, "version" | "isMigrating"> {
-  const { version = initialVersion, cursor } = readSchema(reader) ?? {};
-  return { version, isMigrating: cursor !== undefined };
+): Pick<StoreDescription, "version" | "isMigrating" | "revision" | "clusterId"> {
+  const { version = initialVersion, cursor } = readSchema(view.reader) ?? {};
+  return { version, isMigrating: cursor !== undefined, revision: view.revision, clusterId: getClusterId(view) };
 }
 
 /** Reads rows for an operator. It takes indexes from the catalog, so it needs no definition. */
