@@ -52,6 +52,16 @@ it("counts the rows that it adds, replaces and skips, also in a dry run", async 
   expect([await read("things", "other"), await read("things", "renewed")]).toEqual([2, 1]);
 });
 
+it("keeps and reports the stored rows that differ from those of a plain file", async () => {
+  await client.edit([thing("kept", 1)]);
+  expect(await run([thing("kept", 2), thing("missing", 2)])).toMatchObject({
+    code: 0,
+    stdout: "Added 1 row, replaced 0 and skipped 1 (1 existing).\n",
+    stderr: expect.stringMatching(/another value or expiry for 1 row .* Pass --replace/),
+  });
+  expect(await read("things", "kept")).toBe(1);
+});
+
 it("names every bad line", async () => {
   await client.edit([thing("1043", 1)]);
   const system = { table: "$settings", key: "a", value: 1 };
@@ -76,7 +86,7 @@ it("keeps a row that appears after the validation", async () => {
     client.edit([thing("raced", 1)]).then(() => client.importRows(batch));
   const io = { stdout: new PassThrough(), stderr: new PassThrough() };
   const call = { client: { ...client, importRows: racing }, config: { cluster: "lone" }, io };
-  writeFileSync(file, JSON.stringify(thing("raced", 2)));
+  writeFileSync(file, `${JSON.stringify(header())}\n${JSON.stringify(thing("raced", 2))}`);
   await expect(importRows(file, {}, call as never)).rejects.toThrow(/'raced'.*Pass --replace/);
   expect(await read("things", "raced")).toBe(1);
 });

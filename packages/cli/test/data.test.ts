@@ -322,7 +322,9 @@ describe("octopii data import", () => {
   it.for([true, false])(
     "resumes without writing a row twice (last batch applied: %s)",
     async (isApplied) => {
-      const lines = [...counts(999), user("a", "a"), { table: "things", key: 1, value: "last" }];
+      const header = { $export: { format: 1, store: "app", version: 1, revision: 0 } };
+      const last = { table: "things", key: 1, value: "last" };
+      const lines = [header, ...counts(999), user("a", "a"), last];
       const file = write(lines);
       const send: AdminClient["importRows"] = async (batch, options) => {
         if (batch.rows[0]?.key === 0) return client.importRows(batch, options);
@@ -330,13 +332,13 @@ describe("octopii data import", () => {
         throw new StoreError("OCTOPII_TIMEOUT", "Timed out.", { outcome: "unknown" });
       };
       await expect(importRows(file, {}, createCall({ importRows: send }))).rejects.toThrow(
-        "Lines 1 to 500 are imported. Lines 501 to 1000 may be imported.",
+        "Lines 1 to 501 are imported. Lines 502 to 1001 may be imported.",
       );
       await client.edit([0, 500].map((key) => ({ table: "counts", key, value: 7 })));
       if (isApplied) await client.edit([user("a", "changed"), user("b", "a")]);
 
       expect(await data("import", file)).toMatchObject(failure(2, "Pass --resume"));
-      write(lines.slice(1), file);
+      write(lines.toSpliced(1, 1), file);
       expect(await data("import", file, "--resume")).toMatchObject(failure(2, "has changed"));
       write(lines, file);
       const checkpoint = readFileSync(`${file}.checkpoint`, "utf8");

@@ -11,7 +11,7 @@ import { Interruption } from "../interruption.js";
 import { ProgressLine } from "../lane/progress.js";
 import { writeAndDrain } from "../output.js";
 import { defaultTimeoutMs, runQuery } from "../requests.js";
-import { type AdminCall, describeStore, validateTables } from "./calls.js";
+import { type AdminCall, describeStore, formatRowCount, validateTables } from "./calls.js";
 import { describeRejection } from "./edit-row.js";
 import { getRemedy, ImportReport } from "./import-report.js";
 import { escapeText } from "./json.js";
@@ -145,8 +145,9 @@ async function chooseRules(
   const { name, format, mapping } = input;
   if (format === "csv" && mapping === undefined)
     throw usageError(`${name} is not JSON. To import CSV, pass --table and --key`);
-  const ifExists = (replace && "replace") ?? (ifAbsent && "skip") ?? "fail";
   const header = await readHeader(input);
+  // The rows of an export refer to each other, so by default it is imported whole or not at all.
+  const ifExists = replace ? "replace" : ifAbsent || header === undefined ? "skip" : "fail";
   if (header === undefined) {
     if (skipSchema) throw usageError(`--skip-schema is for exports, but ${name} has no header`);
     return { ifExists, validation: coerce ? "coerce" : "strict" };
@@ -181,7 +182,7 @@ class Import {
     this.#checkpoint = { target: `${call.config.cluster}/${store.name}`, revision: store.revision };
   }
 
-  async run({ resume, dryRun, anyKeyType }: ImportOptions): Promise<void> {
+  async run({ resume, dryRun, anyKeyType, ifAbsent }: ImportOptions): Promise<void> {
     const { input, rules, store, call, progress } = this.#context;
     const { io, json } = call;
     const { revision = 0, clusterId = store.clusterId } = rules.source ?? {};
@@ -199,7 +200,12 @@ class Import {
         io.stderr.write(
           `${input.name} lacks the header of an export, so its version and revision are not checked.\n`,
         );
-      io.stdout.write(`${dryRun ? plan.format(true, json) : this.#report.format(false, json)}\n`);
+      const report = dryRun ? plan : this.#report;
+      if (report.counts.existing > 0 && !ifAbsent)
+        io.stderr.write(
+          `The store has another value or expiry for ${formatRowCount(report.counts.existing)} of ${input.name}, and keeps its own. Pass --replace to overwrite them.\n`,
+        );
+      io.stdout.write(`${report.format(dryRun === true, json)}\n`);
     } catch (error) {
       throw this.#explain(error);
     }
