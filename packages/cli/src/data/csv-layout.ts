@@ -1,7 +1,7 @@
 import type { Row } from "@octopii/store/admin";
 import { stringify } from "csv-stringify/sync";
 import { usageError } from "../command.js";
-import { escapeText, showValue } from "./json.js";
+import { escapeText, isRecord, showValue } from "./json.js";
 import { showTime } from "./row-table.js";
 
 const maxFields = 1_000;
@@ -113,9 +113,6 @@ export class CsvLayout {
     return stringify([cells], { quoted_match: /^$|\r/ });
   }
 }
-
-const isRecord = (value: unknown): value is object =>
-  Object.getPrototypeOf(value ?? 0) === Object.prototype;
 
 function toCell(value: unknown): string | null {
   if (value === null || value === undefined) return null;

@@ -11,7 +11,7 @@ import { CliError } from "../errors.js";
 import { runChange, runQuery } from "../requests.js";
 import { truncate } from "../text.js";
 import type { AdminCall } from "./calls.js";
-import { parseValue, showKey, showValue } from "./json.js";
+import { isRecord, parseValue, showKey, showValue } from "./json.js";
 import { requireRow } from "./read.js";
 import { validateNewKey } from "./validate-new-key.js";
 
@@ -48,14 +48,11 @@ export async function setRow(
  */
 async function mergeEdit(edit: RowEdit, call: AdminCall): Promise<RowEdit> {
   const { value, expiresAt = Infinity } = await requireRow(edit.table, edit.key, call);
-  if (!isPlainObject(value) || !isPlainObject(edit.value))
+  if (!isRecord(value) || !isRecord(edit.value))
     throw usageError("--merge requires that both the row and the value are objects");
   const expiry = edit.ttlMs === undefined && { expiresAt };
   return { ...edit, ...expiry, value: { ...value, ...edit.value }, expected: { value } };
 }
-
-const isPlainObject = (value: unknown): value is object =>
-  Object.getPrototypeOf(value ?? 0) === Object.prototype;
 
 export async function deleteRow(
   table: string,
@@ -84,7 +81,7 @@ async function editRow(edit: RowEdit, { client, timeoutMs, json, io }: AdminCall
     const text = json ? showValue({ revision }) : `Row ${what} at revision ${revision}.`;
     io.stdout.write(`${text}\n`);
   } catch (error) {
-    if (isStoreError(error, "OCTOPII_STORE_INVALID_VALUE") && isPlainObject(value)) {
+    if (isStoreError(error, "OCTOPII_STORE_INVALID_VALUE") && isRecord(value)) {
       const message = `${error.message.replace(/\.$/, "")}. To change only some fields, use --merge. Write a date as {"$date":"2030-01-31T12:00:00Z"}.`;
       throw new StoreError(error.code, message, { details: error.details, cause: error });
     }

@@ -219,8 +219,9 @@ export function escapeText(text: string): string {
 const isNumeral = (text: string): boolean =>
   Number.isFinite(Number(text)) && String(Number(text)) === text;
 
-function isRecord(json: unknown): json is Record<string, unknown> {
-  return typeof json === "object" && json !== null && !Array.isArray(json);
+/** Whether a value is a plain object. */
+export function isRecord(value: unknown): value is Record<string, unknown> {
+  return Object.getPrototypeOf(value ?? 0) === Object.prototype;
 }
 
 function findTag(record: object): string | undefined {

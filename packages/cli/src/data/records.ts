@@ -2,7 +2,7 @@
 import type { ImportRow } from "@octopii/store/admin";
 import { InvalidArgumentError } from "commander";
 import { truncate } from "../text.js";
-import { fromJson, isKey, mayHaveTags, parseValue, showValue } from "./json.js";
+import { fromJson, isKey, isRecord, mayHaveTags, parseValue, showValue } from "./json.js";
 
 type Fields = Record<string, unknown>;
 
@@ -69,7 +69,7 @@ export function parseRecord(text: string, { types = [] }: RecordMapping): Fields
   const json = prepareFields(text, types);
   const parsed = parseValue(json, "The row");
   const record = mayHaveTags(json) ? convertExtendedJson(parsed) : parsed;
-  if (!isPlainObject(record)) throw new Error("Expected an object.");
+  if (!isRecord(record)) throw new Error("Expected an object.");
   return record;
 }
 
@@ -138,7 +138,7 @@ function prepareFields(json: string, types: NonNullable<RecordMapping["types"]>)
 /** Converts the wrappers of Extended JSON v2, except `$date`, which `parseValue` has converted. */
 function convertExtendedJson(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(convertExtendedJson);
-  if (!isPlainObject(value)) return value;
+  if (!isRecord(value)) return value;
   const entries = Object.entries(value);
   const [tag, content] = (entries.length === 1 && entries[0]) || [];
   if (tag === "$binary") return fromJson({ $bytes: Object(content).base64 ?? content });
@@ -151,8 +151,5 @@ function convertExtendedJson(value: unknown): unknown {
   }
   return Object.fromEntries(entries.map(([name, field]) => [name, convertExtendedJson(field)]));
 }
-
-const isPlainObject = (value: unknown): value is Fields =>
-  Object.getPrototypeOf(value ?? 0) === Object.prototype;
 
 const show = (value: unknown): string => truncate(showValue(value).slice(0, 800), 200);
