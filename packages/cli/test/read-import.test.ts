@@ -89,7 +89,11 @@ describe("the records of an import", () => {
   });
 
   it("never lose a field whose name repeats", async () => {
-    const lines = ['{"id":1,"a":2,"id":3}', '{"id":1,"a":{"b":1,"b":2}}', '{"a":{"id":"id"},"id":1}'];
+    const lines = [
+      '{"id":1,"a":2,"id":3}',
+      '{"id":1,"a":{"b":1,"b":2}}',
+      '{"a":{"id":"id"},"id":1}',
+    ];
     expect(await read(lines.join("\n"))).toEqual([
       problem('1: Two fields have the name "id"'),
       problem('2: Two fields have the name "b"'),

@@ -137,7 +137,9 @@ export function parseValue(text: string, subject = "The value"): unknown {
   }
 }
 
-/** False if no field name in the JSON text starts with `$`, so that its value needs no conversion. */
+/**
+ * False if no field name in the JSON text starts with `$`, so that its value needs no conversion.
+ */
 export const mayHaveTags = (json: string): boolean => /"(\$|\\u0024)/.test(json);
 
 /**

@@ -87,7 +87,8 @@ export function toRow(fields: Fields, mapping: RecordMapping): ImportRow {
     throw new Error(`The key field ${showValue(name)} is ${found}. Use a string or a number.`);
   });
   for (const name of omit) delete fields[name];
-  if (omitNulls) for (const name of Object.keys(fields)) if (fields[name] === null) delete fields[name];
+  if (omitNulls)
+    for (const name of Object.keys(fields)) if (fields[name] === null) delete fields[name];
   return { table, key: (parts.length === 1 ? parts[0] : parts) as ImportRow["key"], value: fields };
 }
 
@@ -114,7 +115,8 @@ function parseTimestamp(text: string): unknown {
 
 /**
  * Prepares JSON text so that parsing loses nothing. Puts the numbers of the top-level fields in
- * `types` in quotes, which keeps their digits. Throws if a name repeats, as in the result of a join.
+ * `types` in quotes, which keeps their digits. Throws if a name repeats, as in the result of a
+ * join.
  */
 function prepareFields(json: string, types: NonNullable<RecordMapping["types"]>): string {
   // The field names so far of each open object.

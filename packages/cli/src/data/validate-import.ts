@@ -141,8 +141,7 @@ export class ImportValidator {
 }
 
 /** Returns a string that identifies a row. As in the store, 0 and -0 are the same key. */
-const toRowId = (table: string, key: Key): string =>
-  `${JSON.stringify(table)}${toKeyId(key)}`;
+const toRowId = (table: string, key: Key): string => `${JSON.stringify(table)}${toKeyId(key)}`;
 
 /** Numbers avoid JSON, which turns infinities into null. */
 function toKeyId(key: Key): string {

@@ -25,11 +25,15 @@ export interface ImportBatch {
   readonly validation: "strict" | "coerce" | "lenient" | "none";
   /**
    * The state of the store that exported the rows. This store must have the same `version`. If it
-   * has a lower revision or another `clusterId`, it skips ahead once, as after a restore, so that it
-   * repeats no ID or offset.
+   * has a lower revision or another `clusterId`, it skips ahead once, as after a restore, so that
+   * it repeats no ID or offset.
    */
   readonly source?:
-    | { readonly version: number; readonly revision: number; readonly clusterId?: number | undefined }
+    | {
+        readonly version: number;
+        readonly revision: number;
+        readonly clusterId?: number | undefined;
+      }
     | undefined;
 }
 

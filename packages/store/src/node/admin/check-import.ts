@@ -45,7 +45,10 @@ export function checkImport(
     } catch (error) {
       if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;
       if (!(error instanceof StoreRejection))
-        return { error: isStoreError(error) ? error.message : describeCause(error), uniqueEntries: [] };
+        return {
+          error: isStoreError(error) ? error.message : describeCause(error),
+          uniqueEntries: [],
+        };
       if (error.code !== "UNIQUE_VIOLATION")
         return { code: error.code as ImportRejectionCode, error: error.message, uniqueEntries: [] };
       // Remove the conflicting row from the overlay, because an earlier row of the import may
@@ -110,7 +113,9 @@ function findOtherType({ reader }: ReadTransaction, { table, key }: ImportRow): 
 
 const toParts = (key: Key): readonly (string | number)[] => (typeof key === "object" ? key : [key]);
 
-/** Digits are a type of their own, so that one text key does not hide that the others are numbers. */
+/**
+ * Digits are a type of their own, so that one text key does not hide that the others are numbers.
+ */
 function getType(part: string | number | undefined): "number" | "digits" | "text" | undefined {
   if (part === undefined) return undefined;
   if (typeof part === "number") return "number";

@@ -21,7 +21,11 @@ import {
   toUnknownIssue,
 } from "../../definition/validate.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
-import { getClusterId, getRecoveryRevision, skipRevisionsAfter } from "../../features/feed/recovery.js";
+import {
+  getClusterId,
+  getRecoveryRevision,
+  skipRevisionsAfter,
+} from "../../features/feed/recovery.js";
 import { validateEdit, validateList } from "./edit-rows.js";
 
 type Definition = Pick<StoreDefinition, "tables" | "version">;
@@ -34,7 +38,11 @@ const batchRules = {
 };
 /** Leaves 10¹⁵ safe integers for the revisions that follow an import. */
 const maxSourceRevision = 8e15;
-const sourceRules = { version: integer(0), revision: integer(0, maxSourceRevision), clusterId: integer(0) };
+const sourceRules = {
+  version: integer(0),
+  revision: integer(0, maxSourceRevision),
+  clusterId: integer(0),
+};
 
 /** Implements `AdminClient.importRows`. The caller rolls back if it throws. */
 export function importRows(

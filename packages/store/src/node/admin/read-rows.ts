@@ -64,7 +64,12 @@ export function describeState(
   initialVersion: number,
 ): Pick<StoreDescription, "version" | "isMigrating" | "revision" | "clusterId"> {
   const { version = initialVersion, cursor } = readSchema(view.reader) ?? {};
-  return { version, isMigrating: cursor !== undefined, revision: view.revision, clusterId: getClusterId(view) };
+  return {
+    version,
+    isMigrating: cursor !== undefined,
+    revision: view.revision,
+    clusterId: getClusterId(view),
+  };
 }
 
 /** Reads rows for an operator. It takes indexes from the catalog, so it needs no definition. */
