@@ -39,16 +39,26 @@ describe("values as JSON", () => {
   });
 
   it("rejects a decimal that it would round, but not a double printed with more digits", () => {
-    for (const text of ["99999999999999.99", "1e-400", "0.12345678901234569999"])
+    for (const text of [
+      "99999999999999.99",
+      "1e-400",
+      "0.12345678901234569999",
+      "1.000000000000000001",
+    ])
       expect(() => parseValue(text)).toThrow(/would be stored as/);
-    for (const text of ["0.10000000000000001", "19.989999999999998436", "1.50000000000000000"])
+    for (const text of [
+      "0.10000000000000001",
+      "19.989999999999998436",
+      "1.50000000000000000",
+      "6020415398034553855.8",
+    ])
       expect(parseValue(text)).toBe(Number(text));
   });
 
   it("rejects a number that it would change", () => {
     for (const text of ["9007199254740993", '{"a\\"":[-12345678901234567891]}', "1e999"])
       expect(() => parseValue(text)).toThrow(/would be stored as/);
-    const exact = '["9007199254740993",1152921504606846976,0.12345678901234567891,1e+300]';
+    const exact = '["9007199254740993",1152921504606846976,0.12345678901234567737,1e+300]';
     expect(parseValue(exact)).toEqual(JSON.parse(exact));
   });
 });

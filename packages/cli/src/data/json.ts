@@ -151,26 +151,26 @@ function validateNumbers(json: string): void {
   for (const [token] of json.replace(/\\./g, "").matchAll(/"[^"]*"|\d[\d.eE+-]*/g)) {
     if (token[0] === '"' || isNumeral(token)) continue;
     const number = Number(token);
-    const whole = /^(\d+)(?:\.\d*)?$/.exec(token)?.[1];
-    const isExact =
-      number <= Number.MAX_SAFE_INTEGER
-        ? hasSameDigits(token, number)
-        : number < Infinity && (whole === undefined || BigInt(whole) === BigInt(number));
-    if (isExact) continue;
+    if (number < Infinity && isSameNumber(token, number)) continue;
     throw new RangeError(
       `${token.slice(0, 40)} would be stored as ${number}. Write it as a string, or as {"$bigint":"DIGITS"}`,
     );
   }
 }
 
-/** Compares up to 17 digits. Programs print a double with more, but not all of them correctly. */
-function hasSameDigits(token: string, number: number): boolean {
+/** Whether `token` is `number` as a program prints it, possibly with more digits than it needs. */
+function isSameNumber(token: string, number: number): boolean {
+  const hasExponent = /e/i.test(token);
+  if (/^(\d+|\d{1,19}\.0*)$/.test(token))
+    return BigInt(token.replace(/\..*/, "")) === BigInt(number);
+  if (hasExponent && number > Number.MAX_SAFE_INTEGER) return true;
   const getDigits = (text: string): string => text.replace(/e.*|\./gi, "").replace(/^0+/, "");
-  const given = getDigits(token).replace(/0+$/, "");
+  const given = getDigits(token).replace(/0+$/, "").slice(0, 100);
   if (given === "" || given === getDigits(String(number))) return true;
-  const count = Math.min(given.length, 17);
-  const error = BigInt(getDigits(number.toExponential(count - 1))) - BigInt(given.slice(0, count));
-  return error === 0n || (given.length > count && error === 1n);
+  const error = BigInt(getDigits(number.toExponential(given.length - 1))) - BigInt(given);
+  if (given.length <= 17 || given.length > 20) return error === 0n;
+  // SQLite prints up to 20 digits. Its relative error is below 3e-19, or more with large exponents.
+  return Math.abs(Number(error)) / Number(given) < (hasExponent ? 5e-17 : 3e-19);
 }
 
 /**
