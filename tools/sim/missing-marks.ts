@@ -57,6 +57,9 @@ const situations: readonly string[] = [
   "mixed options",
   "commands resent",
   "files shipped",
+  "backup restored",
+  ...prefixed("backup request: ", ["slow", "failed", "lost response"]),
+  "log purged",
 ];
 
 /** All required marks: situations, faults as `fault:KIND`, and admin requests as `change:KIND`. */

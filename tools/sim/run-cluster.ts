@@ -5,6 +5,8 @@ import type {
   ClusterRunOptions,
   ClusterRunResult,
 } from "../../packages/simulator/src/run/options.js";
+import type { SimulatedService } from "../../packages/simulator/src/service/service.js";
+import { createRandom } from "../../packages/testing/src/index.js";
 import { getProfile } from "./profiles.js";
 import { createAsyncMachine } from "./workloads/async-machine.js";
 import { bankService } from "./workloads/bank-service.js";
@@ -14,6 +16,10 @@ import { jobService } from "./workloads/job-service.js";
 import { keyValueService } from "./workloads/key-value-service.js";
 import { lockService } from "./workloads/lock-service.js";
 import { tableService } from "./workloads/table-service.js";
+import { withBackup } from "./workloads/with-backup.js";
+
+/** One seed in this many has a backup, which makes a run longer. */
+const backupPeriod = 6;
 
 const services = {
   keyValue: keyValueService,
@@ -41,8 +47,12 @@ export function createPlan({ seed, profile = "swarm", plan }: ClusterRunOptions)
 export async function runCluster(options: ClusterRunOptions): Promise<ClusterRunResult> {
   const plan = createPlan(options);
   const { service, isAsync } = getProfile(options.profile ?? "swarm");
-  return runService<unknown, unknown>(options, plan, {
+  const plain: SimulatedService<unknown, unknown> = {
     ...services[service](plan, options.seed),
     ...(isAsync && { source: createAsyncMachine }),
-  });
+  };
+  const random = createRandom(`${options.seed}/backup`);
+  if (!random.chance(1, backupPeriod)) return runService(options, plan, plain);
+  // The workloads of the other stores watch from the first revision.
+  return runService(options, plan, withBackup(plain, random, service === "tables"));
 }

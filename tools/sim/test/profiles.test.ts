@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { runCluster } from "../run-cluster.js";
 
 it.each([
-  ["async-machine", ["starts from a snapshot", "commands resent"]],
+  ["async-machine", ["starts from a snapshot", "commands resent", "backup restored"]],
   [
     "store",
     ["timer fired", "job retried", "engine reopened", "migration step", "call during a rollback"],

@@ -59,6 +59,7 @@ const defineUsers = (build: number) =>
   defineStore({
     name: "users",
     release: build === 2 ? 1 : 0,
+    historyRetentionMs: 3_000,
     tables: getTables(build),
     commands: {
       write: (context, write: Write) => {

@@ -7,6 +7,7 @@ import type { ClusterPlan } from "../plan/plan.js";
 import type { NodeSource } from "./service-host.js";
 import {
   createInitialMembers,
+  type GetOptions,
   getAddress,
   type MemberObserver,
   type MemberSetup,
@@ -19,6 +20,7 @@ export interface FleetDependencies {
   readonly plan: ClusterPlan;
   readonly source: NodeSource;
   readonly observer: MemberObserver;
+  readonly getOptions: GetOptions;
 }
 
 /** The parts of a run that faults, clients and checks share. */
@@ -101,7 +103,7 @@ export class Fleet {
   }
 
   #make(id: number, setup: Pick<MemberSetup, "members" | "join">): SimulatedMember {
-    const { world, plan, source, observer } = this.#deps;
+    const { world, plan, source, observer, getOptions } = this.#deps;
     const random = this.#random.fork(String(id));
     const electionDelayTicks = random.pick(plan.electionDelays);
     const own = plan.mixed ? drawLimits(random.fork("limits")) : {};
@@ -119,6 +121,7 @@ export class Fleet {
       { ...pick(true), ...setup, tuning: pick(false) },
       source,
       observer,
+      getOptions,
     );
     member.skew(random, plan.maxClockSkew);
     if (this.#jumpedMs > 0) member.process.stepWallClock(this.#jumpedMs);

@@ -66,6 +66,9 @@ export interface MemberObserver {
 /** The options of a member's node. */
 export type MemberSetup = Omit<NodeOptions, "id" | "cluster" | "directory">;
 
+/** Returns further options for a node that starts in `process`. */
+export type GetOptions = (process: SimulatedProcess) => Pick<MemberSetup, "backup" | "tuning">;
+
 /** Overrides for the options and dependencies of one node instance. */
 interface NodeOverrides {
   readonly listenAddress?: string;
@@ -108,6 +111,7 @@ export class SimulatedMember {
   readonly #setup: MemberSetup;
   readonly #observer: MemberObserver;
   readonly #source: NodeSource;
+  readonly #getOptions: GetOptions;
   #process: SimulatedProcess;
   #instance: Instance | null = null;
   #disturbedAt = 0;
@@ -123,6 +127,7 @@ export class SimulatedMember {
     setup: MemberSetup,
     source: NodeSource,
     observer: MemberObserver,
+    getOptions: GetOptions = () => ({}),
   ) {
     this.id = id;
     this.host = getHost(id);
@@ -130,6 +135,7 @@ export class SimulatedMember {
     this.#setup = setup;
     this.#observer = observer;
     this.#source = source;
+    this.#getOptions = getOptions;
     this.#process = world.process(this.host, {
       identity: { name: this.host, cluster: clusterName, nodeId: id },
     });
@@ -372,6 +378,7 @@ export class SimulatedMember {
     const { observe = (machine) => machine, onEvent = () => undefined } = overrides;
     const { clock, scheduler, random, transport } = process;
     const fileSystem = overrides.fileSystem ?? process.fileSystem;
+    const further = this.#getOptions(process);
     const timing = {
       requestTimeoutMs,
       // Injected stalls can outlast the default, and `close()` must finish after them.
@@ -381,6 +388,7 @@ export class SimulatedMember {
         snapshotSyncMs: snapshotStallMs,
         shippingLane,
         ...this.#setup.tuning,
+        ...further.tuning,
       },
     };
     const onOffer = (offer: IncomingOffer): Promise<void> => this.#observer.offered(this.id, offer);
@@ -388,6 +396,7 @@ export class SimulatedMember {
     const { onMessage = this.#observer.onMessage } = overrides;
     const options = {
       ...this.#setup,
+      ...further,
       ...timing,
       listenAddress,
       id: this.id,

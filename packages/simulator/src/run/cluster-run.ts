@@ -12,6 +12,7 @@ import { ServiceProbe } from "../cluster/service-probe.js";
 import { Shipments } from "../cluster/shipments.js";
 import {
   createInitialMembers,
+  type GetOptions,
   type MemberObserver,
   type SimulatedMember,
 } from "../cluster/simulated-member.js";
@@ -120,7 +121,8 @@ class ClusterRun<Input, Output> {
     this.#oracle = oracle;
     this.#ledger = ledger;
     this.#guard = guard;
-    const fleet = new Fleet({ world, plan, source, observer: this.#createObserver() });
+    const getOptions: GetOptions = (process) => service.sideTask?.getOptions(process) ?? {};
+    const fleet = new Fleet({ world, plan, source, getOptions, observer: this.#createObserver() });
     this.#fleet = fleet;
     const mark = (name: string): void => this.#marks.sometimes(name);
     const context = { world, plan, fleet, oracle, violate, mark };
@@ -194,6 +196,7 @@ class ClusterRun<Input, Output> {
 
   async #runFaultPhase(): Promise<void> {
     this.#markPlan();
+    this.#service.sideTask?.start(this.#context);
     for (const member of this.#fleet.members) member.start();
     this.#nemesis.start();
     this.#operator.start();
@@ -215,6 +218,7 @@ class ClusterRun<Input, Output> {
     this.#clients.stop();
     this.#operator.stop();
     this.#shipments.stop();
+    this.#service.sideTask?.stop();
     await this.#until(
       "the workload",
       () => this.#clients.isDone && this.#operator.isDone,

@@ -8,7 +8,7 @@ import type { SimulatedMember } from "../cluster/simulated-member.js";
 import { isExpectedError } from "../nemesis/expected-errors.js";
 import type { Nemesis } from "../nemesis/nemesis.js";
 import { describeDifference } from "../oracles/describe-difference.js";
-import { OracleViolation } from "../oracles/violation.js";
+import { getStack, OracleViolation } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
 import type { SimulatedService } from "../service/service.js";
 import { checkBitRot } from "./check-bit-rot.js";
@@ -92,6 +92,7 @@ export class RecoveryPhase {
     await this.#runBadDiskChecks();
     await this.#checkWholeCluster();
     await this.#shipments();
+    await this.#finishSideTask();
     await this.#close();
     await this.#checkStoredLogs();
   }
@@ -213,6 +214,17 @@ export class RecoveryPhase {
     await until("all file transfers to end", () => shipments.isDone, this.#limitMs);
     shipments.check();
     if (shipments.delivered > 0) mark("files shipped");
+  }
+
+  async #finishSideTask(): Promise<void> {
+    const { service, violate, until } = this.#deps;
+    if (service.sideTask === undefined) return;
+    let isDone = false;
+    service.sideTask.finish().then(
+      () => (isDone = true),
+      (error: unknown) => violate("side task", getStack(error)),
+    );
+    await until("the side task", () => isDone, this.#limitMs);
   }
 
   #converge(

@@ -53,6 +53,7 @@ export function withApply(
     persistence: machine.persistence,
     batch: machine.batch,
     integrity: machine.integrity,
+    revisions: machine.revisions,
     apply,
   } as EmbeddedStateMachine;
 }

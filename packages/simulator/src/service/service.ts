@@ -1,7 +1,9 @@
 import type { ApplyContext, Consistency, Rejection, Replicated, StateMachine } from "@octopii/core";
 import type { SeededRandom } from "@octopii/testing";
+import type { RunContext } from "../cluster/fleet.js";
 import type { Rollout } from "../cluster/rollout.js";
 import type { NodeSource } from "../cluster/service-host.js";
+import type { GetOptions } from "../cluster/simulated-member.js";
 import type { Model } from "../linearizability/index.js";
 
 /** The argument of {@link Workload.next}. */
@@ -52,6 +54,17 @@ export interface Workload<Input, Output> {
   getCommandWriteId?(command: Uint8Array): string | null;
 }
 
+/** Work besides the workload that needs node options of its own, such as a backup. */
+export interface SideTask {
+  readonly getOptions: GetOptions;
+  /** Called before the first node starts. */
+  start(run: RunContext): void;
+  /** Called when the fault phase ends. */
+  stop(): void;
+  /** Runs the last checks on the healed cluster. A rejection fails the run. */
+  finish(): Promise<void>;
+}
+
 /** A state machine and its workload. */
 export interface SimulatedService<Input, Output> {
   /** Used each time a node starts. */
@@ -71,6 +84,8 @@ export interface SimulatedService<Input, Output> {
   readonly timeJumpMs?: number | undefined;
   /** Restarts the nodes with other code. The fault phase lasts until it is done. Default: none. */
   readonly rollout?: Rollout<unknown> | undefined;
+  /** Default: none. */
+  readonly sideTask?: SideTask;
   /**
    * Called after each command on each node.
    * @throws {OracleViolation} if the state is invalid.
