@@ -89,7 +89,10 @@ export interface BackupMoment {
   readonly index: number;
   /** When that entry had been applied, in milliseconds since 1970. */
   readonly time: number;
-  /** A store's revision. For any other state machine, the index. */
+  /**
+   * A store's revision. For any other state machine, the index. In a listing, a store's may include
+   * the next 100 ms of writes, which the backup may not have yet.
+   */
   readonly revision: number;
 }
 

@@ -4,8 +4,10 @@ import type { BackupMoment } from "../../types/backup.js";
 /** About a quarter of an hour of constant writes. More moments are thinned out. */
 const maxMoments = 8_192;
 
+/** The revision is null if the state machine has none of its own. */
+type Moment = Omit<BackupMoment, "revision"> & { readonly revision: number | null };
 /** A moment, and when it was recorded on the monotonic clock. */
-type RecordedMoment = BackupMoment & { readonly recordedAt: number };
+type RecordedMoment = Moment & { readonly recordedAt: number };
 
 /**
  * Remembers by when each entry had been applied, because entries have no time of their own. A time
@@ -27,7 +29,7 @@ export class AppliedMoments {
     return this.#moments.at(-1)?.index ?? 0;
   }
 
-  record({ index, time, revision }: BackupMoment): void {
+  record({ index, time, revision }: Moment): void {
     if (index <= this.lastIndex) return;
     const count = this.#moments.push({ index, time, revision, recordedAt: this.#clock.now() });
     if (count > maxMoments) this.#thin();
@@ -63,12 +65,12 @@ export class AppliedMoments {
   }
 
   /**
-   * Returns upper bounds of the time and the revision at `index`.
+   * Returns upper bounds of the time and of a store's revision at `index`.
    * @throws if the index has not been recorded yet.
    */
   describe(index: number): BackupMoment {
     const found = this.find(index);
     if (found === undefined) throw new Error(`entry ${index} has not been applied`);
-    return { index, time: found.time, revision: found.revision };
+    return { index, time: found.time, revision: found.revision ?? index };
   }
 }

@@ -104,7 +104,7 @@ export class ContinuousBackup {
     // The cluster's time follows a majority, so one wrong clock does not misdate the backup.
     const time = appliedIndex > this.#moments.lastIndex ? this.#running.timekeeper.now() : null;
     if (time === null) return;
-    const revision = revisions?.getCurrent() ?? appliedIndex;
+    const revision = revisions?.getCurrent() ?? null;
     this.#moments.record({ index: appliedIndex, time: Math.ceil(time), revision });
   }
 
