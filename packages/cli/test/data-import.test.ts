@@ -115,6 +115,17 @@ it("skips past the revision of an export, but not in a dry run", async () => {
   expect((await client.describe()).revision).toBeGreaterThan(1e6);
 });
 
+it.each([
+  ["--omit", "pasword"],
+  ["--types", "pasword=date"],
+])("imports nothing if %s names a field that no row has", async (option, value) => {
+  const rows = [{ id: "first" }, { id: "second", password: "secret" }];
+  const result = await run(rows, "--table", "things", "--key", "id", option, value);
+  expect(result.code).not.toBe(0);
+  expect(result.stderr + result.stdout).toContain('No row has the field "pasword"');
+  expect(await read("things", "first")).toBeUndefined();
+});
+
 it("imports CSV from a pipe, and removes its copy", async () => {
   const temporary = join(directory, "tmp");
   mkdirSync(temporary);

@@ -117,17 +117,33 @@ function tryParse(parse: () => ImportRow): ImportRow | Error {
 
 async function* readJson(input: ImportInput): AsyncGenerator<Unparsed> {
   const { mapping } = input;
+  const { omit = [], types = [] } = mapping ?? {};
+  const unseen = new Set([...omit, ...types.map(([field]) => field)]);
   let count = 0;
+  let recordCount = 0;
+  let last: Piece | undefined;
   for await (const piece of splitJson(input)) {
     if (count++ === 0 && isHeader(piece.content)) continue;
     const parse = (): ImportRow => {
       if (isHeader(piece.content))
         throw new Error("The header of an export must come first. Import each export by itself.");
       const text = decodeText(piece.content, "The row");
-      return mapping ? toRow(parseRecord(text, mapping), mapping) : parseRow(text);
+      if (mapping === undefined) return parseRow(text);
+      const record = parseRecord(text, mapping);
+      recordCount++;
+      for (const name of unseen) if (Object.hasOwn(record, name)) unseen.delete(name);
+      return toRow(record, mapping);
     };
+    last = piece;
     yield { ...piece, parse };
   }
+  // A misspelled `--omit` would store the field. Only a pass that parsed every row can detect it.
+  const [name] = unseen;
+  if (name === undefined || last === undefined || recordCount < count) return;
+  const parse = (): never => {
+    throw new Error(`No row has the field ${showValue(name)}. Correct --omit or --types.`);
+  };
+  yield { ...last, parse };
 }
 
 async function* readCsv(file: InputFile, mapping: RecordMapping): AsyncGenerator<Unparsed> {
