@@ -113,7 +113,7 @@ function revert(table: string, options: RevertOptions, data: Command, io: Io): P
           const isCutShort = to.at !== undefined && !shared.isFromNode && lastRevision === revision;
           if (isCutShort && (await describeStore(call)).revision > revision)
             throw usageError(
-              `The backup ends at revision ${revision}, and may lack writes before --to. Retry when it has caught up, or omit --backup`,
+              `The backup ends at revision ${revision}, and may lack writes before --to. Give --to a revision, or retry when the backup has caught up`,
             );
           await revertRows(range, { ...states, later }, dryRun, call);
         });

@@ -457,6 +457,8 @@ describe("restoreIfEmpty", () => {
     await cluster.run(keyValueClient(cluster.leader()).put("new", bytes("write")));
     await expect(startOther(cluster)).rejects.toMatchObject(invalid("still writing"));
     expect(cluster.destination.find("superseded")).toEqual([]);
+    const { fileSystem } = cluster.world.process("other");
+    expect(await cluster.run(fileSystem.readDirectory("/data"))).not.toContain("restoring.backup");
   });
 
   it("lets only one of two new nodes take over", async () => {

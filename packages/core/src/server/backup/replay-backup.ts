@@ -188,7 +188,10 @@ async function findBases(
       one.cluster === (cluster ?? one.cluster) && one.clusterId === (clusterId ?? one.clusterId),
   );
   const names = [...new Set(histories.map((one) => one.cluster))];
-  if (names.length > 1) fail(`${path} has the clusters ${names.join(", ")}. Name one of them.`);
+  if (names.length > 1)
+    fail(
+      `${path} has the clusters ${names.join(", ")}. Select a history from "octopii backup list".`,
+    );
   await findNewestHistory(destination, histories);
   let oldest: BackupMoment | undefined;
   for (const history of histories.toReversed()) {

@@ -71,7 +71,10 @@ async function restoreNewest(
     signal.throwIfAborted();
     throw unreadableError(options, cause);
   };
-  const refuse = (problem: string): never => {
+  const path = `${config.directory}/${replayedFile}`;
+  const refuse = async (problem: string): Promise<never> => {
+    // The file is not encrypted, and "octopii restore" needs an empty directory.
+    await fileSystem.remove(path);
     const message = `Node ${config.id} does not restore from ${source}, because ${problem}`;
     throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { path: source } });
   };
@@ -85,7 +88,6 @@ async function restoreNewest(
   };
   const activity = await readActivity().catch(unreadable);
   const quietAt = clock.now() + options.maxLagMs;
-  const path = `${config.directory}/${replayedFile}`;
   const replay = {
     clusterId: objects.clusterId,
     createStateMachine: () => stateMachine,
@@ -94,12 +96,12 @@ async function restoreNewest(
   };
   const info = await replayBackup(options, path, replay, { fileSystem, random, scheduler });
   if (info.members.length !== 1 || info.members[0] !== config.id)
-    refuse(
+    await refuse(
       `its newest history has the members ${info.members.join(", ")}. If they still run, let this node join them. Otherwise use "octopii restore".`,
     );
   await sleep(scheduler, Math.max(0, Math.ceil(quietAt - clock.now())), signal);
   if ((await readActivity().catch(unreadable)) !== activity)
-    refuse("another node is still writing to it. Stop that node first.");
+    await refuse("another node is still writing to it. Stop that node first.");
   await objects.markSuperseded().catch(unreadable);
   await restoreInto(context, path);
   const { createdAt: time, revision, problems } = info;
