@@ -190,6 +190,8 @@ class Import {
     try {
       if (resume) await this.#resume();
       const plan = await this.#validate(anyKeyType === true);
+      // Warn before writing, because a resumed import does not count the lines of an earlier run.
+      if (!ifAbsent) this.#warnOfExisting(plan.counts.existing);
       if (!dryRun) await this.#write(isBehind);
       progress.clear();
       if (isBehind)
@@ -201,14 +203,21 @@ class Import {
           `${input.name} lacks the header of an export, so its version and revision are not checked.\n`,
         );
       const report = dryRun ? plan : this.#report;
-      if (report.counts.existing > 0 && !ifAbsent)
-        io.stderr.write(
-          `The store has another value or expiry for ${formatRowCount(report.counts.existing)} of ${input.name}, and keeps its own. Pass --replace to overwrite them.\n`,
-        );
+      const { existing } = report.counts;
+      if (!ifAbsent && existing > plan.counts.existing) this.#warnOfExisting(existing);
       io.stdout.write(`${report.format(dryRun === true, json)}\n`);
     } catch (error) {
       throw this.#explain(error);
     }
+  }
+
+  #warnOfExisting(count: number): void {
+    if (count === 0) return;
+    const { input, call, progress } = this.#context;
+    progress.clear();
+    call.io.stderr.write(
+      `The store has another value or expiry for ${formatRowCount(count)} of ${input.name}, and keeps its own. Pass --replace to overwrite them.\n`,
+    );
   }
 
   /**
