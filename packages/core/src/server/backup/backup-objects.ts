@@ -73,6 +73,8 @@ export async function listHistories(destination: BackupDestination): Promise<His
     const numbers = split(base.slice(0, at), 3);
     if (numbers === null) continue;
     const [sequence, time, clusterId] = numbers;
+    // The request of a deposed leader can arrive after the next leader has written its own marker.
+    if (histories.some((one) => one.clusterId === clusterId)) continue;
     const cluster = base.slice(at + 1).replace(/[^a-z\d-]/g, "?");
     histories.push({ name: `histories/${base}`, sequence, time, clusterId, cluster });
   }
