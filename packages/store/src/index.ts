@@ -45,6 +45,7 @@ export {
   table,
 } from "./definition/define-table.js";
 export type {
+  Access,
   Handler,
   Migration,
   ModuleDefinition,

@@ -28,7 +28,7 @@ Examples:
   octopii jobs delete mail              delete all its dead letters
 
 --json prints one object on each line, with times in milliseconds since 1970.
-Changes need the role read-write.
+Changes need the role read-write, and are audited.
 
 Exit codes: 0 success; 1 no such job, wrong state, no quorum, or unknown
 outcome; 2 invalid input.`;

@@ -29,7 +29,7 @@ cannot be changed. To hold back a cron job, pause its command or job type; the
 runs accumulate until you resume it.
 
 --json prints one object on each line, with times in milliseconds since 1970.
-Changes need the role read-write.
+Changes need the role admin, and are audited.
 
 Exit codes: 0 success; 1 no such timer, no quorum, or unknown outcome; 2 invalid
 input.`;

@@ -103,7 +103,7 @@ function createApi(admin: AdminClient) {
       const method = reads.get(name) ?? writes.get(name);
       if (method === undefined) return reply(response, 404, "Not found");
       // The dashboard is read-only for all but admins. Enforce that here, because the nodes also
-      // allow the read-write role to change jobs and timers.
+      // allow the read-write role to change jobs.
       if (writes.has(name) && !(await admin.mayEdit({ signal })))
         return reply(response, 403, "Changes need a certificate with the admin role.");
       const body = JSON.stringify((await method(input, signal)) ?? null);

@@ -51,7 +51,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 import { type EmbeddedNodeDependencies, resolveDependencies } from "./options/dependencies.js";
 import { audit } from "./permissions/audit.js";
 import { anOperation, Permissions } from "./permissions/permissions.js";
-import { authorizeEdit } from "./rpc/authorize-edit.js";
+import { authorizeCommand, type CommandCall } from "./rpc/authorize-command.js";
 import { Forwarder, type StartedNode } from "./rpc/forwarder.js";
 import { LeaderPolls } from "./rpc/leader-polls.js";
 import { MemberLane, type NodeLane } from "./rpc/node-lane.js";
@@ -335,10 +335,10 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     if (denial !== null) throw denial;
   }
 
-  authorizeEdit(context: RpcContext, details: object): void {
-    checkArgument("authorizeEdit()", "context.peer", context?.peer, aPeer);
-    this.#expectRunning();
-    authorizeEdit(this.#context, context, details);
+  authorizeCommand(call: CommandCall): void {
+    const { context } = call;
+    if (context) checkArgument("authorizeCommand()", "context.peer", context.peer, aPeer);
+    authorizeCommand(this.#context, call);
   }
 
   getNoSpaceReason(pendingBytes = 0): string | null {

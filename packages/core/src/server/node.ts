@@ -15,6 +15,7 @@ import type { CallOptions, QueryOptions } from "../types/call-options.js";
 import type { NodeOperation } from "../types/operation.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeEvents } from "./monitoring/node-event-emitter.js";
+import type { CommandCall } from "./rpc/authorize-command.js";
 import type { NodeLane } from "./rpc/node-lane.js";
 
 /** A cluster member that runs inside your process. Create one with `createNode`. */
@@ -231,12 +232,11 @@ export interface EmbeddedNode extends Node {
     signal: AbortSignal,
   ): AsyncIterable<Response>;
   /**
-   * Checks that the caller of an application method may perform `edit`, and logs an audit record.
-   * For a call that {@link runOnLeader} has forwarded, that is the original caller.
-   * @param details - Logged as the operation's `arguments`.
+   * Checks that a caller may run a command of the application, and logs an audit record. For a call
+   * that {@link runOnLeader} has forwarded, that is the original caller.
    * @throws {CoreError} as {@link Node.checkPermission}, or `NOT_MEMBER` if a learner forwarded it.
    */
-  authorizeEdit(context: RpcContext, details: object): void;
+  authorizeCommand(call: CommandCall): void;
   /**
    * Returns why commands that grow the data are rejected now, with the remedy, or null if they are
    * accepted. For an application that decides about growth itself, as `@octopii/store` does.

@@ -1,7 +1,13 @@
 import { findOptionsError, formatValue } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import type { CommandContext, QueryContext, Tables } from "./context.js";
-import type { Migration, ModuleDefinition, ModuleTypes, StoreDefinition } from "./definition.js";
+import type {
+  Access,
+  Migration,
+  ModuleDefinition,
+  ModuleTypes,
+  StoreDefinition,
+} from "./definition.js";
 import { StoreError } from "./errors.js";
 import { jobRules } from "./job-settings.js";
 import type { JobSettings } from "./jobs.js";
@@ -22,7 +28,8 @@ type Handlers<Context, Schemas> = {
   readonly [Name in keyof Schemas]:
     | ((context: Context, input: never) => unknown)
     | {
-        readonly input: Schemas[Name] & StandardSchema;
+        readonly input?: Schemas[Name] & StandardSchema;
+        readonly access?: Access;
         readonly run: (context: Context, input: OutputOf<Schemas[Name]>) => unknown;
       };
 };
@@ -84,7 +91,7 @@ type HandlerMistake<H, OtherContext> = H extends { input: infer Schema; run: inf
     : "needs a run function that accepts the output of its input schema"
   : H extends { input: unknown }
     ? "needs a run function"
-    : RunMistake<H, OtherContext>;
+    : RunMistake<H extends { run: infer Run } ? Run : H, OtherContext>;
 
 type Mistakes<Part extends string, H, OtherContext = never> = {
   [Name in keyof H]: `${Part}.${Name & string} ${HandlerMistake<Known<H[Name]>, OtherContext>}`;
@@ -293,7 +300,11 @@ const checks = {
       throw invalid(`${path} must be created by table()`);
   },
   commands: checkHandler,
-  queries: checkHandler,
+  queries(path: string, query: unknown): void {
+    if (Object(query).access !== undefined)
+      throw invalid(`${path} is a query, so it has no access`);
+    checkHandler(path, query);
+  },
   settings(path: string, value: unknown): void {
     const isPlain = (part: unknown): boolean =>
       typeof part === "object" && part !== null
@@ -344,7 +355,7 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
     }
     return merged;
   };
-  return {
+  const merged = {
     tables: merge("tables"),
     ownedTables: [...new Set(include.flatMap((module) => module.ownedTables))],
     commands: merge("commands"),
@@ -358,6 +369,12 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
       ]),
     ],
   };
+  const { commands, jobs } = options as Partial<ModuleDefinition>;
+  const internalCommands = Object.create(null);
+  for (const [name, command] of Object.entries(commands ?? {}))
+    if (Object(command).access === "internal") internalCommands[name] = Object.keys(jobs ?? {});
+  Object.assign(internalCommands, ...include.map((module) => module.internalCommands));
+  return { ...merged, internalCommands };
 }
 
 function getEntries(path: string, value: unknown): [string, unknown][] {
@@ -367,15 +384,20 @@ function getEntries(path: string, value: unknown): [string, unknown][] {
 }
 
 function checkHandler(path: string, handler: unknown): void {
-  const { input, run } = Object(handler);
-  if (typeof handler !== "function" && typeof input?.["~standard"]?.validate !== "function")
+  const { input, run, access } = Object(handler);
+  const needsSchema = typeof handler !== "function" && (input !== undefined || !access);
+  if (needsSchema && typeof input?.["~standard"]?.validate !== "function")
     throw invalid(`${path} must be a function, or { input, run } with a Standard Schema as input`);
   if (typeof handler === "function") return checkSynchronous(path, handler);
   checkSynchronous(`${path}.run`, run);
   for (const [key, value] of Object.entries(handler as object)) {
     if (key === "runAll") checkSynchronous(`${path}.runAll`, value);
-    else if (!["input", "run", "protectsTimers", "ignoresQuota"].includes(key))
-      throw invalid(`${path}.${key} is not one of input, run`);
+    else if (key === "access" && !["read-write", "admin", "internal"].includes(value))
+      throw invalid(
+        `${path}.access must be read-write, admin or internal, got ${formatValue(value)}`,
+      );
+    else if (!["input", "run", "access", "protectsTimers", "ignoresQuota"].includes(key))
+      throw invalid(`${path}.${key} is not one of input, run, access`);
   }
 }
 

@@ -2,11 +2,20 @@ import type { StandardSchema } from "@octopii/rpc";
 import type { CommandContext, QueryContext, Tables } from "./context.js";
 import type { JobDefinition } from "./jobs.js";
 
+/**
+ * Who may call a command: clients with at least the role `read-write` or `admin`, or no client. An
+ * `internal` command runs from timers, from the jobs of its own module, and in a node's process.
+ */
+export type Access = "read-write" | "admin" | "internal";
+
 /** A command or a query: a function, or a function with a schema for its input. */
 export type Handler<Context> =
   | ((context: Context, input: never) => unknown)
   | {
-      readonly input: StandardSchema;
+      /** Only a command with `access` may omit it. */
+      readonly input?: StandardSchema;
+      /** For commands only. Default: `read-write`. */
+      readonly access?: Access;
       readonly run: (context: Context, input: never) => unknown;
       /**
        * For the commands of Octopii's own modules. Does what `run` would do for each input in turn,
@@ -49,6 +58,8 @@ export interface ModuleDefinition<Types extends ModuleTypes = ModuleTypes> {
   /** The names of the tables that only the handlers of a module may change, not operators. */
   readonly ownedTables: readonly string[];
   readonly commands: Readonly<Record<string, Handler<CommandContext>>>;
+  /** For each internal command, the jobs that may call it. */
+  readonly internalCommands: Readonly<Record<string, readonly string[]>>;
   readonly queries: Readonly<Record<string, Handler<QueryContext>>>;
   readonly jobs: Readonly<Record<string, JobDefinition>>;
   readonly settings: Readonly<Record<string, unknown>>;

@@ -49,7 +49,7 @@ export interface TimerStatus {
 }
 
 /**
- * Inspects and controls timers.
+ * Inspects and controls timers. A change needs the `admin` role, and is logged.
  * @throws {StoreError} `INVALID_INPUT` from `cancel`, `retry` and `pause` for protected timers.
  */
 export interface TimerClient {

@@ -56,7 +56,10 @@ type ReturnOf<H> = (H extends { run: infer Run } ? Run : H) extends (...args: ne
 /** The input parameter of a handler, as a tuple, so that it stays optional if it is. */
 export type InputOf<H> = H extends { input: StandardSchema<infer Input, unknown> }
   ? [input: Input]
-  : H extends (context: never, ...input: infer Input) => unknown
+  : (H extends { run: infer Run } ? Run : H) extends (
+        context: never,
+        ...input: infer Input
+      ) => unknown
     ? Input extends []
       ? [input?: undefined]
       : Input

@@ -68,7 +68,12 @@ export function inspectValue(subject: string, schema: StandardSchema, value: unk
  * Returns the output of a schema.
  * @throws {StoreError} `INVALID_INPUT` if the schema rejects the input or would strip a field.
  */
-export function validate(subject: string, schema: StandardSchema, input: unknown): unknown {
+export function validate(
+  subject: string,
+  schema: StandardSchema | undefined,
+  input: unknown,
+): unknown {
+  if (schema === undefined) return input;
   const inspection = inspectValue(subject, schema, input);
   if (inspection.issues.length > 0)
     throw createIssuesError(subject, "INVALID_INPUT", inspection.issues);

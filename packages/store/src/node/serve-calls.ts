@@ -109,7 +109,7 @@ export function serveCalls(
   options: CallerOptions,
 ): Caller {
   const { cluster, executor, handlers, reads, releaseGate, clock, machine } = parts;
-  const { name, tables } = parts.definition;
+  const { name, tables, commands } = parts.definition;
   const { runCommand, runQuery } = createRunners(parts);
   const submit: Submitter["submit"] = (work, lane) =>
     leadership.isExecuting
@@ -133,6 +133,7 @@ export function serveCalls(
   const local: LocalStore = {
     name,
     cluster,
+    commands,
     maxEntryBytes: executor.maxEntryBytes,
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),

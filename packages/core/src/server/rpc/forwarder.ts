@@ -43,7 +43,7 @@ export interface LeaderCall<Request, Response> {
 }
 
 /** Whether a member has forwarded the call. The receiver must not forward it again. */
-export const isForwarded = (context: RpcContext | undefined): boolean =>
+export const isForwarded = (context: Pick<RpcContext, "metadata"> | undefined): boolean =>
   context?.metadata["octopii.forwarded"] !== undefined;
 
 /**
@@ -51,7 +51,9 @@ export const isForwarded = (context: RpcContext | undefined): boolean =>
  * call is the sender's own. Only a member's claim can be trusted.
  * @throws {CoreError} `PERMISSION_DENIED` if the claim is malformed.
  */
-export function getForwardedCaller({ metadata }: RpcContext): PeerIdentity | undefined {
+export function getForwardedCaller({
+  metadata,
+}: Pick<RpcContext, "metadata">): PeerIdentity | undefined {
   const json = metadata["octopii.forwarded"];
   try {
     return json ? (JSON.parse(json) as PeerIdentity) : undefined;

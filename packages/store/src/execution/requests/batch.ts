@@ -62,7 +62,10 @@ export const purgeCommand = "$data.purge";
 /** The built-in command that imports rows. It needs the same role as {@link editCommand}. */
 export const importCommand = "$data.import";
 
-/** The built-in command that throws unless a {@link CallLease} is current. */
+/** Runs in place of a call that was denied, and throws the error that its input describes. */
+export const denyCommand = "$access.deny";
+
+/** The built-in command that throws unless a {@link CallLease} permits a call. */
 export const checkLeaseCommand = "$jobs.checkLease";
 
 export const maxJobIdChars = 64;

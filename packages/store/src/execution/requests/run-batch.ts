@@ -161,7 +161,7 @@ function tryRunAll(tx: Transaction, calls: Call[], runAll: RunAll): Result[] | u
 
 function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
   const [name, input, key, lease] = call;
-  if (lease !== undefined) run(tx, checkLeaseCommand, lease);
+  if (lease !== undefined) run(tx, checkLeaseCommand, [lease, name]);
   const execute = () => pack(run(tx, name, unpack(input)), "The result");
   if (key === undefined) return tx.attemptIfSpace(execute);
   const executeOrReject = (): Result => {

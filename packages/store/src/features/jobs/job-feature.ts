@@ -1,6 +1,7 @@
 import { anArray, aString, checkArgument } from "@octopii/common";
+import type { ModuleDefinition } from "../../definition/definition.js";
+import { StoreError } from "../../definition/errors.js";
 import type { EnqueueOptions, JobSelection } from "../../definition/jobs.js";
-import type { Handlers } from "../../execution/executor/handlers.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { type CallLease, checkLeaseCommand } from "../../execution/requests/batch.js";
 import type { RunCommand } from "../../execution/requests/run-batch.js";
@@ -70,9 +71,9 @@ export function createJobFeature(
           mapUntil(leases, createBudget(writer, host), (lease) => renewLease(writer, host, lease)),
         );
       },
-      [checkLeaseCommand]: (tx, [id, token]: CallLease) => checkLease(tx, { id, token }),
-      "$jobs.complete": (tx, completion: Completion) =>
-        complete(tx, host, parts.handlers, completion),
+      [checkLeaseCommand]: (tx, [[id, token], command]: [CallLease, string]) =>
+        checkLease(tx, parts.definition, { id, token }, command),
+      "$jobs.complete": (tx, completion: Completion) => complete(tx, host, parts, completion),
     },
     queries: {
       "$jobs.get": (view, id: string) => new JobQueries(view, host).get(id),
@@ -147,10 +148,22 @@ function sync(
   });
 }
 
-/** @throws {StoreError} `LEASE_LOST` unless the attempt may still write. */
-function checkLease(tx: Transaction, lease: Lease): void {
+/**
+ * Any `read-write` client can obtain a lease by running a worker, so a lease opens only the
+ * internal commands of its job's module.
+ * @throws {StoreError} `LEASE_LOST` unless the attempt may still write, or `PERMISSION_DENIED`.
+ */
+function checkLease(
+  tx: Transaction,
+  { internalCommands }: ModuleDefinition,
+  lease: Lease,
+  command: string,
+): void {
   const job = findLeased(new JobReader(tx), lease);
   if (job === undefined || job.isCancelled) throw createLeaseLostError(lease.id, job !== undefined);
+  if (internalCommands[command]?.includes(job.name) !== false) return;
+  const message = `Command ${command} is internal to another module than job ${job.name}. Declare both in one module.`;
+  throw new StoreError("OCTOPII_PERMISSION_DENIED", message);
 }
 
 /**
@@ -160,12 +173,12 @@ function checkLease(tx: Transaction, lease: Lease): void {
 function complete(
   tx: Transaction,
   host: JobHost,
-  handlers: Handlers,
+  { handlers, definition }: StoreParts,
   completion: Completion,
 ): unknown {
   checkArgument("complete", "input", completion, aLease);
   const { id, token, progress, command, input } = completion;
-  checkLease(tx, completion);
+  checkLease(tx, definition, completion, command);
   JobWriter.run(tx, host.policies, (writer) => {
     endAttempt(writer, host, { id, token, progress, outcome: "completed" });
   });

@@ -4,10 +4,11 @@ import type {
   RowSelection,
   StoreDescription,
 } from "../../definition/admin.js";
+import { StoreError } from "../../definition/errors.js";
 import type { ImportBatch } from "../../definition/import.js";
 import type { Key } from "../../definition/table.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
-import { editCommand, importCommand } from "../../execution/requests/batch.js";
+import { denyCommand, editCommand, importCommand } from "../../execution/requests/batch.js";
 import { readManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { checkImport } from "./check-import.js";
@@ -30,6 +31,9 @@ export function createAdminFeature({
     getOperatorTables([...readManifests(view).values(), releaseGate.manifest], definition.tables);
   return {
     commands: {
+      [denyCommand](_tx, [message, details]: [string, StoreError["details"]]) {
+        throw new StoreError("OCTOPII_PERMISSION_DENIED", message, { details });
+      },
       [editCommand]: (tx, edits: RowEdit[]) => editRows(tx, getTables(tx), edits),
       [importCommand]: (tx, batch: ImportBatch) =>
         importRows(tx, { tables: getTables(tx), version }, batch),

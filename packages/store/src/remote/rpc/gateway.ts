@@ -4,23 +4,20 @@ import { toRpcError } from "@octopii/core/client";
 import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
-import { formatKey } from "../../data/encoding/keys.js";
+import type { ModuleDefinition } from "../../definition/definition.js";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import {
   type BatchResponse,
   type Call,
-  editCommand,
   getSize,
-  importCommand,
   largeResponseBytes,
-  type Packed,
   pack,
-  purgeCommand,
   type Result,
   unpack,
 } from "../../execution/requests/batch.js";
 import { encodeError } from "../../execution/requests/wire-error.js";
 import type { CallerRelease } from "../../schema/release.js";
+import { authorizeCalls } from "./authorize-calls.js";
 import { mayEdit } from "./may-edit.js";
 import {
   type BatchReply,
@@ -41,6 +38,7 @@ export type RunQuery = (name: string, input: unknown) => unknown;
 export interface LocalStore {
   readonly name: string;
   readonly cluster: EmbeddedNode;
+  readonly commands: ModuleDefinition["commands"];
   readonly maxEntryBytes: number;
   /** Whether this node leads and is ready for commands. */
   isExecuting(): boolean;
@@ -70,11 +68,10 @@ const maxQueryResponseBytes = 1024 * 1024;
  * process that is busy with other work.
  */
 const maxQueryRunMs = 20;
-const maxLoggedEdits = 20;
 
 /**
  * Runs a batch on this node or has core forward it to the leader, once. The node or client that
- * made the calls retries it. Core has already checked the permission of a remote caller.
+ * made the calls retries it. Core has already checked that a remote caller may use the method.
  */
 export class Gateway {
   readonly #local: LocalStore;
@@ -116,25 +113,21 @@ export class Gateway {
   send(request: BatchRequest, timeoutMs: number, context?: RpcContext): Promise<BatchResponse> {
     const local = this.#local;
     const { consistency } = request;
+    const options = { timeoutMs, context };
     try {
       checkStoreName(request.store, local.name);
-      if (consistency === undefined && context !== undefined)
-        for (const [name, input] of request.calls)
-          if (name === editCommand || name === importCommand)
-            local.cluster.authorizeEdit(context, describeEdits(name, input));
-          else if (name === purgeCommand)
-            local.cluster.authorizeEdit(context, { purgeHistory: true });
-      if (consistency === undefined && local.isExecuting())
-        return local.execute(request, timeoutMs);
+      if (consistency === undefined) {
+        const batch = { ...request, calls: authorizeCalls(local, request.calls, context) };
+        if (local.isExecuting()) return local.execute(batch, timeoutMs);
+        // Forward the original request, because the leader's code decides about access.
+        return this.#runOnLeader(commandMethod, request, options, async (leftMs) => {
+          await local.waitUntilExecuting(leftMs);
+          return local.execute(batch, leftMs);
+        });
+      }
     } catch (error) {
       return Promise.reject(error);
     }
-    const options = { timeoutMs, context };
-    if (consistency === undefined)
-      return this.#runOnLeader(commandMethod, request, options, async (leftMs) => {
-        await local.waitUntilExecuting(leftMs);
-        return local.execute(request, leftMs);
-      });
     const query = (leftMs: number) => this.#query(request, consistency, leftMs, context);
     return query(timeoutMs).then(
       (response) => response ?? this.#runOnLeader(queryMethod, request, options, query),
@@ -236,15 +229,4 @@ export class Gateway {
       return [encodeError(error), error];
     }
   }
-}
-
-/** Summarizes an operator's edits for the audit log: tables and keys, but never the values. */
-function describeEdits(command: string, input: Packed): object {
-  const unpacked = unpack(input);
-  const edits = [command === importCommand ? Object(unpacked).rows : unpacked].flat();
-  const rows = edits.slice(0, maxLoggedEdits).map((edit) => {
-    const { table, key, value } = Object(edit);
-    return `${value === undefined ? "delete" : "set"} ${formatKey(table)} ${formatKey(key)}`;
-  });
-  return { count: edits.length, rows };
 }

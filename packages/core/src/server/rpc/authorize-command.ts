@@ -1,0 +1,56 @@
+import type { PeerIdentity } from "@octopii/interfaces";
+import type { RpcContext } from "@octopii/rpc";
+import { CoreError } from "../../types/errors.js";
+import type { NodeContext } from "../node-context.js";
+import { audit } from "../permissions/audit.js";
+import { getForwardedCaller, isForwarded } from "./forwarder.js";
+
+/** A command of an application, with the RPC that carries it. */
+export interface CommandCall {
+  /** Undefined for a call by this process. */
+  readonly context: Pick<RpcContext, "peer" | "metadata"> | undefined;
+  /**
+   * - `admin`: needs the operation `edit`. Every call is logged.
+   * - `audited`: needs `propose`. Every call is logged.
+   * - `read-write`: an ordinary write, for which the caller has already been checked. Only the
+   *   first call of each command on an `admin` client's connection is logged.
+   * - `internal`: needs a call that a member's own process made. Only a denial is logged.
+   */
+  readonly access: "admin" | "audited" | "read-write" | "internal";
+  readonly command: string;
+  /** Added to the `arguments` of the audit record. */
+  readonly details?: object | undefined;
+}
+
+/** The ordinary commands that have been logged. Each connection has its own identity object. */
+const loggedCommands = new WeakMap<PeerIdentity, Set<string>>();
+
+/** Implements `EmbeddedNode.authorizeCommand`. */
+export function authorizeCommand(
+  { permissions, dependencies }: NodeContext,
+  { context, access, command, details }: CommandCall,
+): void {
+  const peer = context?.peer;
+  if (access === "read-write" && !(peer?.role === "admin" && isFirstCall(peer, command))) return;
+  const named = context && isForwarded(context) ? getForwardedCaller(context) : undefined;
+  if (access === "internal" && (!context || (isForwarded(context) && !named))) return;
+  const caller = peer && access === "admin" ? permissions.getCaller(peer, named) : (named ?? peer);
+  const operation = access === "admin" ? "edit" : "propose";
+  const denial =
+    access === "internal"
+      ? new CoreError(
+          "OCTOPII_PERMISSION_DENIED",
+          "Permission denied: the command is internal, so no client may call it. Use the other commands of its module.",
+        )
+      : caller && permissions.findDenial(caller, operation);
+  const call = { operation, caller, via: named && peer, arguments: { command, ...details } };
+  audit(dependencies.logger, denial ? "denied" : "allowed", call, denial ?? undefined);
+  if (denial) throw denial;
+}
+
+function isFirstCall(peer: PeerIdentity, command: string): boolean {
+  const logged = loggedCommands.get(peer) ?? new Set();
+  if (logged.has(command)) return false;
+  loggedCommands.set(peer, logged.add(command));
+  return true;
+}
