@@ -63,7 +63,9 @@ export function createKvService({ backend }: ServiceContext, host: CallHost): Me
       requestType: "CompactionRequest",
       responseType: "HeaderResponse",
       access: "write",
-      async unary(request: { revision: number; physical?: boolean }, { signal }) {
+      async unary(request: { revision: number; physical?: boolean }, call) {
+        const { signal } = call;
+        call.authorize("write", { revision: request.revision });
         let state = await backend.compact(request.revision, { signal });
         while (request.physical && !state.isClean) {
           await sleep(host.scheduler, cleaningPollMs, signal);

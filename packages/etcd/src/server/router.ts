@@ -43,7 +43,16 @@ export class Router {
     const method = (isGrpc ? this.#grpc : this.#gateway).get(path);
     const isStream = method !== undefined && !("unary" in method);
     const wire = isGrpc ? new GrpcWire(stream) : new GatewayWire(request, isStream);
-    const authorize = (access: Method["access"]): void => this.#authorize(client, access);
+    const authorize = (access: Method["access"], details?: object): void => {
+      this.#authorize(client, access);
+      if (access === "read" || method === undefined) return;
+      this.#context.node.cluster.authorizeCommand({
+        context: client && { peer: client.peer, metadata: {} },
+        access: details ? "audited" : "read-write",
+        command: method.path,
+        details: client ? details : { ...details, isAnonymous: true },
+      });
+    };
     try {
       if (method === undefined) throw createUnimplementedError(url);
       if (request.method !== "POST") throw createUnimplementedError(`${request.method} requests`);

@@ -124,8 +124,8 @@ export class ServerCall implements UnaryCall, StreamCall {
     this.hold(callOverheadBytes);
   }
 
-  authorize(access: Method["access"]): void {
-    this.#authorize(access);
+  authorize(access: Method["access"], details?: object): void {
+    this.#authorize(access, details);
     this.#mayWrite ||= access === "write";
   }
 

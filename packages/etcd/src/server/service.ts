@@ -19,8 +19,11 @@ export interface Call {
 
 /** A call of a unary method. */
 export interface UnaryCall extends Call {
-  /** @throws unless the client's role allows `access`. */
-  authorize(access: Method["access"]): void;
+  /**
+   * @param details - Makes a write an operator's action, whose audit record has these arguments.
+   * @throws unless the client's role allows `access`.
+   */
+  authorize(access: Method["access"], details?: object): void;
   /**
    * Encodes a part of a large response in a separate turn of the event loop, so that encoding does
    * not block it for long. The response type must have exactly one list.

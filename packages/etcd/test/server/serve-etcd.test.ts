@@ -33,6 +33,7 @@ const dependencies = { logger: noopLogger, scheduler };
 const address = "127.0.0.1:0";
 const patiently = { timeout: 20_000 };
 const sessions: ClientHttp2Session[] = [];
+const audits: object[] = [];
 let node: StoreNode;
 let plain: EtcdServer;
 let secure: EtcdServer;
@@ -81,7 +82,9 @@ beforeAll(async () => {
   node = await startNode(
     defineStore({ name: "test", include: [etcd()] }),
     { ...options, members: [{ id: 1, address: "127.0.0.1:1" }], credentials: await issueForNode() },
-    { logger: noopLogger },
+    {
+      logger: { ...noopLogger, warn: (fields) => void ("audit" in fields && audits.push(fields)) },
+    },
   );
   plain = await serveEtcd(node, { address, insecure: true }, dependencies);
   secure = await serveEtcd(node, { address }, dependencies);
@@ -329,6 +332,18 @@ describe("mutual TLS", () => {
       "response",
     );
     expect(response.resume().statusCode).toBe(200);
+  });
+
+  it("audits a compaction, and the first put on an admin's connection", async () => {
+    audits.length = 0;
+    const writer = dial(secure, await issue("read-write"));
+    const admin = dial(secure, await issue("admin"));
+    for (const client of [writer, admin, admin]) await call(client, "KV/Put", put("audited"));
+    await call(writer, "KV/Compact", encode("CompactionRequest", { revision: 1 }));
+    expect(audits).toMatchObject([
+      { caller: "client", role: "admin", arguments: { command: "/etcdserverpb.KV/Put" } },
+      { role: "read-write", arguments: { command: "/etcdserverpb.KV/Compact", revision: 1 } },
+    ]);
   });
 
   it("refuses a client without a certificate of the cluster's authority", async () => {
