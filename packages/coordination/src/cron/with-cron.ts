@@ -140,10 +140,14 @@ export function withCron<D extends StoreDefinition>(
       cronTick: {
         input: toSchema<string>(aString),
         run: (context, name) => tick(context, name, findJob(context, name)),
+        access: "internal",
         protectsTimers: true,
       },
-      cronEnqueue(context: Context, [name, scheduledAt]: [string, number]) {
-        if (findJob(context, name)) startRun(scheduledAt, (run) => context.enqueue(name, run));
+      cronEnqueue: {
+        access: "internal",
+        run(context: Context, [name, scheduledAt]: [string, number]) {
+          if (findJob(context, name)) startRun(scheduledAt, (run) => context.enqueue(name, run));
+        },
       },
     },
     onElected: (context) => reconcile(context, [...byName.keys()], findJob),

@@ -65,7 +65,7 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
   const lease = toSchema<number>(aLeaseId);
   // Operators cannot cancel the timers that run these commands. Without those timers, the lock of a
   // dead process would never pass to a waiter.
-  const protectsTimers = true;
+  const forTimers = { access: "internal", protectsTimers: true } as const;
   const module = defineModule({
     tables,
     commands: {
@@ -77,14 +77,14 @@ export function coordination(): ModuleDefinition<CoordinationTypes> {
       leaseKeepAlive: { input: lease, run: renewLease },
       leasePark: { input: toSchema<{ lease: number; session: number }>(checkPark), run: parkLease },
       leaseRevoke: { input: lease, run: revokeLease },
-      leaseExpire: { input: lease, run: expireLease, protectsTimers },
+      leaseExpire: { input: lease, run: expireLease, ...forTimers },
       leaseCheckpoint: {
         input: toSchema<void>(anything),
         run: checkpointLeaseTime,
-        protectsTimers,
+        ...forTimers,
       },
       lockEnqueue: { input: toSchema<ClaimInput>(checkClaim), run: enqueueClaim },
-      lockGrant: { input: key, run: grantWaiters, protectsTimers },
+      lockGrant: { input: key, run: grantWaiters, ...forTimers },
     },
     queries: {
       kvGet: { input: key, run: getKey },

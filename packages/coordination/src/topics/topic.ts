@@ -75,7 +75,12 @@ export function topic<Value>(name: string, options: TopicOptions<Value> = {}): T
       [`${id}.append`]: { ...append, runAll: log.appendAll.bind(log) },
       [`${id}.commit`]: commit,
       [`${id}.seek`]: seek,
-      [`${id}.trim`]: { input: anyInput, run: log.trim.bind(log), protectsTimers: true },
+      [`${id}.trim`]: {
+        input: anyInput,
+        run: log.trim.bind(log),
+        access: "internal",
+        protectsTimers: true,
+      },
     },
     queries: {
       [`${id}.read`]: read,

@@ -117,7 +117,8 @@ export function etcd(options: EtcdOptions = {}): Etcd {
 
 function defineHandlers(transaction: object, retentionMs: number | undefined): object {
   const [leaseId, nothing] = [getSchema("leaseId"), getSchema("nothing")];
-  const protectsTimers = true;
+  const access = "internal";
+  const forTimers = { access, protectsTimers: true };
   // Deleting a key first adds rows to the history, and only a compaction frees the space. Both must
   // work when the store is over its quota, or it could never get below the quota again.
   const ignoresQuota = true;
@@ -127,14 +128,14 @@ function defineHandlers(transaction: object, retentionMs: number | undefined): o
     commands: {
       "etcd.txn": transaction,
       "etcd.deleteTxn": { ...transaction, input: getSchema("deleteTxn"), ignoresQuota },
-      "etcd.compact": { input: getSchema("revision"), run: compact, ignoresQuota },
+      "etcd.compact": { input: getSchema("revision"), run: compact, access, ignoresQuota },
       "etcd.grantLease": { input: getSchema("grant"), run: grantLease },
       "etcd.keepLeaseAlive": { input: leaseId, run: keepLeaseAlive },
       "etcd.revokeLease": { input: leaseId, run: revokeLease, ignoresQuota },
-      "etcd.expireLease": { input: leaseId, run: expireLease, protectsTimers, ignoresQuota },
-      "etcd.setClientUrl": { input: getSchema("clientUrl"), run: setClientUrl },
-      "etcd.clean": { input: nothing, run: clean, protectsTimers },
-      "etcd.compactOnSchedule": { input: nothing, run: onSchedule, protectsTimers, ignoresQuota },
+      "etcd.expireLease": { input: leaseId, run: expireLease, ...forTimers, ignoresQuota },
+      "etcd.setClientUrl": { input: getSchema("clientUrl"), run: setClientUrl, access },
+      "etcd.clean": { input: nothing, run: clean, ...forTimers },
+      "etcd.compactOnSchedule": { input: nothing, run: onSchedule, ...forTimers, ignoresQuota },
     },
     queries: {
       "etcd.readTxn": transaction,

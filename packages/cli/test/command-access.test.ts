@@ -1,0 +1,53 @@
+import { coordination, rateLimiter, topic, withCron } from "@octopii/coordination";
+import { etcd } from "@octopii/etcd";
+import { defineStore } from "@octopii/store";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { createCluster } from "../../../tools/suite/simulated-cluster.js";
+import { adapters } from "../../adapters/src/index.js";
+import { Handlers } from "../../store/src/execution/executor/handlers.js";
+import { getAccess } from "../../store/src/remote/rpc/authorize-calls.js";
+
+/** Add a new command only after deciding who may call it. `audited` needs `read-write`. */
+const expected = {
+  admin: `
+    $data.edit $data.import $data.purge
+    $timers.cancel $timers.pause $timers.resume $timers.retry`,
+  audited: `
+    $jobs.cancel $jobs.changeAll $jobs.delete $jobs.pause $jobs.promote $jobs.resume $jobs.retry`,
+  "read-write": `
+    $jobs.complete $jobs.enqueue $jobs.renew $jobs.sync
+    adapterClear adapterDecrement adapterExpire adapterIncrement adapterSet
+    etcd.deleteTxn etcd.grantLease etcd.keepLeaseAlive etcd.revokeLease etcd.txn
+    kvDelete kvDeleteRange kvPut kvTransaction
+    leaseGrant leaseKeepAlive leasePark leaseRevoke lockEnqueue
+    rateLimit.a.reset rateLimit.a.take
+    topic.a.append topic.a.commit topic.a.seek`,
+  internal: `
+    $access.deny $jobs.checkLease
+    cronEnqueue cronTick
+    etcd.clean etcd.compact etcd.compactOnSchedule etcd.expireLease etcd.setClientUrl
+    leaseCheckpoint leaseExpire lockGrant
+    topic.a.trim`,
+};
+
+const limiter = rateLimiter("a", { limit: 1, intervalMs: 1_000 });
+const include = [coordination(), topic("a"), limiter, etcd(), adapters()];
+const store = withCron(defineStore({ name: "all", include }), {});
+
+it("gives every built-in and module command the listed access", () => {
+  const addBuiltIns = vi.spyOn(Handlers.prototype, "addBuiltIns");
+  onTestFinished(() => addBuiltIns.mockRestore());
+  createCluster(store).create(1);
+  const names = [...addBuiltIns.mock.calls.flat(), store].flatMap(({ commands = {} }) =>
+    Object.keys(commands),
+  );
+  const listed = Object.entries(expected).flatMap(([access, text]) =>
+    (text.match(/\S+/g) ?? []).map((name) => [name, access]),
+  );
+  const actual = names.map((name) => [name, getAccess(store.commands, name)]);
+  expect(Object.fromEntries(actual)).toEqual(Object.fromEntries(listed));
+});
+
+it("opens no internal command of a module to a worker", () => {
+  expect(Object.values(store.internalCommands).flat()).toEqual([]);
+});
