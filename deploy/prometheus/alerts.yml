@@ -236,7 +236,7 @@ groups:
           runbook: docs/operations.md#octopiibackupoverdue
 
       - alert: OctopiiIndexFailed
-        expr: max by (cluster) (octopii_store_failed_indexes) > 0
+        expr: max by (cluster) (octopii_alarm_active{type="indexFailed"}) == 1
         for: 1m
         labels:
           severity: warning
@@ -244,6 +244,36 @@ groups:
           summary: >-
             An index of {{ $labels.cluster }} cannot be built.
           runbook: docs/operations.md#octopiiindexfailed
+
+      - alert: OctopiiDeployStuck
+        expr: max by (cluster) (octopii_alarm_active{type="deployStuck"}) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            A deploy of {{ $labels.cluster }} is not finishing.
+          runbook: docs/operations.md#octopiideploystuck
+
+      - alert: OctopiiJobsFailing
+        expr: max by (cluster) (octopii_alarm_active{type="jobsFailing"}) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Jobs of {{ $labels.cluster }} keep failing.
+          runbook: docs/operations.md#octopiijobsfailing
+
+      - alert: OctopiiJobsOverdue
+        expr: max by (cluster) (octopii_alarm_active{type="jobsOverdue"}) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Jobs of {{ $labels.cluster }} are due, but do not start.
+          runbook: docs/operations.md#octopiijobsoverdue
 
       - alert: OctopiiDeadLetters
         expr: max by (cluster) (octopii_store_dead_letters) > 0

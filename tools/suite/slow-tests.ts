@@ -113,6 +113,7 @@ export const slowTests: readonly string[] = [
   "packages/store/test/crashes/",
   "packages/store/test/feed/live-queries",
   "packages/store/test/feed/progress",
+  "packages/store/test/health",
   "packages/store/test/jobs/bulk",
   "packages/store/test/memory-engine",
   "packages/store/test/overload",

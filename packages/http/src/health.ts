@@ -46,28 +46,26 @@ function toReply(problems: readonly Problem[]): Reply {
 }
 
 /**
- * The node serves correctly with these alarms, or no better than the others. They tend to affect
- * all nodes at once, and the deletes that clear some of them must still reach a node.
+ * With any other alarm, the node serves no worse than the other nodes. Those alarms tend to affect
+ * all nodes at once, and the calls that clear them must still reach a node.
  */
-const toleratedAlarms: ReadonlySet<Alarm["type"]> = new Set([
-  "clockSkew",
-  "timeAhead",
-  "quotaExceeded",
-  "memoryLow",
-  "overloaded",
-  "backupLate",
+const unreadyAlarms: ReadonlySet<Alarm["type"]> = new Set([
+  "logDiverged",
+  "stateDamaged",
+  "stateDiverged",
+  "digestFailed",
 ] as const);
 
 /** With less space, or without an inode, any write may stop the node. */
 const minUsableBytes = 1024 * 1024;
 
-/** Leaves out the tolerated alarms, and `diskLow` while the disk can still take deletes. */
+/** Keeps only {@link unreadyAlarms}, and `diskLow` once the disk cannot take deletes. */
 function getStatus(node: Node): NodeStatus {
   const status = node.status();
   const { disk } = status;
   const isFull = disk?.freeInodes === 0 || (disk?.freeBytes ?? minUsableBytes) < minUsableBytes;
   const alarms = status.alarms.filter(({ type }) =>
-    type === "diskLow" ? isFull : !toleratedAlarms.has(type),
+    type === "diskLow" ? isFull : unreadyAlarms.has(type),
   );
   return { ...status, alarms };
 }

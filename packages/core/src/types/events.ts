@@ -34,6 +34,7 @@ export type Alarm =
   | MemoryAlarm
   | OverloadAlarm
   | BackupAlarm
+  | StoreAlarm
   | TimeAlarm;
 
 /** This node's committed log contradicts the leader's. */
@@ -130,6 +131,13 @@ export interface TimeAlarm {
  */
 export interface BackupAlarm {
   readonly type: "backupLate";
+  /** The cause and the remedy. */
+  readonly message: string;
+}
+
+/** A store's jobs, indexes or deploy need an operator. Clears 10 seconds after the cause ends. */
+export interface StoreAlarm {
+  readonly type: "jobsFailing" | "jobsOverdue" | "indexFailed" | "deployStuck";
   /** The cause and the remedy. */
   readonly message: string;
 }

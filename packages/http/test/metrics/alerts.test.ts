@@ -37,7 +37,6 @@ const healthy: Series = {
   'certificate_expiration_timestamp_seconds{kind="node"}': 15 * 86_400,
   'certificate_lifetime_seconds{kind="node"}': 365 * 86_400,
   store_dead_letters: 0,
-  store_failed_indexes: 0,
 };
 
 /** How each case differs from a healthy node, and the alerts that fire after an hour. */
@@ -83,7 +82,10 @@ const cases: readonly (readonly [Series, ...alerts: string[]])[] = [
   ],
   [{ 'alarm_active{type="backupLate"}': 1 }, "BackupOverdue"],
   [{ store_dead_letters: 1 }, "DeadLetters"],
-  [{ store_failed_indexes: 1 }, "IndexFailed"],
+  [{ 'alarm_active{type="indexFailed"}': 1 }, "IndexFailed"],
+  [{ 'alarm_active{type="deployStuck"}': 1 }, "DeployStuck"],
+  [{ 'alarm_active{type="jobsFailing"}': 1 }, "JobsFailing"],
+  [{ 'alarm_active{type="jobsOverdue"}': 1 }, "JobsOverdue"],
 ];
 
 function toInput([selector, values]: [string, number | string]): object {

@@ -8,7 +8,7 @@ import {
   defaultMaxEntryBytes,
   optional,
 } from "@octopii/common";
-import type { NodeEvent, NodeOptions } from "@octopii/core";
+import type { Alarm, NodeEvent, NodeOptions } from "@octopii/core";
 import { createEmbeddedNode, type EmbeddedNode } from "@octopii/core/embedding";
 import type { Clock, Logger } from "@octopii/interfaces";
 import { createRouter, type RpcRouter } from "@octopii/rpc";
@@ -45,6 +45,7 @@ import type { Feature, StoreParts } from "../schema/store-parts.js";
 import { createAdminFeature } from "./admin/admin-feature.js";
 import { aDefinition, anEngine } from "./argument-rules.js";
 import { createHandlers } from "./create-handlers.js";
+import { HealthMonitor } from "./health-monitor.js";
 import { Leadership } from "./leadership.js";
 import { serveCalls } from "./serve-calls.js";
 import { defaultCloseTimeoutMs, Shutdown } from "./shutdown.js";
@@ -77,6 +78,7 @@ export function createStoreNode<D extends StoreDefinition>(
     beforeClose: async (signal) =>
       void (await Promise.all([schema.close(), shutdown.drain(signal)])),
     resetTime: () => leadership.resetTime(),
+    findAlarms: () => health.findAlarms(),
     onEvent(event) {
       if (event.type === "stopped") jobs.abandon();
       leadership.observe(event);
@@ -100,6 +102,7 @@ export function createStoreNode<D extends StoreDefinition>(
   for (const feature of features) handlers.addBuiltIns(feature);
   const schema: SchemaMigrator = new SchemaMigrator(parts, recorder);
   const leadership: Leadership = new Leadership(parts, schema, features);
+  const health: HealthMonitor = new HealthMonitor(parts, schema);
   const storeMetrics = new StoreMetrics(parts, leadership);
   const caller = serveCalls(parts, { leadership, schema, feed, metrics: storeMetrics }, options);
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
@@ -114,7 +117,6 @@ export function createStoreNode<D extends StoreDefinition>(
     { ...parts, caller, jobs, leadership, feed, engine },
     closeTimeoutMs,
   );
-  const close = (): Promise<void> => shutdown.close();
   return {
     cluster,
     get isExecuting() {
@@ -131,8 +133,8 @@ export function createStoreNode<D extends StoreDefinition>(
       if (worker) worker.start();
     },
     backup: (target, limits) => cluster.backup(target, limits),
-    close,
-    [Symbol.asyncDispose]: close,
+    close: () => shutdown.close(),
+    [Symbol.asyncDispose]: () => shutdown.close(),
   };
 }
 
@@ -140,6 +142,7 @@ export function createStoreNode<D extends StoreDefinition>(
 interface NodeCallbacks {
   readonly beforeClose: (signal: AbortSignal) => Promise<void>;
   readonly resetTime: () => Promise<void>;
+  readonly findAlarms: () => Alarm[];
   readonly onEvent: (event: NodeEvent) => void;
 }
 
@@ -148,7 +151,7 @@ function createParts(
   definition: StoreDefinition,
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies,
-  callbacks: NodeCallbacks,
+  { resetTime, onEvent: observe, ...hooks }: NodeCallbacks,
 ) {
   const { engine = memoryEngine(), timers, worker, recordStacks = true, ...nodeOptions } = options;
   const { runtime, onEvent } = dependencies;
@@ -166,17 +169,17 @@ function createParts(
     serviceOperations: new Map([...(dependencies.serviceOperations ?? []), ...serviceOperations]),
     // Reject entries that clients propose directly, because they would bypass the handlers.
     remoteProposals: false,
-    beforeClose: callbacks.beforeClose,
+    ...hooks,
     mayHandOverTo: (id) => releaseGate.isRunBy(id),
     replicatedTime: {
       measureLead: () => storeClock.measureLead(),
-      reset: callbacks.resetTime,
+      reset: resetTime,
     },
     onEvent(event) {
       if (event.type === "alarm" && event.alarm.type === "stateDamaged")
         machine.rows.isRepairing = event.isActive;
       // Every write causes these events, and no part of the store needs them.
-      if (event.type !== "append" && event.type !== "commit") callbacks.onEvent(event);
+      if (event.type !== "append" && event.type !== "commit") observe(event);
       onEvent?.(event);
     },
   });

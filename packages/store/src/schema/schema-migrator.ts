@@ -139,6 +139,13 @@ export class SchemaMigrator {
     return new StoreError("OCTOPII_UNAVAILABLE", message);
   }
 
+  /** Why a deploy is blocked here, or null. Omits a migration's error, which may quote rows. */
+  describeObstacle(): string | null {
+    if (this.#migrationError === null) return this.#blockingError?.message ?? null;
+    if (this.isMatching) return null;
+    return `The migration to schema version ${this.#version} failed. See "Migration failed" in this node's log, and deploy a corrected migration.`;
+  }
+
   /**
    * Prepares a new leader: migrates the data, or hands over to a voter whose code can use it.
    * @param onMatch - Runs in the transaction that finds that the stored schema matches this code.

@@ -127,7 +127,7 @@ export class ContinuousBackup {
     const problem =
       failure === undefined
         ? `is more than ${lateMs} ms behind. Check the destination, and that the leader has the backup option`
-        : `is failing: ${getErrorMessage(failure).replace(/\.$/, "")}`;
+        : `is failing: ${getErrorMessage(failure).replace(/\.$/, "")}. Check the destination`;
     const message = `The backup to ${describeDestination(this.#options)} ${problem}. Writes continue, but the newest ones cannot be restored.`;
     group.alarms.raise({ type: "backupLate", message });
   }

@@ -7,6 +7,7 @@ import type { MemberCalls } from "../../protocol/member-calls.js";
 import type { Alarms } from "../../replication/alarms.js";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
+import type { Alarm } from "../../types/events.js";
 import type { DiskUsage } from "../../types/status.js";
 import type { MemoryUsage, ResolvedDependencies } from "../options/dependencies.js";
 import type { StorageContext } from "./open-storage.js";
@@ -37,7 +38,7 @@ export const diskLowMethod: OneWayMethod<boolean> = defineOneWay(
 
 interface Context extends StorageContext {
   readonly dependencies: StorageContext["dependencies"] &
-    Pick<ResolvedDependencies, "stateMachine" | "measureMemory" | "polls">;
+    Pick<ResolvedDependencies, "stateMachine" | "measureMemory" | "polls" | "findAlarms">;
 }
 
 interface Components {
@@ -48,8 +49,8 @@ interface Components {
 }
 
 /**
- * Measures the disk once per round until Raft stops, raises and clears the alarms about resources,
- * and decides whether the data may grow.
+ * Measures the disk once per round until Raft stops, raises and clears the alarms about resources
+ * and those of the application, and decides whether the data may grow.
  */
 export class DiskMonitor {
   usage: DiskUsage | null = null;
@@ -65,6 +66,7 @@ export class DiskMonitor {
   #idleRounds = 0;
   /** The rounds until the alarm `overloaded` clears. */
   #overloadRounds = 0;
+  #applicationAlarms: readonly Alarm[] = [];
 
   constructor(context: Context, components: Components) {
     this.#context = context;
@@ -131,6 +133,7 @@ export class DiskMonitor {
       else this.#lowVoters.delete(id);
     }
     if (--this.#overloadRounds === 0) alarms.clear("overloaded");
+    this.#updateApplicationAlarms();
     try {
       if (this.#checkQuota(0) === null) alarms.clear("quotaExceeded");
       if (stateMachine.persistence === undefined && stateMachine.getDataBytes !== undefined)
@@ -142,6 +145,20 @@ export class DiskMonitor {
       logger.debug({ error }, "Failed to measure the disk");
     }
     if (raft.stoppedBy === null) polls.setTimer(roundMs, () => void this.#runRound());
+  }
+
+  #updateApplicationAlarms(): void {
+    const { alarms } = this.#components.group;
+    const { findAlarms, logger } = this.#context.dependencies;
+    try {
+      const found = findAlarms();
+      for (const { type } of this.#applicationAlarms)
+        if (!found.some((alarm) => alarm.type === type)) alarms.clear(type);
+      for (const alarm of found) alarms.raise(alarm);
+      this.#applicationAlarms = found;
+    } catch (error) {
+      logger.warn({ error }, "Health check failed");
+    }
   }
 
   async #measure(): Promise<{ usage: DiskUsage; totalInodes: number }> {

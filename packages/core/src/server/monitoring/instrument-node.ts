@@ -21,6 +21,10 @@ const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
   backupLate: true,
   clockSkew: true,
   timeAhead: true,
+  jobsFailing: true,
+  jobsOverdue: true,
+  indexFailed: true,
+  deployStuck: true,
 };
 
 /** Implements `Node.instrument`. */

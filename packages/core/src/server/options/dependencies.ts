@@ -36,7 +36,7 @@ import { createRuntime, type Runtime } from "../../runtime/runtime.js";
 import type { TaskGroup } from "../../runtime/task-group.js";
 import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { configurationError } from "../../types/errors.js";
-import type { NodeEvent } from "../../types/events.js";
+import type { Alarm, NodeEvent } from "../../types/events.js";
 import type { Authorize } from "../../types/operation.js";
 import {
   type EmbeddedStateMachine,
@@ -146,6 +146,8 @@ export interface EmbeddedNodeDependencies extends NodeDependencies {
   readonly replicatedTime?: ReplicatedTime;
   /** Whether a leader whose process is busy may hand over to a voter. Default: to any. */
   readonly mayHandOverTo?: (id: number) => boolean;
+  /** Returns the application's active alarms, one of each type at most. Called once a second. */
+  readonly findAlarms?: () => readonly Alarm[];
 }
 
 /** {@link EmbeddedNodeDependencies} with defaults filled in. */
@@ -167,6 +169,7 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly beforeClose: ((signal: AbortSignal) => Promise<void>) | null;
   readonly replicatedTime: ReplicatedTime | null;
   readonly mayHandOverTo: (id: number) => boolean;
+  readonly findAlarms: () => readonly Alarm[];
   readonly faults: NetworkFaults | null;
   /** The node's timers and its background work, such as joining a cluster. */
   readonly tasks: TaskGroup;
@@ -210,6 +213,7 @@ export function validateDependencies(
       remoteProposals: boolean,
       beforeClose: aFunction,
       mayHandOverTo: aFunction,
+      findAlarms: aFunction,
       replicatedTime: withMethods("a replicated time", "measureLead", "reset"),
       faults: withMethods("a fault table", "of"),
       runtime: withMethods("a runtime", "group"),
@@ -288,6 +292,7 @@ export function resolveDependencies(
     beforeClose: provided.beforeClose ?? null,
     replicatedTime: provided.replicatedTime ?? null,
     mayHandOverTo: provided.mayHandOverTo ?? (() => true),
+    findAlarms: provided.findAlarms ?? (() => []),
     faults: provided.faults ?? null,
     tasks,
     closeTasks: async () => {

@@ -1,0 +1,135 @@
+import type { Alarm } from "@octopii/core";
+import type { JobTypeStatus } from "../definition/jobs.js";
+import type { ReadTransaction } from "../execution/executor/transaction.js";
+import { JobReader } from "../features/jobs/job-rows.js";
+import { readStatus } from "../features/jobs/job-table.js";
+import { listUnready } from "../schema/build-indexes.js";
+import { readManifests } from "../schema/manifest.js";
+import type { SchemaMigrator } from "../schema/schema-migrator.js";
+import type { StoreParts } from "../schema/store-parts.js";
+
+/** A problem must last at least this long to raise its alarm, and be gone as long to clear it. */
+const settleMs = 10_000;
+const overdueMs = 60_000;
+const stalledMs = 15 * 60_000;
+/** A longer time between two checks is an outage, which does not count towards any delay. */
+const maxStepMs = 2_000;
+const minFailures = 3;
+const maxListedProblems = 5;
+
+interface Problem {
+  readonly type: "jobsFailing" | "jobsOverdue" | "indexFailed" | "deployStuck";
+  readonly message: string;
+  /** How long it must last. Default: {@link settleMs}. */
+  readonly delayMs?: number;
+  /** A change restarts the delay. */
+  readonly progress?: number;
+  /** Whether only this node knows of it. */
+  readonly isLocal?: true;
+}
+
+/**
+ * Finds the alarms about jobs, indexes and deploys. Every member tracks the problems and the leader
+ * reports them, so an election restarts no delay. Messages never quote stored values.
+ */
+export class HealthMonitor {
+  readonly #parts: StoreParts;
+  readonly #schema: SchemaMigrator;
+  readonly #tracked = new Map<string, Problem & { raiseAt: number; seenAt: number }>();
+  /** Each job type at the last check, with its failures since it last succeeded. */
+  readonly #jobTypes = new Map<string, JobTypeStatus & { failures: number }>();
+  #replicated: readonly Problem[] = [];
+  /** The last entry that `#replicated` reflects. */
+  #entryId = "";
+  #checkedAt = 0;
+  #timeMs = 0;
+
+  constructor(parts: StoreParts, schema: SchemaMigrator) {
+    this.#parts = parts;
+    this.#schema = schema;
+  }
+
+  /** Implements `EmbeddedNodeDependencies.findAlarms`. */
+  findAlarms(): Alarm[] {
+    const { cluster, reads } = this.#parts;
+    if (cluster.leader !== null) reads.readIfIntact((view) => this.#track(this.#find(view)));
+    const active = [...this.#tracked.values()].filter(
+      ({ raiseAt, seenAt, isLocal }) => seenAt >= raiseAt && (isLocal || cluster.isLeader),
+    );
+    return [...new Set(active.map(({ type }) => type))].map((type) => {
+      const messages = new Set(active.filter((one) => one.type === type).map((one) => one.message));
+      return { type, message: [...messages].slice(0, maxListedProblems).join(" ") };
+    });
+  }
+
+  #track(problems: readonly Problem[]): void {
+    const checkedAt = this.#parts.clock.now();
+    this.#timeMs += Math.min(checkedAt - this.#checkedAt, maxStepMs);
+    this.#checkedAt = checkedAt;
+    const now = this.#timeMs;
+    for (const problem of problems) {
+      const { message, progress, delayMs = settleMs } = problem;
+      const key = `${message} ${progress}`;
+      const raiseAt = this.#tracked.get(key)?.raiseAt ?? now + delayMs;
+      this.#tracked.set(key, { ...problem, raiseAt, seenAt: now });
+    }
+    for (const [key, { raiseAt, seenAt }] of this.#tracked)
+      if (now - seenAt > (seenAt >= raiseAt ? settleMs : 0)) this.#tracked.delete(key);
+  }
+
+  #find(view: ReadTransaction): readonly Problem[] {
+    const { id } = this.#parts.machine.head;
+    // An idle store reads no rows.
+    if (id !== this.#entryId)
+      this.#replicated = [...this.#findJobProblems(view), ...findSchemaProblems(view)];
+    this.#entryId = id;
+    const message = this.#schema.describeObstacle();
+    if (message === null) return this.#replicated;
+    return [...this.#replicated, { type: "deployStuck", message, isLocal: true }];
+  }
+
+  *#findJobProblems(view: ReadTransaction): Generator<Problem> {
+    for (const status of readStatus(view, [])) {
+      const { name, isPaused, counts, attempts, oldestWaitingMs, rateLimitedUntil } = status;
+      const failures = countFailures(status, this.#jobTypes.get(name));
+      this.#jobTypes.set(name, { ...status, failures });
+      if (isPaused) continue;
+      if (failures >= minFailures) {
+        const message = `Jobs of type ${name} keep failing. Find the error with "octopii jobs list", fix its cause, and retry or delete the dead letters.`;
+        yield { type: "jobsFailing", message };
+      }
+      const { isClaimable, starts } = new JobReader(view).getType(name);
+      const message = `Jobs of type ${name} are overdue. Start a worker for the type, raise its concurrency, or pause it.`;
+      const overdue = { type: "jobsOverdue", message, delayMs: overdueMs } as const;
+      if (isClaimable && counts.active === 0) yield { ...overdue, progress: attempts.ended };
+      // A rate limit holds jobs back on purpose.
+      if (oldestWaitingMs > stalledMs && starts.length === 0 && !rateLimitedUntil) yield overdue;
+    }
+  }
+}
+
+/** Counts failed attempts, and dead letters without an attempt, such as those of timers. */
+function countFailures(
+  { attempts, counts }: JobTypeStatus,
+  last: (JobTypeStatus & { failures: number }) | undefined,
+): number {
+  const failed = attempts.failed - (last?.attempts.failed ?? 0);
+  const succeeded = attempts.ended - (last?.attempts.ended ?? 0) - failed;
+  const deadLetters = counts.failed - (last?.counts.failed ?? 0);
+  const unfinished = counts.delayed + counts.waiting + counts.active;
+  const isCleanedUp = counts.failed === 0 && (deadLetters < 0 || unfinished === 0);
+  if (isCleanedUp || (succeeded > 0 && succeeded >= failed)) return 0;
+  return (last?.failures ?? 0) + Math.max(failed, deadLetters);
+}
+
+function* findSchemaProblems(view: ReadTransaction): Generator<Problem> {
+  for (const [table, { name, state }] of listUnready(view.catalog)) {
+    const message = `Index ${name} of table ${table} cannot be built. Change or delete the rows that "octopii data" lists, or deploy code without the index.`;
+    if (state === "failed") yield { type: "indexFailed", message };
+  }
+  const manifests = [...readManifests(view)];
+  if (new Set(manifests.map(([, { fingerprint }]) => fingerprint)).size <= 1) return;
+  const releases = manifests.map(([id, { fingerprint }]) => `node ${id} has ${fingerprint}`);
+  const message = `The members still run different code: ${releases.join(", ")}. Finish the deploy or roll it back. If they have the same source, set release in the definition.`;
+  yield { type: "deployStuck", message, delayMs: stalledMs };
+}
