@@ -1,7 +1,11 @@
 import { once } from "node:events";
 import { fstatSync, writeFileSync } from "node:fs";
+import { createInterface, type Interface, type ReadLineOptions } from "node:readline";
 import { Writable } from "node:stream";
+import { StringDecoder } from "node:string_decoder";
 import type { Io } from "./command.js";
+import { escapeText } from "./data/json.js";
+import { revealControls } from "./text.js";
 
 const stdoutDescriptor = 1;
 /**
@@ -33,6 +37,35 @@ export function openStdout(): NodeJS.WriteStream {
   };
   // Like Node's own stream for a file, it has no TTY methods.
   return new Writable({ write }) as NodeJS.WriteStream;
+}
+
+const unescapedStreams = new WeakMap<object, NodeJS.WriteStream>();
+
+/**
+ * Returns a view of a stream that escapes all control and invisible characters except line feeds
+ * and tabs. JSON keeps its meaning. Only a sequence that starts with `csi` controls the terminal.
+ */
+export function escapeOutput(stream: NodeJS.WriteStream): NodeJS.WriteStream {
+  const decoder = new StringDecoder();
+  const write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
+    const done = rest.find((one): one is () => void => typeof one === "function");
+    const text = typeof chunk === "string" ? decoder.end() + chunk : decoder.write(chunk);
+    return stream.write(revealControls(text.replace(/[^\n\t]+/g, escapeText)), done);
+  };
+  const view = new Proxy(stream, {
+    get(_, name) {
+      const value = Reflect.get(stream, name);
+      if (name === "write") return write;
+      return typeof value === "function" ? value.bind(stream) : value;
+    },
+  });
+  unescapedStreams.set(view, stream);
+  return view;
+}
+
+/** Creates a line editor. Its output is not escaped, because it moves the cursor by itself. */
+export function createLineEditor(output: NodeJS.WriteStream, options: ReadLineOptions): Interface {
+  return createInterface({ ...options, output: unescapedStreams.get(output) ?? output });
 }
 
 /**

@@ -25,9 +25,8 @@ import { addStatusCommand } from "./commands/status.js";
 import { addTimersCommand } from "./commands/timers.js";
 import { addTransferCommand } from "./commands/transfer.js";
 import { addWalCommand } from "./commands/wal.js";
-import { escapeText } from "./data/json.js";
 import { describeError, getExitCode, oneLine } from "./errors.js";
-import { limitBlockedOutput, watchOutput } from "./output.js";
+import { escapeOutput, limitBlockedOutput, watchOutput } from "./output.js";
 
 /** In the order in which the help lists them. */
 const commands = [
@@ -78,17 +77,17 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     checkArgument("run()", `io.${name}`, io?.[name], withMethods("a stream", "write", "on"));
   const getWriteError = watchOutput(io.stdout);
   watchOutput(io.stderr);
+  // Piped data must stay exact. Logs are always escaped, because they reach a terminal later.
+  const stdout = io.stdout.isTTY === true ? escapeOutput(io.stdout) : io.stdout;
+  const stderr = escapeOutput(io.stderr);
   try {
-    const code = await dispatch(args, io);
+    const code = await dispatch(args, { stdin: io.stdin, stdout, stderr, env: io.env });
     const writeError = getWriteError();
     if (writeError === null) return code;
-    io.stderr.write(`octopii: Failed to write to stdout: ${oneLine(writeError.message)}.\n`);
+    stderr.write(`octopii: Failed to write to stdout: ${oneLine(writeError.message)}.\n`);
     return Math.max(code, 1);
   } catch (error) {
-    // Escape control characters, because a message may quote a stored value. Do it line by line, so
-    // that a stack trace keeps its line breaks.
-    const lines = describeError(error).split("\n").map(escapeText);
-    io.stderr.write(`octopii: ${lines.join("\n")}\n`);
+    stderr.write(`octopii: ${describeError(error)}\n`);
     return getExitCode(error);
   }
 }

@@ -1,4 +1,14 @@
+import { randomUUID } from "node:crypto";
 import { stripVTControlCharacters } from "node:util";
+
+/**
+ * Starts one of the program's own control sequences, in place of `ESC [`. It is random, so that no
+ * data can contain it.
+ */
+export const csi: string = randomUUID();
+
+/** Turns each {@link csi} into the real introducer. */
+export const revealControls = (text: string): string => text.replaceAll(csi, "\x1b[");
 
 /** A text style. */
 export type Tone = "good" | "bad" | "warning" | "quiet" | "strong";
@@ -16,7 +26,7 @@ const codes: Readonly<Record<Tone, { begin: number; end: number }>> = {
 };
 
 export const colourful: Paint = (tone, text) =>
-  text === "" ? "" : `\x1b[${codes[tone].begin}m${text}\x1b[${codes[tone].end}m`;
+  text === "" ? "" : `${csi}${codes[tone].begin}m${text}${csi}${codes[tone].end}m`;
 export const plain: Paint = (_, text) => text;
 
 /** Colours are used on a terminal, unless NO_COLOR is set (no-color.org) or TERM is `dumb`. */
@@ -34,7 +44,7 @@ const zeroWidth = /\p{Mn}|\p{Me}|\p{Cf}/u;
 /** Returns the width of `text` in terminal columns, ignoring escape sequences. */
 export function measureWidth(text: string): number {
   let width = 0;
-  for (const character of stripVTControlCharacters(text)) {
+  for (const character of stripVTControlCharacters(revealControls(text))) {
     if (!zeroWidth.test(character)) width += doubleWidth.test(character) ? 2 : 1;
   }
   return width;

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Screen } from "../src/dev/screen.js";
+import { escapeOutput } from "../src/output.js";
 import { plain } from "../src/text.js";
 import { Keyboard, Terminal } from "./support/terminal.js";
 
@@ -13,7 +14,7 @@ function open(columns = 40, rows = 12) {
   const line = vi.fn<(text: string) => void>();
   const interrupt = vi.fn<() => void>();
   const input = keyboard as unknown as NodeJS.ReadStream;
-  const output = terminal as unknown as NodeJS.WriteStream;
+  const output = escapeOutput(terminal as unknown as NodeJS.WriteStream);
   const screen = new Screen(input, output, plain, { line, interrupt, complete: () => ["kill "] });
   const type = async (keys: string): Promise<void> => {
     keyboard.press(keys);
@@ -39,6 +40,13 @@ describe("Screen", () => {
     screen.print(["first", "second"]);
     screen.print(["third"]);
     expect(terminal.text).toBe("first\nsecond\nthird\nblock\noctopii>");
+    screen.close();
+  });
+
+  it("shows the control sequences of a line as text", () => {
+    const { terminal, screen } = open();
+    screen.print(["first", "\x1b[A\rsecond"]);
+    expect(terminal.text).toBe("first\n\\u001b[A\\u000dsecond\noctopii>");
     screen.close();
   });
 

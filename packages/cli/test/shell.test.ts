@@ -6,6 +6,7 @@ import type { NodeReport } from "../src/dev/node-watch.js";
 import { Shell } from "../src/dev/shell.js";
 import { createLiveView } from "../src/dev/view.js";
 import { CliError } from "../src/errors.js";
+import { escapeOutput } from "../src/output.js";
 import { colourful, plain } from "../src/text.js";
 import { Keyboard, Terminal } from "./support/terminal.js";
 
@@ -42,7 +43,8 @@ function open(columns: number, client: object = {}, more: object = {}, signal?: 
     ...more,
   };
   const handlers = { line: () => undefined, interrupt: () => undefined, complete: () => [] };
-  const streams = [new Keyboard(), terminal] as unknown as [NodeJS.ReadStream, NodeJS.WriteStream];
+  const output = escapeOutput(terminal as unknown as NodeJS.WriteStream);
+  const streams = [new Keyboard(), output] as unknown as [NodeJS.ReadStream, NodeJS.WriteStream];
   const view = createLiveView(
     () => cluster as unknown as DevCluster,
     ...streams,

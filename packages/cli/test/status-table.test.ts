@@ -10,7 +10,7 @@ import {
   renderAlarms,
   renderTable,
 } from "../src/status-table.js";
-import { colourful, measureWidth, plain } from "../src/text.js";
+import { colourful, measureWidth, plain, revealControls } from "../src/text.js";
 
 function status(
   id: number,
@@ -79,7 +79,7 @@ describe("renderTable", () => {
   });
 
   it("renders the same text with and without colours", () => {
-    const coloured = renderTable(rows, 79, colourful);
+    const coloured = renderTable(rows, 79, colourful).map(revealControls);
     expect(coloured.map(stripVTControlCharacters)).toEqual(renderTable(rows, 79, plain));
     expect(coloured[1]).toContain("\x1b[32mleader\x1b[39m");
     expect(coloured[3]).toContain("\x1b[31mkilled\x1b[39m");
@@ -113,7 +113,9 @@ describe("renderTable", () => {
   it("shows a node that rejects the client", () => {
     const rejected = [row(1, "rejected", null)];
     expect(renderTable(rejected, 79, plain)[1]).toMatch(/^ +1 +- .*:20001 {2}rejected$/);
-    expect(renderTable(rejected, 79, colourful)[1]).toContain("\x1b[31mrejected\x1b[39m");
+    expect(renderTable(rejected, 79, colourful).map(revealControls)[1]).toContain(
+      "\x1b[31mrejected\x1b[39m",
+    );
     expect(toStatusJson("dev", rejected)).toMatchObject({
       leader: null,
       nodes: [{ state: "rejected", role: null }],

@@ -5,6 +5,7 @@ import { integerParser } from "../argument-parsers.js";
 import { addClusterOptions, type StoreCall, withStore } from "../cluster-command.js";
 import { type CommandContext, usageError } from "../command.js";
 import { toBytes } from "../coordination-client.js";
+import { escapeText } from "../data/json.js";
 import { readInput } from "../data/read-value.js";
 import { CliError } from "../errors.js";
 import { Interruption } from "../interruption.js";
@@ -188,6 +189,8 @@ async function listKeys(
 ): Promise<void> {
   // JSON is printed at the end, so that a failure leaves no partial document.
   const all: string[] = [];
+  // On a terminal, a key with a line break must not look like two keys.
+  const toLine = (key: string): string => `${io.stdout.isTTY === true ? escapeText(key) : key}\n`;
   let next = after;
   let remaining = limit;
   do {
@@ -201,7 +204,7 @@ async function listKeys(
     });
     const { keys } = page;
     if (json) all.push(...keys);
-    else if (!(await writeAndDrain(io.stdout, keys.map((key) => `${key}\n`).join("")))) return;
+    else if (!(await writeAndDrain(io.stdout, keys.map(toLine).join("")))) return;
     remaining -= keys.length;
     next = page.cursor === undefined ? undefined : keys.at(-1);
   } while (next !== undefined && remaining > 0);

@@ -1,14 +1,16 @@
-import { createInterface, type Interface } from "node:readline";
+import type { Interface } from "node:readline";
 import { isDeepStrictEqual } from "node:util";
-import { measureWidth, type Paint } from "../text.js";
+import { createLineEditor } from "../output.js";
+import { csi, measureWidth, type Paint } from "../text.js";
 
-const hideCursor = "\x1b[?25l";
-const showCursor = "\x1b[?25h";
+const hideCursor = `${csi}?25l`;
+const showCursor = `${csi}?25h`;
 /** Synchronized output: a terminal that supports it draws the frame at once. Others ignore it. */
-const beginFrame = "\x1b[?2026h";
-const endFrame = "\x1b[?2026l";
-const clearToEndOfLine = "\x1b[K";
-const clearBelow = "\x1b[J";
+const beginFrame = `${csi}?2026h`;
+const endFrame = `${csi}?2026l`;
+const toLineStart = `${csi}G`;
+const clearToEndOfLine = `${csi}K`;
+const clearBelow = `${csi}J`;
 
 /** The input callbacks of a {@link Screen}. */
 export interface ScreenHandlers {
@@ -44,9 +46,8 @@ export class Screen {
     this.#output = output;
     this.#paint = paint;
     this.#prompt = "octopii> ";
-    this.#readline = createInterface({
+    this.#readline = createLineEditor(output, {
       input,
-      output,
       terminal: true,
       prompt: this.#prompt,
       historySize: 200,
@@ -91,7 +92,7 @@ export class Screen {
     if (this.#closed) return;
     this.#closed = true;
     this.#output.off("resize", this.#onResize);
-    this.#output.write(`\r${clearBelow}${showCursor}`);
+    this.#output.write(`${toLineStart}${clearBelow}${showCursor}`);
     this.#readline.close();
   }
 
@@ -118,7 +119,7 @@ export class Screen {
     this.#drawn = this.#getVisibleLines();
     this.#output.cork();
     this.#output.write(
-      `${beginFrame}${hideCursor}\r${up > 0 ? `\x1b[${up}A` : ""}${lines}${clearBelow}`,
+      `${beginFrame}${hideCursor}${toLineStart}${up > 0 ? `${csi}${up}A` : ""}${lines}${clearBelow}`,
     );
     // Readline first moves up by `prevRows` to reach the prompt, but the cursor is already there.
     (this.#readline as { prevRows?: number }).prevRows = 0;

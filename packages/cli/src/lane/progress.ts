@@ -1,11 +1,13 @@
 import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import { admitLogLine } from "@octopii/system";
 import type { Io } from "../command.js";
-import { formatSize } from "../text.js";
+import { escapeText } from "../data/json.js";
+import { csi, formatSize } from "../text.js";
 
 /** The minimum time between progress updates on a terminal, and on other streams. */
 const terminalIntervalMs = 100;
 const lineIntervalMs = 5_000;
+const clearLine = `${csi}G${csi}K`;
 
 /**
  * Prints transfer progress to stderr. On a terminal it rewrites one line; elsewhere it prints new
@@ -41,21 +43,23 @@ export class ProgressLine {
     this.#printedAt = now;
     if (this.#stderr.writableNeedDrain) return;
     this.#stderr.write(
-      isTerminal ? `\r\x1b[K${line.slice(0, (this.#stderr.columns ?? 80) - 1)}` : `${line}\n`,
+      isTerminal
+        ? `${clearLine}${escapeText(line).slice(0, (this.#stderr.columns ?? 80) - 1)}`
+        : `${line}\n`,
     );
     this.#isOnLine = isTerminal;
   }
 
   /** Erases the progress line. */
   clear(): void {
-    if (this.#isOnLine) this.#stderr.write("\r\x1b[K");
+    if (this.#isOnLine) this.#stderr.write(clearLine);
     this.#isOnLine = false;
   }
 
   /** Replaces the progress line with a permanent one. */
   printLine(line: string): void {
     if (!admitLogLine(this.#stderr)) return;
-    this.#stderr.write(`${this.#isOnLine ? "\r\x1b[K" : ""}${line}\n`);
+    this.#stderr.write(`${this.#isOnLine ? clearLine : ""}${line}\n`);
     this.#isOnLine = false;
   }
 }
