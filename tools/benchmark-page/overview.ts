@@ -4,7 +4,7 @@ import { formatPeer, formatQuantity, formatTable, formatValue } from "./format.j
 
 /**
  * The rows of the table: a description of the work, and the name of its result for each
- * alternative. Only results with the default transport (`auto`, which uses QUIC) belong here.
+ * alternative. Only results whose members use QUIC, as they do by default, belong here.
  */
 const selection: Readonly<Record<string, readonly string[]>> = {
   "Write 256 B, one at a time": ["cluster/quic/put-256B-p50"],
@@ -32,14 +32,14 @@ const selection: Readonly<Record<string, readonly string[]>> = {
 
 const introduction = `# Benchmarks
 
-Three nodes with the default options: QUIC, mutual TLS, the memory engine, and an fsync on two nodes
+Three nodes and their client on QUIC, with mutual TLS, the memory engine, and an fsync on two nodes
 before a write is acknowledged. Times are medians. **Bold** marks the rows that Octopii loses.`;
 
 const method = `All processes share [one small machine](../bench/RESULTS.md#runs) and use loopback,
 so expect other absolute figures on your hardware. Each alternative also has three servers and waits
 for two to fsync. Redis and PostgreSQL run without TLS or automatic failover. The outages and the
-etcd API were measured with \`transport: "auto"\`, and the other rows with \`"quic"\`, the protocol that
-\`"auto"\` selects.`;
+etcd API were measured with \`transport: "auto"\`, and the other rows with \`"quic"\`. By default,
+only the members use QUIC, and clients use TCP.`;
 
 const furtherReading = `## Full results
 
@@ -68,7 +68,7 @@ function renderTcpResults(rows: readonly Row[]): string {
   };
   return `## With TCP
 
-[\`transport: "tcp"\`](reference/core.md#choose-a-transport) is faster than the default, especially
+[\`transport: "tcp"\`](reference/core.md#choose-a-transport) is faster than QUIC, especially
 for large values. Writes of 64 KiB reach ${compare("cluster/tcp/put-64KiB-32-in-flight")}.
 
 [Tables](../bench/RESULTS.md#tables) and [jobs](../bench/RESULTS.md#jobs-and-topics) were measured

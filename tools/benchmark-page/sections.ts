@@ -42,7 +42,7 @@ and 64 connections. A transfer reads and writes two rows in one transaction.`,
     method: `One client writes one key at a time while the leader is stopped (SIGTERM), killed
 (SIGKILL), frozen (SIGSTOP) or partitioned, or while each member restarts in turn. An outage is the
 longest time between two successful writes. Both systems have an election timeout of 1 s. The
-default transport prefers QUIC. Calls that failed or had an unknown outcome are listed if there
+members prefer QUIC by default. Calls that failed or had an unknown outcome are listed if there
 were any.`,
   },
   {

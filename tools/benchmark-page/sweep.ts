@@ -12,7 +12,7 @@ export function renderSweep(rows: readonly Row[]): string {
   );
   return renderChart({
     title: "Puts per second (higher is better)",
-    subtitle: "Three nodes, values of 256 B, logarithmic axes. QUIC is the default",
+    subtitle: "Three nodes, values of 256 B, logarithmic axes. Members use QUIC by default",
     xTitle: "Puts in flight",
     formatX: formatNumber,
     series: [

@@ -64,6 +64,7 @@ export const slowTests: readonly string[] = [
   "packages/core/test/server/octopii-defects",
   "packages/core/test/server/octopii-scenarios",
   "packages/core/test/server/permissions",
+  "packages/core/test/server/quic-members",
   "packages/core/test/server/recover-from-snapshot",
   "packages/core/test/server/space",
   "packages/core/test/storage/data-directory",

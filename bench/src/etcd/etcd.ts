@@ -56,7 +56,7 @@ export async function benchEtcd(progress: (line: string) => void): Promise<Row[]
   // Octopii's outages need the Go client even if etcd was not selected.
   const client = tool && (settings.etcd ?? buildEtcd(progress))?.client;
   if (!tool || !client) return [createCountRow("etcd/failed-go-builds", "builds", 1, 0)];
-  // The default transport prefers QUIC. TCP runs only if it is named.
+  // By default, members prefer QUIC. TCP runs only if it is named.
   const transports = settings
     .select(process.env.OCTOPII_BENCH_CONTENDERS === undefined ? ["quic"] : ["quic", "tcp"])
     .map((name): Transport => (name === "tcp" ? name : "auto"));

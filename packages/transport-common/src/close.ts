@@ -18,6 +18,8 @@ export const transportCodes = {
   idleTimeout: 0x1_0000_0006,
   /** Local only: an internal error of the transport. */
   failure: 0x1_0000_0007,
+  /** QUIC only: `findRefusal` refused the peer. A later dial may succeed. */
+  peerRefused: 0x1_0000_0008,
 } as const;
 
 /** The largest code available to applications. */

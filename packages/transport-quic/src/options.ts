@@ -1,5 +1,5 @@
-import { getDefaults, integer, type OptionTable } from "@octopii/common";
-import type { TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
+import { aFunction, getDefaults, integer, type OptionTable } from "@octopii/common";
+import type { PeerIdentity, TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
 import { resolveTransportOptions, sharedTable } from "@octopii/transport-common";
 
 /** Options of {@link createQuicTransport}. */
@@ -9,10 +9,17 @@ export interface QuicTransportOptions extends TlsTransportOptions {
    * it only if the whole path supports the size. Default: 1,200.
    */
   readonly udpPayloadBytes?: number;
+  /**
+   * Returns why an identified peer may not use QUIC now, or null. The engine gets no 1-RTT packet
+   * of a refused peer, and the dial fails with `HANDSHAKE_FAILED`. Open connections are checked
+   * again periodically. Must not throw. Default: refuses no peer.
+   */
+  readonly findRefusal?: (peer: PeerIdentity) => string | null;
 }
 
 /** {@link QuicTransportOptions} with the defaults applied. */
-export type QuicTransportConfig = TlsTransportConfig & { readonly udpPayloadBytes: number };
+export type QuicTransportConfig = TlsTransportConfig &
+  Required<Pick<QuicTransportOptions, "udpPayloadBytes" | "findRefusal">>;
 
 const table: OptionTable<QuicTransportConfig> = {
   ...sharedTable,
@@ -24,6 +31,7 @@ const table: OptionTable<QuicTransportConfig> = {
   ],
   // Every QUIC path carries 1,200 bytes (RFC 9000 §14). The engine builds at most 16,383.
   udpPayloadBytes: [1_200, integer(1_200, 16_383)],
+  findRefusal: [() => null, aFunction],
 };
 
 /** The default value of every option that has one. */

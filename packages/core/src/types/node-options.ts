@@ -11,8 +11,9 @@ import type { ShippingLaneOptions } from "@octopii/shipping-lane";
 import type { ContinuousBackupOptions } from "./backup.js";
 
 /**
- * `auto` listens on QUIC and TCP at one port number. It dials QUIC, and falls back to TCP if the
- * native binary is missing or UDP does not get through. `quic` and `tcp` use only that protocol.
+ * With `auto`, members use QUIC where it works, and all other peers use TCP at the same port
+ * number. `quic` and `tcp` use only that protocol. A node with `quic` must be able to trust its
+ * clients.
  */
 export type TransportName = "auto" | "quic" | "tcp";
 

@@ -1,4 +1,5 @@
 import { type AddressInfo, createServer } from "node:net";
+import { readCertificate } from "@octopii/certificates";
 import type { Scheduler, Transport } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import {
@@ -13,7 +14,7 @@ import { steadyTime } from "../../../transport-common/test/support/stalls.js";
 import { createTransport } from "../../src/index.js";
 import { authority, createDual, issue, loadMissingEngine } from "../support/dual.js";
 
-const [node, client] = await Promise.all([issue(1), issue("ada")]);
+const [node, member, client] = await Promise.all([issue(1), issue(2), issue("ada")]);
 const createPeerFactory = await preparePeers({ name: "reef", authority });
 const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024 };
 const rejectAll = () => ({ accepted: false as const, reason: rejectionReason });
@@ -41,16 +42,23 @@ describe.each(["QUIC", "TCP"])("the transport contract if %s wins", (winner) => 
       const server: Transport = createDual({ ...options, credentials: node }, listening);
       const fixture = {
         server,
-        client: createDual({ ...options, credentials: client }, dialing),
+        client: createDual({ ...options, credentials: isTcp ? client : member }, dialing),
         listenAddress: "127.0.0.1:0",
         unreachableAddress: `127.0.0.1:${(mute.address() as AddressInfo).port}`,
         rejectingPeer: {
           transport: createDual({ credentials: node, identify: rejectAll }, listening),
           listenAddress: "127.0.0.1:0",
         },
-        createPeer: createPeerFactory((own) => createDual(own, listening)),
+        createPeer: createPeerFactory((own) =>
+          // A client never races two protocols.
+          isTcp || readCertificate(own.credentials.certificate).nodeId !== null
+            ? createDual(own, listening)
+            : createTransport({ ...own, transport: "quic" }),
+        ),
         serverIdentity: { name: "n1", cluster: "reef", nodeId: 1 },
-        clientIdentity: { name: "ada", cluster: "reef", nodeId: null, role: "read-write" as const },
+        clientIdentity: isTcp
+          ? { name: "ada", cluster: "reef", nodeId: null, role: "read-write" as const }
+          : { name: "n2", cluster: "reef", nodeId: 2 },
       };
       if (idleTimeoutMs === null) return fixture;
       const { transport, cut, dispose } = createRelayedTransport(server);

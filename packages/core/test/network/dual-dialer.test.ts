@@ -2,10 +2,11 @@ import type { Connection, ConnectionClose, Transport } from "@octopii/interfaces
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { DualDialer } from "../../src/network/transport/dual-dialer.js";
+import { quicRefusals } from "../../src/network/transport/quic-refusals.js";
 import { createRecordingLogger } from "../support/nodes.js";
 
 /** After how long a dial settles, and its error code if it fails. */
-type Behavior = readonly [delayMs: number, code?: string];
+type Behavior = readonly [delayMs: number, code?: string, reason?: string];
 const refused: Behavior = [1, "CONNECT_REFUSED"];
 const silent: Behavior = [5_000, "UNREACHABLE"];
 
@@ -23,12 +24,15 @@ function setUp(network: { quic: Behavior; tcp: Behavior }) {
     ({
       connect: (_address, options) =>
         new Promise((resolve, reject) => {
-          const [delayMs, code] = network[name];
+          const [delayMs, code, reason] = network[name];
           const timer = scheduler.setTimer(delayMs, () => {
             if (code === undefined) resolve(createConnection(name));
             else
               reject(
-                Object.assign(new Error(`${name}_${code}`), { code: `OCTOPII_TRANSPORT_${code}` }),
+                Object.assign(new Error(`${name}_${code}`), {
+                  code: `OCTOPII_TRANSPORT_${code}`,
+                  details: { reason },
+                }),
               );
           });
           options?.signal?.addEventListener("abort", () => {
@@ -63,6 +67,13 @@ it.each<[string, Behavior, Behavior, string, number]>([
   ["UDP is dropped", silent, [10], "tcp", 280],
   ["only TCP accepts the certificate", [5, "PEER_REJECTED"], [10], "tcp", 10],
   ["the QUIC handshake fails", [5, "HANDSHAKE_FAILED"], [10], "tcp", 10],
+  [
+    "the peer is starting",
+    [20, "HANDSHAKE_FAILED", quicRefusals.starting],
+    [10],
+    "quic_HANDSHAKE_FAILED",
+    20,
+  ],
   ["the peer has only QUIC", [20], refused, "quic", 20],
   ["TCP is dropped", [2_000], silent, "quic", 2_000],
   ["the port is dead", silent, refused, "tcp_CONNECT_REFUSED", 253],
@@ -87,6 +98,17 @@ it("dials TCP directly for a minute, warns once, and then returns to QUIC", asyn
   await wait(60_000);
   expect(await dial()).toEqual(["quic", 20]);
   expect(warnings).toEqual(["Peer is unreachable over QUIC; using TCP"]);
+});
+
+it("uses TCP without a warning as a non-member, and QUIC for the next dial as a member", async () => {
+  const quic: Behavior = [20, "HANDSHAKE_FAILED", quicRefusals.nonMember];
+  const network: { quic: Behavior; tcp: Behavior } = { quic, tcp: [10] };
+  const { dial, wait, warnings } = setUp(network);
+  expect(await dial()).toEqual(["tcp", 20]);
+  network.quic = [20];
+  expect(await dial()).toEqual(["quic", 20]);
+  await wait(10_000);
+  expect(warnings).toEqual([]);
 });
 
 it("does not warn about QUIC if the peer shuts down during the handshake", async () => {

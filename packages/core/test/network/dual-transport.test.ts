@@ -12,6 +12,7 @@ import { createRecordingLogger } from "../support/nodes.js";
 const [first, second, client] = await Promise.all([issue(1), issue(2), issue("ada")]);
 const identify = identifyForCluster({ cluster: "reef" });
 const timeout = 20_000;
+const findRefusal = () => null;
 
 function track<T extends Transport>(transport: T): T {
   onTestFinished(() => transport.close());
@@ -26,14 +27,16 @@ async function listen(transport: Transport, at = "127.0.0.1:0") {
 }
 
 const dial = (transport: "quic" | "tcp", address: string, timeoutMs = timeout) =>
-  track(createTransport({ transport, credentials: client })).connect(address, { timeoutMs });
+  track(
+    createTransport({ transport, credentials: transport === "quic" ? second : client }),
+  ).connect(address, { timeoutMs });
 
 it("sends datagrams that every QUIC path carries", () => {
   expect(quicTransportDefaults.udpPayloadBytes).toBe(1_200);
 });
 
 it("serves QUIC and TCP on one port, and rotates the certificate of both", async () => {
-  const server = createTransport({ credentials: first });
+  const server = createTransport({ credentials: first, findRefusal });
   const { address } = await listen(server);
   const getIds = async () => [
     (await dial("quic", address)).peer.nodeId,
@@ -46,8 +49,16 @@ it("serves QUIC and TCP on one port, and rotates the certificate of both", async
   expect(await getIds()).toEqual([2, 2]);
 });
 
+it("opens no QUIC port and dials only TCP without findRefusal", async () => {
+  const { address } = await listen(createTransport({ credentials: first }), await occupyUdpPort());
+  const both = await listen(createDual({ credentials: first }));
+  const dialer = track(createTransport({ credentials: client }));
+  for (const target of [address, both.address])
+    expect((await dialer.connect(target)).constructor.name).toBe("TcpConnection");
+});
+
 it("passes each option to QUIC, TCP or both", async () => {
-  const own = { credentials: first, udpPayloadBytes: 1_400, maxFrameBytes: 2_048 };
+  const own = { credentials: first, udpPayloadBytes: 1_400, maxFrameBytes: 2_048, findRefusal };
   const dialer = track(createTransport({ ...own, serverName: "other.example" }));
   for (const transport of ["quic", "tcp"] as const) {
     const { address } = await listen(createTransport({ transport, credentials: second }));
@@ -68,7 +79,9 @@ it("tries another free port if the first is taken for TCP but not for QUIC", asy
 it("fails to listen if the port is taken for QUIC or for TCP", async () => {
   const tcp = await listen(createTransport({ transport: "tcp", credentials: first }));
   for (const address of [tcp.address, await occupyUdpPort()])
-    await expect(listen(createTransport({ credentials: first }), address)).rejects.toMatchObject({
+    await expect(
+      listen(createTransport({ credentials: first, findRefusal }), address),
+    ).rejects.toMatchObject({
       cause: { code: "EADDRINUSE" },
     });
 });
@@ -98,7 +111,7 @@ it.each(["listen", "replaceCredentials"] as const)(
   },
 );
 
-it("holds a few idle TCP connections of a QUIC node, and any other only for a while", async () => {
+it("holds a few idle TCP connections of a QUIC node, more only for a while, and no client's", async () => {
   const timers: (() => void)[] = [];
   const scheduler: Scheduler = {
     nextTurn: (callback) => systemScheduler.nextTurn(callback),
@@ -112,8 +125,8 @@ it("holds a few idle TCP connections of a QUIC node, and any other only for a wh
   const idle = await tcp.connect(address);
   for (let count = 0; count < 4; count += 1) await tcp.connect(address);
   await dial("tcp", address);
-  await vi.waitUntil(() => timers.length === 2, timeout);
-  expect(accepted).toEqual([]);
+  await vi.waitUntil(() => timers.length === 1 && accepted.length > 0, timeout);
+  expect(accepted.map(({ peer }) => peer.name)).toEqual(["ada"]);
   for (const fire of timers) fire();
   expect(accepted.map(({ peer }) => peer.name).sort()).toEqual(["ada", "n2"]);
   idle.openStream("test/1").end();

@@ -7,9 +7,11 @@ import {
   maxApplicationCode,
   toRemoteClose,
   transportCodes,
+  truncateReason,
 } from "@octopii/transport-common";
 import type { EngineConnection, EngineError, UdpSocket } from "../dependencies.js";
 import type { QuicTransportConfig } from "../options.js";
+import { measureHandshakePackets } from "../wire/packet.js";
 import { ConnectionStreams, type QuicStreamsOwner } from "./connection-streams.js";
 import { ConnectionTimers } from "./connection-timers.js";
 import { PacketSender } from "./packet-sender.js";
@@ -51,6 +53,8 @@ const internalError = 0x01;
 const applicationError = 0x0c;
 /** The minimum retransmission timeout of TCP on Linux. */
 const minStallMs = 200;
+/** How long an open connection outlasts a refusal, so that the calls in flight can finish. */
+const refusalGraceMs = 1_000;
 
 /** Drives one connection of the engine from the handshake to the final packet. */
 export class QuicConnection
@@ -89,6 +93,9 @@ export class QuicConnection
   #unansweredSince: number | null = null;
   #handshakeBytes = 0;
   #hasFatalError = false;
+  /** This side has accepted the peer, so the engine may process its 1-RTT packets. */
+  #isAdmitted = false;
+  #refusedSince: number | null = null;
 
   constructor(
     engine: EngineConnection,
@@ -190,7 +197,8 @@ export class QuicConnection
 
   /** Passes a datagram to the engine. `#process` handles the results. */
   receiveDatagram(datagram: Uint8Array): void {
-    if (this.state === "closed" || (this.isClosing && this.#engineClose !== "blocked")) return;
+    const needsAcks = this.#isAdmitted && this.#engineClose === "blocked";
+    if (this.state === "closed" || (this.isClosing && !needsAcks)) return;
     if (this.state === "handshake" && this.accepted) {
       this.#handshakeBytes += datagram.length;
       if (this.#handshakeBytes > maxHandshakeBytes) {
@@ -204,7 +212,8 @@ export class QuicConnection
     this.#unansweredSince = null;
     this.#hasInput = true;
     this.#unacknowledgedBytes += datagram.length;
-    if (!this.#engine.receive(datagram)) this.#hasFatalError = true;
+    if (this.#isAdmitted) this.#receive(datagram);
+    else this.#receiveHandshake(datagram);
     // Without new data, the datagram may be out of order, be a probe or reveal a loss.
     const hasData = this.#engine.isReadable();
     this.#mustSend ||= this.#unacknowledgedBytes >= 2 * fullDatagramBytes || !hasData;
@@ -213,10 +222,24 @@ export class QuicConnection
     else this.#wakeNextTurn();
   }
 
+  /**
+   * Decides on the peer between its last handshake packet and its first 1-RTT packet, whose frames
+   * could exploit the engine. Earlier 1-RTT packets are dropped, and the peer retransmits them.
+   */
+  #receiveHandshake(datagram: Uint8Array): void {
+    const length = measureHandshakePackets(datagram);
+    this.#receive(datagram.subarray(0, length));
+    if (this.#engine.isEstablished()) this.#onEstablished();
+    if (this.#isAdmitted) this.#receive(datagram.subarray(length));
+  }
+
+  #receive(packets: Uint8Array): void {
+    if (packets.length > 0 && !this.#engine.receive(packets)) this.#hasFatalError = true;
+  }
+
   /** Handles received data and calls the application. */
   #process(): void {
     this.#hasInput = false;
-    if (this.state === "handshake" && this.#engine.isEstablished()) this.#onEstablished();
     if (this.state === "confirming") this.#checkConfirmed();
     else if (this.state === "open") this.#streams.receiver.process();
     this.#streams.sender.unblock();
@@ -274,7 +297,19 @@ export class QuicConnection
     const problem = this.#engine.isResumed()
       ? "resumed TLS sessions are not accepted; use a full handshake"
       : null;
-    if (this.authenticate(problem)) this.#streams.sender.openControl();
+    if (this.authenticate(problem)) this.#enforceRefusal(0);
+    this.#isAdmitted = this.state === "confirming";
+    if (this.#isAdmitted) this.#streams.sender.openControl();
+  }
+
+  /** Closes the connection once `findRefusal` has refused the peer for `graceMs`. */
+  #enforceRefusal(graceMs: number): void {
+    const reason = this.context.config.findRefusal(this.peer);
+    const now = this.context.clock.now();
+    this.#refusedSince = reason === null ? null : (this.#refusedSince ?? now);
+    if (reason === null || now - (this.#refusedSince ?? now) < graceMs) return;
+    const code = transportCodes.peerRefused;
+    this.closeWith({ by: "local", code, reason: truncateReason(reason) });
   }
 
   /**
@@ -369,6 +404,7 @@ export class QuicConnection
   #onTimer(isDue: boolean): void {
     if (this.state === "closed") return;
     this.enforceTrust();
+    if (this.isOpen) this.#enforceRefusal(refusalGraceMs);
     if (!isDue) return;
     this.#hasInput = true;
     this.#mustSend = true;

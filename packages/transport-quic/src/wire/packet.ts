@@ -61,7 +61,10 @@ export function destinationKey(datagram: Uint8Array): number {
 
 /** Parses a long header. Returns null if it is truncated or an ID is too long for version 1. */
 export function parseLongHeader(datagram: Uint8Array): LongHeader | null {
-  const reader = new Reader(datagram);
+  return readLongHeader(new Reader(datagram));
+}
+
+function readLongHeader(reader: Reader): LongHeader | null {
   const first = reader.byte();
   const version = reader.unsigned(4);
   const destinationId = reader.view(reader.byte());
@@ -77,6 +80,24 @@ export function parseLongHeader(datagram: Uint8Array): LongHeader | null {
     return { version, type, destinationId, sourceId, token: empty };
   const token = reader.view(reader.varint());
   return reader.failed ? null : { version, type, destinationId, sourceId, token };
+}
+
+/**
+ * Returns the length of the handshake packets at the start of a datagram. Any 0-RTT or 1-RTT packet
+ * that is coalesced with them (RFC 9000 §12.2) lies beyond it.
+ */
+export function measureHandshakePackets(datagram: Uint8Array): number {
+  for (let length = 0; ; ) {
+    const reader = new Reader(datagram.subarray(length));
+    const header = isLongHeader(reader.bytes) ? readLongHeader(reader) : null;
+    if (header === null) return length;
+    // Version Negotiation and Retry packets have no length field, and fill their datagram.
+    if (length === 0 && (header.version === 0 || header.type === "retry")) return datagram.length;
+    const isHandshake = header.type === "initial" || header.type === "handshake";
+    reader.view(reader.varint());
+    if (header.version !== quicVersion || !isHandshake || reader.failed) return length;
+    length += reader.offset;
+  }
 }
 
 /**

@@ -162,12 +162,14 @@ class FakeConnection implements EngineConnection {
 
   #write(out: Uint8Array, sequence: number | null, frame: FakeFrame): number {
     this.#acknowledge = false;
-    const isInitial = !this.#accepted && !this.isEstablished();
+    const isInitial = frame.type === "handshake" || !this.isEstablished();
     const header = isInitial
       ? writeInitial(out, this.#peerId, this.#ownId, this.#token)
       : writeShort(out, this.#peerId);
     const end = writeBody(out, header, { sequence, acknowledged: this.#expected, frame });
     const length = isInitial ? Math.max(end, minInitialDatagramBytes) : end;
+    if (isInitial)
+      new DataView(out.buffer, out.byteOffset).setUint16(header - 2, 0x4000 | (length - header));
     this.#bytesSent += length;
     return length;
   }

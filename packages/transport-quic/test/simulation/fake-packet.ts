@@ -110,10 +110,10 @@ function bodyStart(datagram: Uint8Array): number {
   if (!isLongHeader(datagram)) return 1 + connectionIdBytes;
   const header = parseLongHeader(datagram);
   if (header === null) throw new Error("not a packet of the fake engine");
-  return 7 + header.destinationId.length + header.sourceId.length + 2 + header.token.length;
+  return 7 + header.destinationId.length + header.sourceId.length + 4 + header.token.length;
 }
 
-/** Writes the header of an Initial packet and returns the offset after it. */
+/** Writes the header of an Initial packet, which ends in two bytes for its length. */
 export function writeInitial(
   out: Uint8Array,
   destination: Uint8Array,
@@ -125,7 +125,7 @@ export function writeInitial(
     0xc0,
     destination,
     source,
-    Uint8Array.of(0x40 | (token.length >> 8), token.length & 0xff, ...token),
+    Uint8Array.of(0x40 | (token.length >> 8), token.length & 0xff, ...token, 0, 0),
   );
 }
 

@@ -28,6 +28,7 @@ import {
 import { configurationError } from "../../types/errors.js";
 import type { TransportName } from "../../types/node-options.js";
 import { DualTransport } from "./dual-transport.js";
+import { quicRefusals } from "./quic-refusals.js";
 
 /** Options of {@link createTransport}. With `auto`, each applies to the transports that have it. */
 export interface CreateTransportOptions
@@ -42,8 +43,8 @@ export interface CreateTransportOptions
  * Creates the transport that nodes use, for a client or another program. No socket is opened until
  * `listen()` or `connect()` is called.
  *
- * With `auto`, the dialer must open a connection's first stream. Until then, an incoming TCP
- * connection may not reach `onConnection`.
+ * `auto` is TCP, unless `findRefusal` selects the nodes that may also use QUIC. An incoming TCP
+ * connection then may not reach `onConnection` until the dialer opens a stream.
  * @throws RangeError that lists the invalid options.
  * @throws {CoreError} `CONFIGURATION_INVALID` if there is no `identify` and the certificate names
  *   no cluster.
@@ -70,12 +71,19 @@ export function createTransport(
   // Each package bundles its own default resolver, with its own limit on slow lookups.
   const { clock, scheduler, random, logger, resolveHost = systemResolveHost } = dependencies;
   const shared = { clock, scheduler, random, logger, resolveHost } as TransportDependencies;
-  return new DualTransport({
-    ...dependencies,
-    quic: createQuicTransport(quicOptions, shared),
-    tcp: createTcpTransport(tcpOptions, shared),
-    loadEngine: loadNativeEngine,
-  });
+  const tcp = createTcpTransport(tcpOptions, shared);
+  // Also validates the options of QUIC, which nodes and clients may share.
+  const quic = createQuicTransport({ ...quicOptions, identify: rejectClients(identify) }, shared);
+  if (options.findRefusal === undefined) return tcp;
+  return new DualTransport({ ...dependencies, quic, tcp, loadEngine: loadNativeEngine });
+}
+
+function rejectClients(identify: Identify): Identify {
+  return (chain) => {
+    const result = identify(chain);
+    const isClient = result.accepted && result.peer.nodeId === null;
+    return isClient ? { accepted: false, reason: quicRefusals.client } : result;
+  };
 }
 
 /** Removes the options that only the other transport has. Unknown ones stay, to be rejected. */

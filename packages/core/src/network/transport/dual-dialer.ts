@@ -9,6 +9,7 @@ import type {
 } from "@octopii/interfaces";
 import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { deliverStream } from "./idle-connections.js";
+import { quicRefusals } from "./quic-refusals.js";
 
 /**
  * How long QUIC may still take after TCP has connected or been refused (RFC 8305 §5). Twice the
@@ -58,6 +59,8 @@ const isRefused = (attempt: Attempt): boolean =>
   hasCode(attempt, "OCTOPII_TRANSPORT_CONNECT_REFUSED");
 const isRejected = (attempt: Attempt): boolean =>
   hasCode(attempt, "OCTOPII_TRANSPORT_PEER_REJECTED");
+const hasReason = (attempt: Attempt, reason: string): boolean =>
+  "error" in attempt && Object(attempt.error).details?.reason === reason;
 
 function discard(attempt: Attempt): void {
   if ("connection" in attempt) attempt.connection.close(0, "connection not needed");
@@ -135,7 +138,7 @@ export class DualDialer {
     options: ConnectOptions,
     aborts: Record<"quic" | "tcp", AbortController>,
   ): Promise<Connection> {
-    const { clock, scheduler } = this.#dependencies;
+    const { scheduler } = this.#dependencies;
     const dial = (name: "quic" | "tcp"): Promise<Attempt> =>
       toAttempt(
         this.#dependencies[name].connect(address, { ...options, signal: aborts[name].signal }),
@@ -153,6 +156,11 @@ export class DualDialer {
       this.#watch(route, quic.connection);
       return quic.connection;
     }
+    if (quic !== null && hasReason(quic, quicRefusals.starting)) {
+      aborts.tcp.abort();
+      void tcpDial.then(discard);
+      throw quic.error;
+    }
     const tcp = await tcpDial;
     if (quic === null && isRefused(tcp) && !route.isProbing) this.#probe(route, quicDial);
     else {
@@ -167,13 +175,10 @@ export class DualDialer {
         quic !== null && (isRejected(quic) || hasCode(quic, "OCTOPII_TRANSPORT_HANDSHAKE_FAILED"));
       throw (hasResponded && (isRejected(quic) || !isRejected(tcp)) ? quic : tcp).error;
     }
-    route.tcpUntil = clock.now() + memoryMs;
     const { connection } = tcp;
-    const reason = quic === null ? "no response over UDP" : describeCause(quic.error);
-    if (quic !== null && hasCode(quic, "OCTOPII_TRANSPORT_HANDSHAKE_FAILED")) {
-      const timer = scheduler.setTimer(shutdownMs, () => this.#warn(address, reason));
-      void connection.closed.then(() => timer.cancel());
-    } else this.#warn(address, reason);
+    // TCP is the normal route of a node that is joining or was removed.
+    if (quic === null || !hasReason(quic, quicRefusals.nonMember))
+      this.#recordFallback(address, route, quic, connection);
     connection.onStream = null;
     // The caller sets `onStream` once this method resolves.
     if (early.length > 0)
@@ -181,6 +186,18 @@ export class DualDialer {
         for (const stream of early) deliverStream(connection, stream);
       });
     return connection;
+  }
+
+  /** Prefers TCP for a while, and warns. */
+  #recordFallback(address: string, route: Route, quic: Attempt | null, tcp: Connection): void {
+    const { clock, scheduler } = this.#dependencies;
+    route.tcpUntil = clock.now() + memoryMs;
+    const reason =
+      quic !== null && "error" in quic ? describeCause(quic.error) : "no response over UDP";
+    if (quic !== null && hasCode(quic, "OCTOPII_TRANSPORT_HANDSHAKE_FAILED")) {
+      const timer = scheduler.setTimer(shutdownMs, () => this.#warn(address, reason));
+      void tcp.closed.then(() => timer.cancel());
+    } else this.#warn(address, reason);
   }
 
   /** Returns the result of QUIC, or null if the grace period after TCP's result ends first. */

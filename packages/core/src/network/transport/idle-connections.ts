@@ -6,7 +6,7 @@ const maxIdleMs = 1_000;
 const maxIdlePerNode = 4;
 
 /**
- * Keeps incoming TCP connections from a listener until they open a stream, so that neither the
+ * Keeps the TCP connections of nodes from a listener until they open a stream, so that neither the
  * loser of a dial's race nor a member's liveness connection counts against the listener's limits.
  * Each node may keep a few idle connections. Any other is passed on after {@link maxIdleMs}, so
  * that the limits cannot be bypassed.
@@ -25,7 +25,8 @@ export class IdleConnections {
   add(connection: Connection, hasQuic: boolean): void {
     const { nodeId } = connection.peer;
     const isReserved = nodeId !== null && (this.#counts.get(nodeId) ?? 0) < maxIdlePerNode;
-    if (!isReserved && !hasQuic) return this.#pass(connection);
+    // A client dials only TCP, and must receive a rejection before it sends a request.
+    if (nodeId === null || (!isReserved && !hasQuic)) return this.#pass(connection);
     let timer: Timer | null = null;
     let isIdle = true;
     const release = (): void => {

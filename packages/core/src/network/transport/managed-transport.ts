@@ -1,6 +1,7 @@
 import { identifyForCluster, readCertificate, watchCertificates } from "@octopii/certificates";
 import type {
   FileSystem,
+  PeerIdentity,
   Random,
   ResolveHost,
   RotatingTransport,
@@ -21,6 +22,7 @@ type Dependencies = BaseDependencies & {
   readonly polls: Scheduler;
   readonly random: Random;
   readonly resolveHost: ResolveHost;
+  readonly findQuicRefusal: (peer: PeerIdentity) => string | null;
 };
 
 /** A transport that the node created itself, with credential rotation and expiry warnings. */
@@ -105,6 +107,7 @@ function createDefaultTransport(
     return createTransport(
       {
         ...config.transportOptions,
+        ...(config.transport === "auto" && { findRefusal: dependencies.findQuicRefusal }),
         transport: config.transport,
         credentials,
         identify: identifyForCluster({ cluster: config.cluster }),

@@ -30,6 +30,7 @@ import { StateRepairer } from "../disk/state-repairer.js";
 import { exchangeReports } from "../monitoring/exchange-reports.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { pinInitialMembers } from "../options/discovery.js";
+import { findQuicRefusal } from "../permissions/find-quic-refusal.js";
 import { type FetchStatus, guardNetwork } from "../permissions/guard-network.js";
 import { createNodeRouter } from "../rpc/node-router.js";
 
@@ -233,10 +234,14 @@ async function openGroup(
 function openTransport({
   config,
   dependencies,
+  permissions,
 }: NodeContext): Pick<RunningNode, "managedTransport" | "transport"> {
   if (dependencies.transport !== null)
     return { managedTransport: null, transport: dependencies.transport };
-  const managedTransport = new ManagedTransport(config, dependencies);
+  const managedTransport = new ManagedTransport(config, {
+    ...dependencies,
+    findQuicRefusal: (peer) => findQuicRefusal(permissions, config.members, peer),
+  });
   return { managedTransport, transport: managedTransport.transport };
 }
 
