@@ -1,8 +1,6 @@
-import type { Connection, Transport } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { asClient, getSystem, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { connect, defineStore } from "../../src/index.js";
-import { type Counter, startCounter } from "./support.js";
 
 const mebibyte = 1024 * 1024;
 
@@ -65,71 +63,5 @@ describe("large reads", () => {
     const lengths = await run(Promise.all(Array.from({ length: 40 }, (_, index) => read(index))));
     expect(lengths).toEqual(Array(40).fill(2 * mebibyte));
     expect(runsByTurn).toEqual(Array(40).fill(1));
-  });
-});
-
-describe("a client with both transports", () => {
-  async function start(seed = 1, knowsAll = false) {
-    const cluster = await startCounter({ seed });
-    const host = cluster.createHost(asClient());
-    const second = host.createTransport({});
-    const tcp = { dials: 0, isBlocked: false, open: new Set<Connection>() };
-    const dial: Transport["connect"] = async (address, options) => {
-      tcp.dials++;
-      const connection = await second.connect(tcp.isBlocked ? "n1:1" : address, options);
-      tcp.open.add(connection);
-      void connection.closed.then(() => tcp.open.delete(connection));
-      return connection;
-    };
-    const wrap = (inner: Transport, connect = inner.connect.bind(inner)): Transport => ({
-      listen: inner.listen.bind(inner),
-      close: inner.close.bind(inner),
-      connect,
-    });
-    const client = connect<Counter>(
-      { addresses: (knowsAll ? [1, 2, 3] : [cluster.leader.id]).map((id) => `n${id}:7000`) },
-      { ...getSystem(host), transport: { ...wrap(host.transport), tcp: wrap(second, dial) } },
-    );
-    const read = async (bytes: number) => {
-      expect(await cluster.run(client.queries.zeros(bytes))).toHaveLength(bytes);
-      await cluster.world.runFor(100);
-    };
-    return { ...cluster, client, tcp, read };
-  }
-
-  it("reads over TCP once a response was large", async () => {
-    const { tcp, read } = await start();
-    await read(1_000);
-    expect(tcp.dials).toBe(0);
-    await read(100_000);
-    await read(100_000);
-    const received = [...tcp.open].map((connection) => connection.stats().bytesReceived);
-    expect(received.map((bytes) => Math.floor(bytes / 100_000))).toEqual([1]);
-  });
-
-  it.each([1, 2, 3])("repeats a query on the next leader (seed %i)", async (seed) => {
-    const { leader, read } = await start(seed, true);
-    for (let i = 0; i < 5; i++) await read(100_000);
-    leader.process.crash();
-    await read(100_000);
-  });
-
-  it("reads without TCP while it is blocked, and dials it again later", async () => {
-    const { world, run, client, tcp, read } = await start();
-    await read(100_000);
-    tcp.isBlocked = true;
-    for (const connection of tcp.open) connection.close(0, "lost");
-    await read(100_000);
-    await world.runFor(10_000);
-    await read(100_000);
-    await read(100_000);
-    expect(tcp.open.size).toBe(0);
-    tcp.isBlocked = false;
-    await world.runFor(10_000);
-    await read(100_000);
-    expect(tcp.open.size).toBe(1);
-    await run(client.close());
-    await world.runFor(100);
-    expect(tcp.open.size).toBe(0);
   });
 });

@@ -78,8 +78,7 @@ export const maxBatchBytes: number = 256 * 1024;
  */
 export const safeBatchBytes: number = 32 * 1024;
 /**
- * A response to queries of at least this size is a bulk read. Nodes limit the bulk reads per turn,
- * and a client that receives one moves its queries to TCP.
+ * A response to queries of at least this size is a bulk read. Nodes limit the bulk reads per turn.
  */
 export const largeResponseBytes: number = 32 * 1024;
 export const maxIdempotencyKeyChars = 256;

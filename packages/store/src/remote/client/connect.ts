@@ -47,9 +47,7 @@ import {
   type BatchResponse,
   type Call,
   getCallSize,
-  getResponseSize,
   getSize,
-  largeResponseBytes,
   safeBatchBytes,
 } from "../../execution/requests/batch.js";
 import { FeedClient } from "../../features/feed/feed-client.js";
@@ -68,7 +66,6 @@ import {
 } from "../rpc/protocol.js";
 import { readFeedReplies, type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
-import { BulkRoute } from "./bulk-route.js";
 import { Caller, createInputTooLargeError, defaultRequestTimeoutMs } from "./caller.js";
 
 /**
@@ -92,7 +89,7 @@ export interface ConnectOptions extends ClientOptions, CertificateOptions {
   readonly release?: number;
   /** The client's certificate, its private key and the authorities that it trusts. */
   readonly credentials?: TlsCredentials;
-  /** The protocols to dial, or a custom transport. Default: `auto`, which prefers QUIC to TCP. */
+  /** The protocol to dial, or a custom transport. Default: `auto`, which is TCP. */
   readonly transport?: TransportName | DuplexTransport;
   /** Whether this client's workers store the error's stack with a dead letter. Default: true. */
   readonly recordStacks?: boolean;
@@ -196,7 +193,7 @@ export function openConnection(
     for (const feed of [watches, live]) feed.close("The client is closed.");
     caller.close();
     return opening.then(
-      async ({ client, bulk }) => void (await Promise.all([bulk?.client.close(), client.close()])),
+      (client) => client.close(),
       () => undefined,
     );
   };
@@ -211,11 +208,11 @@ export function openConnection(
 }
 
 async function callAnyNode<T>(
-  opening: Promise<Routes>,
+  opening: Promise<Client>,
   method: Method<null, T>,
   limits: CallOptions | undefined,
 ): Promise<T> {
-  const { client } = await opening;
+  const client = await opening;
   const answer = client.call(method, null, { ...limits, idempotent: true });
   return answer.catch((error) => Promise.reject(toStoreError(toAttemptError(error), "failed")));
 }
@@ -225,22 +222,15 @@ const pickGiven = ({ transport, logger }: Partial<ClientDependencies>) => ({
   ...(logger && { logger }),
 });
 
-interface Routes {
-  readonly client: Client;
-  readonly bulk: BulkRoute | undefined;
-}
-
 async function openClient(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies> & { readonly clock: Clock },
-): Promise<Routes> {
+): Promise<Client> {
   const { name, version, release, recordStacks, ...shared } = options;
   const { certificates, dev, credentials, transport: _, ...rest } = shared;
   try {
     const transport = dependencies.transport ?? (await openTransport(options, dependencies));
-    const create = (transport: Transport) => createClient(rest, { ...dependencies, transport });
-    const bulk = transport.tcp && new BulkRoute(create(transport.tcp), dependencies.clock);
-    return { client: create(transport), bulk };
+    return createClient(rest, { ...dependencies, transport });
   } catch (cause) {
     const message = `The client cannot connect with these credentials: ${getErrorMessage(cause)}`;
     throw new StoreError("OCTOPII_IDENTITY_REJECTED", message, { cause });
@@ -260,35 +250,26 @@ async function openTransport(
 }
 
 function createSender(
-  opening: Promise<Routes>,
+  opening: Promise<Client>,
   store: string | undefined,
   release: CallerRelease,
   clock: Clock,
 ) {
-  let opened: Awaited<typeof opening> | undefined;
+  let client: Client | undefined;
   let nodeLimit: number | null = null;
   return async (request: BatchRequest, timeoutMs: number): Promise<BatchResponse> => {
-    opened ??= await opening;
-    const { client, bulk } = opened;
+    client ??= await opening;
     let { calls } = request;
     const isQuery = request.consistency !== undefined;
     const deadline = clock.now() + timeoutMs;
     try {
-      // A query that got no response has only one retry. The main client was idle while queries
-      // used TCP, and may still be connected to the dead node, so test it with a cheap call first.
-      const needsProbe = bulk !== undefined && isQuery && request.isSuspect === true;
-      if (needsProbe) nodeLimit = await fetchInputLimit(client, timeoutMs);
       if (!isSmall(calls)) {
         nodeLimit ??= await fetchInputLimit(client, timeoutMs);
         calls = takeFitting(calls, nodeLimit);
       }
       const limits = { timeoutMs: Math.max(1, deadline - clock.now()), retry: false };
       const sent = { ...request, calls, store, release };
-      if (!isQuery) return fromReply(await client.call(commandMethod, sent, limits));
-      const query = (route: Client) => route.call(queryMethod, sent, limits);
-      const response = fromReply(await ((needsProbe ? null : bulk?.send(query)) ?? query(client)));
-      if (getResponseSize(response) >= largeResponseBytes) bulk?.open();
-      return response;
+      return fromReply(await client.call(isQuery ? queryMethod : commandMethod, sent, limits));
     } catch (error) {
       // The next node may have another limit.
       nodeLimit = null;
@@ -357,7 +338,7 @@ function takeFitting(calls: readonly Call[], maxEntryBytes: number): readonly Ca
 
 /** Creates the client's side of its watches, or of its live queries. */
 function createRemoteFeed(
-  opening: Promise<{ readonly client: Client }>,
+  opening: Promise<Client>,
   {
     name,
     requestTimeoutMs = defaultRequestTimeoutMs,
@@ -375,7 +356,7 @@ function createRemoteFeed(
     timeoutMs: requestTimeoutMs,
     release,
     async *open(commands, signal) {
-      const { client } = await opening;
+      const client = await opening;
       const replies = client.stream(watchMethod, addStoreName(commands), { signal, retry: false });
       try {
         yield* readFeedReplies(replies);
