@@ -42,13 +42,22 @@ describe("octopii certs", () => {
       }),
     );
     expect(
-      await certs("rotate", "--config", config, "--authority", authority, "--days", "90"),
+      await certs(
+        "rotate",
+        "--offline",
+        "--config",
+        config,
+        "--authority",
+        authority,
+        "--days",
+        "90",
+      ),
     ).toMatchObject({ code: 0 });
     const after = readCertificate(readFileSync(path, "utf8"));
     expect(after).toMatchObject({ kind: "node", cluster: "reef", nodeId: 3, name: "node-3" });
     expect(after.serialNumber).not.toBe(before.serialNumber);
     expect([after.dnsNames.at(-1), after.ipAddresses]).toEqual(["db.example.com", ["10.0.0.3"]]);
-    await certs("rotate", "--config", config, "--authority", authority);
+    await certs("rotate", "--offline", "--config", config, "--authority", authority);
     const again = readCertificate(readFileSync(path, "utf8"));
     expect(again.serialNumber).not.toBe(after.serialNumber);
     expect(again.notAfterMs - again.notBeforeMs).toBe(after.notAfterMs - after.notBeforeMs);
@@ -67,12 +76,27 @@ describe("octopii certs", () => {
     const config = join(directory, "ada.json");
     const paths = { certificate: "ada.pem", privateKey: "ada.key" };
     writeFileSync(config, JSON.stringify({ ...paths, authorities: "authority/authority.pem" }));
-    expect(await certs("rotate", "--config", config, "--authority", authority)).toMatchObject({
+    expect(
+      await certs("rotate", "--offline", "--config", config, "--authority", authority),
+    ).toMatchObject({
       code: 0,
     });
     expect((await certs("show", join(directory, "ada.pem"))).stdout).toContain(
       "read-only client ada",
     );
+  });
+
+  it("does not rotate without a response from the cluster", async () => {
+    const before = readFileSync(join(directory, "ada.pem"), "utf8");
+    const rotate = (...args: string[]) =>
+      certs("rotate", "--config", join(directory, "ada.json"), "--authority", authority, ...args);
+    const stderr = expect.stringContaining("--offline");
+    expect(await rotate()).toMatchObject({ code: 2, stderr });
+    expect(await rotate("--addresses", "127.0.0.1:1", "--timeout", "1")).toMatchObject({
+      code: 1,
+      stderr,
+    });
+    expect(readFileSync(join(directory, "ada.pem"), "utf8")).toBe(before);
   });
 
   it("does not rotate with an untrusted authority or a combined PEM file", async () => {
@@ -105,7 +129,9 @@ describe("octopii certs", () => {
         authorities: "authority/authority.pem",
       }),
     );
-    expect(await certs("rotate", "--config", config, "--authority", authority)).toMatchObject({
+    expect(
+      await certs("rotate", "--offline", "--config", config, "--authority", authority),
+    ).toMatchObject({
       code: 2,
     });
     expect(readFileSync(both, "utf8")).toBe(before);

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readCertificate, readCertificateDirectory } from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
@@ -53,13 +53,13 @@ async function start(transport: "auto" | "quic" | "tcp") {
   await Promise.all(nodes.map((node) => node.start()));
   const certs = (...args: string[]) =>
     octopii("certs", ...args, "--config", path("root.json"), "--timeout", "30");
-  return { path, authority, nodes, certs };
+  return { path, authority, members, nodes, certs };
 }
 
 it.each(["auto", "quic", "tcp"] as const)(
   "revokes a client and a node over %s",
   async (transport) => {
-    const { path, authority, nodes, certs } = await start(transport);
+    const { path, authority, members, nodes, certs } = await start(transport);
     const config = readClientConfig(path("ada.json"));
     const ada = connectStore(config);
     onTestFinished(() => ada.close());
@@ -100,8 +100,29 @@ it.each(["auto", "quic", "tcp"] as const)(
     await waitFor(() =>
       expect(nodes[0]?.cluster.membership()[2]?.connectionError).toContain("is revoked"),
     );
-    writeFileSync(path("node-3.json"), JSON.stringify({ id: 3, certificates: "tls" }));
-    await octopii("certs", "rotate", "--config", path("node-3.json"), ...authority);
+    for (const id of [2, 3])
+      writeFileSync(
+        path(`node-${id}.json`),
+        JSON.stringify({ id, members, transport, certificates: "tls" }),
+      );
+    const rotate = (name: string, ...args: string[]) =>
+      octopii(
+        "certs",
+        "rotate",
+        "--config",
+        path(`${name}.json`),
+        "--timeout=30",
+        ...authority,
+        ...args,
+      );
+    for (const name of ["ada", "node-3"])
+      expect(await rotate(name)).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining("is revoked, so it was not renewed"),
+      });
+    expect(readFileSync(path("ada/ada.pem"), "utf8")).toBe(config.credentials.certificate);
+    for (const name of ["root", "node-2"]) expect(await rotate(name)).toMatchObject({ code: 0 });
+    await rotate("node-3", "--offline");
     expect(await nodes[2]?.cluster.listRevokedCertificates({ timeoutMs: 30_000 })).toHaveLength(2);
   },
   90_000,

@@ -56,7 +56,7 @@ describe("a command that root runs", () => {
     chmodSync(at("etc/tls/node-1.key"), 0o640);
     writeFileSync(at("victim"), "intact");
     symlinkSync(at("victim"), at("etc/tls/node-1.key.new"));
-    await certs("rotate", "--config", config);
+    await certs("rotate", "--offline", "--config", config);
     expect(getAccess("etc/tls/node-1.key")).toBe("0:54321 640");
     expect(getAccess("etc/tls/node-1.pem")).toMatch(/^54321:54321 /);
     expect(readFileSync(at("victim"), "utf8")).toBe("intact");
@@ -68,7 +68,15 @@ describe("a command that root runs", () => {
     rmSync(at("etc/tls/node-1.key"));
     symlinkSync(at("public"), at("etc/tls/node-1.key"));
     lchownSync(at("etc/tls/node-1.key"), service, service);
-    const result = await octopii("certs", "rotate", "--config", config, "--authority", at("ca"));
+    const result = await octopii(
+      "certs",
+      "rotate",
+      "--offline",
+      "--config",
+      config,
+      "--authority",
+      at("ca"),
+    );
     expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining("is a link") });
     expect(readFileSync(at("etc/tls/node-1.key"), "utf8")).toBe("intact");
   });
@@ -82,16 +90,20 @@ describe("a command that root runs", () => {
     const admin = ["issue", "--client", "ada", "--role", "admin", "--out"];
     await certs(...admin, at("real"));
     plant("real/ada.pem", "node-1.pem");
-    expect((await run("ca", "rotate", "--config", config)).stderr).toContain("is not the key of");
+    expect((await run("ca", "rotate", "--offline", "--config", config)).stderr).toContain(
+      "is not the key of",
+    );
     await run("own", "init", "--cluster", "reef");
     await run("own", ...admin, at("forged"));
     plant("forged/ada.pem", "node-1.pem");
     plant("forged/ada.key", "node-1.key");
     plant("own/authority.pem", "authority.pem", "a");
-    expect((await run("ca", "rotate", "--config", config)).stderr).toContain("was not signed by");
+    expect((await run("ca", "rotate", "--offline", "--config", config)).stderr).toContain(
+      "was not signed by",
+    );
     // The same list is a change of authority if root wrote it.
     chownSync(at("etc/tls/authority.pem"), 0, 0);
-    await certs("rotate", "--config", config);
+    await certs("rotate", "--offline", "--config", config);
   });
 
   it("lets a service replace its own key, which has a group that it is not in", async () => {

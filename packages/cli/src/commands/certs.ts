@@ -13,7 +13,7 @@ import { findPemCertificates } from "@octopii/common";
 import type { ClientRole } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
 import { type Command, Option } from "commander";
-import { integerParser, parseNodeId } from "../argument-parsers.js";
+import { integerParser, parseNodeAddress, parseNodeId } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
 import { findCertificateFiles } from "../config/certificate-config.js";
 import { ConfigFile } from "../config/config-file.js";
@@ -22,6 +22,7 @@ import type { KeyPairPaths } from "../dev/layout.js";
 import { CliError } from "../errors.js";
 import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files.js";
 import { giveToDirectoryOwner, isRoot } from "../ownership.js";
+import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
 import { addRevokeCommands } from "./revoke.js";
 import { validateKeyHolder } from "./rotation-proof.js";
 
@@ -37,8 +38,9 @@ Only rotate overwrites files, and keeps their owner and mode. When root runs a
 command, new files except authority.key belong to the owner of their directory.
 
 Exit codes: 0 success; 1 (show) a certificate has expired, is not yet valid, or
-is in the last quarter of its lifetime (at most 30 days), or (revoke) the change
-failed; 2 invalid input.`;
+is in the last quarter of its lifetime (at most 30 days), (revoke) the change
+failed, or (rotate) the certificate is revoked or the cluster did not respond;
+2 invalid input.`;
 
 const dayMs = 24 * 60 * 60 * 1000;
 const maxDays = 36_500;
@@ -103,6 +105,15 @@ export function addCertsCommand(program: Command, context: CommandContext): void
     .description("Replace a certificate in place; a running node loads it within seconds")
     .requiredOption("--config <file>", "node or client configuration that names the certificate")
     .addOption(createHostOption("the same as before"))
+    .option("--addresses <list>", "the nodes (default: those in --config)", (list) =>
+      list.split(",").map(parseNodeAddress),
+    )
+    .option(
+      "--timeout <seconds>",
+      "how long to wait for them (default: 10)",
+      integerParser(1, 86_400),
+    )
+    .option("--offline", "do not check with the cluster that it is not revoked")
     .action((_options, command: Command) => rotate(command.optsWithGlobals(), io));
   addRevokeCommands(certs, io);
   certs
@@ -178,7 +189,10 @@ function copyAuthority({ certificate }: IssuedCertificate, out: string): void {
   if (!existsSync(copy)) writeFileAtomic(copy, certificate, 0o644, "directory");
 }
 
-async function rotate(options: IssueOptions & { readonly config: string }, io: Io): Promise<void> {
+async function rotate(
+  options: IssueOptions & RevocationFlags & { readonly config: string; readonly offline?: true },
+  io: Io,
+): Promise<void> {
   const file = new ConfigFile(options.config, [
     ...nodeConfigFields,
     "addresses",
@@ -192,7 +206,7 @@ async function rotate(options: IssueOptions & { readonly config: string }, io: I
   const old = readCertificate(oldText);
   const authority = readAuthority(options);
   assertTrusted(authority, authorities);
-  const { cluster, name, nodeId, role } = old;
+  const { cluster, name, nodeId, role, serialNumber } = old;
   if (cluster === null || name === null) {
     throw new CliError(
       "OCTOPII_CLI_INVALID_INPUT",
@@ -202,6 +216,10 @@ async function rotate(options: IssueOptions & { readonly config: string }, io: I
   const keyOwner = isRoot()
     ? validateKeyHolder({ ...paths, authorities }, oldText, authority.certificate)
     : "previous";
+  if (!options.offline) {
+    const trust = { authority, authorities: readText(authorities) };
+    await checkRevocation(file, { cluster, serialNumber }, trust, options);
+  }
   const oldDays = Math.round((old.notAfterMs - old.notBeforeMs) / dayMs);
   const { days = Math.min(maxDays, Math.max(1, oldDays)) } = options;
   const issued = await issueCertificate(

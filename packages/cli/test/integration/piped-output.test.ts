@@ -70,7 +70,7 @@ describe.each([
       join(directory, "ada.json"),
       JSON.stringify({ cluster: "c", addresses: ["127.0.0.1:1"], ...files }),
     );
-    await runPiped("certs rotate --config ada.json", "ada.pem");
+    await runPiped("certs rotate --offline --config ada.json", "ada.pem");
     await runPiped("dev --once --nodes 1", "leader");
   });
 
