@@ -45,6 +45,7 @@ export {
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { HappyEyeballs } from "./happy-eyeballs.js";
 export { hashBytes, hashText, hashWord } from "./hash.js";
+export { JsonScanner } from "./json-scanner.js";
 export { adaptLogger, createDefaultLogger, formatLogLine, noopLogger } from "./logger.js";
 export { mergeOptions } from "./merge-options.js";
 export {
@@ -72,6 +73,7 @@ export {
 export { findPemCertificates, findPemPrivateKey } from "./pem.js";
 export { PendingWork } from "./pending-work.js";
 export { RangeIndex } from "./range-index.js";
+export { RejectionLog } from "./rejection-log.js";
 export { runDetached } from "./run-detached.js";
 export { Semaphore } from "./semaphore.js";
 export { settlesWithin } from "./settles-within.js";

@@ -1,4 +1,9 @@
 export { blockingFileSystem, nodeFileSystem } from "./file-system.js";
+export { admitConnection, selectEvicted } from "./listeners/admit-connection.js";
+export { HandshakeQueue } from "./listeners/handshake-queue.js";
+export { createHttpServer, httpLimits, readBody } from "./listeners/http-server.js";
+export { InputPacer } from "./listeners/input-pacer.js";
+export { QueuedSocket, type RawSocket } from "./listeners/queued-socket.js";
 export { systemMeasureMemory } from "./memory.js";
 export { systemRandom } from "./random.js";
 export { systemHostName, systemResolveHost } from "./resolve-host.js";

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-export { BaseConnection, type ConnectionOwner, RejectionLog } from "./base-connection.js";
+export { BaseConnection, type ConnectionOwner } from "./base-connection.js";
 export { BaseConnectionStreams, type StreamsOwner } from "./base-connection-streams.js";
 export {
   BaseStream,

@@ -1,4 +1,4 @@
-import { formatAddress, TransportError } from "@octopii/common";
+import { formatAddress, RejectionLog, TransportError } from "@octopii/common";
 import type {
   Connection,
   ConnectionClose,
@@ -8,13 +8,8 @@ import type {
   RotatingTransport,
   TlsCredentials,
 } from "@octopii/interfaces";
-import {
-  BaseTransport,
-  closes,
-  Dial,
-  RejectionLog,
-  transportCodes,
-} from "@octopii/transport-common";
+import { selectEvicted } from "@octopii/system";
+import { BaseTransport, closes, Dial, transportCodes } from "@octopii/transport-common";
 import type {
   TcpTransportDependencies,
   TlsContext,
@@ -172,15 +167,9 @@ export class TcpTransport
     this.#connections.set(connection, listener);
   }
 
-  /**
-   * At the limit, drops an old handshake rather than the new one, so that stalled handshakes cannot
-   * lock out a legitimate peer. Silent peers go first, except in the newer half, whose first bytes
-   * may still be on their way.
-   */
   #limitHandshakes({ pending }: ListenerState): void {
     if (pending.size < this.context.config.maxPendingHandshakes) return;
-    const older = [...pending].slice(0, Math.ceil(pending.size / 2));
-    const dropped = older.find(({ isSilent }) => isSilent) ?? (older[0] as TcpConnection);
+    const dropped = selectEvicted(pending, ({ isSilent }) => isSilent);
     this.context.logger.debug(
       { remote: dropped.remoteAddress },
       "Handshake dropped: maxPendingHandshakes reached",

@@ -1,9 +1,10 @@
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
-import { getErrorMessage, isLoopback, parseListenAddress } from "@octopii/common";
+import { getErrorMessage, isLoopback, JsonScanner, parseListenAddress } from "@octopii/common";
 import { getDataPage } from "@octopii/dashboard";
 import { type HttpServer, isHttpError, serveHttp } from "@octopii/http";
 import type { AdminClient } from "@octopii/store/admin";
+import { readBody } from "@octopii/system";
 import { usageError } from "../command.js";
 import { createReads, createWrites } from "./data-api.js";
 
@@ -115,13 +116,9 @@ function createApi(admin: AdminClient) {
 }
 
 async function readJson(request: IncomingMessage): Promise<unknown> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes <= maxBodyBytes) chunks.push(chunk);
-  }
-  if (bytes > maxBodyBytes)
+  const body = await readBody(request, maxBodyBytes);
+  if (body === null)
     throw new Error(`The request exceeds ${maxBodyBytes} bytes. Use "octopii data" for this row.`);
-  return JSON.parse(Buffer.concat(chunks).toString());
+  new JsonScanner(maxBodyBytes / 4).scan(body);
+  return JSON.parse(body.toString());
 }

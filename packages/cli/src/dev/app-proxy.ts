@@ -1,17 +1,21 @@
 import { once } from "node:events";
-import { createServer, type IncomingMessage, request, type ServerResponse } from "node:http";
+import { type IncomingMessage, request, type ServerResponse } from "node:http";
 import { connect, type Socket } from "node:net";
 import { type Duplex, pipeline } from "node:stream";
-import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getErrorMessage } from "@octopii/common";
 import type { HttpServer } from "@octopii/http";
+import { createHttpServer, readBody } from "@octopii/system";
 
 /** How long a request waits for any node to accept a connection. */
 const connectTimeoutMs = 10_000;
 const retryDelayMs = 50;
 /** A request is retried only once. If it crashed the node, more attempts could crash them all. */
 const maxAttempts = 2;
+/** A body is kept in memory for the retry. */
+const maxBodyBytes = 256 * 1024 * 1024;
+/** There is no idle timeout, because event streams and WebSockets may be silent for long. */
+const limits = { maxConnections: 2_048, sliceBytes: 65_536, idleTimeoutMs: 0 };
 
 /** Connects to a port on the loopback interface. Returns null if nothing listens there. */
 export async function connectToPort(port: number): Promise<Socket | null> {
@@ -45,13 +49,13 @@ export async function serveAppProxy(
     }
     throw new Error("no node listens on its PORT at 127.0.0.1");
   };
-  const server = createServer((incoming, response) => {
+  const server = createHttpServer((incoming, response) => {
     forward(incoming, response, () => connectToNode(incoming.socket)).catch((error: unknown) => {
       if (response.headersSent) return void response.destroy();
       response.writeHead(502, { "content-type": "text/plain; charset=utf-8" });
       response.end(`The application did not respond: ${getErrorMessage(error)}.\n`);
     });
-  });
+  }, limits);
   const upgraded = new Set<Duplex>();
   server.on("upgrade", (incoming, client, head) => {
     upgraded.add(client);
@@ -81,7 +85,9 @@ async function forward(
   const { method, url: path } = incoming;
   const { expect: _, ...headers } = incoming.headers;
   const isRepeatable = method === "GET" || method === "HEAD" || "idempotency-key" in headers;
-  const body = await buffer(incoming);
+  const body = await readBody(incoming, maxBodyBytes);
+  if (body === null)
+    return void response.writeHead(413).end(`The proxy accepts at most ${maxBodyBytes} bytes.\n`);
   for (let attempt = 1; ; attempt++) {
     const socket = await connectToNode();
     if (response.destroyed) return void socket.destroy();

@@ -1,12 +1,6 @@
-import { formatAddress, isLoopback } from "@octopii/common";
+import { formatAddress, isLoopback, RejectionLog } from "@octopii/common";
 import type { ConnectionClose, ResolvedHost, Timer } from "@octopii/interfaces";
-import {
-  closes,
-  type Dial,
-  isWildcard,
-  RejectionLog,
-  type TransportContext,
-} from "@octopii/transport-common";
+import { closes, type Dial, isWildcard, type TransportContext } from "@octopii/transport-common";
 import type { EngineContext, UdpSocket, UdpSockets } from "../dependencies.js";
 import type { QuicTransportConfig } from "../options.js";
 import {

@@ -2,8 +2,8 @@ import type { Socket } from "node:net";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { markAsUntransferable } from "node:worker_threads";
 import { formatAddress } from "@octopii/common";
+import type { RawSocket } from "@octopii/system";
 import type { TlsFailure, TlsSocket } from "../dependencies.js";
-import type { RawSocket } from "./handshake-queue.js";
 
 /** The most writes in flight: one in the kernel and a few queued behind it. */
 const maxWrites = 4;

@@ -10,6 +10,7 @@ import {
 } from "node:tls";
 import { checkArgument, formatAddress, rule } from "@octopii/common";
 import type { DuplexListener, DuplexTransport } from "@octopii/interfaces";
+import { HandshakeQueue, QueuedSocket, type RawSocket } from "@octopii/system";
 import type {
   TlsContext,
   TlsDial,
@@ -20,7 +21,6 @@ import type {
   TlsSockets,
 } from "../dependencies.js";
 import { DuplexSocket } from "./duplex-socket.js";
-import { HandshakeQueue, QueuedSocket, type RawSocket } from "./handshake-queue.js";
 import { getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
 
 /**

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { RejectionLog } from "../src/base-connection.js";
+import { RejectionLog } from "../src/rejection-log.js";
 
 describe("RejectionLog", () => {
   const createFixture = () => {

@@ -1,0 +1,59 @@
+/*
+ * Bounds the time that peers without a trusted certificate can take from the event loop.
+ *
+ * Node.js verifies every signature of a peer's chain, even if the chain is untrusted, and has no
+ * option to limit the chain. A crafted RSA certificate takes about 9 ms.
+ */
+import type { InputQueue, QueuedSocket } from "./queued-socket.js";
+
+/** After handshakes have run for this long, they pause for as long as they ran. */
+const sliceMs = 10;
+
+/** Advances the handshakes of one listener one at a time, in at most half of the time. */
+export class HandshakeQueue implements InputQueue {
+  /** Ten RSA-4096 certificates fit. */
+  readonly maxBytes: number = 16 * 1024;
+  readonly isHandshake = true;
+  /** The connection that TLS is processing. Events of a TLS server do not identify it. */
+  current: QueuedSocket | null = null;
+  readonly #waiting = new Set<QueuedSocket>();
+  #isRunning = false;
+  /** How much longer handshakes have run out of order than those that they overtook. */
+  #overtakenMs = 0;
+
+  add(socket: QueuedSocket): void {
+    this.#waiting.add(socket);
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    setImmediate(() => this.#run(performance.now()));
+  }
+
+  delete(socket: QueuedSocket): void {
+    this.#waiting.delete(socket);
+  }
+
+  #run(startedAtMs: number): void {
+    this.current = null;
+    const spentMs = performance.now() - startedAtMs;
+    if (spentMs >= sliceMs) {
+      setTimeout(() => this.#run(performance.now()), spentMs).unref();
+      return;
+    }
+    const [oldest] = this.#waiting;
+    this.#isRunning = oldest !== undefined;
+    if (oldest === undefined) return;
+    // Expensive chains are long, so the shortest handshake goes first. The oldest gets an equal
+    // share of the time, or a flood of first messages would keep every handshake from finishing.
+    let shortest = oldest;
+    for (const socket of this.#waiting)
+      if (socket.tcp.bytesRead < shortest.tcp.bytesRead) shortest = socket;
+    const next = this.#overtakenMs < sliceMs ? shortest : oldest;
+    this.#waiting.delete(next);
+    this.current = next;
+    next.advance();
+    const costMs = performance.now() - startedAtMs - spentMs;
+    if (shortest !== oldest) this.#overtakenMs += next === shortest ? costMs : -costMs;
+    // TLS reports a failed handshake in a tick that it has just queued, so before this one.
+    process.nextTick(() => this.#run(startedAtMs));
+  }
+}
