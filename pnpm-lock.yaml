@@ -854,6 +854,12 @@ importers:
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
+      '@octopii/transport-quic':
+        specifier: workspace:*
+        version: link:../transport-quic
+      '@octopii/transport-tcp':
+        specifier: workspace:*
+        version: link:../transport-tcp
       playwright-core:
         specifier: 'catalog:'
         version: 1.64.1

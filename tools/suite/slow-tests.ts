@@ -38,6 +38,7 @@ export const slowTests: readonly string[] = [
   "packages/cli/test/integration/supervised",
   "packages/cli/test/jobs-and-timers",
   "packages/cli/test/kv-coordination",
+  "packages/cli/test/listeners",
   "packages/cli/test/lost-responses",
   "packages/cli/test/revoke",
   "packages/cli/test/wal",

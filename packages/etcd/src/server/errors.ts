@@ -83,6 +83,12 @@ export function createUnimplementedError(what: string): GrpcError {
  */
 export class DecodeBudget {
   #messages = 20_000;
+  #fields = 100_000;
+
+  /** Counts a field of protobuf, in which unknown and repeated fields may fill a request. */
+  spendField(): void {
+    if (--this.#fields < 0) throw createEtcdError("TOO_MANY_OPS");
+  }
 
   /** @throws {GrpcError} if the request has too many messages, or nests them too deeply. */
   spend(depth: number): void {

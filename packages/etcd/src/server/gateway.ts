@@ -1,5 +1,5 @@
 import type { Readable, Writable } from "node:stream";
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, JsonScanner } from "@octopii/common";
 import { toBuffer } from "../module/keys.js";
 import { createEtcdError, DecodeBudget } from "./errors.js";
 import {
@@ -23,9 +23,10 @@ export interface HttpExchange {
 
 /** Large enough for the largest gRPC message, 2 MiB, in base64. */
 const maxRequestBytes = 3 * 1024 * 1024;
+/** A transaction of 128 operations in each branch has about a tenth of this. */
+const maxSyntaxBytes = 100_000;
 /** The HTTP status for each gRPC status code, which is the index. */
 const httpStatuses = [200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503];
-const [quote, backslash, openBrace, closeBrace] = Buffer.from('"\\{}');
 
 /**
  * Carries a call in the format of etcd's JSON gateway. In a streaming call, the requests are
@@ -39,7 +40,7 @@ export class GatewayWire implements Wire {
   #hasResponded = false;
   #chunks: Buffer[] = [];
   #bufferedBytes = 0;
-  #scan = { depth: 0, isInString: false, isEscaped: false };
+  readonly #scanner = new JsonScanner(maxSyntaxBytes);
 
   constructor(exchange: HttpExchange, isStream: boolean) {
     this.input = exchange.input;
@@ -48,22 +49,13 @@ export class GatewayWire implements Wire {
     this.#isStream = isStream;
   }
 
-  /** Finds the end of each JSON object by counting the braces outside strings. */
   split(chunk: Buffer): Buffer[] {
     const requests: Buffer[] = [];
-    const scan = this.#scan;
     let start = 0;
-    for (let at = 0; at < chunk.length; at++) {
-      const byte = chunk[at];
-      if (scan.isEscaped) scan.isEscaped = false;
-      else if (byte === quote) scan.isInString = !scan.isInString;
-      else if (scan.isInString) scan.isEscaped = byte === backslash;
-      else if (byte === openBrace) scan.depth++;
-      else if (byte === closeBrace && --scan.depth <= 0) {
-        requests.push(Buffer.concat([...this.#chunks.splice(0), chunk.subarray(start, at + 1)]));
-        this.#bufferedBytes = 0;
-        start = at + 1;
-      }
+    for (const end of rejectInvalid("request", () => this.#scanner.scan(chunk))) {
+      requests.push(Buffer.concat([...this.#chunks.splice(0), chunk.subarray(start, end)]));
+      this.#bufferedBytes = 0;
+      start = end;
     }
     this.#chunks.push(chunk.subarray(start));
     this.#bufferedBytes += chunk.length - start;
@@ -78,12 +70,9 @@ export class GatewayWire implements Wire {
   }
 
   decode(type: MessageName, bytes: Buffer): Message {
-    try {
-      return fromJson(type, parseJson(bytes.toString()), new DecodeBudget(), 0);
-    } catch (error) {
-      if (error instanceof GrpcError) throw error;
-      throw new GrpcError(Code.invalidArgument, `Invalid ${type}: ${getErrorMessage(error)}`);
-    }
+    return rejectInvalid(type, () =>
+      fromJson(type, parseJson(bytes.toString()), new DecodeBudget(), 0),
+    );
   }
 
   encode(type: MessageName, message: object): Uint8Array {
@@ -118,6 +107,15 @@ export class GatewayWire implements Wire {
   #respond(status: number): void {
     if (!this.#hasResponded) this.#exchange.respond(status);
     this.#hasResponded = true;
+  }
+}
+
+function rejectInvalid<T>(what: string, parse: () => T): T {
+  try {
+    return parse();
+  } catch (error) {
+    if (error instanceof GrpcError) throw error;
+    throw new GrpcError(Code.invalidArgument, `Invalid ${what}: ${getErrorMessage(error)}`);
   }
 }
 

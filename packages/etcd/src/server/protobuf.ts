@@ -45,6 +45,7 @@ function readMessage(
     }
   };
   while (reader.pos < reader.len) {
+    budget.spendField();
     const tag = reader.uint32();
     if (tag < 8) throw new Error("a field has the number 0");
     const field = fields.find(({ number }) => number === tag >>> 3);

@@ -81,6 +81,7 @@ export class Router {
     for (const call of this.#host.calls) {
       try {
         call.authorize(call.method.access);
+        call.checkRequestTimeout(this.#clock);
         if (isLeaderLost && !("unary" in call.method) && requiresLeader(call.metadata))
           throw createEtcdError("UNAVAILABLE");
       } catch (error) {

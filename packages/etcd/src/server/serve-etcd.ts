@@ -21,9 +21,11 @@ import {
   onAbort,
   parseAddress,
   parseListenAddress,
+  RejectionLog,
   rule,
   settlesWithin,
   sleep,
+  TimeShare,
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler, TlsCredentials } from "@octopii/interfaces";
 import type { StoreNode } from "@octopii/store";
@@ -90,6 +92,8 @@ export interface EtcdServer {
 
 const checkIntervalMs = 1_000;
 const closeTimeoutMs = 2_000;
+/** How long an otherwise idle process parses requests before it yields. */
+const sliceMs = 10;
 
 const aNode = rule(
   "a started node whose store includes etcd()",
@@ -124,11 +128,13 @@ export async function serveEtcd(
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(cluster.id, printToStderr));
   const stop = new AbortController();
   const { signal } = stop;
+  const rejections = new RejectionLog(clock, logger);
+  const share = new TimeShare({ clock, scheduler }, sliceMs);
   let listener: Listener;
   let bound: HostPort;
   try {
     const tls = insecure ? undefined : await loadTls(node, options, { scheduler, logger }, signal);
-    listener = new Listener(tls, logger);
+    listener = new Listener(tls, { logger, rejections, share });
     bound = await listener.listen(parseListenAddress(address) as HostPort);
   } catch (error) {
     stop.abort();
@@ -140,7 +146,7 @@ export async function serveEtcd(
   const backend = new Backend(node);
   const context: ServiceContext = { node, backend, scheduler, signal, progressIntervalMs };
   const { maxBufferedBytes = 2 ** 30 } = options;
-  const host = createHost(node, { scheduler, logger, maxBufferedBytes }, signal);
+  const host = createHost(node, { scheduler, logger, rejections, share, maxBufferedBytes }, signal);
   const feed = new EventFeed(context);
   const methods = [
     ...createKvService(context, host),
@@ -230,7 +236,7 @@ function getClientAddress({ cluster }: StoreNode, address: string, bound: HostPo
 
 function createHost(
   { cluster }: StoreNode,
-  services: Services & Pick<CallHost, "maxBufferedBytes">,
+  services: Services & Pick<CallHost, "rejections" | "share" | "maxBufferedBytes">,
   signal: AbortSignal,
 ): CallHost {
   const memberId = BigInt(cluster.id);

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { Readable, Writable } from "node:stream";
-import { getErrorMessage, maxTimerMs } from "@octopii/common";
-import type { Logger, Scheduler, Timer } from "@octopii/interfaces";
+import { getErrorMessage, maxTimerMs, type RejectionLog, type TimeShare } from "@octopii/common";
+import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { createEtcdError, toGrpcError } from "./errors.js";
 import type { Message, MessageName } from "./messages.js";
 import { encodeProtobuf } from "./protobuf.js";
@@ -36,6 +36,9 @@ export interface Wire {
 export interface CallHost {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
+  readonly rejections: RejectionLog;
+  /** Paces the work that a client can trigger for many calls at once. */
+  readonly share: TimeShare;
   /**
    * The calls whose HTTP streams are open. This includes finished calls whose clients have not read
    * the whole response, because those still hold memory.
@@ -51,6 +54,9 @@ export interface CallHost {
 const maxWriteBytes = 1.5 * 1024 * 1024;
 /** Roughly the memory of a stream without messages. */
 const callOverheadBytes = 8 * 1024;
+/** Tiny chunks of a request take more memory than their length. */
+const minChunkBytes = 1024;
+const requestTimeoutMs = 20_000;
 const unitsMs = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 /** The abort reason of all calls. It is shared because creating an error per call is slow. */
 const callEndedError = new GrpcError(Code.canceled, "context canceled");
@@ -83,6 +89,7 @@ export class ServerCall implements UnaryCall, StreamCall {
   #isWritingParts = false;
   /** Whether the call has ended, for any reason. Nothing more is read or sent. */
   #isOver = false;
+  #firstCheckedAt: number | undefined;
   #deadline: Timer | undefined;
   #drained: Promise<void> | undefined;
   #wakeReader: (() => void) | undefined;
@@ -127,6 +134,14 @@ export class ServerCall implements UnaryCall, StreamCall {
   authorize(access: Method["access"], details?: object): void {
     this.#authorize(access, details);
     this.#mayWrite ||= access === "write";
+  }
+
+  /** Call it periodically. @throws if the method's single request takes too long to arrive. */
+  checkRequestTimeout(clock: Clock): void {
+    if (this.#hasStarted || "stream" in this.method) return;
+    this.#firstCheckedAt ??= clock.now();
+    if (clock.now() - this.#firstCheckedAt > requestTimeoutMs)
+      throw new GrpcError(Code.deadlineExceeded, `No whole request after ${requestTimeoutMs} ms.`);
   }
 
   hold(bytes: number): void {
@@ -174,7 +189,8 @@ export class ServerCall implements UnaryCall, StreamCall {
       const isStream = "stream" in method;
       const requests = chunk ? this.#wire.split(chunk) : this.#wire.flush(!isStream);
       const [first] = requests;
-      const bytes = isStream && first !== undefined ? -this.#inputBytes : (chunk?.length ?? 0);
+      const chunkBytes = Math.max(chunk?.length ?? 0, minChunkBytes);
+      const bytes = isStream && first !== undefined ? -this.#inputBytes : chunkBytes;
       this.#inputBytes += bytes;
       this.hold(bytes);
       if (this.#isOver) return;
@@ -199,8 +215,10 @@ export class ServerCall implements UnaryCall, StreamCall {
 
   async *#readRequests(): AsyncGenerator<never> {
     while (!this.#isOver) {
-      const request = this.#requests.shift();
-      if (request !== undefined) yield this.#decode(request);
+      const turn = this.#host.share.step();
+      const request = turn ? undefined : this.#requests.shift();
+      if (turn) await turn;
+      else if (request !== undefined) yield this.#decode(request);
       else if (this.#hasInputEnded) return;
       else
         await new Promise<void>((resolve) => {
@@ -276,7 +294,8 @@ export class ServerCall implements UnaryCall, StreamCall {
     // Log the original error if it is unexpected, or if the client receives only etcd's fixed text
     // for "too large" or "permission denied", which omits the cause and the remedy.
     if (error !== cause && (error.code === Code.unknown || /large|denied/.test(error.message)))
-      this.#host.logger.warn(
+      this.#host.rejections.warn(
+        `${this.method.path} ${error.code}`,
         { method: this.method.path, error: getErrorMessage(cause) },
         "etcd call failed",
       );
@@ -293,9 +312,9 @@ export class ServerCall implements UnaryCall, StreamCall {
 
   /** Ends this call to free its memory. */
   #evict(): void {
-    const { logger, maxBufferedBytes } = this.#host;
+    const { rejections, maxBufferedBytes } = this.#host;
     const fields = { method: this.method.path, bytes: this.#heldBytes, maxBufferedBytes };
-    logger.warn(fields, "Ended an etcd call that held too much memory");
+    rejections.warn(fields.method, fields, "Ended an etcd call that held too much memory");
     const message = `Calls hold more than maxBufferedBytes (${maxBufferedBytes}), and this is one of the largest. Set a limit, or use RangeStream.`;
     const error = new GrpcError(Code.resourceExhausted, message);
     // Reset the stream if it has unsent data. A status would queue behind that data, and the memory
@@ -320,7 +339,8 @@ export class ServerCall implements UnaryCall, StreamCall {
     this.#wire.input.resume();
     this.#wakeReader?.();
     this.#wakeWriters?.();
-    if (!this.#hasReturned) this.#controller.abort(callEndedError);
+    // A connection that closes ends thousands of calls at once.
+    if (!this.#hasReturned) this.#host.share.run(() => this.#controller.abort(callEndedError));
     else if (spareControllers.length < maxSpareControllers) spareControllers.push(this.#controller);
   }
 }

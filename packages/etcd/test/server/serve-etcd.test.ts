@@ -5,6 +5,7 @@ import { get } from "node:https";
 import { createConnection } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect as connectTls } from "node:tls";
 import {
   createAuthority,
   issueClientCertificate,
@@ -19,6 +20,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest
 import { type EtcdServer, etcd, type KeyValue, serveEtcd } from "../../src/index.js";
 import { Backend } from "../../src/module/backend.js";
 import { Listener } from "../../src/server/adapters/listener.js";
+import { Router } from "../../src/server/router.js";
 import { ServerCall } from "../../src/server/server-call.js";
 import { addPrefix, call, encode, open } from "./client.js";
 
@@ -165,6 +167,8 @@ describe("gRPC", () => {
     ["KV/Put", Buffer.from("0000", "hex"), 13, "before a complete message"],
     ["KV/Range", addPrefix(Buffer.from("0a01612809", "hex")), 3, "etcdserver: invalid sort option"],
     ["KV/Txn", addPrefix(manyOperations), 3, "etcdserver: too many operations in txn request"],
+    ["KV/Range", addPrefix(Buffer.from("7800".repeat(500_000), "hex")), 3, "too many operations"],
+    ["KV/Range", Buffer.from("0100000000", "hex"), 12, "compressed messages"],
     ["KV/Compact", encode("CompactionRequest", { revision: 2 ** 40 }), 11, "a future revision"],
     ["Lease/LeaseRevoke", encode("Lease", { id: 9n }), 5, "etcdserver: requested lease not found"],
     ["Auth/UserAdd", put(""), 12, "octopii certs issue"],
@@ -376,6 +380,15 @@ describe("mutual TLS", () => {
     await server.close();
   });
 
+  it("refuses a second handshake on an open connection", async () => {
+    const [port, tls] = [Number(new URL(secure.url).port), await issue("read-only")];
+    const socket = connectTls({ ...tls, host: "127.0.0.1", port, maxVersion: "TLSv1.2" });
+    await once(socket.resume(), "secureConnect");
+    const outcome = new Promise((resolve) => socket.on("error", resolve).renegotiate({}, resolve));
+    expect(await outcome).toMatchObject({ code: "ERR_SSL_NO_RENEGOTIATION" });
+    socket.destroy();
+  });
+
   it("follows a rotation of the node's certificate", async () => {
     const next = await issueForNode();
     await node.cluster.replaceCredentials(next);
@@ -435,6 +448,41 @@ describe("serveEtcd()", () => {
       expect((await call(client, "KV/Range", request)).code).toBe(0);
     lenient.stream.end();
     expect((await lenient.result).code).toBe(0);
+    await server.close();
+  });
+
+  it("times out a slow request, but not a silent stream", async () => {
+    const clock = { now: () => performance.now() * 1_000, wallTime: () => Date.now() };
+    const server = await serveEtcd(node, { address, insecure: true }, { ...dependencies, clock });
+    const client = dial(server);
+    const silent = await openKeepAlive(client);
+    const slow = open(client, "KV/Put", "Empty");
+    slow.stream.write(put("k").subarray(0, -1));
+    expect((await slow.result).code).toBe(4);
+    silent.stream.end();
+    expect((await silent.result).code).toBe(0);
+    await server.close();
+  });
+
+  it("yields to the event loop during a flood of streams", async () => {
+    let nowMs = 0;
+    const clock = { now: () => nowMs, wallTime: () => Date.now() };
+    const options = { address, insecure: true };
+    const server = await serveEtcd(node, options, { logger: noopLogger, clock });
+    let [started, most] = [0, 0];
+    vi.spyOn(Router.prototype, "route").mockImplementation(({ stream }) => {
+      if (started === 0) setImmediate(() => (started = 0));
+      most = Math.max(most, ++started);
+      nowMs += 10;
+      stream?.respond({ ":status": 200 }, { endStream: true });
+    });
+    const clients = Array.from({ length: 4 }, () => dial(server));
+    await Promise.all(clients.map((client) => once(client, "remoteSettings")));
+    const flood = (client: ClientHttp2Session) =>
+      Array.from({ length: 100 }, () => once(client.request(), "response"));
+    await Promise.all(clients.flatMap(flood));
+    // A slice lasts at most 100 ms, and the counter is reset one turn late.
+    expect(most).toBeLessThanOrEqual(2 * 10);
     await server.close();
   });
 
