@@ -74,6 +74,7 @@ export function createLineEditor(output: NodeJS.WriteStream, options: ReadLineOp
  */
 export async function writeAndDrain(output: NodeJS.WriteStream, text: string): Promise<boolean> {
   if (output.errored || output.destroyed) return false;
+  setNonBlocking(output);
   return (
     output.write(text) ||
     once(output, "drain").then(

@@ -60,8 +60,11 @@ describe("blocked output", { timeout: 120_000 }, () => {
 
     const watch = startBlocked(["kv", "watch", "", ...config], pipe);
     await eventually(() => watch.stderr.includes("Watching"), "the watch has started");
+    // Starting the next process makes the shared pipe blocking, just before the watch writes.
+    watch.child.kill("SIGSTOP");
     expect(await put()).toBe(true);
     const get = startBlocked(["kv", "get", "a", "--timeout", "3", ...config], pipe);
+    watch.child.kill("SIGCONT");
     expect(await get.ended).toEqual([1, null]);
     expect(get.stderr).toContain("stdout was blocked for 3 s");
     expect(watch.child.exitCode).toBeNull();
