@@ -78,7 +78,7 @@ export class Namespace {
     } while (cursor !== undefined);
   }
 
-  /** Hashes the name, because a table's key is limited to 1,024 bytes and a library's is not. */
+  /** Hashes the name, because a table's key is limited to 1,900 bytes and a library's is not. */
   #toKey(name: string): RowKey {
     // A rate limiter's key generator may return a number, such as a user's id.
     return [this.#name, createHash("sha256").update(String(name), "utf16le").digest("base64url")];

@@ -9,7 +9,7 @@ let leaked: Table<unknown> | undefined;
 const faults = {
   "INVALID_VALUE function": (rows) => rows.set("x", () => 1),
   "INVALID_VALUE key": (rows) => rows.set(null as never, 1),
-  "TOO_LARGE key": (rows) => rows.set("k".repeat(1_024), 1),
+  "TOO_LARGE key": (rows) => rows.set("k".repeat(1_900), 1),
   "TOO_LARGE value": (rows) => rows.set("x", new Uint8Array(70_000)),
   "TOO_LARGE transaction": (rows) =>
     [..."abcdefgh"].map((key) => rows.set(key, new Uint8Array(10_000))),

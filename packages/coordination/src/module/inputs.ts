@@ -24,7 +24,7 @@ interface Schema<Input> {
   };
 }
 
-/** Leaves room for the table name and a lease id within the store's limit of 1,024 bytes. */
+/** Leaves room for the table name and a lease id within the store's limit on a key. */
 const maxKeyBytes = 960;
 /** The same as etcd's default `--max-txn-ops`. */
 const maxOperations = 128;

@@ -10,15 +10,15 @@ export interface Span {
 }
 
 /**
- * The longest etcd key. The store limits its keys to 1,024 bytes, and a key of the log table also
- * contains the table's name and three numbers.
+ * The longest etcd key, as `measureKey` counts it. The store limits its keys to 1,900 bytes, and a
+ * key of the log table also contains the table's name and three numbers.
  */
-const maxKeyBytes = 960;
+const maxKeyBytes = 1_820;
 /**
  * The bound of a range may be slightly longer than a key, because a client requests the next page
  * by appending a byte to the last key that it received.
  */
-const maxBoundBytes = maxKeyBytes + 16;
+const maxBoundBytes = maxKeyBytes + 32;
 
 export const reject = (code: EtcdRejectionCode, message: string): StoreRejection =>
   new StoreRejection(code, undefined, message);
@@ -45,15 +45,20 @@ export function toSpan({ key, rangeEnd }: Partial<KeyRange>): Span {
   return { from, to: end === "\0" ? undefined : end };
 }
 
+/** Returns a key's size in the store, which takes two bytes for 0, 1 and each byte above 127. */
+export function measureKey(key: string): number {
+  let bytes = key.length;
+  for (let at = 0; at < key.length; at++)
+    if (key.charCodeAt(at) < 2 || key.charCodeAt(at) > 127) bytes++;
+  return bytes;
+}
+
 /** @throws {StoreRejection} `EMPTY_KEY` or `REQUEST_TOO_LARGE`. */
 export function validateKey(bytes: Bytes, maxBytes: number = maxKeyBytes): void {
   const { length } = bytes;
   if (length === 0) throw reject("EMPTY_KEY", "The key is empty. Pass at least one byte.");
   // A key this short fits however it is encoded, so skip the exact measurement.
-  if (length <= maxBytes / 8) return;
-  // The store's key encoding takes two bytes for 0, for 1 and for each byte above 127.
-  const extra = toBuffer(bytes).filter((byte) => byte < 2 || byte > 127).length;
-  if (toBuffer(bytes).length + extra <= maxBytes) return;
+  if (length <= maxBytes / 8 || measureKey(toText(bytes)) <= maxBytes) return;
   const message = `The key exceeds ${maxKeyBytes} bytes, of which 0, 1 and those above 127 count twice. Use a shorter key.`;
   throw reject("REQUEST_TOO_LARGE", message);
 }

@@ -125,6 +125,19 @@ describe("the history", () => {
   });
 });
 
+describe("a key", () => {
+  it("has up to 910 arbitrary bytes, in a lease, a page and an old revision", async () => {
+    const { run, backend, write, range } = await startNode();
+    const { id: lease } = await run(backend.grantLease(-(2n ** 63n), 5));
+    const keys = [0, 1, 97, 128, 255].map((byte) => String.fromCharCode(byte).repeat(910));
+    const toBytes = (key: string) => Buffer.from(key, "latin1");
+    await write(...keys.map((key) => ({ requestPut: { key: toBytes(key), lease } })));
+    expect(await run(backend.revokeLease(lease))).toBe(3);
+    const { kvs } = await range({ key: toBytes(`${keys[0]}\0`), rangeEnd: "\0", revision: 2 });
+    expect(kvs.map(({ key }) => toText(key))).toEqual(keys.slice(1));
+  });
+});
+
 describe("a lease", () => {
   it("deletes its keys in one revision, not before its TTL after a renewal or an election", async () => {
     const { world, run, backend, write, restart } = await startNode();
@@ -177,7 +190,7 @@ describe("a transaction", () => {
       [{ requestDeleteRange: everything }],
       [put("d"), put("e"), put("f")],
       [put("d"), { requestPut: { key: "c", lease } }],
-      [{ requestPut: { key: new Uint8Array(481).fill(255) } }],
+      [{ requestPut: { key: new Uint8Array(911).fill(255) } }],
     ];
     for (const operations of refused)
       await expect(write(...operations)).rejects.toMatchObject({ code: "REQUEST_TOO_LARGE" });

@@ -68,7 +68,7 @@ export interface TableBuilder<Value, K extends Key = string, Indexes = unknown>
   /**
    * Adds an index, which handlers use as `db.TABLE.by.NAME`.
    * @param fields - One to eight fields of the value, such as `["tenant", "address.city"]`. Their
-   *   values and the row's key must fit in about 1,000 bytes.
+   *   values and the row's key must fit in about 1,850 bytes.
    * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
    */
   index<Name extends string, Paths extends readonly [FieldPath<Value>, ...FieldPath<Value>[]]>(

@@ -45,7 +45,7 @@ describe("an index", () => {
   it.each([
     [{ city: ["a"] }, "OCTOPII_STORE_INVALID_VALUE"],
     [{ city: Number.NaN }, "OCTOPII_STORE_INVALID_VALUE"],
-    [{ city: "x".repeat(1_010) }, "OCTOPII_TOO_LARGE"],
+    [{ city: "x".repeat(1_886) }, "OCTOPII_TOO_LARGE"],
   ])("rejects a value that it cannot hold, case %#", async (row, code) => {
     const { run, leader } = await startDirectory(byCity);
     const message = expect.stringMatching(/index city of table people/i);
@@ -155,7 +155,7 @@ describe("a new index", () => {
       });
     const indexed = table<{ n: number }>().index("n", ["n"]);
     const { run, world, leader, restart, elect } = await startCluster(define(table()));
-    const keys = ["a", "b"].map((last) => last.padStart(1_020, "k"));
+    const keys = ["a", "b"].map((last) => last.padStart(1_896, "k"));
     for (const key of keys) await run(leader().commands.put(key));
     for (const id of [1, 2, 3]) await restart(id, define(indexed));
     const { commands, queries } = await elect();

@@ -11,8 +11,8 @@ const numberTag = "\x01";
 const stringTag = "\x02";
 const tupleTag = "\x03";
 
-/** The limit of a row key, including the name of its table. */
-export const maxKeyBytes = 1024;
+/** The limit of a row key, including the name of its table. LMDB allows 1,978 bytes. */
+export const maxKeyBytes = 1_900;
 /** Sorts after every row key. */
 export const endOfKeys = "\xff";
 

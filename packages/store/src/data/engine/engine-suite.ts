@@ -23,7 +23,7 @@ export interface EngineCase {
 type Row = [string, Uint8Array];
 type Case = (engine: Engine, reopen: () => Promise<Uint8Array | null>) => Promise<void>;
 
-const end = "\xff".repeat(1040);
+const end = "\xff".repeat(1916);
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const readAll = (reader: EngineReader): Row[] => [...reader.range("", end, false)];
 const persist = async (engine: Engine): Promise<void> => engine.persistence?.persist(bytes(7));
@@ -39,7 +39,7 @@ const createRows = (count: number): Row[] =>
 /** Keys that are prefixes of each other, with the lowest and highest bytes and the longest key. */
 const keys = ["", "\0", "\x01", "a", "\x7f", "\x80", "\xff"]
   .flatMap((first) => ["\0", "\0\0", "b", "\xff"].map((second) => first + second))
-  .concat("a", "k".repeat(1040));
+  .concat("a", "k".repeat(1916));
 
 function assertMatches(reader: EngineReader, model: Map<string, Uint8Array>, step: number): void {
   for (const key of keys) assert.deepEqual(reader.get(key), model.get(key));

@@ -2,7 +2,7 @@ import type { StatePersistence } from "@octopii/core";
 
 /**
  * Reads one ordered keyspace. A key is a byte string: its code units are 0 to 255, so `<` is byte
- * order. It has at most 1,040 bytes. Callers do not modify the values.
+ * order. It has at most 1,916 bytes. Callers do not modify the values.
  *
  * An engine that stores rows on disk must verify them, and throw instead of returning or omitting a
  * damaged one. The node then replaces all rows through `restore`.

@@ -1,7 +1,7 @@
 import { Block } from "./slab-pool.js";
 
 export const pageBytes: number = 16 * 1024;
-/** Larger values are stored outside the page, so that any three rows fit in one page. */
+/** Larger values are stored outside the page, so that any two rows fit in one page. */
 export const maxInlineBytes = 4_096;
 
 const slotBytes = 2;
