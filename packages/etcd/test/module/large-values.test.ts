@@ -18,3 +18,15 @@ it("reads and cleans a history whose values exceed what one handler may read", a
   await world.runFor(3_000);
   expect(await run(backend.readRevisions())).toMatchObject({ isClean: true });
 }, 120_000);
+
+it("reads more in one transaction if maxEntryBytes is raised", async () => {
+  const lowest = { requestRange: { ...everything, sortTarget: "VALUE", limit: 1 } } as const;
+  async function sort(maxEntryBytes: number) {
+    const { write } = await startNode({}, { maxEntryBytes });
+    const value = new Uint8Array(1_900_000);
+    for (let i = 0; i < 13; i++) await write({ requestPut: { key: `${i}`, value } });
+    return (await write(lowest)).responses[0]?.responseRange?.count;
+  }
+  await expect(sort(2 ** 24)).rejects.toThrow("more than 20000 rows");
+  expect(await sort(2 ** 25)).toBe(13);
+});

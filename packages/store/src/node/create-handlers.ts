@@ -1,4 +1,6 @@
+import { defaultMaxEntryBytes } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
+import { maxReadRows } from "../data/tables/row-range.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { getPolicy } from "../definition/job-settings.js";
 import { type GuardDependencies, Handlers } from "../execution/executor/handlers.js";
@@ -61,6 +63,8 @@ export function createHandlers(
         ),
     },
     guard,
+    // A handler that may write more also needs to read more.
+    Math.floor(maxReadRows * Math.max(1, maxEntryBytes / defaultMaxEntryBytes)),
   );
   return { handlers, jobHost };
 }

@@ -20,6 +20,8 @@ export interface RowAccess {
    * deletion. That takes time, so it counts toward the handler's read limit.
    */
   readonly skippedRows: number;
+  /** How many rows the running handler may read in all. */
+  maxRows: number;
   /** How many more rows the running handler may read. Infinity outside of handlers. */
   rowsLeft: number;
   /** Like `rowsLeft`, for the expired rows that scans pass. */

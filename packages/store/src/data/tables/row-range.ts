@@ -10,7 +10,7 @@ import { getRowExpiry } from "./expiries.js";
 import { toRowKey } from "./index-entries.js";
 import type { RowAccess } from "./row-access.js";
 
-/** The most rows that one call of a handler may read. Decoding that many takes about 100 ms. */
+/** The most rows that a handler may read by default. Decoding that many takes about 100 ms. */
 export const maxReadRows = 20_000;
 /** Toward `maxReadRows`, a value counts as one extra row for each this many bytes. */
 const bytesPerRow = 1_024;
@@ -21,6 +21,7 @@ const keysPerRow = 10;
 
 /** Sets how many rows may be read from now on, and as many expired rows may be passed. */
 export function limitReads(access: RowAccess, maxRows: number): void {
+  access.maxRows = maxRows;
   access.rowsLeft = maxRows;
   access.expiredRowsLeft = maxRows;
 }
@@ -271,7 +272,8 @@ export abstract class RowRange<Value, K extends Key, Cursor>
   #createReadError(
     remedy = "Narrow the range with an index or a limit, or return one page() for each call.",
   ): StoreError {
-    const message = `The handler reads more than ${maxReadRows} rows or ${maxReadRows * keysPerRow} keys, and stopped in table ${this.table}. Each KiB of a value counts as a row. ${remedy}`;
+    const { maxRows } = this.access;
+    const message = `The handler reads more than ${maxRows} rows or ${maxRows * keysPerRow} keys, and stopped in table ${this.table}. Each KiB of a value counts as a row. ${remedy}`;
     return new StoreError("OCTOPII_TOO_LARGE", message);
   }
 }

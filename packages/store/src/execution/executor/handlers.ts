@@ -1,6 +1,6 @@
 import { describeCause, runDetached } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
-import { limitReads, maxReadRows } from "../../data/tables/row-range.js";
+import { limitReads } from "../../data/tables/row-range.js";
 import type { TableBinding } from "../../data/tables/row-table.js";
 import { StoredDeviations } from "../../data/tables/stored-deviations.js";
 import type { CommandContext, QueryContext } from "../../definition/context.js";
@@ -74,12 +74,15 @@ export class Handlers {
   readonly #database: DatabaseClass;
   readonly #tables: readonly [string, TableDefinition][];
   readonly #hasSchemas: boolean;
+  readonly #maxReadRows: number;
 
   constructor(
     definition: ModuleDefinition,
     features: ContextFeatures,
     dependencies: GuardDependencies,
+    maxReadRows: number,
   ) {
+    this.#maxReadRows = maxReadRows;
     this.#dependencies = dependencies;
     this.#commands = addCounters("command", definition.commands);
     this.#queries = addCounters("query", definition.queries);
@@ -269,7 +272,7 @@ export class Handlers {
       this.#isGuarding || this.#looksAsync(handler)
         ? () => this.#forbidPromises(subject, handler, contained)
         : run;
-    limitReads(tx, maxReadRows);
+    limitReads(tx, this.#maxReadRows);
     if (this.#hasSchemas && "enqueue" in features) tx.deviations = new StoredDeviations();
     try {
       // `guardQueries` has already left the caller's async context. Do not enter another inside it:

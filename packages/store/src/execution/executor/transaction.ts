@@ -98,6 +98,7 @@ export class ReadView implements ReadTransaction {
   readonly now: number;
   revision: number;
   writeCount = 0;
+  maxRows: number = Infinity;
   rowsLeft: number = Infinity;
   expiredRowsLeft: number = Infinity;
   validUntil: number = Infinity;
