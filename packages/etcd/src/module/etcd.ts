@@ -73,8 +73,8 @@ const aContext = rule(
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
  */
 export function etcd(options: EtcdOptions = {}): Etcd {
-  checkOptions("etcd()", options, { maxTxnKeys: integer(1, 3_000), retentionMs: integer(1_000) });
-  const { maxTxnKeys = 2_000, retentionMs } = options;
+  checkOptions("etcd()", options, { maxTxnKeys: integer(1), retentionMs: integer(1_000) });
+  const { maxTxnKeys = 10_000, retentionMs } = options;
   const input = getSchema("txn");
   const transaction = {
     input,

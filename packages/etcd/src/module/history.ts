@@ -1,5 +1,5 @@
 import type { CommandContext, QueryContext, Table } from "@octopii/store";
-import { contains, isPoint, reject, type Span, toBytes, toSpan } from "./keys.js";
+import { contains, isPoint, measureKey, reject, type Span, toBytes, toSpan } from "./keys.js";
 import {
   type Change,
   decodeChange,
@@ -43,6 +43,12 @@ const maxCleanedChanges = 64;
 const maxStepCount = 10_000;
 /** A span with fewer keys is counted in one call to the engine, which does not list them. */
 const maxDirectCount = 150_000;
+
+/**
+ * Returns how much a key counts toward the `maxTxnKeys` of its lease. Deleting a leased key writes
+ * it four times, so each unit takes up to 1,600 bytes of the log entry in which the lease expires.
+ */
+export const weighKey = (key: string): number => Math.ceil(measureKey(key) / 320);
 
 const initialState: State = {
   compactRevision: -1,
@@ -90,6 +96,8 @@ export class History {
   readonly #log: Table<LogRow, LogKey>;
   readonly #replaced: Table<VersionRow, readonly [key: string, revision: number, index: number]>;
   readonly #state: Table<unknown>;
+  /** The changed weights of leases, which `finish` stores. */
+  readonly #leaseWeights = new Map<string, number>();
 
   constructor(context: QueryContext | CommandContext) {
     this.context = context;
@@ -258,7 +266,10 @@ export class History {
     return { changes, next };
   }
 
-  /** Writes a key whose current version is `previous`, or deletes it if `value` is undefined. */
+  /**
+   * Writes a key whose current version is `previous`, or deletes it if `value` is undefined. Call
+   * `finish` after the last write.
+   */
   write(
     key: string,
     previous: Version | undefined,
@@ -296,18 +307,23 @@ export class History {
     }
   }
 
-  countLeaseKeys(lease: string): number {
-    return (this.#state.get(`leaseKeys/${lease}`) as number | undefined) ?? 0;
+  finish(): void {
+    for (const [lease, weight] of this.#leaseWeights)
+      if (weight > 0) this.#state.set(`leaseKeys/${lease}`, weight);
+      else this.#state.delete(`leaseKeys/${lease}`);
   }
 
-  /** Attaches a key to a lease (`delta` 1) or detaches it (-1), and updates the lease's count. */
+  /** Returns the sum of `weighKey` for the keys of a lease. */
+  weighLease(lease: string): number {
+    return Number(this.#leaseWeights.get(lease) ?? this.#state.get(`leaseKeys/${lease}`) ?? 0);
+  }
+
+  /** Attaches a key to a lease (`delta` 1) or detaches it (-1), and updates the lease's weight. */
   #updateLeaseKeys(lease: string, key: string, delta: -1 | 1): void {
     const leaseKeys = getTable<true, [string, string]>(this.context, "leaseKeys");
     if (delta > 0) leaseKeys.set([lease, key], true);
     else leaseKeys.delete([lease, key]);
-    const count = this.countLeaseKeys(lease) + delta;
-    if (count > 0) this.#state.set(`leaseKeys/${lease}`, count);
-    else this.#state.delete(`leaseKeys/${lease}`);
+    this.#leaseWeights.set(lease, this.weighLease(lease) + delta * weighKey(key));
   }
 
   readEvents(request: EventsRequest): EventPage {

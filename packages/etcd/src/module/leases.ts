@@ -1,5 +1,5 @@
 import type { CommandContext, QueryContext, Table } from "@octopii/store";
-import { History } from "./history.js";
+import { History, weighKey } from "./history.js";
 import { reject, toBytes } from "./keys.js";
 import { decodeLease, encodeLease, getTable, type Lease, type LeaseRow } from "./tables.js";
 import type { LeaseStatus } from "./types.js";
@@ -46,11 +46,16 @@ function renew(history: History, id: string, ttl: number): LeaseStatus {
 const scheduleExpiry = (context: CommandContext, id: string, afterMs: number): void =>
   context.schedule({ key: `etcd.lease/${id}`, afterMs }, "etcd.expireLease", BigInt(id));
 
-/** @throws {StoreRejection} unless the lease exists and has room for another key. */
-export function validateAttachment(history: History, id: string, maxKeys: number): void {
+/** @throws {StoreRejection} unless the lease exists and has room for `key`. */
+export function validateAttachment(
+  history: History,
+  id: string,
+  key: string,
+  maxKeys: number,
+): void {
   if (getLeases(history.context).get(id) === undefined) throw createNotFoundError(id);
-  if (history.countLeaseKeys(id) < maxKeys) return;
-  const message = `Lease ${id} has ${maxKeys} keys, the most that one revision can delete. Use another lease, or raise maxTxnKeys.`;
+  if (history.weighLease(id) + weighKey(key) <= maxKeys) return;
+  const message = `Lease ${id} is limited to ${maxKeys} keys, and to fewer long ones, so that one revision can delete them. Use another lease, or raise maxTxnKeys.`;
   throw reject("REQUEST_TOO_LARGE", message);
 }
 
@@ -86,6 +91,7 @@ export function revokeLease(context: CommandContext, id: bigint): number {
   context.cancel(`etcd.lease/${id}`);
   for (const [, key] of getLeaseKeys(context).keys({ prefix: [String(id)] }))
     history.write(key, history.get(key), undefined);
+  history.finish();
   return history.revision;
 }
 

@@ -81,6 +81,10 @@ export const hasFilters = (request: RangeRequest): boolean =>
   Boolean(request.minModRevision || request.maxModRevision) ||
   Boolean(request.minCreateRevision || request.maxCreateRevision);
 
+/** Whether a request reads keys that it does not return, because it sorts or filters them. */
+export const isSelective = (request: RangeRequest): boolean =>
+  hasFilters(request) || (Boolean(request.limit) && getComparator(request) !== undefined);
+
 const isWithin = (value: number, min = 0, max = 0): boolean =>
   (min === 0 || value >= min) && (max === 0 || value <= max);
 

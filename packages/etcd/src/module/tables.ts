@@ -8,7 +8,7 @@
 // | replaced  | [key, revision, index] | the version that the change at this position replaced  |
 // | leases    | lease ID               | a `Lease`                                              |
 // | leaseKeys | [lease ID, key]        | true                                                   |
-// | state     | a name                 | the revision, `State`, client URLs, lease key counts   |
+// | state     | a name                 | the revision, `State`, client URLs, lease weights      |
 //
 // Only `log` holds values. `keys` and `replaced` point into it, so counts and most comparisons
 // read no value.

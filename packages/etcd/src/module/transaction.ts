@@ -3,6 +3,7 @@ import { absentVersion, History, maxStepKeys, type VersionPage } from "./history
 import { reject, type Span, toBuffer, toSpan, toText } from "./keys.js";
 import { validateAttachment } from "./leases.js";
 import {
+  isSelective,
   type RangeChunk,
   type RangeStep,
   type RangeStepResult,
@@ -56,6 +57,7 @@ class Transaction {
   run(request: TxnRequest): TxnResponse {
     this.#chooseBranches(request);
     const response = this.#runBranch(request);
+    this.#history.finish();
     return { ...response, revision: this.#history.revision };
   }
 
@@ -106,6 +108,23 @@ class Transaction {
   }
 
   #range(request: RangeRequest): RangeResponse {
+    if (request.keysOnly || request.sortTarget === "VALUE" || !isSelective(request))
+      return this.#readRange(request);
+    // Values count toward the handler's read limit, so read only those of the selected keys.
+    const response = this.#readRange({ ...request, keysOnly: true });
+    const step = {
+      revision: request.revision ?? 0,
+      limit: 1,
+      withValues: true,
+      isFirstCount: true,
+    };
+    const kvs = response.kvs.flatMap(
+      ({ key }) => runRangeStep(this.#history, { ...step, span: toSpan({ key }) }).kvs,
+    );
+    return { ...response, kvs };
+  }
+
+  #readRange(request: RangeRequest): RangeResponse {
     const reader = readRange(request);
     const kvs: KeyValue[] = [];
     for (let result: RangeStepResult | undefined; ; ) {
@@ -129,7 +148,7 @@ class Transaction {
     const previous = history.get(key);
     const requested = request.lease ? String(request.lease) : "";
     if (requested !== "" && requested !== previous?.lease)
-      validateAttachment(history, requested, this.#maxKeys);
+      validateAttachment(history, requested, key, this.#maxKeys);
     if ((ignoreValue || ignoreLease) && previous === undefined)
       throw reject("KEY_NOT_FOUND", "The key does not exist, so it has no value or lease to keep.");
     const prevKv =

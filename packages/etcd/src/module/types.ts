@@ -200,9 +200,10 @@ export type EtcdRejectionCode =
 /** Options of `etcd()`. Use the same values on every node. */
 export interface EtcdOptions {
   /**
-   * The most keys that one transaction may change, that it may read, and that a lease may have. A
-   * range outside a transaction has no limit. From 1 to 3,000. Deleting a key takes up to 5 kB of
-   * the node's `maxEntryBytes`. Default: 2,000.
+   * The most keys that one transaction may change, that it may read, and that a lease may have. In
+   * a lease, a key counts once for each 320 bytes. A range outside a transaction has no limit. The
+   * node's `maxEntryBytes` must be 1,600 times this number, or a full lease cannot expire. Default:
+   * 10,000.
    */
   readonly maxTxnKeys?: number | undefined;
   /**

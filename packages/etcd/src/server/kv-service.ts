@@ -1,7 +1,15 @@
 import { sleep } from "@octopii/common";
+import { isStoreError } from "@octopii/store";
 import type { Backend } from "../module/backend.js";
 import { hasFilters } from "../module/ranges.js";
-import type { RangeRequest, RequestOp, ResponseOp, TxnRequest } from "../module/types.js";
+import type {
+  DeleteRangeRequest,
+  DeleteRangeResponse,
+  RangeRequest,
+  RequestOp,
+  ResponseOp,
+  TxnRequest,
+} from "../module/types.js";
 import { isReadOnly } from "../module/validate-txn.js";
 import { createEtcdError, createUnimplementedError } from "./errors.js";
 import type { CallHost } from "./server-call.js";
@@ -43,8 +51,7 @@ export function createKvService({ backend }: ServiceContext, host: CallHost): Me
       requestType: "DeleteRangeRequest",
       responseType: "DeleteRangeResponse",
       access: "write",
-      unary: async (requestDeleteRange, call) =>
-        (await run({ requestDeleteRange }, call)).responseDeleteRange as object,
+      unary: (request: DeleteRangeRequest, call) => deleteRange(backend, request, call),
     },
     {
       path: "/etcdserverpb.KV/Txn",
@@ -79,6 +86,35 @@ export function createKvService({ backend }: ServiceContext, host: CallHost): Me
       },
     },
   ];
+}
+
+/**
+ * Deletes a range. If its previous values are too large for one command, it deletes the range
+ * without them, and then reads them from the previous revision.
+ */
+async function deleteRange(backend: Backend, request: DeleteRangeRequest, call: UnaryCall) {
+  const { prevKv, ...range } = request;
+  const options = { signal: call.signal };
+  const run = async (requestDeleteRange: DeleteRangeRequest) => {
+    const { responses } = await backend.txn({ success: [{ requestDeleteRange }] }, options);
+    return responses[0]?.responseDeleteRange as DeleteRangeResponse;
+  };
+  try {
+    return await run(request);
+  } catch (error) {
+    const isTooLarge = isStoreError(error, "OCTOPII_TOO_LARGE") && error.outcome === "failed";
+    if (!prevKv || !isTooLarge) throw error;
+  }
+  const { revision, deleted } = await run(range);
+  if (deleted === 0) return { revision };
+  try {
+    for await (const { kvs } of backend.range({ ...range, revision: revision - 1 }, options))
+      if (kvs.length > 0) await call.addPart({ prevKvs: kvs });
+  } catch {
+    // The deletion has committed, and clients take other errors to mean that nothing changed.
+    throw createEtcdError("TIMEOUT");
+  }
+  return { revision, deleted };
 }
 
 /** Rejects unknown sort options. The decoder returns known ones as names, others as numbers. */

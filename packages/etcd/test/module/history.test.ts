@@ -155,13 +155,16 @@ describe("a lease", () => {
     expect(await run(next.backend.keepLeaseAlive(id))).toMatchObject({ ttl: 0 });
   });
 
-  it("expires with the most keys that it may have, at their greatest length", async () => {
-    const { world, run, backend, write, range } = await startNode({ maxTxnKeys: 3_000 });
-    const { id: lease } = await run(backend.grantLease(0n, 5));
-    for (let at = 0; at < 3_000; at += 100) {
-      const keys = Array.from({ length: 100 }, (_, i) => pad(at + i).padEnd(960, "x"));
-      await write(...keys.map((key) => ({ requestPut: { key, lease } })));
-    }
+  it.each([
+    [10_000, 320],
+    [1_666, 1_820],
+  ])("expires when it is full, with %i keys of %i bytes", async (count, bytes) => {
+    const { world, run, backend, write, range } = await startNode();
+    const { id: lease } = await run(backend.grantLease(-(2n ** 63n), 5));
+    const attach = (n: number) => ({ requestPut: { key: pad(n).padEnd(bytes, "x"), lease } });
+    for (let at = 0; at < count; at += 100)
+      await write(...Array.from({ length: Math.min(100, count - at) }, (_, i) => attach(at + i)));
+    await expect(write(attach(count))).rejects.toMatchObject({ code: "REQUEST_TOO_LARGE" });
     await world.runFor(6_000);
     expect((await range({ ...everything, countOnly: true })).count).toBe(0);
   });
@@ -195,6 +198,21 @@ describe("a transaction", () => {
     for (const operations of refused)
       await expect(write(...operations)).rejects.toMatchObject({ code: "REQUEST_TOO_LARGE" });
     expect(await range(everything)).toMatchObject({ count: 3, revision: 4 });
+  });
+
+  it("sorts, compares and deletes 5,000 keys with large values", async () => {
+    const { run, backend, write } = await startNode();
+    const value = "v".repeat(4_500);
+    for (let at = 4_900; at >= 0; at -= 100)
+      await write(...Array.from({ length: 100 }, (_, i) => put(pad(at + i), value)));
+    const oldest = await write({ requestRange: { ...everything, sortTarget: "CREATE", limit: 1 } });
+    const { kvs = [], count } = oldest.responses[0]?.responseRange ?? {};
+    expect(kvs.map((kv) => [toText(kv.key), toText(kv.value)])).toEqual([[pad(4_900), value]]);
+    expect(count).toBe(5_000);
+    const compare = [{ ...everything, target: "VERSION", result: "EQUAL", version: 1 }] as const;
+    expect(
+      await run(backend.txn({ compare, success: [{ requestDeleteRange: everything }] })),
+    ).toMatchObject({ revision: 52, responses: [{ responseDeleteRange: { deleted: 5_000 } }] });
   });
 
   it("reads its own writes in a range of several steps", async () => {

@@ -158,6 +158,16 @@ describe("gRPC", () => {
     ]);
   });
 
+  it("returns the values of a deletion that are too large for one command", async () => {
+    const value = "v".repeat(1_500_000);
+    for (let i = 10; i < 22; i++) await call(session, "KV/Put", put(`d/${i}`, value));
+    const range = { key: Buffer.from("d/"), rangeEnd: Buffer.from("d0"), prevKv: true };
+    const request = encode("DeleteRangeRequest", range);
+    const { responses } = await call(session, "KV/DeleteRange", request, "DeleteRangeResponse");
+    const sizes = ((responses[0]?.prevKvs ?? []) as KeyValue[]).map((kv) => kv.value.length);
+    expect([responses[0]?.deleted, sizes]).toEqual([12, Array(12).fill(value.length)]);
+  });
+
   const manyOperations = Buffer.from("1200".repeat(500_000), "hex");
   it.each([
     ["KV/Put", put(""), 3, "etcdserver: key is not provided"],
