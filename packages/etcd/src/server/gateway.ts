@@ -17,8 +17,8 @@ import { Code, GrpcError } from "./service.js";
 export interface HttpExchange {
   readonly input: Readable;
   readonly output: Writable;
-  /** Sends the status and the headers of a JSON response. */
-  respond(status: number): void;
+  /** Sends the status and the headers, by default those of a JSON response. */
+  respond(status: number, headers?: { "content-type": string }): void;
 }
 
 /** Large enough for the largest gRPC message, 2 MiB, in base64. */

@@ -3,9 +3,9 @@ import type { Client, HttpRequest } from "./adapters/listener.js";
 import { createEtcdError, createUnimplementedError, toGrpcError } from "./errors.js";
 import { GatewayWire } from "./gateway.js";
 import { GrpcWire } from "./grpc.js";
+import { readPage } from "./read-page.js";
 import { type CallHost, ServerCall } from "./server-call.js";
 import type { Method, ServiceContext } from "./service.js";
-import { readPage } from "./status-service.js";
 
 /**
  * A stream that requires a leader ends after this many consecutive checks, one per second, find
@@ -105,8 +105,9 @@ export class Router {
       this.#authorize(request.client, "read");
       const { status, body } = await readPage(this.#context, path, new URLSearchParams(query));
       if (output.destroyed) return;
-      request.respond(status);
-      output.end(JSON.stringify(body));
+      const isText = typeof body === "string";
+      request.respond(status, isText ? { "content-type": "text/plain; charset=utf-8" } : undefined);
+      output.end(isText ? body : JSON.stringify(body));
     } catch (error) {
       new GatewayWire(request, false).end(toGrpcError(error));
     }

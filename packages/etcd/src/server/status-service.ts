@@ -3,14 +3,16 @@ import { createUnimplementedError } from "./errors.js";
 import type { Method, ServiceContext } from "./service.js";
 
 /** The etcd version that the server reports. Clients use it to decide which features to use. */
-const version = "3.7.0";
+export const version = "3.7.0";
 const corruptions = new Set(["logDiverged", "stateDamaged", "stateDiverged"]);
-const healthTimeoutMs = 5_000;
 
-const listAlarms = ({ cluster }: StoreNode): string[] => [
+export const listAlarms = ({ cluster }: StoreNode): string[] => [
   ...(cluster.getNoSpaceReason() === null ? [] : ["NOSPACE"]),
   ...(cluster.status().alarms.some(({ type }) => corruptions.has(type)) ? ["CORRUPT"] : []),
 ];
+
+export const isLearner = ({ cluster }: StoreNode): boolean =>
+  cluster.membership().some(({ id, membership }) => id === cluster.id && membership === "learner");
 
 /** Creates the methods of Maintenance and Cluster that only read. */
 export function createStatusService({ node, backend }: ServiceContext, url: string): Method[] {
@@ -67,7 +69,7 @@ export function createStatusService({ node, backend }: ServiceContext, url: stri
 }
 
 function getStatus(node: StoreNode): object {
-  const { id, leaderId, term, commitIndex, appliedIndex, disk, members } = node.cluster.status();
+  const { id, leaderId, term, commitIndex, appliedIndex, disk } = node.cluster.status();
   const alarms = listAlarms(node).map((alarm) => `memberID:${id} alarm:${alarm}`);
   return {
     version,
@@ -79,26 +81,6 @@ function getStatus(node: StoreNode): object {
     raftTerm: term,
     raftAppliedIndex: appliedIndex,
     errors: leaderId === 0 ? ["etcdserver: no leader", ...alarms] : alarms,
-    isLearner: members.some((one) => one.id === id && one.membership === "learner"),
+    isLearner: isLearner(node),
   };
-}
-
-/** Answers `/version` and `/health`, and any other path with 404. */
-export async function readPage(
-  { node, backend, signal }: ServiceContext,
-  path: string,
-  query: URLSearchParams,
-): Promise<{ status: number; body: object }> {
-  if (path === "/version")
-    return { status: 200, body: { etcdserver: version, etcdcluster: version, storage: version } };
-  if (path !== "/health") return { status: 404, body: { code: 5, message: "Not Found" } };
-  const fail = (reason: string) => ({ status: 503, body: { health: "false", reason } });
-  const alarm = listAlarms(node).find((one) => !query.getAll("exclude").includes(one));
-  if (alarm !== undefined) return fail(`ALARM ${alarm}`);
-  const consistency = query.get("serializable") === "true" ? "stale" : "linearizable";
-  if (consistency !== "stale" && node.cluster.leader === null) return fail("RAFT NO LEADER");
-  return backend.readRevisions({ consistency, signal, timeoutMs: healthTimeoutMs }).then(
-    () => ({ status: 200, body: { health: "true", reason: "" } }),
-    (error: Error) => fail(`RANGE ERROR:${error.message}`),
-  );
 }

@@ -268,6 +268,24 @@ describe("the JSON gateway", () => {
     expect(await post("maintenance/alarm", {})).toMatchObject([200, { alarms }]);
   });
 
+  it("answers /livez and /readyz as etcd does", async () => {
+    async function probe(path: string) {
+      const response = await fetch(plain.url + path);
+      return [response.status, await response.text()];
+    }
+    const { headers } = await fetch(`${plain.url}/livez`);
+    expect(headers.get("content-type")).toBe("text/plain; charset=utf-8");
+    vi.spyOn(node.cluster, "getNoSpaceReason").mockReturnValue("The disk is full.");
+    expect(await probe("/readyz")).toEqual([200, "ok\n"]);
+    vi.spyOn(node.cluster, "leader", "get").mockReturnValue(null);
+    const failure = "[-]linearizable_read failed: etcdserver: no leader\n";
+    expect(await probe("/readyz")).toEqual([503, expect.stringContaining(failure)]);
+    expect(await probe("/readyz/linearizable_read")).toEqual([503, `${failure}\n`]);
+    expect(await probe("/readyz?exclude=linearizable_read")).toEqual([200, "ok\n"]);
+    expect(await probe("/livez?verbose")).toEqual([200, "[+]serializable_read ok\nok\n"]);
+    expect((await probe("/livez/non_learner"))[0]).toBe(404);
+  });
+
   it("serves others while a request has sent only its first byte", async () => {
     const socket = createConnection(Number(new URL(plain.url).port), "127.0.0.1");
     await new Promise((resolve) => socket.write("G", resolve));

@@ -286,7 +286,7 @@ export class Listener {
       if (!this.#server.listening) socket.destroySoon();
       else if (!socket.destroyed) this.#idle.add(socket);
     });
-    const respond = (status: number) => output.writeHead(status, json);
+    const respond = (status: number, type = json) => output.writeHead(status, type);
     const client = this.#clients.get(socket);
     this.onRequest({ method, url, headers, client, input, output, respond });
   }
@@ -307,8 +307,8 @@ export class Listener {
       stream.on("error", ignore).on("close", onClose);
       if (++usage.streams > maxClientStreams) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
       const { ":method": method = "", ":path": url = "" } = headers;
-      const respond = (status: number): void => {
-        if (!stream.closed) stream.respond({ ":status": status, ...json });
+      const respond = (status: number, type = json): void => {
+        if (!stream.closed) stream.respond({ ":status": status, ...type });
       };
       const [input, output] = [stream, stream];
       // One slice of input can open over a thousand streams.
