@@ -7,6 +7,7 @@ import {
   adaptLogger,
   anObject,
   aPath,
+  arrayOf,
   boolean,
   checkArgument,
   checkDependencies,
@@ -19,13 +20,13 @@ import {
   isLoopback,
   maxTimerMs,
   onAbort,
-  parseAddress,
   parseListenAddress,
   RejectionLog,
   rule,
   settlesWithin,
   sleep,
   TimeShare,
+  text,
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler, TlsCredentials } from "@octopii/interfaces";
 import type { StoreNode } from "@octopii/store";
@@ -35,6 +36,7 @@ import { Listener, type TlsSettings, validateCredentials } from "./adapters/list
 import { createConcurrencyServices } from "./concurrency-services.js";
 import { createEtcdError } from "./errors.js";
 import { EventFeed } from "./event-feed.js";
+import { getClientUrl } from "./get-client-url.js";
 import { createKvService } from "./kv-service.js";
 import { createLeaseService } from "./lease-service.js";
 import { Router } from "./router.js";
@@ -47,6 +49,12 @@ import { createWatchService } from "./watch-service.js";
 export interface ServeEtcdOptions {
   /** `host:port` to listen on. Port 0 selects a free one. Default: `127.0.0.1:2379`. */
   readonly address?: string | undefined;
+  /**
+   * The URLs that the member list reports for this node. Some clients, such as Patroni, switch to
+   * them. Default: the host of `address`, or of the node's own address for a wildcard. If the
+   * certificate does not name that host, the first one that it names.
+   */
+  readonly advertiseClientUrls?: readonly string[] | undefined;
   /** Disables TLS and authentication, so any client may read and write any key. Default: false. */
   readonly insecure?: boolean | undefined;
   /**
@@ -80,7 +88,7 @@ export interface ServeEtcdDependencies {
 export interface EtcdServer {
   /** The `host:port` that it listens on. */
   readonly address: string;
-  /** The endpoint for clients. For a wildcard address, it has the host of the node's address. */
+  /** The endpoint for clients: the first of `advertiseClientUrls`. */
   readonly url: string;
   /**
    * Ends all streams with `Unavailable`, gives other calls two seconds to finish, and closes the
@@ -94,6 +102,7 @@ const checkIntervalMs = 1_000;
 const closeTimeoutMs = 2_000;
 /** How long an otherwise idle process parses requests before it yields. */
 const sliceMs = 10;
+const urlPattern = /^https?:\/\/(?!0\.0\.0\.0:|\[::\])[^\s/,]+:\d{1,5}$/;
 
 const aNode = rule(
   "a started node whose store includes etcd()",
@@ -101,6 +110,7 @@ const aNode = rule(
 );
 const optionRules = {
   address: rule("host:port", (value) => typeof value === "string" && !!parseListenAddress(value)),
+  advertiseClientUrls: arrayOf(text("http://HOST:PORT or https://HOST:PORT", urlPattern)),
   insecure: boolean,
   certificates: aPath,
   credentials: anObject,
@@ -132,8 +142,9 @@ export async function serveEtcd(
   const share = new TimeShare({ clock, scheduler }, sliceMs);
   let listener: Listener;
   let bound: HostPort;
+  let tls: TlsSettings | undefined;
   try {
-    const tls = insecure ? undefined : await loadTls(node, options, { scheduler, logger }, signal);
+    tls = insecure ? undefined : await loadTls(node, options, { scheduler, logger }, signal);
     listener = new Listener(tls, { logger, rejections, share });
     bound = await listener.listen(parseListenAddress(address) as HostPort);
   } catch (error) {
@@ -142,7 +153,9 @@ export async function serveEtcd(
   }
   if (insecure && !isLoopback(bound.host))
     logger.warn({ address }, "Serving etcd without TLS; anyone who can connect can write any key");
-  const url = `${insecure ? "http" : "https"}://${getClientAddress(node, address, bound)}`;
+  const [url = getClientUrl(node, address, bound, tls?.getCredentials().certificate), ...others] =
+    options.advertiseClientUrls ?? [];
+  const urls = [url, ...others].join();
   const backend = new Backend(node);
   const context: ServiceContext = { node, backend, scheduler, signal, progressIntervalMs };
   const { maxBufferedBytes = 2 ** 30 } = options;
@@ -153,11 +166,11 @@ export async function serveEtcd(
     ...createWatchService(context, feed),
     ...createConcurrencyServices(context, feed),
     ...createLeaseService(context),
-    ...createStatusService(context, url),
+    ...createStatusService(context, urls),
   ];
   const router = new Router(methods, context, host, clock);
   listener.onRequest = (request) => router.route(request);
-  void publishUrl(context, host, url);
+  void publishUrl(context, host, urls);
   void (async () => {
     while (!signal.aborted) {
       listener.reloadCredentials();
@@ -225,15 +238,6 @@ async function loadTls(
   return { identify: identifyForCluster({ cluster: cluster.status().cluster }), getCredentials };
 }
 
-function getClientAddress({ cluster }: StoreNode, address: string, bound: HostPort): string {
-  const own = cluster.membership().find(({ id }) => id === cluster.id)?.address;
-  const isWildcard = bound.host === "0.0.0.0" || bound.host === "::";
-  const named = isWildcard
-    ? parseAddress(own ?? cluster.status().address, { minPort: 0 })
-    : parseListenAddress(address);
-  return formatAddress((named ?? bound).host, bound.port);
-}
-
 function createHost(
   { cluster }: StoreNode,
   services: Services & Pick<CallHost, "rejections" | "share" | "maxBufferedBytes">,
@@ -255,7 +259,7 @@ function createHost(
   };
 }
 
-/** Stores this server's URL for the member lists of the other nodes. */
+/** Stores this server's URLs, joined by commas, for the member lists of the other nodes. */
 async function publishUrl(context: ServiceContext, host: CallHost, url: string): Promise<void> {
   const { node, backend, signal } = context;
   while (!signal.aborted) {

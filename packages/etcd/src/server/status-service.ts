@@ -14,7 +14,10 @@ export const listAlarms = ({ cluster }: StoreNode): string[] => [
 export const isLearner = ({ cluster }: StoreNode): boolean =>
   cluster.membership().some(({ id, membership }) => id === cluster.id && membership === "learner");
 
-/** Creates the methods of Maintenance and Cluster that only read. */
+/**
+ * Creates the methods of Maintenance and Cluster that only read.
+ * @param url - This node's client URLs, joined by commas.
+ */
 export function createStatusService({ node, backend }: ServiceContext, url: string): Method[] {
   const { cluster } = node;
   const readRevision = async (signal: AbortSignal): Promise<number> =>
@@ -59,7 +62,7 @@ export function createStatusService({ node, backend }: ServiceContext, url: stri
           id: BigInt(id),
           name: `node-${id}`,
           peerUrls: address === null ? [] : [`octopii://${address}`],
-          clientUrls: urls.has(id) ? [urls.get(id)] : [],
+          clientUrls: urls.get(id)?.split(",") ?? [],
           isLearner: membership === "learner",
         }));
         return { revision: 0, members };

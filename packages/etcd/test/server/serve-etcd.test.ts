@@ -41,12 +41,12 @@ let plain: EtcdServer;
 let secure: EtcdServer;
 let session: ClientHttp2Session;
 
-const issueForNode = async () => ({
+const issueForNode = async (hosts = ["127.0.0.1"]) => ({
   ...(await issueNodeCertificate(authority, {
     cluster,
     nodeId: 1,
     name: "n",
-    hosts: ["127.0.0.1"],
+    hosts,
   })),
   authorities: authority.certificate,
 });
@@ -432,6 +432,31 @@ describe("serveEtcd()", () => {
     await expect(serveEtcd(node, { address, insecure: true, certificates: "tls" })).rejects.toThrow(
       "exactly one of insecure",
     );
+  });
+
+  it("lists the advertised URLs as the node's client URLs", async () => {
+    const advertiseClientUrls = ["https://db1.example.com:2379", "http://[::1]:2379"];
+    const options = { address, insecure: true, advertiseClientUrls };
+    const server = await serveEtcd(node, options, dependencies);
+    const list = await fetch(`http://${server.address}/v3/cluster/member/list`, { method: "POST" });
+    expect(await list.json()).toMatchObject({ members: [{ clientURLs: advertiseClientUrls }] });
+    await server.close();
+    for (const url of ["db1:2379", "https://0.0.0.0:2379", "https://db1:2379/v3"])
+      await expect(serveEtcd(node, { ...options, advertiseClientUrls: [url] })).rejects.toThrow(
+        "https://HOST:PORT",
+      );
+  });
+
+  it.each([
+    [["db1.example.com", "127.0.0.1"], "127.0.0.1"],
+    [["localhost", "db1.example.com"], "db1.example.com"],
+    [["localhost"], "localhost"],
+    [[], "127.0.0.1"],
+  ])("advertises a host that a certificate for %j is valid for", async (hosts, expected) => {
+    const credentials = await issueForNode(hosts);
+    const server = await serveEtcd(node, { address, credentials }, dependencies);
+    await server.close();
+    expect(new URL(server.url).hostname).toBe(expected);
   });
 
   it("warns about plain text only if it does not listen on loopback", async () => {
