@@ -9,7 +9,8 @@ import { admitLogLine } from "@octopii/system";
 import { type Command, Option } from "commander";
 import { parseHttpAddress } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
-import { readNodeConfig } from "../config/node-config.js";
+import { readEtcdSettings } from "../config/etcd-settings.js";
+import { openNodeConfig, readNodeOptions } from "../config/node-config.js";
 import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
 import { type NodeMessage, supervisedVariable } from "../dev/node-process.js";
 import { describeError } from "../errors.js";
@@ -44,6 +45,8 @@ A PORT binds to 127.0.0.1. Use 0.0.0.0:PORT to allow other machines. Requests
 must name an IP address, localhost, the node's host or one of --http-hosts.
 
 --etcd serves etcd's v3 API with the node's certificate. Give it to every node.
+Its options, except --etcd-insecure, are also fields and variables, such as
+"advertiseClientUrls" and OCTOPII_ADVERTISE_CLIENT_URLS.
 
 To join a running cluster, list only the new node in "members" and set "join" to
 the HOST:PORT of any member.
@@ -122,9 +125,11 @@ async function runNode(
   io: Io,
 ): Promise<number> {
   const isJson = json ?? readBoolean(io, "OCTOPII_LOG_JSON");
-  const options = readNodeConfig(configPath, flags.transport);
+  const file = openNodeConfig(configPath);
+  const etcdSettings = { ...readEtcdSettings(file), ...flags };
+  const options = readNodeOptions(file, flags.transport);
   validateDirectoryOwner(options.directory, { mayCreate: true });
-  const etcd = await loadEtcd(flags);
+  const etcd = await loadEtcd(etcdSettings, options.maxEntryBytes);
   const logger = createNodeLogger(io, level, isJson);
   const onOffer: OfferHandler =
     inbox === undefined

@@ -12,13 +12,16 @@ import { usageError } from "../command.js";
 import { suggest } from "../suggest.js";
 import { readCertificatesOption } from "./certificate-config.js";
 import { ConfigFile, createConfigError } from "./config-file.js";
+import { etcdFields } from "./etcd-settings.js";
 import { selectTransport, type TransportChoice } from "./select-transport.js";
 
 const paths = ["directory", "certificates", "certificate", "privateKey", "authorities"];
 /** All fields allowed in a node configuration. */
-export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...paths].filter(
-  (name) => name !== "credentials",
-);
+export const nodeConfigFields: readonly string[] = [
+  ...nodeOptionNames,
+  ...paths,
+  ...etcdFields,
+].filter((name) => name !== "credentials");
 
 /**
  * Reads the configuration of `octopii node` from a file. Options that the file omits come from the
@@ -27,10 +30,14 @@ export const nodeConfigFields: readonly string[] = [...nodeOptionNames, ...paths
  * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
 export function readNodeConfig(path: string | undefined, transport?: TransportChoice): NodeOptions {
-  const file = openNodeConfig(path);
+  return readNodeOptions(openNodeConfig(path), transport);
+}
+
+/** Like {@link readNodeConfig}, for a file that is already open. */
+export function readNodeOptions(file: ConfigFile, transport?: TransportChoice): NodeOptions {
   const plain = Object.fromEntries(
     file.names
-      .filter((name) => ![...paths, "credentials"].includes(name))
+      .filter((name) => ![...paths, ...etcdFields, "credentials"].includes(name))
       .map((name) => [name, file.get(name)]),
   );
   if (file.get("credentials") !== undefined) file.problems.push('unknown option "credentials"');
@@ -50,8 +57,8 @@ export function readNodeConfig(path: string | undefined, transport?: TransportCh
   return options;
 }
 
-function openNodeConfig(path: string | undefined): ConfigFile {
-  const defaults: Record<string, unknown> = readEnvironment({ names: paths });
+export function openNodeConfig(path: string | undefined): ConfigFile {
+  const defaults: Record<string, unknown> = readEnvironment({ names: [...paths, ...etcdFields] });
   if (path === undefined && Object.keys(defaults).length === 0)
     throw usageError("pass --config <file>, or set the OCTOPII_* variables");
   // Paths in variables are relative to the working directory, not to the file.

@@ -25,7 +25,8 @@ export const supervisedVariable = "OCTOPII_SUPERVISED";
  * The variables that development nodes do not inherit. They configure a single deployed node, and
  * would give all nodes the same address, certificates or backup directory.
  */
-const deploymentVariable = /^OCTOPII_(LISTEN_ADDRESS|JOIN|DISCOVERY|CERTIFICATES|HTTP|ETCD|BACKUP)/;
+const deploymentVariable =
+  /^OCTOPII_(LISTEN_ADDRESS|JOIN|DISCOVERY|CERTIFICATES|HTTP|ETCD|ADVERTISE|BACKUP)/;
 
 /**
  * The state of a node's process.

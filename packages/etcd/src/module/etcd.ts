@@ -73,12 +73,17 @@ const aContext = rule(
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
  */
 export function etcd(options: EtcdOptions = {}): Etcd {
-  checkOptions("etcd()", options, { maxTxnKeys: integer(1), retentionMs: integer(1_000) });
-  const { maxTxnKeys = 10_000, retentionMs } = options;
+  checkOptions("etcd()", options, {
+    maxTxnKeys: integer(1),
+    maxTxnOps: integer(1, 4_096),
+    retentionMs: integer(1_000),
+  });
+  const { maxTxnKeys = 10_000, maxTxnOps = 128, retentionMs } = options;
   const input = getSchema("txn");
   const transaction = {
     input,
-    run: (context: QueryContext, request: TxnRequest) => runTxn(context, request, maxTxnKeys),
+    run: (context: QueryContext, request: TxnRequest) =>
+      runTxn(context, request, maxTxnKeys, maxTxnOps),
   };
   function txn(context: ReadContext, request: TxnRequest): TxnResponse {
     checkArgument("etcd", "context", context, aContext);

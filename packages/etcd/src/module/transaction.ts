@@ -37,8 +37,13 @@ const minStepCost = 4;
  * Runs a transaction in a handler. If it throws, the handler must fail, to roll its writes back.
  * @throws {StoreRejection} with the code of etcd's error.
  */
-export function runTxn(context: QueryContext, request: TxnRequest, maxKeys: number): TxnResponse {
-  validateTxn(request);
+export function runTxn(
+  context: QueryContext,
+  request: TxnRequest,
+  maxKeys: number,
+  maxOperations: number,
+): TxnResponse {
+  validateTxn(request, maxOperations);
   return new Transaction(new History(context), maxKeys).run(request);
 }
 

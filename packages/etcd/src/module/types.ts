@@ -206,6 +206,8 @@ export interface EtcdOptions {
    * 10,000.
    */
   readonly maxTxnKeys?: number | undefined;
+  /** The most operations in one transaction, as etcd counts them. At most 4,096. Default: 128. */
+  readonly maxTxnOps?: number | undefined;
   /**
    * Compacts the history at this interval, so a revision stays readable for one to two intervals.
    * At least 1,000. Default: the history is compacted only when a client requests it.

@@ -1,14 +1,11 @@
 import { reject, toText, validateKey, validateRange } from "./keys.js";
 import type { PutRequest, RequestOp, TxnRequest } from "./types.js";
 
-/** etcd's default `--max-txn-ops`. */
-const maxOperations = 128;
-
 /**
  * Checks both branches of a transaction, as etcd does before it runs one.
  * @throws {StoreRejection} with the code of etcd's error.
  */
-export function validateTxn(txn: TxnRequest): void {
+export function validateTxn(txn: TxnRequest, maxOperations: number): void {
   validateOperations(txn, maxOperations);
   validateWrites(txn.success);
   validateWrites(txn.failure);
@@ -32,7 +29,10 @@ function validateOperations(
 ): void {
   const count = Math.max(compare.length, success.length, failure.length);
   if (count > max)
-    throw reject("TOO_MANY_OPS", `A transaction may have ${maxOperations} operations. Split it.`);
+    throw reject(
+      "TOO_MANY_OPS",
+      `A transaction has ${count} operations, but room for ${max}. Split it, or raise maxTxnOps.`,
+    );
   for (const condition of compare) validateRange(condition);
   for (const { requestRange, requestPut, requestDeleteRange, requestTxn } of [
     ...success,

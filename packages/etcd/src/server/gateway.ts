@@ -21,8 +21,6 @@ export interface HttpExchange {
   respond(status: number, headers?: { "content-type": string }): void;
 }
 
-/** Large enough for the largest gRPC message, 2 MiB, in base64. */
-const maxRequestBytes = 3 * 1024 * 1024;
 /** A transaction of 128 operations in each branch has about a tenth of this. */
 const maxSyntaxBytes = 100_000;
 /** The HTTP status for each gRPC status code, which is the index. */
@@ -37,12 +35,15 @@ export class GatewayWire implements Wire {
   readonly output: Writable;
   readonly #exchange: HttpExchange;
   readonly #isStream: boolean;
+  readonly #maxRequestBytes: number;
   #hasResponded = false;
   #chunks: Buffer[] = [];
   #bufferedBytes = 0;
   readonly #scanner = new JsonScanner(maxSyntaxBytes);
 
-  constructor(exchange: HttpExchange, isStream: boolean) {
+  constructor(exchange: HttpExchange, isStream: boolean, maxMessageBytes: number) {
+    // Large enough for the largest gRPC message in base64.
+    this.#maxRequestBytes = 1.5 * maxMessageBytes;
     this.input = exchange.input;
     this.output = exchange.output;
     this.#exchange = exchange;
@@ -59,7 +60,7 @@ export class GatewayWire implements Wire {
     }
     this.#chunks.push(chunk.subarray(start));
     this.#bufferedBytes += chunk.length - start;
-    if (this.#bufferedBytes > maxRequestBytes) throw createEtcdError("TOO_LARGE");
+    if (this.#bufferedBytes > this.#maxRequestBytes) throw createEtcdError("TOO_LARGE");
     return requests;
   }
 

@@ -8,19 +8,19 @@ import { Code, GrpcError } from "./service.js";
 
 /** Each gRPC message starts with a compression flag (1 byte) and its length (4 bytes). */
 const prefixBytes = 5;
-/** The largest gRPC message that etcd accepts by default. */
-const maxMessageBytes = 2 * 1024 * 1024;
 const responseHeaders = { ":status": 200, "content-type": "application/grpc" };
 
 /** gRPC on one HTTP/2 stream. */
 export class GrpcWire implements Wire {
   readonly input: ServerHttp2Stream;
   readonly output: ServerHttp2Stream;
+  readonly #maxMessageBytes: number;
   #chunks: Buffer[] = [];
   #bufferedBytes = 0;
   #neededBytes = prefixBytes;
 
-  constructor(stream: ServerHttp2Stream) {
+  constructor(stream: ServerHttp2Stream, maxMessageBytes: number) {
+    this.#maxMessageBytes = maxMessageBytes;
     this.input = stream;
     this.output = stream;
   }
@@ -32,7 +32,8 @@ export class GrpcWire implements Wire {
     let rest = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
     const requests: Buffer[] = [];
     for (;;) {
-      this.#neededBytes = prefixBytes + (rest.length < prefixBytes ? 0 : readLength(rest));
+      this.#neededBytes =
+        prefixBytes + (rest.length < prefixBytes ? 0 : readLength(rest, this.#maxMessageBytes));
       if (rest.length < this.#neededBytes) break;
       requests.push(rest.subarray(prefixBytes, this.#neededBytes));
       rest = rest.subarray(this.#neededBytes);
@@ -87,7 +88,7 @@ export class GrpcWire implements Wire {
   }
 }
 
-function readLength(prefix: Buffer): number {
+function readLength(prefix: Buffer, maxMessageBytes: number): number {
   if (prefix[0] !== 0) throw createUnimplementedError("compressed messages");
   const length = prefix.readUInt32BE(1);
   if (length <= maxMessageBytes) return length;

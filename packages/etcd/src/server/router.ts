@@ -13,6 +13,9 @@ import type { Method, ServiceContext } from "./service.js";
  */
 const maxChecksWithoutLeader = 3;
 
+/** As in etcd, the limit of a gRPC message is this much above that of a request. */
+const grpcOverheadBytes = 512 * 1024;
+
 const requiresLeader = (headers: HttpRequest["headers"]): boolean =>
   (headers.hasleader ?? headers["grpc-metadata-hasleader"]) === "true";
 
@@ -23,12 +26,14 @@ export class Router {
   readonly #clock: Clock;
   readonly #grpc: ReadonlyMap<string, Method>;
   readonly #gateway: ReadonlyMap<string, Method>;
+  readonly #maxMessageBytes: number;
   #checksWithoutLeader = 0;
 
   constructor(methods: readonly Method[], context: ServiceContext, host: CallHost, clock: Clock) {
     this.#context = context;
     this.#host = host;
     this.#clock = clock;
+    this.#maxMessageBytes = host.maxRequestBytes + grpcOverheadBytes;
     this.#grpc = new Map(methods.map((method) => [method.path, method]));
     this.#gateway = new Map(
       methods.flatMap((method) => method.gateway.map((path) => [path, method] as const)),
@@ -42,7 +47,9 @@ export class Router {
     if (path === undefined) return void this.#servePage(request);
     const method = (isGrpc ? this.#grpc : this.#gateway).get(path);
     const isStream = method !== undefined && !("unary" in method);
-    const wire = isGrpc ? new GrpcWire(stream) : new GatewayWire(request, isStream);
+    const wire = isGrpc
+      ? new GrpcWire(stream, this.#maxMessageBytes)
+      : new GatewayWire(request, isStream, this.#maxMessageBytes);
     const authorize = (access: Method["access"], details?: object): void => {
       this.#authorize(client, access);
       if (access === "read" || method === undefined) return;
@@ -109,7 +116,7 @@ export class Router {
       request.respond(status, isText ? { "content-type": "text/plain; charset=utf-8" } : undefined);
       output.end(isText ? body : JSON.stringify(body));
     } catch (error) {
-      new GatewayWire(request, false).end(toGrpcError(error));
+      new GatewayWire(request, false, 0).end(toGrpcError(error));
     }
   }
 }

@@ -66,6 +66,8 @@ export interface ServeEtcdOptions {
   readonly credentials?: TlsCredentials | undefined;
   /** The time between the progress notifications of an idle watch. Default: 10 minutes. */
   readonly progressIntervalMs?: number | undefined;
+  /** The largest request, in its protobuf encoding. At most 7 MiB. Default: 1.5 MiB. */
+  readonly maxRequestBytes?: number | undefined;
   /**
    * The memory limit for the requests, unsent responses and watches of all calls together. When it
    * is exceeded, the server ends the calls that hold the most. A response that is not streamed must
@@ -115,6 +117,8 @@ const optionRules = {
   certificates: aPath,
   credentials: anObject,
   progressIntervalMs: integer(1, maxTimerMs),
+  // An event with a value and its previous value must fit in the result of one query.
+  maxRequestBytes: integer(1, 7 * 2 ** 20),
   // The maximum keeps every response within gRPC's 32-bit length prefix.
   maxBufferedBytes: integer(2 ** 20, 2 ** 32 - 1),
 };
@@ -158,8 +162,9 @@ export async function serveEtcd(
   const urls = [url, ...others].join();
   const backend = new Backend(node);
   const context: ServiceContext = { node, backend, scheduler, signal, progressIntervalMs };
-  const { maxBufferedBytes = 2 ** 30 } = options;
-  const host = createHost(node, { scheduler, logger, rejections, share, maxBufferedBytes }, signal);
+  const { maxRequestBytes = 1.5 * 2 ** 20, maxBufferedBytes = 2 ** 30 } = options;
+  const limits = { maxRequestBytes, maxBufferedBytes };
+  const host = createHost(node, { scheduler, logger, rejections, share, ...limits }, signal);
   const feed = new EventFeed(context);
   const methods = [
     ...createKvService(context, host),
@@ -240,7 +245,7 @@ async function loadTls(
 
 function createHost(
   { cluster }: StoreNode,
-  services: Services & Pick<CallHost, "rejections" | "share" | "maxBufferedBytes">,
+  services: Omit<CallHost, "calls" | "bufferedBytes" | "createHeader">,
   signal: AbortSignal,
 ): CallHost {
   const memberId = BigInt(cluster.id);

@@ -44,14 +44,13 @@ export interface CallHost {
    * the whole response, because those still hold memory.
    */
   readonly calls: Set<ServerCall>;
+  readonly maxRequestBytes: number;
   readonly maxBufferedBytes: number;
   /** The memory that all calls hold. */
   bufferedBytes: number;
   createHeader(revision: number): object;
 }
 
-/** etcd's default `--max-request-bytes`. */
-const maxWriteBytes = 1.5 * 1024 * 1024;
 /** Roughly the memory of a stream without messages. */
 const callOverheadBytes = 8 * 1024;
 /** Tiny chunks of a request take more memory than their length. */
@@ -230,10 +229,11 @@ export class ServerCall implements UnaryCall, StreamCall {
 
   #decode(bytes: Buffer): never {
     const type = this.method.requestType;
+    const { maxRequestBytes } = this.#host;
     const request = this.#wire.decode(type, bytes);
     // etcd's limit applies to the protobuf encoding. JSON is larger, so re-encode a request that
     // seems too large before rejecting it.
-    if (bytes.length > maxWriteBytes && encodeProtobuf(type, request).length > maxWriteBytes)
+    if (bytes.length > maxRequestBytes && encodeProtobuf(type, request).length > maxRequestBytes)
       throw createEtcdError("TOO_LARGE");
     return request as never;
   }

@@ -215,6 +215,13 @@ describe("a transaction", () => {
     ).toMatchObject({ revision: 52, responses: [{ responseDeleteRange: { deleted: 5_000 } }] });
   });
 
+  it("has up to maxTxnOps operations", async () => {
+    const { write } = await startNode({ maxTxnOps: 200 });
+    const puts = Array.from({ length: 201 }, (_, i) => put(pad(i)));
+    await expect(write(...puts)).rejects.toMatchObject({ code: "TOO_MANY_OPS" });
+    expect((await write(...puts.slice(1))).responses).toHaveLength(200);
+  });
+
   it("reads its own writes in a range of several steps", async () => {
     const { write } = await startNode();
     for (let at = 0; at < 1_100; at += 100)

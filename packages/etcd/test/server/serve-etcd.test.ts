@@ -459,6 +459,17 @@ describe("serveEtcd()", () => {
     expect(new URL(server.url).hostname).toBe(expected);
   });
 
+  it("accepts requests of up to maxRequestBytes", async () => {
+    const options = { address, insecure: true, maxRequestBytes: 2 ** 22 };
+    const server = await serveEtcd(node, options, dependencies);
+    const client = dial(server);
+    expect((await call(client, "KV/Put", put("l", "v".repeat(4e6)))).code).toBe(0);
+    expect((await call(client, "KV/Put", put("l", "v".repeat(2 ** 22)))).code).toBe(3);
+    const body = JSON.stringify({ key: btoa("l"), value: btoa("v".repeat(4e6)) });
+    expect((await fetch(`${server.url}/v3/kv/put`, { method: "POST", body })).status).toBe(200);
+    await server.close();
+  });
+
   it("warns about plain text only if it does not listen on loopback", async () => {
     const warn = vi.fn();
     const logger = { ...noopLogger, warn };
