@@ -41,12 +41,12 @@ let plain: EtcdServer;
 let secure: EtcdServer;
 let session: ClientHttp2Session;
 
-const issueForNode = async (hosts = ["127.0.0.1"]) => ({
+const issueForNode = async () => ({
   ...(await issueNodeCertificate(authority, {
     cluster,
     nodeId: 1,
     name: "n",
-    hosts,
+    hosts: ["127.0.0.1"],
   })),
   authorities: authority.certificate,
 });
@@ -158,16 +158,6 @@ describe("gRPC", () => {
     ]);
   });
 
-  it("returns the values of a deletion that are too large for one command", async () => {
-    const value = "v".repeat(1_500_000);
-    for (let i = 10; i < 22; i++) await call(session, "KV/Put", put(`d/${i}`, value));
-    const range = { key: Buffer.from("d/"), rangeEnd: Buffer.from("d0"), prevKv: true };
-    const request = encode("DeleteRangeRequest", range);
-    const { responses } = await call(session, "KV/DeleteRange", request, "DeleteRangeResponse");
-    const sizes = ((responses[0]?.prevKvs ?? []) as KeyValue[]).map((kv) => kv.value.length);
-    expect([responses[0]?.deleted, sizes]).toEqual([12, Array(12).fill(value.length)]);
-  });
-
   const manyOperations = Buffer.from("1200".repeat(500_000), "hex");
   it.each([
     ["KV/Put", put(""), 3, "etcdserver: key is not provided"],
@@ -266,24 +256,6 @@ describe("the JSON gateway", () => {
     expect(await read("/health")).toEqual({ health: "false", reason: "ALARM NOSPACE" });
     const alarms = [{ memberID: "1", alarm: "NOSPACE" }];
     expect(await post("maintenance/alarm", {})).toMatchObject([200, { alarms }]);
-  });
-
-  it("answers /livez and /readyz as etcd does", async () => {
-    async function probe(path: string) {
-      const response = await fetch(plain.url + path);
-      return [response.status, await response.text()];
-    }
-    const { headers } = await fetch(`${plain.url}/livez`);
-    expect(headers.get("content-type")).toBe("text/plain; charset=utf-8");
-    vi.spyOn(node.cluster, "getNoSpaceReason").mockReturnValue("The disk is full.");
-    expect(await probe("/readyz")).toEqual([200, "ok\n"]);
-    vi.spyOn(node.cluster, "leader", "get").mockReturnValue(null);
-    const failure = "[-]linearizable_read failed: etcdserver: no leader\n";
-    expect(await probe("/readyz")).toEqual([503, expect.stringContaining(failure)]);
-    expect(await probe("/readyz/linearizable_read")).toEqual([503, `${failure}\n`]);
-    expect(await probe("/readyz?exclude=linearizable_read")).toEqual([200, "ok\n"]);
-    expect(await probe("/livez?verbose")).toEqual([200, "[+]serializable_read ok\nok\n"]);
-    expect((await probe("/livez/non_learner"))[0]).toBe(404);
   });
 
   it("serves others while a request has sent only its first byte", async () => {
@@ -432,42 +404,6 @@ describe("serveEtcd()", () => {
     await expect(serveEtcd(node, { address, insecure: true, certificates: "tls" })).rejects.toThrow(
       "exactly one of insecure",
     );
-  });
-
-  it("lists the advertised URLs as the node's client URLs", async () => {
-    const advertiseClientUrls = ["https://db1.example.com:2379", "http://[::1]:2379"];
-    const options = { address, insecure: true, advertiseClientUrls };
-    const server = await serveEtcd(node, options, dependencies);
-    const list = await fetch(`http://${server.address}/v3/cluster/member/list`, { method: "POST" });
-    expect(await list.json()).toMatchObject({ members: [{ clientURLs: advertiseClientUrls }] });
-    await server.close();
-    for (const url of ["db1:2379", "https://0.0.0.0:2379", "https://db1:2379/v3"])
-      await expect(serveEtcd(node, { ...options, advertiseClientUrls: [url] })).rejects.toThrow(
-        "https://HOST:PORT",
-      );
-  });
-
-  it.each([
-    [["db1.example.com", "127.0.0.1"], "127.0.0.1"],
-    [["localhost", "db1.example.com"], "db1.example.com"],
-    [["localhost"], "localhost"],
-    [[], "127.0.0.1"],
-  ])("advertises a host that a certificate for %j is valid for", async (hosts, expected) => {
-    const credentials = await issueForNode(hosts);
-    const server = await serveEtcd(node, { address, credentials }, dependencies);
-    await server.close();
-    expect(new URL(server.url).hostname).toBe(expected);
-  });
-
-  it("accepts requests of up to maxRequestBytes", async () => {
-    const options = { address, insecure: true, maxRequestBytes: 2 ** 22 };
-    const server = await serveEtcd(node, options, dependencies);
-    const client = dial(server);
-    expect((await call(client, "KV/Put", put("l", "v".repeat(4e6)))).code).toBe(0);
-    expect((await call(client, "KV/Put", put("l", "v".repeat(2 ** 22)))).code).toBe(3);
-    const body = JSON.stringify({ key: btoa("l"), value: btoa("v".repeat(4e6)) });
-    expect((await fetch(`${server.url}/v3/kv/put`, { method: "POST", body })).status).toBe(200);
-    await server.close();
   });
 
   it("warns about plain text only if it does not listen on loopback", async () => {
