@@ -262,7 +262,7 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            Jobs of {{ $labels.cluster }} keep failing.
+            Jobs of {{ $labels.cluster }} are failing.
           runbook: docs/operations.md#octopiijobsfailing
 
       - alert: OctopiiJobsOverdue

@@ -84,6 +84,33 @@ describe("jobsFailing", () => {
     expect(await runFor(10 * minuteMs)).toEqual(failing("timer:send"));
   });
 
+  it("reports a rare job's dead letter until the next success, also after a restart", async () => {
+    const { provider, definition } = defineMail();
+    const { run, leader, runFor, restart } = await start(definition);
+    const runNightly = async (failures: number): Promise<string[]> => {
+      provider.failuresLeft = failures;
+      await run(leader().jobs.enqueue("once", undefined));
+      return runFor(65_000);
+    };
+    expect(await runNightly(0)).toEqual([]);
+    expect(await runNightly(1)).toEqual(failing("once"));
+    await restart(1, definition);
+    expect(await runFor(80_000)).toEqual(failing("once"));
+    expect(await runNightly(0)).toEqual([]);
+  });
+
+  it("does not return after a restart for failures that a success has followed", async () => {
+    const { provider, definition } = defineMail();
+    const { run, leader, runFor, restart } = await start(definition);
+    provider.failuresLeft = 3;
+    for (let i = 0; i < 4; i++) {
+      await run(leader().jobs.enqueue("once", undefined));
+      await runFor(2_000);
+    }
+    await restart(1, definition);
+    expect(await runFor(80_000)).toEqual([]);
+  });
+
   it("ignores one failure, a short outage, and a minority of failures", async () => {
     const { provider, definition } = defineMail();
     const { run, leader, runFor, countRaised } = await start(definition);

@@ -94,11 +94,15 @@ export class HealthMonitor {
       const failures = countFailures(status, this.#jobTypes.get(name));
       this.#jobTypes.set(name, { ...status, failures });
       if (isPaused) continue;
-      if (failures >= minFailures) {
-        const message = `Jobs of type ${name} keep failing. Find the error with "octopii jobs list", fix its cause, and retry or delete the dead letters.`;
-        yield { type: "jobsFailing", message };
-      }
-      const { isClaimable, starts } = new JobReader(view).getType(name);
+      const { isClaimable, starts, hasFailedLast } = new JobReader(view).getType(name);
+      const failing = {
+        type: "jobsFailing",
+        message: `Jobs of type ${name} are failing. Find the error with "octopii jobs list", fix its cause, and retry or delete the dead letters.`,
+      } as const;
+      if (failures >= minFailures) yield failing;
+      // A type that runs rarely would take days to reach `minFailures`.
+      if (hasFailedLast && counts.failed > 0)
+        yield { ...failing, delayMs: overdueMs, progress: attempts.ended - attempts.failed };
       const message = `Jobs of type ${name} are overdue. Start a worker for the type, raise its concurrency, or pause it.`;
       const overdue = { type: "jobsOverdue", message, delayMs: overdueMs } as const;
       if (isClaimable && counts.active === 0) yield { ...overdue, progress: attempts.ended };
@@ -118,7 +122,9 @@ function countFailures(
   const deadLetters = counts.failed - (last?.counts.failed ?? 0);
   const unfinished = counts.delayed + counts.waiting + counts.active;
   const isCleanedUp = counts.failed === 0 && (deadLetters < 0 || unfinished === 0);
-  if (isCleanedUp || (succeeded > 0 && succeeded >= failed)) return 0;
+  // The totals at the first check do not show whether the failures or the successes came last.
+  const hasRecovered = succeeded > 0 && (succeeded >= failed || last === undefined);
+  if (isCleanedUp || hasRecovered) return 0;
   return (last?.failures ?? 0) + Math.max(failed, deadLetters);
 }
 

@@ -109,6 +109,8 @@ export interface TypeRow extends RateState {
   /** Whether a claim would return a job. Workers read it instead of applying limits themselves. */
   isClaimable: boolean;
   isPaused: boolean;
+  /** Set by a dead letter, until a job completes. */
+  hasFailedLast?: true;
   retainedBytes: number;
   /** The attempts that have ended, those of them that failed, and the duration of all. */
   totals: { ended: number; failed: number; durationMs: number };
@@ -438,6 +440,8 @@ export class JobWriter extends JobReader {
   #count({ name, state, result, progress, error }: JobRow, sign: number): void {
     const type = this.editType(name);
     type.counts[jobStates.indexOf(state)] = getCount(type, state) + sign;
+    if (sign > 0 && state === "failed") type.hasFailedLast = true;
+    if (sign > 0 && state === "completed" && type.hasFailedLast) delete type.hasFailedLast;
     if (state !== "completed" && state !== "cancelled") return;
     const valueBytes = (result?.length ?? 0) + (progress?.length ?? 0);
     type.retainedBytes += sign * (finishedJobBytes + valueBytes + (error?.message.length ?? 0));
