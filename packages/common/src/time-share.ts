@@ -1,8 +1,5 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 
-/** Keeps a long slice from delaying heartbeats and calls further. */
-const maxSliceMs = 100;
-
 /**
  * Divides long work into slices, one in each turn of the event loop. A slice lasts as long as the
  * rest of the previous turn, so the work gets up to half of a busy process. With a fixed amount for
@@ -12,20 +9,26 @@ export class TimeShare {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #minSliceMs: number;
+  readonly #maxSliceMs: number;
   #sliceEndsAt = 0;
   /** When the work last finished a step. */
   #steppedAt: number;
   /** Resolves when the turn of the current slice has ended. Null from then on. */
   #turn: Promise<void> | null = null;
 
-  /** @param minSliceMs - The slice in an idle process. With 0, it is about one step. */
+  /**
+   * @param minSliceMs - The slice in an idle process. With 0, it is about one step.
+   * @param maxSliceMs - Keeps a long slice from delaying heartbeats and calls further.
+   */
   constructor(
     { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
     minSliceMs = 0,
+    maxSliceMs = 100,
   ) {
     this.#clock = clock;
     this.#scheduler = scheduler;
     this.#minSliceMs = minSliceMs;
+    this.#maxSliceMs = maxSliceMs;
     this.#steppedAt = clock.now();
     void this.#startSlice();
   }
@@ -52,7 +55,7 @@ export class TimeShare {
 
   #startSlice(): Promise<void> {
     const now = this.#clock.now();
-    const otherMs = Math.min(now - this.#steppedAt, maxSliceMs);
+    const otherMs = Math.min(now - this.#steppedAt, this.#maxSliceMs);
     this.#sliceEndsAt = now + Math.max(this.#minSliceMs, otherMs);
     this.#turn = new Promise((resolve) =>
       this.#scheduler.nextTurn(() => {

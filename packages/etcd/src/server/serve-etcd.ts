@@ -104,6 +104,11 @@ const checkIntervalMs = 1_000;
 const closeTimeoutMs = 2_000;
 /** How long an otherwise idle process parses requests before it yields. */
 const sliceMs = 10;
+/**
+ * The calls that one slice starts take several times as long afterwards. The share counts that as
+ * other work, so a flood always gets the longest slice.
+ */
+const maxSliceMs = 20;
 const urlPattern = /^https?:\/\/(?!0\.0\.0\.0:|\[::\])[^\s/,]+:\d{1,5}$/;
 
 const aNode = rule(
@@ -143,7 +148,7 @@ export async function serveEtcd(
   const stop = new AbortController();
   const { signal } = stop;
   const rejections = new RejectionLog(clock, logger);
-  const share = new TimeShare({ clock, scheduler }, sliceMs);
+  const share = new TimeShare({ clock, scheduler }, sliceMs, maxSliceMs);
   let listener: Listener;
   let bound: HostPort;
   let tls: TlsSettings | undefined;

@@ -470,8 +470,10 @@ describe("serveEtcd()", () => {
     const options = { address, insecure: true };
     const server = await serveEtcd(node, options, { logger: noopLogger, clock });
     let [started, most] = [0, 0];
+    // The calls keep the process busy for the rest of the turn.
+    const endTurn = () => ([started, nowMs] = [0, nowMs + 1_000]);
     vi.spyOn(Router.prototype, "route").mockImplementation(({ stream }) => {
-      if (started === 0) setImmediate(() => (started = 0));
+      if (started === 0) setImmediate(endTurn);
       most = Math.max(most, ++started);
       nowMs += 10;
       stream?.respond({ ":status": 200 }, { endStream: true });
@@ -481,8 +483,8 @@ describe("serveEtcd()", () => {
     const flood = (client: ClientHttp2Session) =>
       Array.from({ length: 100 }, () => once(client.request(), "response"));
     await Promise.all(clients.flatMap(flood));
-    // A slice lasts at most 100 ms, and the counter is reset one turn late.
-    expect(most).toBeLessThanOrEqual(2 * 10);
+    // A slice lasts at most 20 ms, and the counter is reset one turn late.
+    expect(most).toBeLessThanOrEqual(2 * 2);
     await server.close();
   });
 
