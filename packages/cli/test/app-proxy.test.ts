@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer, type RequestListener, request, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { reservePort, reservePorts } from "../../../tools/suite/reserve-ports.js";
 import { serveAppProxy } from "../src/dev/app-proxy.js";
 
@@ -48,6 +48,17 @@ describe("the proxy of octopii dev --app", () => {
     const response = await fetch(await openProxy(getPort(node)));
     node.closeAllConnections();
     expect(await response.text().catch(() => "broken")).toBe(outcome);
+  });
+
+  it("responds with 413 to a body over 256 MiB, and does not pass it on", async () => {
+    const onRequest = vi.fn(crash);
+    const outgoing = request(await openProxy(getPort(await listen(onRequest))), { method: "POST" });
+    const mebibyte = Buffer.alloc(1024 * 1024);
+    for (let count = 0; count < 256; count++) outgoing.write(mebibyte);
+    const [response] = await once(outgoing.end("x"), "response");
+    expect(response.statusCode).toBe(413);
+    expect(await text(response)).toContain("at most 268435456 bytes");
+    expect(onRequest).not.toHaveBeenCalled();
   });
 
   it("passes on an upgraded connection", async () => {

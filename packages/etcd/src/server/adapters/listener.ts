@@ -64,11 +64,16 @@ interface Usage {
   streams: number;
 }
 
+/** The limits on a {@link Usage}. */
+interface ClientLimits {
+  readonly maxConnections: number;
+  readonly maxStreams: number;
+}
+
 const handshakeTimeoutMs = 10_000;
 /** More than the cluster's port allows, because HTTP clients do not retry a dropped handshake. */
 const maxPendingHandshakes = 512;
-const maxClientConnections = 2_048;
-const maxClientStreams = 32_768;
+const defaultClientLimits: ClientLimits = { maxConnections: 2_048, maxStreams: 32_768 };
 /** One TLS record. */
 const sliceBytes = 16 * 1024;
 /**
@@ -133,13 +138,19 @@ export class Listener {
   readonly #idle = new Set<Connection>();
   /** For each HTTP/1.1 connection, the number of requests queued behind the current one. */
   readonly #pipelined = new WeakMap<Socket, number>();
+  readonly #limits: ClientLimits;
   readonly #logger: Logger;
   readonly #share: TimeShare;
   readonly #pacer: InputPacer;
   /** Applies rotated credentials. */
   reloadCredentials: () => void = ignore;
 
-  constructor(tls: TlsSettings | undefined, { logger, rejections, share }: ListenerDependencies) {
+  constructor(
+    tls: TlsSettings | undefined,
+    { logger, rejections, share }: ListenerDependencies,
+    limits: ClientLimits = defaultClientLimits,
+  ) {
+    this.#limits = limits;
     this.#logger = logger;
     this.#share = share;
     this.#pacer = new InputPacer(sliceBytes, () => new Promise((resolve) => share.run(resolve)));
@@ -250,7 +261,8 @@ export class Listener {
     const name = client?.peer.name;
     const usage = this.#usages.get(name) ?? { connections: new Set(), streams: 0 };
     this.#usages.set(name, usage);
-    admitConnection(socket, usage.connections, maxClientConnections, (one) => this.#idle.has(one));
+    const { maxConnections } = this.#limits;
+    admitConnection(socket, usage.connections, maxConnections, (one) => this.#idle.has(one));
     socket.on("close", () => usage.connections.size === 0 && this.#usages.delete(name));
     if (isHttp2)
       this.#http2.once("session", (session) => this.#serveSession(session, client, usage));
@@ -305,7 +317,8 @@ export class Listener {
     }
     session.on("stream", (stream, headers) => {
       stream.on("error", ignore).on("close", onClose);
-      if (++usage.streams > maxClientStreams) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
+      if (++usage.streams > this.#limits.maxStreams)
+        return stream.close(constants.NGHTTP2_REFUSED_STREAM);
       const { ":method": method = "", ":path": url = "" } = headers;
       const respond = (status: number, type = json): void => {
         if (!stream.closed) stream.respond({ ":status": status, ...type });
