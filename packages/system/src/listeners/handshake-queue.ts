@@ -8,6 +8,12 @@ import type { InputQueue, QueuedSocket } from "./queued-socket.js";
 
 /** After handshakes have run for this long, they pause for as long as they ran. */
 const sliceMs = 10;
+/**
+ * A handshake keeps its place in the queue for this many reads. In a burst, every client would
+ * otherwise wait for the first messages of all others, and all could time out. After that it goes
+ * to the back, so that peers that trickle bytes cannot stay in front.
+ */
+const readsPerPlace = 4;
 
 /** Advances the handshakes of one listener one at a time, in at most half of the time. */
 export class HandshakeQueue implements InputQueue {
@@ -16,13 +22,19 @@ export class HandshakeQueue implements InputQueue {
   readonly isHandshake = true;
   /** The connection that TLS is processing. Events of a TLS server do not identify it. */
   current: QueuedSocket | null = null;
-  readonly #waiting = new Set<QueuedSocket>();
+  /** The sockets that have input, with their ranks. The oldest has the lowest. */
+  readonly #waiting = new Map<QueuedSocket, number>();
+  readonly #places = new WeakMap<QueuedSocket, { readonly rank: number; reads: number }>();
+  #nextRank = 0;
   #isRunning = false;
   /** How much longer handshakes have run out of order than those that they overtook. */
   #overtakenMs = 0;
 
   add(socket: QueuedSocket): void {
-    this.#waiting.add(socket);
+    if (this.#waiting.has(socket)) return;
+    const place = this.#places.get(socket) ?? { rank: this.#nextRank++, reads: 0 };
+    this.#places.set(socket, place);
+    this.#waiting.set(socket, ++place.reads > readsPerPlace ? this.#nextRank++ : place.rank);
     if (this.#isRunning) return;
     this.#isRunning = true;
     setImmediate(() => this.#run(performance.now()));
@@ -39,14 +51,17 @@ export class HandshakeQueue implements InputQueue {
       setTimeout(() => this.#run(performance.now()), spentMs).unref();
       return;
     }
-    const [oldest] = this.#waiting;
-    this.#isRunning = oldest !== undefined;
-    if (oldest === undefined) return;
+    const [first] = this.#waiting;
+    this.#isRunning = first !== undefined;
+    if (first === undefined) return;
     // Expensive chains are long, so the shortest handshake goes first. The oldest gets an equal
     // share of the time, or a flood of first messages would keep every handshake from finishing.
+    let [oldest, oldestRank] = first;
     let shortest = oldest;
-    for (const socket of this.#waiting)
+    for (const [socket, rank] of this.#waiting) {
       if (socket.tcp.bytesRead < shortest.tcp.bytesRead) shortest = socket;
+      if (rank < oldestRank) [oldest, oldestRank] = [socket, rank];
+    }
     const next = this.#overtakenMs < sliceMs ? shortest : oldest;
     this.#waiting.delete(next);
     this.current = next;
