@@ -19,12 +19,14 @@ interface Ending {
   readonly after: number;
 }
 type Run = (context: CommandContext, input: bigint) => unknown;
-type Command = { input: never; run: Run };
+type Command = { input: never; run: Run; access?: "read-write" };
 
 /** Wraps the lease commands to expose the store's time, which the responses do not have. */
 function defineObservedStore() {
   const keys = etcd();
   const commands = { ...(keys.commands as object) } as Record<string, Command>;
+  // The workload is a client, whereas the etcd server compacts from the node's own process.
+  commands["etcd.compact"] = { ...(commands["etcd.compact"] as Command), access: "read-write" };
   function wrap(name: string, observe: (run: Run) => Run): void {
     const command = commands[name] as Command;
     commands[name] = { ...command, run: observe(command.run) };
