@@ -102,9 +102,13 @@ const startTransport =
     const identify = identifyForCluster({ cluster });
     const server = create({ credentials: trusted, identify }, { logger });
     const bound = await server.listen({ address, onConnection: () => undefined });
-    const probe = (credentials = trusted) => {
+    const probe = async (credentials = trusted) => {
       const client = create({ credentials, identify });
-      return client.connect(bound.address, { timeoutMs: 20_000 }).finally(() => client.close());
+      try {
+        return await client.connect(bound.address, { timeoutMs: 20_000 });
+      } finally {
+        await client.close();
+      }
     };
     return { url: `octopii://${bound.address}`, probe, close: () => server.close() };
   };

@@ -35,15 +35,17 @@ export async function checkRevocation(
   const subject = { cluster, name: "certs-rotate", role: "read-only", validityDays: 1 } as const;
   const credentials = { ...(await issueClientCertificate(authority, subject)), authorities };
   const client = connect({ cluster, addresses, credentials, ...transport });
-  const revoked = await runRead((timeoutMs) => client.listRevokedCertificates({ timeoutMs }), {
-    timeoutMs: timeout && timeout * 1_000,
-  })
-    .catch((cause: unknown) => {
-      const message = `Cannot check whether the certificate is revoked, so nothing was changed. ${getErrorMessage(cause)} To rotate without the check, pass --offline.`;
-      throw new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause });
-    })
-    .finally(() => client.close());
-  if (!revoked.includes(serialNumber)) return;
+  try {
+    const revoked = await runRead((timeoutMs) => client.listRevokedCertificates({ timeoutMs }), {
+      timeoutMs: timeout && timeout * 1_000,
+    });
+    if (!revoked.includes(serialNumber)) return;
+  } catch (cause) {
+    const message = `Cannot check whether the certificate is revoked, so nothing was changed. ${getErrorMessage(cause)} To rotate without the check, pass --offline.`;
+    throw new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause });
+  } finally {
+    await client.close();
+  }
   const message = `Certificate ${serialNumber} is revoked, so it was not renewed. If its holder is trusted again, use "octopii certs issue".`;
   throw new CliError("OCTOPII_CLI_FAILED", message);
 }

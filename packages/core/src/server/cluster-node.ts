@@ -21,6 +21,7 @@ import { openSession, type Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import type { CommandCall } from "../types/command-call.js";
 import {
   CoreError,
   configurationError,
@@ -51,7 +52,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 import { type EmbeddedNodeDependencies, resolveDependencies } from "./options/dependencies.js";
 import { audit } from "./permissions/audit.js";
 import { anOperation, Permissions } from "./permissions/permissions.js";
-import { authorizeCommand, type CommandCall } from "./rpc/authorize-command.js";
+import { authorizeCommand } from "./rpc/authorize-command.js";
 import { Forwarder, type StartedNode } from "./rpc/forwarder.js";
 import { LeaderPolls } from "./rpc/leader-polls.js";
 import { MemberLane, type NodeLane } from "./rpc/node-lane.js";

@@ -12,10 +12,10 @@ import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import type { CommandCall } from "../types/command-call.js";
 import type { NodeOperation } from "../types/operation.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import type { NodeEvents } from "./monitoring/node-event-emitter.js";
-import type { CommandCall } from "./rpc/authorize-command.js";
 import type { NodeLane } from "./rpc/node-lane.js";
 
 /** A cluster member that runs inside your process. Create one with `createNode`. */

@@ -28,7 +28,11 @@ it("admits only current members to QUIC, and lets a node join over TCP", async (
   const seed = real.addresses[0] as string;
   const dial = async (credentials: TlsCredentials, transport: "quic" | "auto" = "quic") => {
     const dialer = createTransport({ credentials, transport });
-    return dialer.connect(seed, limits).finally(() => dialer.close());
+    try {
+      return await dialer.connect(seed, limits);
+    } finally {
+      await dialer.close();
+    }
   };
   await node.listRevokedCertificates(limits);
   const used = dials.mock.settledResults.filter(({ type }) => type === "fulfilled");

@@ -63,3 +63,11 @@ export function call(
   stream.end(request);
   return result;
 }
+
+/** Returns a stream that has had its first response. */
+export async function openKeepAlive(on: ClientHttp2Session, metadata?: object) {
+  const opened = open(on, "Lease/LeaseKeepAlive", "LeaseResponse", metadata);
+  opened.stream.write(encode("Lease", { id: 1n }));
+  await once(opened.stream, "data");
+  return opened;
+}

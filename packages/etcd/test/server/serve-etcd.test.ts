@@ -22,7 +22,7 @@ import { Backend } from "../../src/module/backend.js";
 import { Listener } from "../../src/server/adapters/listener.js";
 import { Router } from "../../src/server/router.js";
 import { ServerCall } from "../../src/server/server-call.js";
-import { addPrefix, call, encode, open } from "./client.js";
+import { addPrefix, call, encode, open, openKeepAlive } from "./client.js";
 
 const cluster = "test";
 const directory = mkdtempSync(join(tmpdir(), "octopii-etcd-"));
@@ -70,14 +70,6 @@ async function post(path: string, body: unknown): Promise<[number, unknown]> {
 
 const put = (key: string, value = "v") =>
   encode("PutRequest", { key: Buffer.from(key), value: Buffer.from(value) });
-
-/** Returns a stream that has had its first response. */
-async function openKeepAlive(on: ClientHttp2Session, metadata?: object) {
-  const opened = open(on, "Lease/LeaseKeepAlive", "LeaseResponse", metadata);
-  opened.stream.write(encode("Lease", { id: 1n }));
-  await once(opened.stream, "data");
-  return opened;
-}
 
 beforeAll(async () => {
   const options = { id: 1, cluster, directory, transport: "tcp", listenAddress: address } as const;

@@ -25,7 +25,11 @@ async function start() {
   const admin = connectAs("admin");
   const readFirst = async (client: typeof admin, afterRevision = 0, prefix = "") => {
     const changes = client.watch("notes", { afterRevision, prefix });
-    return (await run(changes.next().finally(() => changes.return?.()))).value?.value;
+    try {
+      return (await run(changes.next())).value?.value;
+    } finally {
+      await run(Promise.resolve(changes.return?.()));
+    }
   };
   await write("ada", "secret");
   await write("ada", null);

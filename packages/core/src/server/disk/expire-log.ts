@@ -21,8 +21,12 @@ export function expireLog(context: NodeContext, running: RunningNode): void {
   let purgedIndex = 0;
   const mark = async (): Promise<void> => {
     const file = await fileSystem.open(path, { mode: "create" });
-    // The file system's own clock may differ from the one that `check` reads.
-    await file.setAttributes({ modifiedAtMs: clock.wallTime() }).finally(() => file.close());
+    try {
+      // The file system's own clock may differ from the one that `check` reads.
+      await file.setAttributes({ modifiedAtMs: clock.wallTime() });
+    } finally {
+      await file.close();
+    }
   };
   const check = async (): Promise<void> => {
     if (raft.status().appliedIndex <= purgedIndex) return;

@@ -1,11 +1,16 @@
-import { coordination, rateLimiter, topic, withCron } from "@octopii/coordination";
-import { etcd } from "@octopii/etcd";
-import { defineStore } from "@octopii/store";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { createCluster } from "../../../tools/suite/simulated-cluster.js";
-import { adapters } from "../../adapters/src/index.js";
-import { Handlers } from "../../store/src/execution/executor/handlers.js";
-import { getAccess } from "../../store/src/remote/rpc/authorize-calls.js";
+import { adapters } from "../../../packages/adapters/src/index.js";
+import {
+  coordination,
+  rateLimiter,
+  topic,
+  withCron,
+} from "../../../packages/coordination/src/index.js";
+import { etcd } from "../../../packages/etcd/src/index.js";
+import { Handlers } from "../../../packages/store/src/execution/executor/handlers.js";
+import { defineStore } from "../../../packages/store/src/index.js";
+import { getAccess } from "../../../packages/store/src/remote/rpc/authorize-calls.js";
+import { createCluster } from "../simulated-cluster.js";
 
 /** Add a new command only after deciding who may call it. `audited` needs `read-write`. */
 const expected = {
