@@ -1,3 +1,4 @@
+import { Semaphore } from "@octopii/common";
 import type { CallOptions, LiveOptions, LiveResult, QueryOptions } from "@octopii/store";
 import { type RangeChunk, type RangeStepResult, readRange } from "./ranges.js";
 import type {
@@ -15,12 +16,19 @@ type Calls = Readonly<Record<string, (input: unknown, options: object) => Promis
 type RevisionResults = AsyncIterable<LiveResult<Revisions>>;
 
 /**
+ * All reads that wait for one confirmation by the leader finish in one turn of the event loop.
+ * Without a limit, a flood of them would make that turn delay the heartbeats.
+ */
+const maxLinearizableReads = 128;
+
+/**
  * Calls the module's handlers on a node. Each method rejects with a StoreRejection that has an
  * `EtcdRejectionCode`, or with the StoreError of a command or query.
  */
 export class Backend {
   readonly #commands: Calls;
   readonly #queries: Calls;
+  readonly #reads = new Semaphore(maxLinearizableReads);
   readonly #live: { "etcd.revisions"(input: undefined, options: LiveOptions): RevisionResults };
 
   /**
@@ -78,7 +86,8 @@ export class Backend {
   }
 
   readRevisions(options: QueryOptions = {}): Promise<Revisions> {
-    return this.#query("revisions", undefined, options);
+    // A health check must not wait behind the reads of clients.
+    return this.#queryNow("revisions", undefined, options);
   }
 
   /**
@@ -137,7 +146,20 @@ export class Backend {
     return (this.#commands[`etcd.${name}`] as Calls[string])(input, options) as Promise<Result>;
   }
 
-  #query<Result>(name: string, input: unknown, options: object): Promise<Result> {
+  async #query<Result>(name: string, input: unknown, options: QueryOptions): Promise<Result> {
+    const { signal, consistency } = options;
+    // Only the calls of clients have a signal.
+    if (signal === undefined || consistency === "stale")
+      return this.#queryNow(name, input, options);
+    await this.#reads.acquire(signal);
+    try {
+      return await this.#queryNow(name, input, options);
+    } finally {
+      this.#reads.release();
+    }
+  }
+
+  #queryNow<Result>(name: string, input: unknown, options: QueryOptions): Promise<Result> {
     return (this.#queries[`etcd.${name}`] as Calls[string])(input, options) as Promise<Result>;
   }
 }
