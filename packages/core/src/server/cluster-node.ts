@@ -233,6 +233,10 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     return this.#running?.bootstrapper.clusterId ?? 0;
   }
 
+  get listenAddress(): string {
+    return (this.#running ?? this.#context.config).listenAddress;
+  }
+
   get isRestored(): boolean {
     return this.#running?.bootstrapper.isRestored ?? false;
   }

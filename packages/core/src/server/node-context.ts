@@ -34,6 +34,8 @@ export interface NodeContext {
 /** The components of a started node: the host's networking, and the Raft group that uses it. */
 export interface RunningNode {
   readonly transport: Transport;
+  /** The bound address, with the actual port. */
+  readonly listenAddress: string;
   /** Null if a transport was passed in. */
   readonly managedTransport: ManagedTransport | null;
   readonly peers: ConnectedPeers;

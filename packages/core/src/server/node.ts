@@ -193,6 +193,8 @@ export interface LeaderCallOptions extends Pick<CallOptions, "timeoutMs" | "sign
 export interface EmbeddedNode extends Node {
   /** Whether `restoreBackup` created the data directory of this running node. */
   readonly isRestored: boolean;
+  /** The address that the node listens on, with the actual port once it has started. */
+  readonly listenAddress: string;
   /**
    * The time by the wall clocks of a majority of the voters, in milliseconds since the epoch. A
    * minority of wrong clocks does not move it. It can decrease. Null while the node waits for

@@ -1,12 +1,24 @@
-import { anObject, aPath, boolean, checkArgument, optional } from "@octopii/common";
+import {
+  adaptLogger,
+  anObject,
+  aPath,
+  boolean,
+  checkArgument,
+  createDefaultLogger,
+  optional,
+} from "@octopii/common";
 import { isCoreError } from "@octopii/core";
+import type { TlsCredentials } from "@octopii/interfaces";
+import { printToStderr } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
 import {
   type CertificateOptions,
   loadCredentials,
 } from "../remote/client/adapters/load-credentials.js";
-import { completeOptions, fallBackToFreePort, usesDefaultAddress } from "./adapters/environment.js";
+import { writeOwnerFile } from "../remote/client/adapters/owner-file.js";
+import { completeOptions, fallBackToFreePort, isSingleNode } from "./adapters/environment.js";
 import { createStoreNode } from "./create-store-node.js";
+import { issueRunCredentials } from "./issue-run-credentials.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
 /** Options of {@link startNode}. */
@@ -16,8 +28,9 @@ export interface StartOptions extends Partial<StoreNodeOptions>, Pick<Certificat
  * Creates and starts a node. Calls wait for a leader, so they can be made at once.
  *
  * Missing options come from the `OCTOPII_*` variables; see `readEnvironment` of `core`. If nothing
- * describes a cluster, it starts a single node on 127.0.0.1:7001, with development certificates and
- * its data in `.octopii/NAME` under the working directory.
+ * describes a cluster, it starts a single node that depends only on its `directory`, by default
+ * `.octopii/NAME` under the working directory. Other processes reach a node with
+ * `connect({ directory })`.
  * @throws {CoreError} `CONFIGURATION_INVALID`, or as `start()` of `core`'s node does.
  */
 export async function startNode<D extends StoreDefinition>(
@@ -32,19 +45,50 @@ export async function startNode<D extends StoreDefinition>(
   checkArgument("startNode()", "dependencies", dependencies, anObject);
   const completed = completeOptions(String(definition?.name), options, dependencies.logger);
   const { certificates, dev, ...rest } = completed;
-  const credentials =
-    rest.credentials ?? (dev ? await loadCredentials(completed as CertificateOptions) : undefined);
+  const isSingle = isSingleNode(completed);
+  const { node: credentials, admin } = await getCredentials(completed, dependencies);
   const identity = credentials ? { credentials } : certificates && { certificates };
-  const nodeOptions = { ...rest, ...identity } as StoreNodeOptions;
-  try {
-    return await createAndStart(definition, nodeOptions, dependencies);
-  } catch (error) {
-    if (!isCoreError(error, "OCTOPII_CORE_ADDRESS_IN_USE") || !usesDefaultAddress(completed))
-      throw error;
+  // Only the clients with development certificates rely on the default port.
+  const anyPort = isSingle && !dev && { listenAddress: rest.listenAddress ?? "127.0.0.1:0" };
+  const nodeOptions = { ...rest, ...anyPort, ...identity } as StoreNodeOptions;
+  const node = await createAndStart(definition, nodeOptions, dependencies).catch((error) => {
+    const mayMove = isSingle && nodeOptions.listenAddress === undefined;
+    if (!isCoreError(error, "OCTOPII_CORE_ADDRESS_IN_USE") || !mayMove) throw error;
     // A local node is useful without clients. Probing the port first would race with other nodes.
     const listenAddress = fallBackToFreePort(dependencies.logger);
     return createAndStart(definition, { ...nodeOptions, listenAddress }, dependencies);
-  }
+  });
+  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
+  // The address and the directory of a node with injected I/O may not be real.
+  if (!dependencies.fileSystem && !dependencies.transport && !dependencies.runtime)
+    await publishAddress(node.cluster, nodeOptions, admin).catch((error: unknown) =>
+      // A node on a full disk must still start, so that rows can be deleted.
+      logger.warn({ error }, "Failed to write owner.json; clients cannot connect by directory"),
+    );
+  return node;
+}
+
+/** Returns no credentials for a node that reads its `certificates` itself, or that needs none. */
+async function getCredentials(
+  options: StartOptions,
+  { transport }: StoreNodeDependencies,
+): Promise<{ readonly node?: TlsCredentials; readonly admin?: TlsCredentials }> {
+  if (options.credentials) return { node: options.credentials };
+  if (options.dev) return issueRunCredentials(await loadCredentials(options as CertificateOptions));
+  return isSingleNode(options) && !transport ? issueRunCredentials(undefined) : {};
+}
+
+function publishAddress(
+  { id, listenAddress }: StoreNode["cluster"],
+  { directory, transport }: StoreNodeOptions,
+  credentials: TlsCredentials | undefined,
+): Promise<void> {
+  return writeOwnerFile(directory, {
+    address: listenAddress.replace(/^(0\.0\.0\.0|\[::\]):/, "127.0.0.1:"),
+    nodeId: id,
+    ...(transport === "quic" && { transport }),
+    ...(credentials && { credentials }),
+  });
 }
 
 async function createAndStart<D extends StoreDefinition>(

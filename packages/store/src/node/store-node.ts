@@ -37,7 +37,8 @@ export interface StoreNodeDependencies
 /** A cluster member that runs a store inside your process. */
 export interface StoreNode<D extends ModuleDefinition = ModuleDefinition> extends Store<D> {
   /** The underlying node, for status, events and membership changes. */
-  readonly cluster: Node & Pick<EmbeddedNode, "getNoSpaceReason" | "authorizeCommand">;
+  readonly cluster: Node &
+    Pick<EmbeddedNode, "getNoSpaceReason" | "authorizeCommand" | "listenAddress">;
   /** Whether this node is the leader and is ready for commands. */
   readonly isExecuting: boolean;
   /** Like `instrument()` of `core`'s node, and adds the store's metrics. */

@@ -3,7 +3,11 @@ import type { RaftNode } from "@octopii/raft";
 import type { Peers } from "@octopii/raft/adapters";
 import { KnownPeers, type StorageIdentity, type StorageReport } from "@octopii/raft/adapters";
 import type { RaftGroup } from "../../replication/raft-group.js";
-import type { DataDirectory, DirectoryState } from "../../storage/directory/data-directory.js";
+import {
+  type DataDirectory,
+  type DirectoryState,
+  singleNodeCluster,
+} from "../../storage/directory/data-directory.js";
 import { hashFnv1a, mismatchError } from "../../storage/directory/identity-file.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
@@ -30,7 +34,7 @@ const loopback = /^(localhost|127(\.\d+){3}|\[::1\]):\d+$/;
  */
 function startsAtOnce({ cluster, members, listenAddress }: NodeConfig): boolean {
   const isLocal = loopback.test(members[0]?.address ?? "") && loopback.test(listenAddress);
-  return listenAddress.endsWith(":0") || (isLocal && cluster === "development");
+  return listenAddress.endsWith(":0") || (isLocal && cluster === singleNodeCluster);
 }
 
 /**

@@ -3,7 +3,7 @@ import { isRaftError, type RaftNode } from "@octopii/raft";
 import { FileSnapshotStorage } from "@octopii/raft/adapters";
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
 import { getAuthorityFingerprints } from "../../network/certificates/credentials.js";
-import { DataDirectory } from "../../storage/directory/data-directory.js";
+import { DataDirectory, singleNodeCluster } from "../../storage/directory/data-directory.js";
 import { getLogLimits } from "../../storage/log/log-limits.js";
 import type { NodeConfig } from "../../types/node-options.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
@@ -27,8 +27,10 @@ export function createDataDirectory(
 ): DataDirectory {
   const { cluster, id, directory, credentials } = config;
   const { clock, random, fileSystem } = dependencies;
+  // The authority of a store's single node changes at every start, so it identifies nothing.
+  const isSingleNode = cluster === singleNodeCluster && config.members.length === 1;
   const authorities =
-    credentials === null ? null : getAuthorityFingerprints(credentials.authorities);
+    credentials === null || isSingleNode ? null : getAuthorityFingerprints(credentials.authorities);
   // Mix in the time, because a seeded `random` repeats its sequence after every restart.
   const newStorageId = (random.fork("disk").uint32() ^ Math.floor(clock.wallTime())) >>> 0 || 1;
   return new DataDirectory(fileSystem, directory, {

@@ -96,6 +96,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     ];
     return {
       transport,
+      listenAddress: listener.address,
       managedTransport,
       ...parts,
       links: peers,

@@ -18,6 +18,9 @@ const markerBytes = 12;
 /** A valid ID that no log has. */
 const noLogId = "0".repeat(32);
 
+/** The cluster name of a store's node that no option makes a member of a cluster. */
+export const singleNodeCluster = "development";
+
 /** The node that opens a data directory. */
 export interface DirectoryOwner {
   readonly cluster: string;

@@ -7,7 +7,7 @@ import type { CertificateOptions } from "../../remote/client/adapters/load-crede
 type Options = Partial<NodeOptions> & Pick<CertificateOptions, "dev">;
 
 const localAddress = "127.0.0.1:7001";
-/** The identity in the development certificate. */
+/** The identity of a single node, which is also that in the development certificate. */
 const localNode = {
   id: 1,
   cluster: "development",
@@ -30,7 +30,7 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
       (one) => one === undefined,
     )
   ) {
-    return { ...localNode, directory: joinPath(".octopii", name), ...options, dev: true };
+    return { ...localNode, directory: joinPath(".octopii", name), ...options };
   }
   const required = {
     ...(discovery === undefined && { id }),
@@ -46,9 +46,8 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
   return options;
 }
 
-/** Whether the result of {@link completeOptions} is a local node without a chosen address. */
-export const usesDefaultAddress = ({ members, listenAddress }: Options): boolean =>
-  members === localNode.members && listenAddress === undefined;
+/** Whether the result of {@link completeOptions} is a single node, which no option describes. */
+export const isSingleNode = ({ members }: Options): boolean => members === localNode.members;
 
 /** Warns that the default address is in use, and returns one with any free port. */
 export function fallBackToFreePort(logger: Logger | undefined): string {

@@ -66,13 +66,20 @@ import {
 } from "../rpc/protocol.js";
 import { readFeedReplies, type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
+import { createOwnerTransport } from "./adapters/owner-file.js";
 import { Caller, createInputTooLargeError, defaultRequestTimeoutMs } from "./caller.js";
 
 /**
- * Options of {@link connect}. One of `certificates`, `dev` and `credentials` is required, unless a
- * transport is passed in.
+ * Options of {@link connect}. Either `directory` or `addresses` is required. With `addresses`, so
+ * is one of `certificates`, `dev` and `credentials`, unless a transport is passed in.
  */
-export interface ConnectOptions extends ClientOptions, CertificateOptions {
+export interface ConnectOptions extends Partial<ClientOptions>, CertificateOptions {
+  /**
+   * The data directory of a node that `startNode` runs on this machine. The client connects to
+   * that node only, also after it restarts on another port. It is an administrator of a single
+   * node. For a member of a cluster, it also needs `certificates` or `credentials`.
+   */
+  readonly directory?: string;
   /**
    * The store's name. Nodes of another store then fail calls with `STATE_MACHINE_MISMATCH`.
    * Default: any.
@@ -108,6 +115,7 @@ const addresses = rule(
 );
 const optionRules: Rules<ConnectOptions> = {
   addresses,
+  directory: aPath,
   requestTimeoutMs: between(0, Number.MAX_SAFE_INTEGER),
   connectTimeoutMs: between(1, maxTimerMs),
   maxEntryBytes: integer(1),
@@ -120,7 +128,10 @@ const optionRules: Rules<ConnectOptions> = {
   credentials: anObject,
   transport: aTransportChoice,
 };
-const aDirectory = rule("a directory (or set dev: true for a single local node)", aPath.accepts);
+const aDirectory = rule("a directory (or pass only directory, for a single node)", aPath.accepts);
+const absent = rule("absent if directory is set", (value) => value === undefined);
+/** Stands for the node of a data directory, whose transport looks up the real address. */
+const ownerAddress = "data-directory:1";
 const aTransport = withMethods("a transport", "connect", "close");
 
 /**
@@ -168,9 +179,11 @@ export function openConnection(
   dependencies: Partial<ClientDependencies>,
 ): Connection {
   checkOptions("connect()", options, optionRules);
-  checkArgument("connect()", "options.addresses", options?.addresses, addresses);
+  const isByDirectory = options?.directory !== undefined;
+  const addressRule = isByDirectory ? absent : addresses;
+  checkArgument("connect()", "options.addresses", options?.addresses, addressRule);
   checkDependencies("connect()", dependencies, { transport: aTransport });
-  if (!dependencies.transport && !options.dev && !options.credentials)
+  if (!isByDirectory && !dependencies.transport && !options.dev && !options.credentials)
     checkArgument("connect()", "options.certificates", options.certificates, aDirectory);
   const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
   const system = { clock, scheduler, random };
@@ -226,11 +239,18 @@ async function openClient(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies> & { readonly clock: Clock },
 ): Promise<Client> {
-  const { name, version, release, recordStacks, ...shared } = options;
-  const { certificates, dev, credentials, transport: _, ...rest } = shared;
+  const { name, version, release, recordStacks, directory, ...shared } = options;
+  const {
+    certificates,
+    dev,
+    credentials,
+    transport: _,
+    addresses = [ownerAddress],
+    ...rest
+  } = shared;
   try {
     const transport = dependencies.transport ?? (await openTransport(options, dependencies));
-    return createClient(rest, { ...dependencies, transport });
+    return createClient({ ...rest, addresses }, { ...dependencies, transport });
   } catch (cause) {
     const message = `The client cannot connect with these credentials: ${getErrorMessage(cause)}`;
     throw new StoreError("OCTOPII_IDENTITY_REJECTED", message, { cause });
@@ -241,7 +261,8 @@ async function openTransport(
   options: ConnectOptions,
   { logger }: Partial<ClientDependencies>,
 ): Promise<Transport> {
-  const { certificates, transport: kind = "auto" } = options;
+  const { certificates, directory, transport: kind = "auto" } = options;
+  if (directory !== undefined) return createOwnerTransport({ ...options, directory }, logger);
   const credentials = (options.credentials ?? (await loadCredentials(options))) as TlsCredentials;
   const logging = { ...(logger && { logger }) };
   const transport = createTransport({ transport: kind, credentials }, logging);
