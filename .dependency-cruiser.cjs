@@ -58,6 +58,7 @@ const allowedImports = {
   },
   dashboard: { packages: ["core", "store"], npm: ["esbuild"] },
   http: { packages: ["core", "dashboard"], inTests: ["store", "walrus"], npm: ["prom-client"] },
+  live: { inTests: ["store"], npm: ["@trpc/server", "devalue"] },
   cli: { packages: ["[^/]+"], npm: ["commander", "csv-parse", "csv-stringify"] },
   simulator: { packages: ["[^/]+"] },
 };
@@ -219,6 +220,15 @@ const rules = [
     comment: "Only the opentelemetry entry point of rpc may depend on OpenTelemetry.",
     from: { path: "^packages/rpc/src/", pathNot: "^packages/rpc/src/opentelemetry/" },
     to: { path: "(node_modules/@|^packages/rpc/src/)opentelemetry/" },
+  },
+  {
+    name: "live-client",
+    comment: "The client of live runs in a browser, so it may load only the protocol and devalue.",
+    from: { path: "^packages/live/src/(client/|protocol\\.ts$)" },
+    to: {
+      pathNot: ["^packages/live/src/(client/|protocol\\.ts$)", "node_modules/devalue/"],
+      dependencyTypesNot: typeImports,
+    },
   },
   {
     name: "known-package",

@@ -45,6 +45,9 @@ catalogs:
     '@peculiar/x509':
       specifier: 2.2.0
       version: 2.2.0
+    '@tanstack/query-core':
+      specifier: 5.109.0
+      version: 5.109.0
     '@trpc/server':
       specifier: 11.37.2
       version: 11.37.2
@@ -96,6 +99,9 @@ catalogs:
     dependency-cruiser:
       specifier: 17.4.3
       version: 17.4.3
+    devalue:
+      specifier: 6.0.4
+      version: 6.0.4
     diff:
       specifier: 10.0.1
       version: 10.0.1
@@ -417,6 +423,9 @@ importers:
       '@octopii/interfaces':
         specifier: workspace:*
         version: link:../packages/interfaces
+      '@octopii/live':
+        specifier: workspace:*
+        version: link:../packages/live
       '@octopii/raft':
         specifier: workspace:*
         version: link:../packages/raft
@@ -1041,6 +1050,33 @@ importers:
     publishDirectory: .cache/package
 
   packages/interfaces:
+    linkDirectory: false
+    publishDirectory: .cache/package
+
+  packages/live:
+    dependencies:
+      devalue:
+        specifier: 'catalog:'
+        version: 6.0.4
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
+      '@octopii/store':
+        specifier: workspace:*
+        version: link:../store
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../system
+      '@tanstack/query-core':
+        specifier: 'catalog:'
+        version: 5.109.0
+      '@trpc/server':
+        specifier: 'catalog:'
+        version: 11.37.2(@types/express@5.0.6)(@types/ws@8.18.2)(typescript@6.0.3)
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
     linkDirectory: false
     publishDirectory: .cache/package
 
@@ -3462,6 +3498,9 @@ packages:
   '@standard-schema/spec@1.1.0':
     resolution: {integrity: sha512-l2aFy5jALhniG5HgqrD6jXLi/rUWrKvqN/qJx6yoJsgKhblVd+iqqU4RCXavm/jPityDo5TCvKMnpjKnOriy0w==}
 
+  '@tanstack/query-core@5.109.0':
+    resolution: {integrity: sha512-D4HU6uqb2+PQfew0sr2nPJNrN3r10DNohrrlRoqaPXu8UznIt0VlIpfVRAlihfnmt3J0clIc/inD5qja5c2Weg==}
+
   '@trpc/server@11.37.2':
     resolution: {integrity: sha512-JiDQhI5lFWBf2x0uBEVFrKCLaaBGMSCBgM92SCOWH11SHcfw57Uh8GUpV9veYQ7r7y17lrIxOachtxE3kPZt5A==}
     peerDependencies:
@@ -4252,6 +4291,10 @@ packages:
   detect-libc@2.1.2:
     resolution: {integrity: sha512-Btj2BOOO83o3WyH59e8MgXsxEQVcarkUOpEYrubB0urwnN10yQ364rsiByU11nZlqWYZm05i/of7io4mzihBtQ==}
     engines: {node: '>=8'}
+
+  devalue@6.0.4:
+    resolution: {integrity: sha512-8L3d5HaKt6/wnWKRtwmJu7qrLM6YiGb6mxktIFfgjQzQzIAR5vAZdHioZv/252Pp4SN/xu47oxe7RlwoZzWTTA==}
+    engines: {node: '>=18'}
 
   devlop@1.1.0:
     resolution: {integrity: sha512-RWmIqhcFf1lRYBvNmr7qTNuyCt/7/ns2jbpp1+PalgE/rDQcBT0fioSMUpJ93irlUhC5hrg4cYqe6U+0ImW0rA==}
@@ -7976,6 +8019,8 @@ snapshots:
 
   '@standard-schema/spec@1.1.0': {}
 
+  '@tanstack/query-core@5.109.0': {}
+
   '@trpc/server@11.37.2(@types/express@5.0.6)(@types/ws@8.18.2)(typescript@6.0.3)':
     dependencies:
       typescript: 6.0.3
@@ -8720,6 +8765,8 @@ snapshots:
   detect-indent@6.1.0: {}
 
   detect-libc@2.1.2: {}
+
+  devalue@6.0.4: {}
 
   devlop@1.1.0:
     dependencies:

@@ -19,6 +19,7 @@ catalog:
   "@opentelemetry/api": 1.9.1
   "@opentelemetry/sdk-trace-node": 2.12.2
   "@peculiar/x509": 2.2.0
+  "@tanstack/query-core": 5.109.0
   "@trpc/server": 11.37.2
   "@types/cross-spawn": 6.0.6
   "@types/express": 5.0.6
@@ -36,6 +37,7 @@ catalog:
   csv-parse: 7.0.3
   csv-stringify: 6.9.0
   dependency-cruiser: 17.4.3
+  devalue: 6.0.4
   diff: 10.0.1
   esbuild: 0.27.7
   etcd3: 1.1.2

@@ -1,0 +1,79 @@
+import type {
+  AnyTRPCProcedure,
+  AnyTRPCRouter,
+  AnyTRPCSubscriptionProcedure,
+  inferProcedureInput,
+  inferSubscriptionOutput,
+} from "@trpc/server";
+import { encodeInput, type Query } from "../protocol.js";
+import type { LiveState } from "./live-state.js";
+import { createQueryOptions, type LiveQueryOptions } from "./query-options.js";
+import { Subscriptions } from "./subscriptions.js";
+
+/** Options of {@link createLiveClient}. */
+export interface LiveClientOptions {
+  /** The address of the route of `createLiveHandler`, such as `/api/live`. */
+  readonly url: string;
+  /** Sent with each request, besides the cookies. Only tabs with equal headers share a stream. */
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** A subscription of the server's router. */
+export interface LiveProcedure<Input, Result> {
+  /**
+   * Returns options for `useQuery` of TanStack Query. During an outage, `data` stays and
+   * `failureReason` is set. When the subscription ends, `data` is cleared and `error` is set.
+   */
+  queryOptions(input: Input): LiveQueryOptions<Result>;
+  /**
+   * Calls `listener` with each new result or error.
+   * @returns A function that ends the subscription.
+   * @throws {RangeError} if the encoded input exceeds 16,384 characters.
+   */
+  subscribe(input: Input, listener: (state: LiveState<Result>) => void): () => void;
+}
+
+type Procedures<Routes> = {
+  readonly [Name in keyof Routes]: Routes[Name] extends AnyTRPCSubscriptionProcedure
+    ? inferSubscriptionOutput<Routes[Name]> extends { result: infer Result; revision: number }
+      ? LiveProcedure<inferProcedureInput<Routes[Name]>, Result>
+      : never
+    : Routes[Name] extends AnyTRPCProcedure
+      ? never
+      : Procedures<Routes[Name]>;
+};
+
+/** The live queries of a tRPC router, by their paths. */
+export type LiveClient<Router extends AnyTRPCRouter> = Procedures<Router["_def"]["record"]>;
+
+let clientsWithHeaders = 0;
+
+/** Creates a browser's client. It holds no resources while it has no subscriptions. */
+export function createLiveClient<Router extends AnyTRPCRouter>(
+  options: LiveClientOptions,
+): LiveClient<Router> {
+  if (typeof options?.url !== "string")
+    throw new TypeError('createLiveClient() needs options.url, such as "/api/live".');
+  const { url, headers = {} } = options;
+  const subscriptions = new Subscriptions({ url, headers });
+  // Separates the cache entries of different credentials, without putting those in the keys.
+  const scope = options.headers ? ++clientsWithHeaders : 0;
+
+  function call(names: string[], input: unknown, listener: (state: LiveState) => void): unknown {
+    const query: Query = [names.slice(0, -1).join("."), encodeInput(input)];
+    if (names.at(-1) === "subscribe") return subscriptions.add(query, listener);
+    if (names.at(-1) !== "queryOptions")
+      throw new TypeError(`${names.join(".")} is not a function. Use queryOptions or subscribe.`);
+    return createQueryOptions(["live", url, scope, ...query], (next) =>
+      subscriptions.add(query, next),
+    );
+  }
+  const createProxy = (names: string[]): unknown =>
+    new Proxy(() => undefined, {
+      // Without `then`, a promise can resolve to the client.
+      get: (_, name) =>
+        typeof name === "string" && name !== "then" ? createProxy([...names, name]) : undefined,
+      apply: (_, __, [input, listener]) => call(names, input, listener),
+    });
+  return createProxy([]) as LiveClient<Router>;
+}

@@ -1,0 +1,4 @@
+export {
+  createLiveHandler,
+  type LiveHandlerOptions,
+} from "./server/create-live-handler.js";

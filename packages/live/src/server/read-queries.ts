@@ -1,0 +1,72 @@
+import { decodeInput, maxInputLength } from "../protocol.js";
+
+/** A query of a request, with its decoded input. */
+export interface Call {
+  readonly path: string;
+  readonly input: unknown;
+}
+
+/** Limits the body, and also the size of the decoded inputs. */
+const maxRequestBytes = 1024 * 1024;
+const maxExpansion = 16;
+
+/**
+ * Reads the queries of an untrusted request.
+ * @throws if the request is malformed or exceeds a limit.
+ */
+export async function readQueries(request: Request, maxQueries: number): Promise<Call[]> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of request.body ?? []) {
+    bytes += chunk.length;
+    if (bytes > maxRequestBytes) throw new Error(`the body exceeds ${maxRequestBytes} bytes`);
+    chunks.push(chunk);
+  }
+  const queries: unknown = JSON.parse(Buffer.concat(chunks).toString());
+  if (!Array.isArray(queries)) throw new Error("the body is not an array");
+  if (queries.length > maxQueries)
+    throw new Error(`${queries.length} queries exceed maxQueries (${maxQueries})`);
+  const calls = queries.map(([path, input]) => {
+    if (typeof path !== "string" || typeof input !== "string")
+      throw new Error("a query is not a pair of strings");
+    if (input.length > maxInputLength)
+      throw new Error(`an input exceeds ${maxInputLength} characters`);
+    return { path, input: decodeInput(input) };
+  });
+  // The cost of refusing a request stays proportional to its size.
+  const maxSize = Math.min(maxInputLength + maxExpansion * bytes, maxRequestBytes);
+  checkExpandedSize(
+    calls.map(({ input }) => input),
+    maxSize,
+  );
+  return calls;
+}
+
+/**
+ * The encoding has references and sparse arrays, so a few bytes can describe a huge or cyclic
+ * value, which a validator would then traverse.
+ */
+function checkExpandedSize(inputs: unknown[], maxSize: number): void {
+  let size = 0;
+  const add = (amount: number): void => {
+    size += amount;
+    if (size > maxSize) throw new Error("the decoded inputs are too large");
+  };
+  const pending: unknown[] = [inputs];
+  while (pending.length > 0) {
+    const value = pending.pop();
+    if (typeof value === "string") add(value.length);
+    else if (typeof value === "bigint") add(value.toString(16).length);
+    else if (ArrayBuffer.isView(value)) add(value.byteLength);
+    else if (typeof value === "object" && value !== null) {
+      const items = listItems(value);
+      add(items.length);
+      for (const item of items) pending.push(item);
+    }
+  }
+}
+
+function listItems(value: object): unknown[] {
+  if (Array.isArray(value)) return value;
+  return value instanceof Map || value instanceof Set ? [...value] : Object.entries(value).flat();
+}

@@ -1,0 +1,41 @@
+import { getHTTPStatusCodeFromError } from "@trpc/server/http";
+import { encodeValue, type Failure } from "../protocol.js";
+
+const outageCodes: ReadonlySet<unknown> = new Set([
+  "OCTOPII_BUSY",
+  "OCTOPII_CLOSED",
+  "OCTOPII_TIMEOUT",
+  "OCTOPII_UNAVAILABLE",
+  "OCTOPII_STORE_INDEX_NOT_READY",
+  "OCTOPII_STORE_SCHEMA_MISMATCH",
+]);
+const inputCodes: ReadonlySet<unknown> = new Set([
+  "OCTOPII_INVALID_ARGUMENT",
+  "OCTOPII_STORE_INVALID_INPUT",
+  "OCTOPII_STORE_INVALID_VALUE",
+  "OCTOPII_TOO_LARGE",
+]);
+
+/**
+ * Converts an error to what a browser may see. The message of a server's error can name hosts and
+ * paths, so an unexpected error goes only to `onError`.
+ */
+export function toFailure(thrown: unknown, onError: (error: unknown) => void): Failure {
+  const outer = Object(thrown);
+  // tRPC wraps what a resolver or a middleware throws.
+  const isWrapped = outer.name === "TRPCError" && outer.code === "INTERNAL_SERVER_ERROR";
+  const error = isWrapped ? (outer.cause ?? thrown) : thrown;
+  const { name, code, message, data } = Object(error);
+  if (name === "StoreRejection") {
+    // The store adds the key of the other row, which may belong to another user.
+    const shown = code === "UNIQUE_VIOLATION" ? undefined : data;
+    return { code, message, data: encodeValue(shown), isFinal: data?.retryAfterMs === undefined };
+  }
+  if (inputCodes.has(code)) return { code, message, isFinal: true };
+  if (outageCodes.has(code)) return { code, message: "The store is unavailable.", isFinal: false };
+  const status = name === "TRPCError" ? getHTTPStatusCodeFromError(error) : 500;
+  if (status < 500) return { code, message, isFinal: status !== 408 && status !== 429 };
+  onError(error);
+  const advice = "The live query failed. See the server's log.";
+  return { code: "INTERNAL_SERVER_ERROR", message: advice, isFinal: false };
+}

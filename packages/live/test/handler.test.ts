@@ -1,0 +1,71 @@
+import { expect, it } from "vitest";
+import { decodeValue, encodeValue } from "../src/protocol.js";
+import { advance, createServer, post, url } from "./support.js";
+
+/** 40 arrays that each hold the next one twice. */
+const doubling = JSON.stringify([...Array.from({ length: 40 }, (_, at) => [at + 1, at + 1]), 0]);
+
+it.each([
+  ["a GET", new Request(url)],
+  ["a form", new Request(url, { method: "POST", body: "[]" })],
+  ["an object", post({})],
+  ["a query without input", post([["value"]])],
+  ["too many queries", post(Array(1_001).fill(["value", "[0]"]))],
+  ["a large body", post([["x".repeat(2 ** 20), "[0]"]])],
+  ["a large input", post([["value", `["${"x".repeat(20_000)}"]`]])],
+  ["an input that expands", post([["value", doubling]])],
+  ["a cyclic input", post([["value", "[[0]]"]])],
+  ["a sparse input", post([["value", "[[-7,4000000000]]"]])],
+  ["a typed array of a given length", post([["value", '[["Uint8Array",1],1000000000]']])],
+])("refuses %s before it authenticates", async (_, request) => {
+  const { handler, createContext } = createServer();
+  expect((await handler(request)).status).toBe(400);
+  expect(createContext).not.toHaveBeenCalled();
+});
+
+it.each(["missing", "constructor", "__proto__"])(
+  "lets a browser retry the path %s",
+  async (path) => {
+    const response = await createServer().handler(post([[path, "[0]"]]));
+    expect(await response.text()).toMatch(/"NOT_FOUND".*"isFinal":false/);
+  },
+);
+
+it("calls no mutation", async () => {
+  const response = await createServer().handler(post([["write", "[0]"]]));
+  expect(await response.text()).toMatch(/"NOT_FOUND".*"isFinal":true/);
+});
+
+it("reports an unexpected error only to onError", async () => {
+  const { handler, onError } = createServer();
+  const response = await handler(post([["value", encodeValue(new Set())]]));
+  expect(await response.text()).not.toContain("secret");
+  expect(onError).toHaveBeenCalledExactlyOnceWith(new Error("a secret path"));
+});
+
+it("queues one result for a browser that does not read, and ends at its time limit", async () => {
+  const server = createServer();
+  const response = await server.handler(post([["value", "[0]"]]));
+  expect(response.headers.get("x-accel-buffering")).toBe("no");
+  for (let count = 0; count < 10; count++) {
+    await advance(6_000);
+    server.set(count);
+  }
+  expect(server.countSubscriptions()).toBe(0);
+  expect((await response.text()).match(/data:/g)).toHaveLength(1);
+});
+
+it("ends its subscriptions when the response is cancelled", async () => {
+  const server = createServer();
+  const response = await server.handler(post([["value", "[0]"]]));
+  await advance();
+  await response.body?.cancel();
+  await advance();
+  expect(server.countSubscriptions()).toBe(0);
+});
+
+it("sends no bytes of a buffer's pool", () => {
+  const text = encodeValue(Buffer.from("secret, public").subarray(8));
+  expect(text.length).toBeLessThan(100);
+  expect(decodeValue(text)).toEqual(new TextEncoder().encode("public"));
+});
