@@ -45,7 +45,8 @@ export async function createPiscinaPool(
   workers: number,
   onFailure: (error: unknown) => void,
 ): Promise<WorkerPool> {
-  const { Piscina } = await import("piscina").catch((cause: unknown) => {
+  // Next.js fails on a missing package unless its import has this comment.
+  const { Piscina } = await import(/* webpackIgnore: true */ "piscina").catch((cause: unknown) => {
     const message = `Worker threads require the piscina package, which failed to load (${describeCause(cause)}). Run "pnpm add piscina".`;
     throw new RuntimeError("OCTOPII_RUNTIME_INVALID_CONFIGURATION", message, { cause });
   });

@@ -301,9 +301,12 @@ const fallbackBinding: string = "@infisical/quic/dist/native/quiche.js";
 
 async function importBinding(): Promise<{ readonly default: Quiche }> {
   try {
-    return await import("@matrixai/quic/native/quiche.js");
+    // The binding finds its binary relative to its own file, so it cannot be bundled.
+    return await import(/* webpackIgnore: true */ "@matrixai/quic/native/quiche.js");
   } catch (error) {
-    const found = (await import(fallbackBinding).catch(() => null)) as {
+    const found = (await import(/* webpackIgnore: true */ /* @vite-ignore */ fallbackBinding).catch(
+      () => null,
+    )) as {
       readonly default: Quiche | { readonly default: Quiche };
     } | null;
     if (found === null) throw error;

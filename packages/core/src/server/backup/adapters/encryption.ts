@@ -63,7 +63,9 @@ const refuseEncrypted: Transform = async () => {
 
 // esbuild tolerates a missing package only if `.catch()` directly follows its import.
 const loadAge = () =>
-  import("age-encryption").catch(reportMissingPackage("an encrypted backup", "age-encryption"));
+  import(/* webpackIgnore: true */ "age-encryption").catch(
+    reportMissingPackage("an encrypted backup", "age-encryption"),
+  );
 
 async function createEncrypt(publicKey: string): Promise<Transform> {
   const encrypter = new (await loadAge()).Encrypter();

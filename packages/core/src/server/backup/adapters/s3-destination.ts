@@ -36,7 +36,7 @@ function parseS3Url(text: string): S3Location {
 
 async function createClient({ endpoint, region }: S3Location) {
   // esbuild tolerates a missing package only if `.catch()` directly follows its import.
-  const sdk = await import("@aws-sdk/client-s3").catch(
+  const sdk = await import(/* webpackIgnore: true */ "@aws-sdk/client-s3").catch(
     reportMissingPackage("a backup in S3", "@aws-sdk/client-s3"),
   );
   const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_REGION } = process.env;
