@@ -32,4 +32,9 @@ export interface Scheduler {
    * this to process all work from one event loop turn as a single batch.
    */
   nextTurn(callback: () => void): void;
+  /**
+   * Whether the timers let the process exit. The sockets of a transport that uses this scheduler
+   * then do so too. Default: false.
+   */
+  readonly isBackground?: boolean | undefined;
 }

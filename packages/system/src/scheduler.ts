@@ -20,6 +20,7 @@ export const systemScheduler: Scheduler = {
 /** Like {@link systemScheduler}, but its timers do not keep the process alive. */
 export const backgroundScheduler: Scheduler = {
   ...systemScheduler,
+  isBackground: true,
   setTimer: (delayMs, callback) => {
     const handle = setTimeout(callback, Math.min(delayMs, maxDelayMs)).unref();
     return { cancel: () => clearTimeout(handle) };

@@ -10,7 +10,7 @@ import type {
 } from "@octopii/interfaces";
 import { BaseTransport, type Dial, validateCredentials } from "@octopii/transport-common";
 import { loadNativeEngine } from "./adapters/engine.js";
-import { nodeUdpSockets } from "./adapters/udp-socket.js";
+import { backgroundUdpSockets, nodeUdpSockets } from "./adapters/udp-socket.js";
 import type { EngineContext, QuicEngine, UdpSockets } from "./dependencies.js";
 import {
   type QuicTransportConfig,
@@ -79,7 +79,8 @@ class QuicTransport
   constructor(config: QuicTransportConfig, dependencies: QuicTransportDependencies) {
     super({ network: "UDP", config }, dependencies);
     this.#credentials = config.credentials;
-    this.#sockets = dependencies.sockets ?? nodeUdpSockets;
+    const byDefault = dependencies.scheduler?.isBackground ? backgroundUdpSockets : nodeUdpSockets;
+    this.#sockets = dependencies.sockets ?? byDefault;
     this.#importEngine = dependencies.loadEngine ?? loadNativeEngine;
   }
 

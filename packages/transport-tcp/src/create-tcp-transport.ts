@@ -22,7 +22,7 @@ export function createTcpTransport(
   return new TcpTransport(
     resolveTcpTransportOptions(options),
     duplex ? { ...dependencies, resolveHost: keepHost } : dependencies,
-    new NodeTlsSockets(duplex),
+    new NodeTlsSockets(duplex, dependencies.scheduler?.isBackground),
   );
 }
 

@@ -259,6 +259,10 @@ class TaskGroupScheduler implements Scheduler {
     this.#base = base;
   }
 
+  get isBackground(): boolean | undefined {
+    return this.#base.isBackground;
+  }
+
   /** The number of pending timers. */
   get timers(): number {
     return this.#timers.size;

@@ -101,7 +101,7 @@ class NodeUdpSocket implements UdpSocket {
   }
 }
 
-function open(options: UdpSocketOptions): Promise<UdpSocket> {
+function open(options: UdpSocketOptions, isBackground = false): Promise<UdpSocket> {
   const { host, port, family, datagramBytes, systemBufferBytes, onDatagram } = options;
   // As with TCP, the IPv6 wildcard address also accepts IPv4.
   const isDualStack = host === "::";
@@ -142,6 +142,7 @@ function open(options: UdpSocketOptions): Promise<UdpSocket> {
           // Keep the system's default size.
         }
       }
+      if (isBackground) socket.unref();
       resolve(new NodeUdpSocket(socket, datagramBytes, isDualStack));
     });
   });
@@ -149,3 +150,6 @@ function open(options: UdpSocketOptions): Promise<UdpSocket> {
 
 /** UDP sockets from `node:dgram`. */
 export const nodeUdpSockets: UdpSockets = { open };
+
+/** Like {@link nodeUdpSockets}, but they let the process exit. */
+export const backgroundUdpSockets: UdpSockets = { open: (options) => open(options, true) };

@@ -75,9 +75,12 @@ const aListener = rule("an object with host, port and close()", (value) => {
 /** The sockets of one transport: `node:tls` over TCP, or over the streams of a custom transport. */
 export class NodeTlsSockets implements TlsSockets {
   readonly #custom: DuplexTransport | undefined;
+  readonly #isBackground: boolean;
 
-  constructor(custom: DuplexTransport | undefined) {
+  /** @param isBackground - Whether TCP sockets let the process exit. */
+  constructor(custom: DuplexTransport | undefined, isBackground = false) {
     this.#custom = custom;
+    this.#isBackground = isBackground;
   }
 
   createContext(settings: TlsSettings): TlsContext {
@@ -105,6 +108,7 @@ export class NodeTlsSockets implements TlsSockets {
       checkServerIdentity: () => undefined,
     });
     tls.setNoDelay(true);
+    if (this.#isBackground && !custom) tls.unref();
     tls.on("close", () => stream?.destroy());
     if (logKey !== null) tls.on("keylog", logKey);
     const socket = new NodeTlsSocket(tls, { remoteAddress: address, applicationProtocol });
@@ -116,7 +120,7 @@ export class NodeTlsSockets implements TlsSockets {
     const acceptor = new TlsAcceptor(listen);
     const listener = await (this.#custom
       ? listenOnCustom(this.#custom, listen, acceptor)
-      : listenOnTcp(listen, acceptor));
+      : listenOnTcp(listen, acceptor, this.#isBackground));
     const close = async (): Promise<void> => {
       await settlesWithin(listener.close(), closeTimeoutMs);
       // A server of Node.js frees its port by the next turn.
@@ -156,12 +160,14 @@ async function listenOnCustom(
 async function listenOnTcp(
   { host, port }: TlsListen,
   acceptor: TlsAcceptor,
+  isBackground: boolean,
 ): Promise<DuplexListener> {
   const server = createServer({ noDelay: true }, (tcp) =>
-    acceptor.accept(tcp, getRemoteAddress(tcp)),
+    acceptor.accept(isBackground ? tcp.unref() : tcp, getRemoteAddress(tcp)),
   );
   // Workers of node:cluster may share a fixed port, but port 0 must select a free one.
   await once(server.listen({ host, port, backlog, exclusive: port === 0 }), "listening");
+  if (isBackground) server.unref();
   // An error such as EMFILE loses one connection. The listener keeps running.
   server.on("error", () => undefined);
   const bound = server.address() as AddressInfo;
