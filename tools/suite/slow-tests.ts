@@ -118,6 +118,7 @@ export const slowTests: readonly string[] = [
   "packages/store/test/health",
   "packages/store/test/jobs/bulk",
   "packages/store/test/memory-engine",
+  "packages/store/test/open/",
   "packages/store/test/overload",
   "packages/store/test/point-in-time",
   "packages/store/test/remote/bulk-reads",

@@ -113,6 +113,7 @@ export { missing } from "./definition/table.js";
 export type { TimerOptions, TimerRetryOptions } from "./definition/timers.js";
 export type { Change, Watch, WatchOptions, WatchProgress } from "./definition/watch.js";
 export { createStoreNode } from "./node/create-store-node.js";
+export { type OpenedStore, openStore } from "./node/open/adapters/open-store.js";
 export { restoreNode } from "./node/restore-node.js";
 export { type StartOptions, startNode } from "./node/start-node.js";
 export type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./node/store-node.js";

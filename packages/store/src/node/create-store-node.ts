@@ -28,7 +28,7 @@ import { subscribe, watch } from "../features/feed/iterators.js";
 import { JobService } from "../features/jobs/job-client.js";
 import { createJobFeature } from "../features/jobs/job-feature.js";
 import { createTimerFeature, resolveTimerOptions } from "../features/timers/timer-feature.js";
-import { defaultRequestTimeoutMs } from "../remote/client/caller.js";
+import { Caller, defaultRequestTimeoutMs } from "../remote/client/caller.js";
 import {
   commandMethod,
   handlerStatsMethod,
@@ -47,6 +47,7 @@ import { aDefinition, anEngine } from "./argument-rules.js";
 import { createHandlers } from "./create-handlers.js";
 import { HealthMonitor } from "./health-monitor.js";
 import { Leadership } from "./leadership.js";
+import { addNodeLink } from "./node-link.js";
 import { serveCalls } from "./serve-calls.js";
 import { defaultCloseTimeoutMs, Shutdown } from "./shutdown.js";
 import { StoreMetrics } from "./store-metrics.js";
@@ -104,7 +105,8 @@ export function createStoreNode<D extends StoreDefinition>(
   const leadership: Leadership = new Leadership(parts, schema, features);
   const health: HealthMonitor = new HealthMonitor(parts, schema);
   const storeMetrics = new StoreMetrics(parts, leadership);
-  const caller = serveCalls(parts, { leadership, schema, feed, metrics: storeMetrics }, options);
+  const send = serveCalls(parts, { leadership, schema, feed, metrics: storeMetrics });
+  const caller = new Caller(send, options, parts);
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
   const live = subscribe.bind(null, feed.live);
   const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
@@ -112,6 +114,7 @@ export function createStoreNode<D extends StoreDefinition>(
     { command, query, live, clock, scheduler, logger, recordStacks: jobHost.recordStacks },
     { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 },
   );
+  addNodeLink(parts, { send, open: feed.open, closeWorkers: () => jobs.close() });
   const worker = workerOptions && jobs.createWorker(definition, workerOptions);
   const shutdown: Shutdown = new Shutdown(
     { ...parts, caller, jobs, leadership, feed, engine },

@@ -17,7 +17,7 @@ import {
 } from "../execution/requests/run-batch.js";
 import type { FeedFeature } from "../features/feed/feed-feature.js";
 import { isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
-import { Caller, type CallerOptions } from "../remote/client/caller.js";
+import type { Link } from "../remote/client/connect.js";
 import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
 import {
   type BatchRequest,
@@ -102,12 +102,11 @@ function createRunners({ handlers, reads, machine, logFailure }: StoreParts) {
   return { runCommand, runQuery };
 }
 
-/** Serves the calls of clients and other members, and returns the caller for this node's own. */
+/** Serves the calls of clients and other members, and returns the sender of this node's own. */
 export function serveCalls(
   parts: StoreParts,
   { leadership, schema, feed, metrics }: Services,
-  options: CallerOptions,
-): Caller {
+): Link["send"] {
   const { cluster, executor, handlers, reads, releaseGate, clock, machine } = parts;
   const { name, tables, commands } = parts.definition;
   const { runCommand, runQuery } = createRunners(parts);
@@ -157,11 +156,7 @@ export function serveCalls(
   serveFeed(parts.router, feed.open, local);
   serveHandlerStats(parts.router, cluster, handlers);
   const { release } = releaseGate;
-  return new Caller(
-    (request, timeoutMs) => gateway.send({ ...request, release }, timeoutMs),
-    options,
-    parts,
-  );
+  return (request, timeoutMs) => gateway.send({ ...request, release }, timeoutMs);
 }
 
 /** A member that is down delays the response by this much at most. */

@@ -5,6 +5,7 @@ import {
   boolean,
   checkArgument,
   createDefaultLogger,
+  getErrorCode,
   optional,
 } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
@@ -101,7 +102,17 @@ async function createAndStart<D extends StoreDefinition>(
     await node.start();
   } catch (error) {
     await node.close();
-    throw error;
+    throw getErrorCode(error) === "OCTOPII_WALRUS_LOCKED"
+      ? explainLock(error as Error, options)
+      : error;
   }
   return node;
+}
+
+/** Replaces the log's advice of a separate directory, which would split a store's data. */
+function explainLock(error: Error, { directory }: StoreNodeOptions): Error {
+  const remedy = `To share the running node, also across hot reloads, call openStore() instead of startNode(). Another program can use connect({ directory: ${JSON.stringify(directory)} }).`;
+  const advice = /[^.]* or use a separate directory for each log\./;
+  const message = error.message.replace(advice, ` ${remedy}`);
+  return Object.assign(new Error(message), error, { name: error.name, cause: undefined });
 }

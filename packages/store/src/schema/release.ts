@@ -32,17 +32,19 @@ export function isCallerRelease(value: unknown): boolean {
 /**
  * Identifies a definition by its `release`. Without one, hashes its tables, schemas and handler
  * sources. That hash is a guess, because a bundler can change the text of the same source.
+ * @param ignoresText - Leaves the sources out, to compare code that different tools have compiled.
  */
-export function getRelease(definition: StoreDefinition): Release {
+export function getRelease(definition: StoreDefinition, ignoresText = false): Release {
   const { version, release: number, tables, commands, queries, jobs, migrations } = definition;
   if (number > 0) return { version, number, fingerprint: `${version}-${number}` };
+  const getText = ignoresText ? () => "" : String;
   const handlers = [commands, queries, jobs, migrations].map((part) =>
     Object.keys(part)
       .sort()
-      .map((name) => [name, describeHandler(Reflect.get(part, name))]),
+      .map((name) => [name, describeHandler(Reflect.get(part, name), getText)]),
   );
   const settings = [version, definition.minCallerVersion, definition.settings];
-  const onElected = definition.onElected.map(String);
+  const onElected = definition.onElected.map(getText);
   const declarations = Object.entries(tables)
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, { schema, ttlMs, indexes }]) => [name, hashSchema(schema), ttlMs, indexes]);
@@ -52,10 +54,13 @@ export function getRelease(definition: StoreDefinition): Release {
 
 const hash = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 16);
 
-function describeHandler(handler: Handler<never> | JobDefinition): unknown[] {
-  if (typeof handler === "function") return [String(handler)];
+function describeHandler(
+  handler: Handler<never> | JobDefinition,
+  getText: (run: unknown) => string,
+): unknown[] {
+  if (typeof handler === "function") return [getText(handler)];
   const { run, input, ...settings } = handler;
-  return [String(run), hashSchema(input), settings];
+  return [getText(run), hashSchema(input), settings];
 }
 
 /** Describing a schema can take milliseconds, and a node needs each hash twice. */

@@ -29,13 +29,7 @@ import {
   type TransportName,
   toCallerError,
 } from "@octopii/core/client";
-import type {
-  Clock,
-  DuplexTransport,
-  Scheduler,
-  TlsCredentials,
-  Transport,
-} from "@octopii/interfaces";
+import type { Clock, DuplexTransport, TlsCredentials, Transport } from "@octopii/interfaces";
 import { isRpcError, type Method } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { AdminClient } from "../../definition/admin.js";
@@ -52,7 +46,7 @@ import {
 } from "../../execution/requests/batch.js";
 import { FeedClient } from "../../features/feed/feed-client.js";
 import { subscribe, watch } from "../../features/feed/iterators.js";
-import type { FeedCommand } from "../../features/feed/messages.js";
+import type { FeedCommand, OpenSession } from "../../features/feed/messages.js";
 import { JobService } from "../../features/jobs/job-client.js";
 import type { CallerRelease } from "../../schema/release.js";
 import {
@@ -173,11 +167,24 @@ export interface Connection
   readonly live: (name: string, input: unknown, options: LiveOptions) => AsyncIterable<LiveResult>;
 }
 
+/** Makes single attempts to reach a store. The `Caller` and `FeedClient` above it retry. */
+export interface Link {
+  readonly send: (request: BatchRequest, timeoutMs: number) => Promise<BatchResponse>;
+  readonly open: OpenSession;
+}
+
+/** A link through a client of `core`. */
+export interface RemoteLink extends Link {
+  readonly opening: Promise<Client>;
+  readonly release: CallerRelease;
+  close(): Promise<void>;
+}
+
 /** @throws as {@link connect}. */
-export function openConnection(
+export function openLink(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies>,
-): Connection {
+): RemoteLink {
   checkOptions("connect()", options, optionRules);
   const isByDirectory = options?.directory !== undefined;
   const addressRule = isByDirectory ? absent : addresses;
@@ -192,9 +199,32 @@ export function openConnection(
   opening.catch(() => undefined);
   const { version = 1 } = options;
   const release = { version: version === "any" ? undefined : version, number: options.release };
-  const caller = new Caller(createSender(opening, options.name, release, clock), options, system);
-  const watches = createRemoteFeed(opening, options, system, release);
-  const live = createRemoteFeed(opening, options, system, release);
+  return {
+    opening,
+    release,
+    send: createSender(opening, options.name, release, clock),
+    open: createSessionOpener(opening, options.name),
+    close: () =>
+      opening.then(
+        (client) => client.close(),
+        () => undefined,
+      ),
+  };
+}
+
+/** @throws as {@link connect}. */
+export function openConnection(
+  options: ConnectOptions,
+  dependencies: Partial<ClientDependencies>,
+): Connection {
+  const link = openLink(options, dependencies);
+  const { opening, open, release } = link;
+  const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
+  const system = { clock, scheduler, random };
+  const caller = new Caller(link.send, options, system);
+  const { requestTimeoutMs: timeoutMs = defaultRequestTimeoutMs } = options;
+  const watches = new FeedClient({ clock, scheduler, timeoutMs, release, open });
+  const live = new FeedClient({ clock, scheduler, timeoutMs, release, open });
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
   const follow = subscribe.bind(null, live);
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
@@ -205,10 +235,7 @@ export function openConnection(
     if (jobs.hasWorkers) await workersClosed;
     for (const feed of [watches, live]) feed.close("The client is closed.");
     caller.close();
-    return opening.then(
-      (client) => client.close(),
-      () => undefined,
-    );
+    return link.close();
   };
   return {
     ...{ command, query, close },
@@ -259,12 +286,15 @@ async function openClient(
 
 async function openTransport(
   options: ConnectOptions,
-  { logger }: Partial<ClientDependencies>,
+  { logger, scheduler }: Partial<ClientDependencies>,
 ): Promise<Transport> {
   const { certificates, directory, transport: kind = "auto" } = options;
-  if (directory !== undefined) return createOwnerTransport({ ...options, directory }, logger);
-  const credentials = (options.credentials ?? (await loadCredentials(options))) as TlsCredentials;
   const logging = { ...(logger && { logger }) };
+  if (directory !== undefined) {
+    const background = scheduler?.isBackground && { scheduler };
+    return createOwnerTransport({ ...options, directory }, { ...logging, ...background });
+  }
+  const credentials = (options.credentials ?? (await loadCredentials(options))) as TlsCredentials;
   const transport = createTransport({ transport: kind, credentials }, logging);
   if (options.credentials || options.dev || certificates === undefined) return transport;
   return withCertificateReload(transport, { certificates, credentials, ...logging });
@@ -312,7 +342,9 @@ const fetchInputLimit = (client: Client, timeoutMs: number): Promise<number> =>
  * Creates `commands`, `queries` or `live` as a Proxy that treats every property as a handler's
  * name. A client has only the definition's type, so it cannot list the names at run time.
  */
-function createCallers(call: (name: string, input: unknown, options: never) => unknown): object {
+export function createCallers(
+  call: (name: string, input: unknown, options: never) => unknown,
+): object {
   const methods = new Map<string, unknown>();
   return new Proxy(Object.create(null), {
     get(_target, name) {
@@ -357,35 +389,20 @@ function takeFitting(calls: readonly Call[], maxEntryBytes: number): readonly Ca
   return index === -1 ? calls : calls.slice(0, index);
 }
 
-/** Creates the client's side of its watches, or of its live queries. */
-function createRemoteFeed(
-  opening: Promise<Client>,
-  {
-    name,
-    requestTimeoutMs = defaultRequestTimeoutMs,
-  }: { readonly name?: string; readonly requestTimeoutMs?: number },
-  { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
-  release: CallerRelease,
-): FeedClient {
+function createSessionOpener(opening: Promise<Client>, name: string | undefined): OpenSession {
   async function* addStoreName(commands: AsyncIterable<FeedCommand>): AsyncGenerator<WatchRequest> {
     for await (const command of commands)
       yield "release" in command ? { ...command, store: name } : command;
   }
-  return new FeedClient({
-    clock,
-    scheduler,
-    timeoutMs: requestTimeoutMs,
-    release,
-    async *open(commands, signal) {
-      const client = await opening;
-      const replies = client.stream(watchMethod, addStoreName(commands), { signal, retry: false });
-      try {
-        yield* readFeedReplies(replies);
-      } catch (error) {
-        throw toAttemptError(error);
-      }
-    },
-  });
+  return async function* (commands, signal) {
+    const client = await opening;
+    const replies = client.stream(watchMethod, addStoreName(commands), { signal, retry: false });
+    try {
+      yield* readFeedReplies(replies);
+    } catch (error) {
+      throw toAttemptError(error);
+    }
+  };
 }
 
 /**

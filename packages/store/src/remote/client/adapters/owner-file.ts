@@ -4,10 +4,10 @@ import { getErrorMessage } from "@octopii/common";
 import { createTransport, type TransportName } from "@octopii/core/client";
 import type {
   DuplexTransport,
-  Logger,
   RotatingTransport,
   TlsCredentials,
   Transport,
+  TransportDependencies,
 } from "@octopii/interfaces";
 import { type CertificateOptions, loadCredentials } from "./load-credentials.js";
 
@@ -65,7 +65,10 @@ export async function readOwnerFile(directory: string): Promise<OwnerFile> {
  * Creates a transport that dials the node of a data directory, whichever address it is given. Each
  * dial reads the address and the credentials again, because they change when the node restarts.
  */
-export function createOwnerTransport(options: OwnerTransportOptions, logger?: Logger): Transport {
+export function createOwnerTransport(
+  options: OwnerTransportOptions,
+  dependencies: TransportDependencies = {},
+): Transport {
   const directory = resolve(options.directory);
   let inner: RotatingTransport | undefined;
   let isClosed = false;
@@ -78,7 +81,7 @@ export function createOwnerTransport(options: OwnerTransportOptions, logger?: Lo
     if (isClosed) throw new Error("the client is closed");
     const { transport = owner.transport ?? "auto" } = options;
     if (inner !== undefined) await inner.replaceCredentials(credentials);
-    else inner = createTransport({ transport, credentials }, { ...(logger && { logger }) });
+    else inner = createTransport({ transport, credentials }, dependencies);
     return inner.connect(owner.address, limits);
   };
   return {

@@ -1,0 +1,109 @@
+import { constants } from "node:os";
+import { anObject, checkArgument } from "@octopii/common";
+import type { StoreDefinition } from "../../../definition/definition.js";
+import type { Store } from "../../../definition/store.js";
+import { aDefinition } from "../../argument-rules.js";
+import type { StartOptions } from "../../start-node.js";
+import type { StoreNodeDependencies } from "../../store-node.js";
+import type { Application } from "./candidate.js";
+import { SharedStore } from "./shared-store.js";
+
+/** The result of {@link openStore}. */
+export interface OpenedStore<D extends StoreDefinition = StoreDefinition> extends Store<D> {
+  /**
+   * Starts the store before its first call, so that jobs and timers run. The process then counts as
+   * a server, and stays alive until `close()` or a signal. It does nothing during `next build`.
+   * @throws as `startNode`, or as a query.
+   */
+  start(): Promise<void>;
+}
+
+const signals = ["SIGTERM", "SIGINT"] as const;
+const stores = new Map<string, SharedStore>();
+/** The stores that have been used and not closed. The process has listeners while there are any. */
+const started = new Set<SharedStore>();
+
+/**
+ * Returns a store that starts its node on first use. Call it at the top level of a module, with the
+ * arguments of `startNode`.
+ *
+ * - Calls with the same store name and `directory` share one store, also across bundles. Unless
+ *   `NODE_ENV` is `production`, a new definition replaces the running one, as hot reload needs.
+ * - If another process runs the node, calls go there. One process takes over when it ends, and a
+ *   server with newer code takes over at once. In a script with different code, calls reject with
+ *   `SCHEMA_MISMATCH`.
+ * - It closes when the process has nothing else to do, and on SIGTERM or SIGINT. If the application
+ *   handles the signal, only workers, watches and live queries end.
+ *
+ * If the node cannot start, calls reject with the error of `startNode`.
+ */
+export function openStore<D extends StoreDefinition>(
+  definition: D,
+  options: StartOptions = {},
+  dependencies: StoreNodeDependencies = {},
+): OpenedStore<D> {
+  checkArgument("openStore()", "definition", definition, aDefinition);
+  checkArgument("openStore()", "options", options, anObject);
+  checkArgument("openStore()", "dependencies", dependencies, anObject);
+  // A process may have several bundled copies of this module. The first one serves them all.
+  const shared = globalThis as Record<symbol, typeof findOrCreate | undefined>;
+  const key = Symbol.for("octopii.openStore");
+  shared[key] ??= findOrCreate;
+  const loadedAt = performance.timeOrigin;
+  const application = { definition, options, dependencies, isReloaded: false, loadedAt };
+  return shared[key](application).store as OpenedStore<D>;
+}
+
+function findOrCreate(application: Application): SharedStore {
+  const key = JSON.stringify([application.definition.name, application.options.directory]);
+  const found = stores.get(key);
+  if (found !== undefined) {
+    if (process.env.NODE_ENV !== "production") found.reload(application);
+    return found;
+  }
+  const created: SharedStore = new SharedStore(application, {
+    onStart() {
+      if (started.size === 0) addListeners();
+      started.add(created);
+    },
+    onClose() {
+      stores.delete(key);
+      started.delete(created);
+      if (started.size === 0) removeListeners();
+    },
+  });
+  stores.set(key, created);
+  return created;
+}
+
+function addListeners(): void {
+  process.on("beforeExit", suspendAll);
+  // Run first and only once, because other libraries also end the process only if they are alone.
+  for (const signal of signals) process.prependOnceListener(signal, onSignal);
+}
+
+function removeListeners(): void {
+  process.off("beforeExit", suspendAll);
+  for (const signal of signals) process.off(signal, onSignal);
+}
+
+/** Does not close for good, because another listener of `beforeExit` may still make a call. */
+function suspendAll(): void {
+  for (const store of started) void store.suspend();
+}
+
+function onSignal(signal: NodeJS.Signals): void {
+  if (process.listenerCount(signal) > 0) {
+    // The application may be finishing its requests, and a stream of results would never finish.
+    for (const store of started) void store.stopBackgroundWork();
+    return;
+  }
+  // A terminal, npm and a supervisor may each send the signal. Closing has its own timeouts.
+  process.on(signal, () => undefined);
+  void Promise.all([...started].map((store) => store.close())).finally(() => {
+    process.removeAllListeners(signal);
+    process.kill(process.pid, signal);
+    // The first process of a container ignores its own signals.
+    process.exit(128 + constants.signals[signal]);
+  });
+}

@@ -1,0 +1,197 @@
+import { AsyncResource } from "node:async_hooks";
+import { adaptLogger, createDefaultLogger, getErrorCode, getErrorMessage } from "@octopii/common";
+import type { Logger } from "@octopii/interfaces";
+import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { StoreError } from "../../../definition/errors.js";
+import type { Store } from "../../../definition/store.js";
+import { FeedClient } from "../../../features/feed/feed-client.js";
+import { subscribe, watch } from "../../../features/feed/iterators.js";
+import { JobService } from "../../../features/jobs/job-client.js";
+import { Caller, defaultRequestTimeoutMs } from "../../../remote/client/caller.js";
+import { createCallers, type Link } from "../../../remote/client/connect.js";
+import { isServing } from "../../adapters/process-kind.js";
+import { type Application, Candidate, holdProcess } from "./candidate.js";
+
+/** The registry of a process's stores. */
+interface SharedStoreOwner {
+  onStart(): void;
+  onClose(): void;
+}
+
+const system = { clock: systemClock, scheduler: systemScheduler, random: systemRandom };
+const closedMessage = "The store is closed.";
+
+/**
+ * The store behind all `openStore` calls with one name. It retries calls and resumes live queries
+ * above the current node, so they continue when another node replaces it, and the new node
+ * deduplicates the commands. Their timers keep the process alive.
+ */
+export class SharedStore {
+  readonly store: Store & { start(): Promise<void> };
+  readonly logger: Logger;
+  readonly #owner: SharedStoreOwner;
+  /** All watches refer to this object, so that they follow a reload. */
+  readonly #release: { version: number; number: number };
+  readonly #feeds: readonly [live: FeedClient, watches: FeedClient];
+  readonly #jobs: JobService;
+  /** Starts the node outside the request that first uses it, whose context jobs would inherit. */
+  readonly #scope = new AsyncResource("OctopiiStore");
+  #application: Application;
+  #candidate: Candidate | null = null;
+  #suspended: Promise<void> = Promise.resolve();
+  #caller: Caller | undefined;
+  #isServer = false;
+  #releaseProcess: (() => void) | undefined;
+  #closing: Promise<void> | null = null;
+  #isClosed = false;
+
+  constructor(application: Application, owner: SharedStoreOwner) {
+    const { definition, options, dependencies } = application;
+    this.#application = application;
+    this.#owner = owner;
+    this.#release = { version: definition.version, number: definition.release };
+    this.logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
+    this.#feeds = [this.#createFeed(), this.#createFeed()];
+    const command: Caller["command"] = (...call) => this.#call((one) => one.command(...call));
+    const query: Caller["query"] = (...call) => this.#call((one) => one.query(...call));
+    const live = subscribe.bind(null, this.#feeds[0]);
+    const { recordStacks = true } = options;
+    const { logger } = this;
+    this.#jobs = new JobService({ ...system, command, query, live, logger, recordStacks });
+    this.store = {
+      commands: createCallers(command),
+      queries: createCallers(query),
+      live: createCallers(live),
+      watch: watch.bind(null, this.#feeds[1]) as Store["watch"],
+      jobs: this.#jobs.createClient(),
+      start: () => this.#start(),
+      close: () => this.close(),
+      [Symbol.asyncDispose]: () => this.close(),
+    };
+  }
+
+  /** A server remains one after it has stopped listening. */
+  isServer(): boolean {
+    this.#isServer ||= isServing();
+    return this.#isServer;
+  }
+
+  /** Switches to the code of a reloaded module. Later calls wait for the node that runs it. */
+  reload(application: Application): void {
+    const { definition } = application;
+    if (definition === this.#application.definition) return;
+    this.#application = { ...application, isReloaded: true, loadedAt: Date.now() };
+    Object.assign(this.#release, { version: definition.version, number: definition.release });
+    if (this.#candidate === null) return;
+    void this.suspend();
+    // Jobs and timers continue without a call. The next call reports a failure.
+    this.#call(async () => undefined).catch(() => undefined);
+  }
+
+  /** Closes the node until the next call. */
+  suspend(): Promise<void> {
+    if (this.#candidate !== null) this.#suspended = this.#candidate.close();
+    this.#candidate = null;
+    return this.#suspended;
+  }
+
+  /** Ends the workers, watches and live queries. Commands and queries still work. */
+  async stopBackgroundWork(): Promise<void> {
+    this.#releaseProcess?.();
+    const workers = [this.#jobs.close(), this.#candidate?.local?.closeWorkers()];
+    for (const feed of this.#feeds) feed.close(closedMessage);
+    await Promise.all(workers).finally(holdProcess());
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    this.#owner.onClose();
+    await this.#candidate?.ready.catch(() => undefined);
+    await this.stopBackgroundWork();
+    await this.#caller?.drain();
+    this.#isClosed = true;
+    await this.suspend();
+  }
+
+  async #start(): Promise<void> {
+    this.#isServer = true;
+    if (isBuilding()) return;
+    await this.store.jobs.status();
+    if (!this.#feeds[0].closed.aborted) this.#releaseProcess ??= holdProcess();
+  }
+
+  #getCandidate(): Candidate {
+    if (this.#isClosed) throw new StoreError("OCTOPII_CLOSED", closedMessage);
+    if (this.#candidate?.hasFailed === false) return this.#candidate;
+    if (isBuilding()) throw createBuildError();
+    const previous = this.suspend();
+    const create = () => new Candidate(this.#application, this, previous);
+    this.#candidate = this.#scope.runInAsyncScope(create);
+    if (this.#closing === null) this.#owner.onStart();
+    return this.#candidate;
+  }
+
+  async #call(call: (caller: Caller) => Promise<unknown>): Promise<unknown> {
+    const { isReady, ready, options } = this.#getCandidate();
+    // Replaying a long log must not use up the call's timeout.
+    if (!isReady) await ready;
+    const send: Link["send"] = async (request, timeoutMs) =>
+      this.#getLink()
+        .send(request, timeoutMs)
+        .catch((error: unknown) => Promise.reject(toRetryable(error)));
+    this.#caller ??= new Caller(send, options, system);
+    return call(this.#caller);
+  }
+
+  #getLink(): Link {
+    const { link, lastError: cause, hasFailed } = this.#candidate ?? {};
+    if (hasFailed) throw cause;
+    if (link) return link;
+    const reason = cause === undefined ? "It is starting." : getErrorMessage(cause);
+    const message = `The store's node is not available. ${reason}`;
+    throw new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
+  }
+
+  #createFeed(): FeedClient {
+    const getLink = async (): Promise<Link> => {
+      await this.#getCandidate().ready;
+      return this.#getLink();
+    };
+    return new FeedClient({
+      ...system,
+      timeoutMs: this.#application.options.requestTimeoutMs ?? defaultRequestTimeoutMs,
+      release: this.#release,
+      isRestoring: () => this.#candidate?.isReady === false,
+      async *open(commands, signal) {
+        const link = await getLink();
+        try {
+          signal.throwIfAborted();
+          yield* link.open(commands, signal);
+        } catch (error) {
+          throw toRetryable(error);
+        }
+      },
+    });
+  }
+}
+
+/** The end of one node or connection is not the end of the store. */
+function toRetryable(cause: unknown): unknown {
+  const code = getErrorCode(cause);
+  if (code !== "OCTOPII_CLOSED" && code !== "OCTOPII_HALTED") return cause;
+  const { outcome = "unknown" } = Object(cause);
+  return new StoreError("OCTOPII_UNAVAILABLE", getErrorMessage(cause), { outcome, cause });
+}
+
+const isBuilding = (): boolean => process.env.NEXT_PHASE === "phase-production-build";
+
+/** The digest makes Next.js render the page for each request, instead of failing the build. */
+function createBuildError(): StoreError {
+  const message = `The store is closed during "next build", so that a build uses no data. Call "await connection()" from next/server first, or export const dynamic = "force-dynamic".`;
+  const error = new StoreError("OCTOPII_CLOSED", message);
+  return Object.assign(error, { digest: "DYNAMIC_SERVER_USAGE" });
+}

@@ -1,0 +1,95 @@
+import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { defineStore, memoryEngine, openStore, startNode, table } from "../../src/index.js";
+
+let root: string;
+let directory: string;
+beforeEach(async () => {
+  root = await mkdtemp(join(tmpdir(), "octopii-open-"));
+  directory = join(root, "data");
+});
+afterEach(async () => {
+  vi.unstubAllEnvs();
+  await rm(root, { recursive: true, force: true });
+});
+
+/** The word is not in the text of a handler, like an edit of a function that a handler calls. */
+const define = (word: string, release?: number) =>
+  defineStore({
+    name: "words",
+    ...(release && { release }),
+    tables: { counts: table<number>() },
+    commands: { add: ({ db }) => db.counts.set("n", (db.counts.get("n") ?? 0) + 1) },
+    queries: { word: () => word, count: ({ db }) => db.counts.get("n") ?? 0 },
+    jobs: { say: async () => word },
+  });
+
+/** Another spelling of the directory selects another store, as if in a second process. */
+const openSecond = (definition: ReturnType<typeof define>) =>
+  openStore(definition, { directory: `${directory}/.` });
+
+it("touches no file before its first call, or during next build", async () => {
+  await using store = openStore(define("a"), { directory });
+  vi.stubEnv("NEXT_PHASE", "phase-production-build");
+  await store.start();
+  const error = { code: "OCTOPII_CLOSED", digest: "DYNAMIC_SERVER_USAGE" };
+  await expect(store.queries.word()).rejects.toMatchObject(error);
+  await expect(store.live.word().next()).rejects.toMatchObject(error);
+  expect(await readdir(root)).toEqual([]);
+});
+
+it("runs an edit and its undo at once, and keeps pending calls and live queries", async () => {
+  const options = { directory, engine: memoryEngine() };
+  await using store = openStore(define("old"), options);
+  const words = store.live.word();
+  expect((await words.next()).value?.result).toBe("old");
+  for (const word of ["new", "old"]) {
+    const adding = store.commands.add();
+    expect(await openStore(define(word), options).queries.word()).toBe(word);
+    expect((await words.next()).value?.result).toBe(word);
+    await adding;
+  }
+  expect(await store.queries.count()).toBe(2);
+});
+
+it("keeps the node in production when another bundle opens the store", async () => {
+  vi.stubEnv("NODE_ENV", "production");
+  await using store = openStore(define("page"), { directory });
+  await store.start();
+  expect(await openStore(define("route"), { directory }).queries.word()).toBe("page");
+});
+
+it("rejects calls with the error of the start, and starts again after a reload", async () => {
+  await using store = openStore(define("a"), { directory, maxEntryBytes: -1 });
+  const error = { code: "OCTOPII_CORE_CONFIGURATION_INVALID" };
+  await expect(store.queries.word()).rejects.toMatchObject(error);
+  expect(await openStore(define("b"), { directory }).queries.word()).toBe("b");
+  await store.close();
+  await expect(store.queries.word()).rejects.toMatchObject({ code: "OCTOPII_CLOSED" });
+});
+
+it("hands the node to a server with newer code, and takes it back when that ends", async () => {
+  await using old = openStore(define("old", 1), { directory });
+  await old.start();
+  const words = old.live.word();
+  await words.next();
+  await using newer = openSecond(define("new", 2));
+  await newer.start();
+  expect((await words.next()).value?.result).toBe("new");
+  expect(await old.jobs.wait(await old.jobs.enqueue("say"))).toBe("new");
+  await newer.close();
+  expect(await old.jobs.wait(await old.jobs.enqueue("say"))).toBe("old");
+});
+
+it("uses a node of startNode, whose second call explains how to share it", async () => {
+  await using _ = await startNode(define("first"), { directory });
+  const error = await startNode(define("second"), { directory }).catch((error) => error);
+  expect(error.code).toBe("OCTOPII_WALRUS_LOCKED");
+  expect(error.message).toMatch(/in use by this process.*openStore\(\).*connect\(/);
+  expect(error.message).not.toContain("separate");
+  await using store = openStore(define("second"), { directory });
+  await store.start();
+  expect(await store.queries.word()).toBe("first");
+});
