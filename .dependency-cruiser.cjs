@@ -58,7 +58,7 @@ const allowedImports = {
   },
   dashboard: { packages: ["core", "store"], npm: ["esbuild"] },
   http: { packages: ["core", "dashboard"], inTests: ["store", "walrus"], npm: ["prom-client"] },
-  live: { inTests: ["store"], npm: ["@trpc/server", "devalue"] },
+  live: { system: false, inTests: ["store"], npm: ["@trpc/server", "devalue"] },
   cli: { packages: ["[^/]+"], npm: ["commander", "csv-parse", "csv-stringify"] },
   simulator: { packages: ["[^/]+"] },
 };

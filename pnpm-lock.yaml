@@ -1065,9 +1065,6 @@ importers:
       '@octopii/store':
         specifier: workspace:*
         version: link:../store
-      '@octopii/system':
-        specifier: workspace:*
-        version: link:../system
       '@tanstack/query-core':
         specifier: 'catalog:'
         version: 5.109.0

@@ -8,10 +8,10 @@ import {
   maxTimerMs,
   withMethods,
 } from "@octopii/common";
-import { printToStderr } from "@octopii/system";
 import { type AnyTRPCRouter, callTRPCProcedure, type inferRouterContext } from "@trpc/server";
 import { encodeValue, type Failure } from "../protocol.js";
-import { EventStream } from "./event-stream.js";
+import { EventStream } from "./adapters/event-stream.js";
+import { printError } from "./adapters/print-error.js";
 import { type Call, readQueries } from "./read-queries.js";
 import { toFailure } from "./to-failure.js";
 
@@ -30,9 +30,6 @@ export interface LiveHandlerOptions<Router extends AnyTRPCRouter> {
   /** Receives unexpected errors, which browsers do not see. Default: prints them to stderr. */
   readonly onError?: (error: unknown) => void;
 }
-
-const printError = (error: unknown): void =>
-  printToStderr(`Live query failed: ${Object(error).stack ?? String(error)}`);
 
 /**
  * Creates the handler of the POST route that `createLiveClient` calls. It sends all of a browser's

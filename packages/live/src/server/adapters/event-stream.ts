@@ -1,6 +1,5 @@
-import { backgroundScheduler } from "@octopii/system";
-import { keepAliveMs, type LiveEvent } from "../protocol.js";
-import { onShutdown } from "./adapters/shutdown.js";
+import { keepAliveMs, type LiveEvent } from "../../protocol.js";
+import { onShutdown } from "./shutdown.js";
 
 const encoder = new TextEncoder();
 const headers = {
@@ -27,7 +26,8 @@ export class EventStream {
     this.#writer.closed.catch(end);
     request.signal.addEventListener("abort", end);
     this.onEnd(() => request.signal.removeEventListener("abort", end));
-    this.onEnd(backgroundScheduler.setTimer(maxDurationMs, end).cancel);
+    const timer = setTimeout(end, maxDurationMs).unref();
+    this.onEnd(() => clearTimeout(timer));
     this.onEnd(onShutdown(end));
     void this.#keepAlive();
     if (request.signal.aborted) end();
@@ -61,6 +61,6 @@ export class EventStream {
 
   async #keepAlive(): Promise<void> {
     await this.#write(":\n\n");
-    if (!this.#hasEnded) backgroundScheduler.setTimer(keepAliveMs, () => void this.#keepAlive());
+    if (!this.#hasEnded) setTimeout(() => void this.#keepAlive(), keepAliveMs).unref();
   }
 }
