@@ -1,12 +1,33 @@
+import type { Timer } from "@octopii/interfaces";
+import { backgroundScheduler } from "@octopii/system";
 import { toErrorResponse } from "./to-error-response.js";
 
 const encoder = new TextEncoder();
-const headers = { "content-type": "text/event-stream", "cache-control": "no-store" };
+const headers = {
+  "content-type": "text/event-stream",
+  // `no-transform` disables compression middleware, and the next header the buffering of nginx.
+  "cache-control": "no-store, no-transform",
+  "x-accel-buffering": "no",
+};
+/** Proxies commonly close a response that is idle for 30 or 60 seconds. */
+const keepAliveMs = 15_000;
+
+/** Replaces the values whose contents `JSON.stringify` would drop or refuse. */
+function toJsonValue(_: string, value: unknown): unknown {
+  if (typeof value === "bigint") return String(value);
+  if (typeof value === "number" && !Number.isFinite(value)) return String(value);
+  const isList = value instanceof Set || value instanceof Map || ArrayBuffer.isView(value);
+  return isList ? Array.from(value as Iterable<unknown>) : value;
+}
 
 /**
  * Converts a live query to a response with server-sent events, for a browser's `EventSource`. The
  * data of each event is one result as JSON. The query starts when the body is read, so a HEAD
  * request starts none, and it ends when the client disconnects.
+ *
+ * A set, a map or a typed array becomes an array. A date, a bigint or a number that is not finite
+ * becomes a string. Each stream takes one of a browser's six HTTP/1.1 connections. `@octopii/live`
+ * keeps the types, and needs one connection for all queries.
  *
  * If the query fails, or its node closes, the last event has the type `error` and the JSON of
  * {@link toErrorResponse}. An `EventSource` then reconnects, unless its `onerror` closes it.
@@ -14,10 +35,18 @@ const headers = { "content-type": "text/event-stream", "cache-control": "no-stor
  */
 export function toEventStream(results: AsyncIterator<{ readonly result: unknown }>): Response {
   let isCancelled = false;
+  let timer: Timer | undefined;
+  function keepAlive(controller: ReadableStreamDefaultController<Uint8Array>): void {
+    timer = backgroundScheduler.setTimer(keepAliveMs, () => {
+      if (controller.desiredSize === 0) controller.enqueue(encoder.encode(":\n\n"));
+      keepAlive(controller);
+    });
+  }
   async function readEvent(): Promise<[event: string, isLast: boolean]> {
     try {
       const { done, value } = await results.next();
-      return done ? ["", true] : [`data: ${JSON.stringify(value.result ?? null)}\n\n`, false];
+      if (done) return ["", true];
+      return [`data: ${JSON.stringify(value.result ?? null, toJsonValue)}\n\n`, false];
     } catch (error) {
       const response = toErrorResponse(error);
       // Another node can serve the query, so the browser need not wait its default few seconds.
@@ -28,7 +57,9 @@ export function toEventStream(results: AsyncIterator<{ readonly result: unknown 
   const body = new ReadableStream<Uint8Array>(
     {
       async pull(controller) {
+        keepAlive(controller);
         const [event, isLast] = await readEvent();
+        timer?.cancel();
         if (isCancelled) return;
         controller.enqueue(encoder.encode(event));
         if (!isLast) return;
@@ -37,6 +68,7 @@ export function toEventStream(results: AsyncIterator<{ readonly result: unknown 
       },
       async cancel() {
         isCancelled = true;
+        timer?.cancel();
         await results.return?.();
       },
     },

@@ -1,5 +1,5 @@
 import { StoreError } from "@octopii/store";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { toEventStream } from "../src/index.js";
 
 /** A live query that yields `values`, and then fails with `error` or waits. */
@@ -39,8 +39,32 @@ describe("toEventStream", () => {
     expect(query.return).toHaveBeenCalled();
   });
 
+  it("sends the contents of values that JSON lacks", async () => {
+    const result = [new Set([1n]), new Map([["a", Infinity]]), new Uint8Array([2])];
+    const event = await toEventStream(createQuery([result]))
+      .body?.getReader()
+      .read();
+    expect(Buffer.from(event?.value).toString()).toBe('data: [["1"],[["a","Infinity"]],[2]]\n\n');
+  });
+
+  it("disables a proxy's buffering, and sends comments while it is idle", async () => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { headers, body } = toEventStream(createQuery([]));
+    expect(headers.get("x-accel-buffering")).toBe("no");
+    const reader = body?.getReader();
+    for (const _ of [1, 2]) {
+      const [event] = await Promise.all([reader?.read(), vi.advanceTimersByTimeAsync(15_000)]);
+      expect(Buffer.from(event?.value).toString()).toBe(":\n\n");
+    }
+    await reader?.cancel();
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
   it("ends a query whose result is not JSON", async () => {
-    const query = createQuery([1n]);
+    const cycle: unknown[] = [];
+    cycle.push(cycle);
+    const query = createQuery([cycle]);
     expect(await toEventStream(query).text()).toContain("INTERNAL_ERROR");
     expect(query.return).toHaveBeenCalled();
   });
