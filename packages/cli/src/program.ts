@@ -59,7 +59,7 @@ const help = `
 Examples:
   octopii dev                    run a three-node cluster on this machine
   octopii kv put colour green    store a value, from another terminal
-  octopii data --dev             list the tables of a local application
+  octopii data                   list the tables of a local application
   octopii status                 show the status of the nodes
 
 Data goes to stdout; logs and errors go to stderr. NO_COLOR disables colours.

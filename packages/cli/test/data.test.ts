@@ -171,27 +171,6 @@ describe("octopii data", () => {
       expect(stdout + stderr).toMatch(/^[ -~\n\ufffd]*\[2J[ -~\n\ufffd]*$/);
   });
 
-  it("finds the development node of the working directory, but no other store", async () => {
-    const [home, listenAddress, previous] = [
-      newPath(),
-      `127.0.0.1:${await reservePort()}`,
-      process.cwd(),
-    ];
-    mkdirSync(home);
-    vi.stubEnv("HOME", home);
-    process.chdir(home);
-    try {
-      await using _ = await startNode(application, { listenAddress, tickMs: 10 });
-      const list = () => octopii("data", "--addresses", listenAddress);
-      expect((await list()).stdout).toContain("Store app at revision");
-      mkdirSync("elsewhere/.octopii/blog/log", { recursive: true });
-      process.chdir("elsewhere");
-      expect(await list()).toMatchObject(failure(2, 'meant for the store "blog"'));
-    } finally {
-      process.chdir(previous);
-    }
-  });
-
   it("connects to a development node, and points kv to itself", async () => {
     const [certificates, listenAddress] = [newPath(), `127.0.0.1:${await reservePort()}`];
     const options = { dev: true, certificates, listenAddress, directory: newPath(), tickMs: 10 };

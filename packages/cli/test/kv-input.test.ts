@@ -121,7 +121,7 @@ describe("octopii kv without a cluster", () => {
     try {
       const { code, stderr } = await octopii("kv", "get", "key");
       expect(stderr).toBe(
-        'octopii: Cannot read the configuration: .octopii/dev/client.json does not exist. Run "octopii dev" in this directory, or pass --config. For an application, pass --dev, or --addresses and --certificates.\n',
+        'octopii: Cannot read the configuration: .octopii/dev/client.json does not exist. Run "octopii dev" in this directory, or pass --config. For an application, pass --directory, or --addresses and --certificates.\n',
       );
       expect(code).toBe(2);
     } finally {

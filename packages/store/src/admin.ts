@@ -49,3 +49,9 @@ export { connectAdmin } from "./node/admin/connect-admin.js";
 export { createStoreMachine } from "./node/admin/create-store-machine.js";
 export { type LoggedChange, observeReplay } from "./node/admin/observe-replay.js";
 export { openBackup } from "./node/admin/open-backup.js";
+export {
+  createOwnerTransport,
+  type OwnerFile,
+  type OwnerTransportOptions,
+  readOwnerFile,
+} from "./remote/client/adapters/owner-file.js";

@@ -1,3 +1,4 @@
+export { isDirectoryLocked } from "./file-system/directory-lock.js";
 export { blockingFileSystem, nodeFileSystem } from "./file-system.js";
 export { admitConnection, selectEvicted } from "./listeners/admit-connection.js";
 export { HandshakeQueue } from "./listeners/handshake-queue.js";

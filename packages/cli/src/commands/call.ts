@@ -13,7 +13,7 @@ import { suggest } from "../suggest.js";
 
 const help = `
 Examples:
-  octopii call --dev                  list the commands and queries
+  octopii call                        list the commands and queries
   octopii call take '{"sku":"tea","quantity":2}'
   octopii call getUser '"ada"'
 

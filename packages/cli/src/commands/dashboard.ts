@@ -27,7 +27,7 @@ It listens only on loopback. Anyone on this machine who has the printed URL can
 act with your certificate until you press Ctrl-C.
 
 Examples:
-  octopii dashboard --dev
+  octopii dashboard
   octopii dashboard --config client.json --http 7800`;
 
 /** The timeout of one status request. A member is shown as down after two failed attempts. */

@@ -19,7 +19,7 @@ import { addBoundOptions, addUndoCommands } from "./data-undo.js";
 
 const help = `
 Examples:
-  octopii data --dev                      list the tables of a development node
+  octopii data                            list the tables
   octopii data get users ada
   octopii data scan orders --index byStatus --prefix open
   octopii data set stock tea 12 --if-value 10

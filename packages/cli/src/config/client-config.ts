@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import {
   type CertificateFiles,
   identifyForCluster,
@@ -8,6 +8,7 @@ import {
   selectCertificateFiles,
   withCertificateReload,
 } from "@octopii/certificates";
+import { getErrorMessage } from "@octopii/common";
 import { coordinationStore } from "@octopii/coordination";
 import {
   type Client,
@@ -17,13 +18,19 @@ import {
 } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { connect as connectToStore } from "@octopii/store";
-import { type AdminClient, connectAdmin } from "@octopii/store/admin";
+import {
+  type AdminClient,
+  connectAdmin,
+  createOwnerTransport,
+  readOwnerFile,
+} from "@octopii/store/admin";
 import { type Command, Option } from "commander";
 import { parseNodeAddress, parsePath } from "../argument-parsers.js";
 import { usageError } from "../command.js";
 import type { CoordinationClient } from "../coordination-client.js";
 import { readCredentials } from "./certificate-config.js";
 import { ConfigFile, describeFileError, formatValue } from "./config-file.js";
+import { findProjectNode } from "./find-project-node.js";
 import { createTransportOption, type TransportChoice } from "./select-transport.js";
 import {
   createConfiguredTransport,
@@ -43,15 +50,12 @@ export interface ClientConfig extends TransportConfig {
    * allows for packet loss.
    */
   readonly connectTimeoutMs?: number;
-  /** The store that an admin client expects. Default: any. */
-  readonly store?: string;
+  /** The data directory of a single node, which has its address and credentials after a restart. */
+  readonly directory?: string | undefined;
 }
 
 /** Where `octopii dev` writes the client configuration for its cluster. */
 export const defaultClientConfigPath = ".octopii/dev/client.json";
-
-/** The address of a development node, which `startNode` runs if no cluster is configured. */
-const devAddress = "127.0.0.1:7001";
 
 /** Adds the options that select a cluster, which {@link loadClientConfig} reads. */
 export function addClientOptions(command: Command): Command {
@@ -61,7 +65,8 @@ export function addClientOptions(command: Command): Command {
   return command
     .addOption(config)
     .addOption(createTransportOption())
-    .option("--dev", `connect to the development node of startNode() at ${devAddress}`)
+    .option("--directory <dir>", "the data directory of a single node of startNode()", parsePath)
+    .option("--dev", "with --addresses, use the development certificates")
     .option("--addresses <list>", "the nodes, as host:port,host:port", (list) =>
       list.split(",").map(parseNodeAddress),
     )
@@ -71,28 +76,33 @@ export function addClientOptions(command: Command): Command {
 interface ClientFlags {
   readonly config: string;
   readonly transport?: TransportChoice;
+  readonly directory?: string;
   readonly dev?: true;
   readonly addresses?: string[];
   readonly certificates?: string;
 }
 
 /**
- * Returns the configuration that the options of {@link addClientOptions} select. `--dev`,
- * `--addresses` and `--certificates` mean the same as the options of the store's `connect()`.
- * `--dev` is the default in the working directory of a development node.
+ * Returns the configuration that the options of {@link addClientOptions} select. They mean the same
+ * as the options of the store's `connect()`. The default is the project in the working directory.
  */
 export async function loadClientConfig(command: Command): Promise<ClientConfig> {
   const flags = command.optsWithGlobals<ClientFlags>();
-  const { config, addresses, certificates, transport } = flags;
+  const { config, directory, dev, addresses, certificates, transport } = flags;
   const source = command.getOptionValueSourceWithGlobals("config");
-  const isUnspecified = source === "default" && !flags.dev && certificates === undefined;
-  const store = isUnspecified && !existsSync(config) ? findDevStore() : undefined;
-  const dev = flags.dev || store !== undefined;
-  if (!dev && certificates === undefined)
-    return { ...readClientConfig(config, transport), ...(addresses && { addresses }) };
-  if (source === "cli")
-    throw usageError("--config cannot be combined with --dev or --certificates");
-  if (!dev && addresses === undefined) throw usageError("--certificates requires --addresses");
+  if (source === "cli" && (dev || certificates || directory))
+    throw usageError("--config cannot be combined with --dev, --certificates or --directory");
+  if (directory && (addresses || certificates))
+    throw usageError("--directory cannot be combined with --addresses or --certificates");
+  if (certificates === undefined && !(dev && addresses)) {
+    const isLocal = dev || source === "default";
+    const found = directory ?? (isLocal ? await findProjectNode() : undefined);
+    const base = found
+      ? await readDirectoryConfig(found, transport)
+      : readClientConfig(isLocal ? defaultClientConfigPath : config, transport);
+    return { ...base, ...(addresses && { addresses, directory: undefined }) };
+  }
+  if (addresses === undefined) throw usageError("--certificates requires --addresses");
   const files = dev ? undefined : findFiles(certificates as string);
   const credentials = await (files
     ? readCertificateFiles(files)
@@ -100,20 +110,24 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
   const { cluster } = readCertificate(credentials.certificate);
   if (cluster === null) throw usageError(`The certificate in ${certificates} names no cluster`);
   const identity = { credentials, ...(files && { certificates: files }) };
-  return {
-    cluster,
-    addresses: addresses ?? [devAddress],
-    ...identity,
-    ...(store && { store }),
-    ...(transport && { transport }),
-  };
+  return { cluster, addresses, ...identity, ...(transport && { transport }) };
 }
 
-/** Returns the name of the store, if exactly one development node keeps its data in `.octopii`. */
-function findDevStore(): string | undefined {
-  const names = existsSync(".octopii") ? readdirSync(".octopii") : [];
-  const stores = names.filter((name) => existsSync(`.octopii/${name}/log`));
-  return stores.length === 1 ? stores[0] : undefined;
+async function readDirectoryConfig(
+  directory: string,
+  transport: TransportChoice | undefined,
+): Promise<ClientConfig> {
+  const { address, credentials } = await readOwnerFile(directory).catch((error: unknown) => {
+    throw usageError(
+      `Cannot find the node of ${directory}: ${getErrorMessage(error)}. Start the application and run this command as its user, or pass --config`,
+    );
+  });
+  if (credentials === undefined)
+    throw usageError(
+      `The node of ${directory} is a member of a cluster. Pass --config, or --addresses and --certificates`,
+    );
+  const cluster = readCertificate(credentials.certificate).cluster as string;
+  return { cluster, addresses: [address], credentials, directory, ...(transport && { transport }) };
 }
 
 function findFiles(directory: string): CertificateFiles {
@@ -150,7 +164,7 @@ export function readClientConfig(path: string, override?: TransportChoice): Clie
     "privateKey",
     "authorities",
   ];
-  const flags = ". For an application, pass --dev, or --addresses and --certificates";
+  const flags = ". For an application, pass --directory, or --addresses and --certificates";
   const file = openClientConfig(path, known, flags);
   const cluster = readClusterName(file);
   const addresses = file.get("addresses");
@@ -217,25 +231,26 @@ export function connectStore(config: ClientConfig): CoordinationClient {
 /** Creates a client for any store. The caller must close it. */
 export function connectAdminClient(config: ClientConfig, requestTimeoutMs?: number): AdminClient {
   const { options, dependencies } = toClientArguments(config);
-  const given = {
-    ...(requestTimeoutMs && { requestTimeoutMs }),
-    ...(config.store && { name: config.store }),
-  };
-  return connectAdmin({ ...options, ...given }, dependencies);
+  return connectAdmin({ ...options, ...(requestTimeoutMs && { requestTimeoutMs }) }, dependencies);
 }
 
 function toClientArguments(config: ClientConfig): {
   options: ClientOptions;
   dependencies: ClientDependencies;
 } {
-  const { cluster, addresses, certificates, credentials, connectTimeoutMs } = config;
+  const { cluster, addresses, certificates, credentials, connectTimeoutMs, directory } = config;
+  const options = { addresses, ...(connectTimeoutMs !== undefined && { connectTimeoutMs }) };
+  if (directory !== undefined) {
+    const choice = config.transport && { transport: config.transport };
+    return { options, dependencies: { transport: createOwnerTransport({ directory, ...choice }) } };
+  }
   const transport = createConfiguredTransport(config, {
     credentials,
     identify: identifyForCluster({ cluster }),
     idleTimeoutMs,
   });
   return {
-    options: { addresses, ...(connectTimeoutMs !== undefined && { connectTimeoutMs }) },
+    options,
     dependencies: {
       transport: certificates
         ? withCertificateReload(transport, { certificates, credentials })

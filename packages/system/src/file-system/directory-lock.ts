@@ -81,6 +81,20 @@ function describeOwner({ pid, host }: Owner): string {
   return `process ${pid} on ${host}${hint}`;
 }
 
+/** Whether a process that may be running has locked `directory`. Changes no file. */
+export function isDirectoryLocked(directory: string): Promise<boolean> {
+  return realpath(directory)
+    .then((path) => readClaimChain(path, randomUUID()))
+    .then(
+      () => false,
+      (error: unknown) => {
+        if (errnoCode(error) === "ELOCKED") return true;
+        if (errnoCode(error) === "ENOENT" || errnoCode(error) === "ENOTDIR") return false;
+        throw error;
+      },
+    );
+}
+
 /** Follows the stale claims from `lock`. Rejects if it reaches an owner that may be running. */
 async function readClaimChain(
   directory: string,
