@@ -219,7 +219,9 @@ function describeFailures(row: NodeRow): string[] {
   const { isRecovering = false, waitingFor = [] } = row.status ?? {};
   if (isRecovering)
     lines.push(
-      `Node ${row.id} is recovering from data loss. If the other voters cannot form a quorum, see "octopii recover".`,
+      row.state === "non-member"
+        ? `Node ${row.id} is not a member. To add it, list only itself in members, set join to the address of a member, and restart it.`
+        : `Node ${row.id} is recovering from data loss. If the other voters cannot form a quorum, see "octopii recover".`,
     );
   if (waitingFor.length > 0)
     lines.push(

@@ -191,6 +191,8 @@ export class Bootstrapper {
   /** Explains why the node does not vote yet, with the remedy. */
   describeWait(): string {
     const { id, directory } = this.#context.config;
+    if (this.#wasNeverAdded)
+      return `Node ${id} is not a member: the cluster already exists, and listing a node in members does not add it. List only this node in members, set join to the address of a member, restart it, and run "octopii members promote ${id}".`;
     if (this.isRecovering)
       return `Node ${id} is recovering from data loss and needs a leader to repair it. If the other voters cannot form a quorum without it, see "octopii recover". Any damaged files are in ${directory}/quarantine.`;
     const { discovery } = this.#context.config;
@@ -212,6 +214,20 @@ export class Bootstrapper {
   /** Whether the node has never been admitted, as far as it knows. */
   get #isNew(): boolean {
     return this.#raft.isRecovering && !this.#identity.hasHistory;
+  }
+
+  /**
+   * Whether the cluster exists, and no peer has counted this node or seen it with another
+   * directory. A peer may have lost those records, so this only selects the advice. The node still
+   * does not vote.
+   */
+  get #wasNeverAdded(): boolean {
+    const { storageId, clusterId } = this.#identity;
+    if (clusterId === 0 || this.#reports.size === 0 || !this.#group.isLogEmpty) return false;
+    if (this.#context.config.discovery !== null || this.#raft.leaderId !== 0) return false;
+    return [...this.#reports.values()].every(
+      (one) => one.bootstrapStorageId === 0 && [0, storageId].includes(one.firstStorageId),
+    );
   }
 
   /**
@@ -289,7 +305,10 @@ export class Bootstrapper {
   }
 
   #onReport(id: NodeId, report: StorageReport): void {
-    if (this.#initialIds.includes(id)) this.#reports.set(id, report);
+    if (this.#initialIds.includes(id)) {
+      if (!this.#reports.has(id) && report.membersHash !== 0) this.#warnIfNotMember(id);
+      this.#reports.set(id, report);
+    }
     const { storageId, clusterId } = this.#identity;
     if (clusterId === 0 && report.clusterId !== 0) this.#record({ clusterId: report.clusterId });
     this.#bootstrapIfAllowed();
@@ -309,11 +328,23 @@ export class Bootstrapper {
     dependencies.logger.info({ peer: id }, "The cluster exists already; joining it");
   }
 
+  #warnIfNotMember(peer: NodeId): void {
+    const { config, dependencies } = this.#context;
+    if (config.discovery !== null || this.#raft.leaderId !== config.id) return;
+    if (this.#raft.isMember(peer) || this.#peers.isRemoved(peer)) return;
+    dependencies.logger.warn(
+      { peer },
+      "A node that is listed in members is not a member; start it with the join option to add it",
+    );
+  }
+
   #beginRepair(fields: { peer?: NodeId }): void {
     this.#record({ hasHistory: true });
     this.#context.dependencies.logger.error(
       { ...fields, directory: this.#context.config.directory },
-      "The data directory is empty, but this node was a member before; recovering from the leader",
+      this.#wasNeverAdded
+        ? "The cluster was created without this node; use the join option to add it"
+        : "The data directory is empty, but this node was a member before; recovering from the leader",
     );
   }
 

@@ -1,0 +1,27 @@
+import { expect, it } from "vitest";
+import { createCluster, getAddress } from "../../../../tools/suite/simulated-cluster.js";
+import { keyValueClient, keyValueStore } from "../../src/index.js";
+
+const members = [1, 2, 3].map((id) => ({ id, address: getAddress(id) }));
+
+it("advises join to nodes that were only listed in members, and that advice works", async () => {
+  const cluster = createCluster(keyValueStore, { size: 1 });
+  const { run, world, logs } = cluster;
+  await run(keyValueClient(await cluster.startNode(1)).put("k", Uint8Array.of(7)));
+  await cluster.startNode(1, { options: { members } });
+  await cluster.elect();
+  for (const id of [2, 3]) await cluster.startNode(id, { options: { members } });
+  await world.runFor(6_000);
+  for (const id of [2, 3]) {
+    const stale = keyValueClient(cluster.node(id)).get("k", { consistency: "stale" });
+    await expect(run(stale)).rejects.toThrow("set join");
+    expect(logs).toContainEqual(expect.stringMatching(`^${id} .*set join`));
+  }
+  expect(logs).toContainEqual(expect.stringMatching(/^1 .*listed in members is not a member/));
+  expect(logs.join()).not.toMatch(/recover/);
+
+  for (const id of [2, 3]) await cluster.join(id);
+  await world.runFor(2_000);
+  cluster.crash(1);
+  expect(await run(keyValueClient(await cluster.elect()).get("k"))).toEqual(Uint8Array.of(7));
+});
