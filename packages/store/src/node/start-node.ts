@@ -17,7 +17,12 @@ import {
   loadCredentials,
 } from "../remote/client/adapters/load-credentials.js";
 import { writeOwnerFile } from "../remote/client/adapters/owner-file.js";
-import { completeOptions, fallBackToFreePort, isSingleNode } from "./adapters/environment.js";
+import {
+  completeOptions,
+  fallBackToFreePort,
+  isSingleNode,
+  reportDirectory,
+} from "./adapters/environment.js";
 import { createStoreNode } from "./create-store-node.js";
 import { issueRunCredentials } from "./issue-run-credentials.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
@@ -29,9 +34,9 @@ export interface StartOptions extends Partial<StoreNodeOptions>, Pick<Certificat
  * Creates and starts a node. Calls wait for a leader, so they can be made at once.
  *
  * Missing options come from the `OCTOPII_*` variables; see `readEnvironment` of `core`. If nothing
- * describes a cluster, it starts a single node that depends only on its `directory`, by default
- * `.octopii/NAME` under the working directory. Other processes reach a node with
- * `connect({ directory })`.
+ * describes a cluster, it starts a single node that depends only on its `directory`. That option is
+ * required if `NODE_ENV` is `production`. Otherwise it defaults to `.octopii/NAME` under the
+ * working directory, with a warning. Other processes reach a node with `connect({ directory })`.
  * @throws {CoreError} `CONFIGURATION_INVALID`, or as `start()` of `core`'s node does.
  */
 export async function startNode<D extends StoreDefinition>(
@@ -60,6 +65,7 @@ export async function startNode<D extends StoreDefinition>(
     return createAndStart(definition, { ...nodeOptions, listenAddress }, dependencies);
   });
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
+  if (isSingle) reportDirectory(definition.name, nodeOptions.directory, logger);
   // The address and the directory of a node with injected I/O may not be real.
   if (!dependencies.fileSystem && !dependencies.transport && !dependencies.runtime)
     await publishAddress(node.cluster, nodeOptions, admin).catch((error: unknown) =>

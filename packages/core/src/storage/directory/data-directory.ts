@@ -244,9 +244,8 @@ export class DataDirectory {
     if (cluster !== user.cluster || nodeId !== user.nodeId) {
       const owner = `node ${nodeId} of cluster ${cluster}`;
       const wanted = `node ${user.nodeId} of cluster ${user.cluster}`;
-      throw mismatchError(
-        `${this.#path} belongs to ${owner}, not to ${wanted}. Give each node its own directory.`,
-      );
+      const remedy = getOwnerRemedy(cluster, user.cluster);
+      throw mismatchError(`${this.#path} belongs to ${owner}, not to ${wanted}. ${remedy}`);
     }
     if (
       authorities === undefined ||
@@ -294,6 +293,14 @@ export class DataDirectory {
     this.#written = written.catch(() => undefined);
     return written;
   }
+}
+
+function getOwnerRemedy(recorded: string, wanted: string): string {
+  if (recorded === singleNodeCluster && wanted !== singleNodeCluster)
+    return 'It holds the data of a single node, so keep it. To move the data to a cluster, take a backup of the single node, and call restoreNode() on every member with an empty directory; see "Grow from one node to three" in the operations guide.';
+  if (wanted === singleNodeCluster && recorded !== singleNodeCluster)
+    return "A node with only a directory is a single node. To start the member, also set OCTOPII_ID, OCTOPII_CLUSTER, OCTOPII_MEMBERS and OCTOPII_CERTIFICATES.";
+  return "Give each node its own directory.";
 }
 
 function sameItems(a: readonly string[], b: readonly string[]): boolean {

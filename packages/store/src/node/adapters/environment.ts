@@ -1,4 +1,4 @@
-import { join as joinPath } from "node:path";
+import { isAbsolute, join as joinPath, resolve } from "node:path";
 import { mergeOptions } from "@octopii/common";
 import { CoreError, type NodeOptions, readEnvironment } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
@@ -14,10 +14,17 @@ const localNode = {
   members: [{ id: 1, address: localAddress }],
 };
 
+const missingDirectory =
+  "NODE_ENV is production, and the node has no data directory. Set OCTOPII_DIRECTORY or the option directory to an absolute path on a disk that outlives a release, such as a volume";
+
+const isProduction = (): boolean => process.env.NODE_ENV === "production";
+const getDefaultDirectory = (name: string): string => joinPath(".octopii", name);
+
 /**
  * Completes the options from the `OCTOPII_*` variables. If neither describes a
  * cluster, returns the options of a single local node.
- * @throws {CoreError} `CONFIGURATION_INVALID` if they describe only part of one.
+ * @throws {CoreError} `CONFIGURATION_INVALID` if they describe only part of one, or no directory in
+ *   production.
  */
 export function completeOptions(name: string, given: Options, logger: Logger | undefined): Options {
   const variables = readEnvironment({ names: ["timers", "worker"], logger });
@@ -30,7 +37,8 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
       (one) => one === undefined,
     )
   ) {
-    return { ...localNode, directory: joinPath(".octopii", name), ...options };
+    if (options.directory === undefined && isProduction()) throw createError([missingDirectory]);
+    return { ...localNode, ...options, directory: options.directory ?? getDefaultDirectory(name) };
   }
   const required = {
     ...(discovery === undefined && { id }),
@@ -48,6 +56,21 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
 
 /** Whether the result of {@link completeOptions} is a single node, which no option describes. */
 export const isSingleNode = ({ members }: Options): boolean => members === localNode.members;
+
+/** The directories that this process has warned about. A reload starts their nodes again. */
+const reportedDirectories = new Set<string>();
+
+/** Warns once if a single node's data is under the working directory, which a release replaces. */
+export function reportDirectory(name: string, given: string, logger: Logger): void {
+  const isAtRisk = isProduction() ? !isAbsolute(given) : given === getDefaultDirectory(name);
+  const directory = resolve(given);
+  if (!isAtRisk || reportedDirectories.has(directory)) return;
+  reportedDirectories.add(directory);
+  const message = isProduction()
+    ? "The data directory is relative, so a release in another working directory starts without the data; use an absolute path"
+    : "This node is for development; set OCTOPII_DIRECTORY to deploy it";
+  logger.warn({ directory }, message);
+}
 
 /** Warns that the default address is in use, and returns one with any free port. */
 export function fallBackToFreePort(logger: Logger | undefined): string {
