@@ -669,9 +669,18 @@ importers:
       '@octopii/http':
         specifier: workspace:^
         version: link:../../packages/http
+      '@octopii/live':
+        specifier: workspace:^
+        version: link:../../packages/live
       '@octopii/store':
         specifier: workspace:^
         version: link:../../packages/store
+      '@trpc/server':
+        specifier: 'catalog:'
+        version: 11.37.2(@types/express@5.0.6)(@types/ws@8.18.2)(typescript@6.0.3)
+      esbuild:
+        specifier: 'catalog:'
+        version: 0.27.7
       hono:
         specifier: 'catalog:'
         version: 4.13.28

@@ -5,11 +5,11 @@ import { repositoryRoot } from "../shared/root.js";
 import { createToolEnvironment } from "../shared/run.js";
 
 /**
- * Builds the JavaScript of `target` and its dependencies, or of all packages. Prints a line to
+ * Builds the JavaScript of `targets` and their dependencies, or of all packages. Prints a line to
  * stderr for each package that is not cached. If the build fails, prints its output and exits.
  */
-export async function buildJavaScript(target?: string): Promise<void> {
-  const filter = target === undefined ? [] : [`--filter=${target}...`];
+export async function buildJavaScript(...targets: string[]): Promise<void> {
+  const filter = targets.map((target) => `--filter=${target}...`);
   const args = ["run", "build", "--log-order=stream", ...filter];
   const turbo = spawn("turbo", args, {
     cwd: repositoryRoot,

@@ -1,3 +1,6 @@
+import { createLiveClient } from "@octopii/live/client";
+
+const live = createLiveClient({ url: "/api/live" });
 const byId = (id) => document.getElementById(id);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const money = (cents) => (cents / 100).toLocaleString("en", { style: "currency", currency: "USD" });
@@ -69,34 +72,31 @@ function showCustomer(customer) {
   showOrders();
 }
 
-let events;
+let unsubscribe;
 
 /** Shows one page live. `cursors` has the cursor of each page so far, except the first. */
 function showOrders(cursors = []) {
   const query = new URLSearchParams(byId("filter").value);
   if (cursors.length > 0) query.set("cursor", cursors.at(-1));
-  events?.close();
-  events = new EventSource(`/api/orders/live?${query}`);
-  events.onmessage = ({ data }) => {
-    const { orders, cursor } = JSON.parse(data);
+  unsubscribe?.();
+  unsubscribe = live.orders.subscribe(Object.fromEntries(query), ({ result, error }) => {
+    byId("live").textContent = error ? "reconnecting" : "live";
+    // The client retries by itself, unless the session has ended.
+    if (error?.isFinal) loadLater();
+    if (error) return;
+    const { orders, cursor } = result;
     byId("orders").replaceChildren(...orders.map(renderOrder));
     byId("newer").disabled = cursors.length === 0;
     byId("newer").onclick = () => showOrders(cursors.slice(0, -1));
     byId("older").disabled = !cursor;
     byId("older").onclick = () => showOrders([...cursors, cursor]);
-    byId("live").textContent = "live";
-  };
-  events.onerror = () => {
-    byId("live").textContent = "reconnecting";
-    // An EventSource reconnects by itself, except after an error status.
-    if (events.readyState === EventSource.CLOSED) loadLater();
-  };
+  });
 }
 
 const loadLater = () => void setTimeout(() => void load(), 1_000);
 
 async function load() {
-  events?.close();
+  unsubscribe?.();
   const account = await call("GET", "account").catch((error) => error);
   const isLoggedIn = !(account instanceof Error);
   if (!isLoggedIn && account.code !== "UNAUTHENTICATED") return loadLater();

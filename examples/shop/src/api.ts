@@ -1,10 +1,13 @@
-import { toErrorResponse, toEventStream } from "@octopii/http";
+import { toErrorResponse } from "@octopii/http";
+import { createLiveHandler } from "@octopii/live";
 import { type Store, StoreRejection } from "@octopii/store";
+import { initTRPC } from "@trpc/server";
 import { type Context, Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { deleteCookie, getCookie, setCookie } from "hono/cookie";
 import { csrf } from "hono/csrf";
 import { HTTPException } from "hono/http-exception";
+import { parse as parseCookies } from "hono/utils/cookie";
 import { z } from "zod";
 import { createToken, hashPassword, hashToken, verifyPassword } from "./secrets.js";
 import type { shop } from "./store.js";
@@ -35,6 +38,23 @@ async function openSession(c: Context, save: (session: string) => Promise<unknow
   await save(hashToken(token));
   setCookie(c, "session", token, cookie);
   return c.json({}, 201);
+}
+
+/** Exposes the page's live queries. Each checks the session, and ends when the session does. */
+function serveLive(live: Store<typeof shop>["live"]) {
+  const t = initTRPC.context<{ session: string }>().create();
+  const router = t.router({
+    orders: t.procedure
+      .input(z.record(z.string(), z.string()))
+      .subscription(({ ctx, input }) => live.orders({ session: ctx.session, filter: input })),
+  });
+  return createLiveHandler({
+    router,
+    maxQueries: 20,
+    createContext: ({ headers }) => ({
+      session: hashToken(parseCookies(headers.get("cookie") ?? "").session ?? ""),
+    }),
+  });
 }
 
 export function createApi({ commands, queries, live }: Store<typeof shop>) {
@@ -92,8 +112,7 @@ export function createApi({ commands, queries, live }: Store<typeof shop>) {
   api.get("/orders", async (c) =>
     c.json(await queries.orders({ session: c.var.session, filter: c.req.query() })),
   );
-  api.get("/orders/live", (c) =>
-    toEventStream(live.orders({ session: c.var.session, filter: c.req.query() })),
-  );
+  const liveHandler = serveLive(live);
+  api.post("/live", (c) => liveHandler(c.req.raw));
   return api;
 }

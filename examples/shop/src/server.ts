@@ -1,12 +1,22 @@
 import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { serve } from "@hono/node-server";
 import { createHttpHandler } from "@octopii/http";
 import { closeOnSignal, startNode } from "@octopii/store";
+import { build, stop } from "esbuild";
 import { Hono } from "hono";
 import { secureHeaders } from "hono/secure-headers";
 import { getMimeType } from "hono/utils/mime";
 import { createApi } from "./api.js";
 import { shop } from "./store.js";
+
+// The page imports a package, so it needs a bundler. A larger application would run it in its
+// build.
+const locate = (name: string) => fileURLToPath(new URL(`../public/${name}`, import.meta.url));
+const entryPoints = [locate("page.js")];
+const [script] = (await build({ entryPoints, bundle: true, format: "esm", write: false }))
+  .outputFiles;
+await stop();
 
 const node = await startNode(shop); // The OCTOPII_* variables describe the cluster.
 const monitoring = createHttpHandler(node);
@@ -16,7 +26,7 @@ app.use(secureHeaders({ contentSecurityPolicy: { defaultSrc: ["'self'"] } }));
 app.route("/api", createApi(node));
 app.get("/readyz", (c) => monitoring.fetch(c.req.raw));
 for (const name of ["index.html", "page.js", "style.css", "icon.svg"]) {
-  const text = readFileSync(new URL(`../public/${name}`, import.meta.url), "utf8");
+  const text = name === "page.js" && script ? script.text : readFileSync(locate(name), "utf8");
   const headers = { "Content-Type": String(getMimeType(name)) };
   app.get(name === "index.html" ? "/" : `/${name}`, (c) => c.body(text, 200, headers));
 }

@@ -72,7 +72,7 @@ async function signUp(page: Page, url: string): Promise<string[]> {
   page.on("requestfailed", (request) => {
     // The page itself closes its event stream when it shows other orders.
     const reason = request.failure()?.errorText;
-    if (request.resourceType() !== "eventsource" || reason !== "net::ERR_ABORTED")
+    if (!request.url().endsWith("/api/live") || reason !== "net::ERR_ABORTED")
       failures.push(`${reason} ${request.url()}`);
   });
   return failures;
