@@ -47,9 +47,9 @@ const allowedImports = {
   coordination: { packages: ["store"], inTests: ["walrus"], npm: ["croner"] },
   "store-lmdb": { packages: ["store"], npm: ["lmdb", "sorted-btree"] },
   adapters: {
-    packages: ["store"],
+    packages: ["store", "coordination"],
     inTests: ["walrus"],
-    npm: ["express-rate-limit", "express-session", "keyv"],
+    npm: ["express-rate-limit", "express-session", "keyv", "socket.io", "socket.io-adapter"],
   },
   etcd: {
     packages: ["store", "certificates"],

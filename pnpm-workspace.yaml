@@ -64,6 +64,9 @@ catalog:
   publint: 0.3.25
   reflect-metadata: 0.2.2
   sherif: 1.13.0
+  socket.io: 4.8.4
+  socket.io-adapter: 2.5.9
+  socket.io-client: 4.8.4
   sorted-btree: 2.1.0
   tar: 7.5.24
   tsup: 8.5.1

@@ -8,5 +8,6 @@ export default defineConfig({
     "src/express-rate-limit/index.ts",
     "src/express-session/index.ts",
     "src/keyv/index.ts",
+    "src/socket-io/index.ts",
   ],
 });

@@ -32,6 +32,7 @@ const entryPeers: Readonly<Record<string, readonly string[]>> = {
   "@octopii/adapters/express-rate-limit": ["express-rate-limit", "express", "@types/express"],
   "@octopii/adapters/express-session": ["express-session", "@types/express-session"],
   "@octopii/adapters/keyv": ["keyv@5"],
+  "@octopii/adapters/socket-io": ["socket.io", "socket.io-adapter"],
   "@octopii/rpc/opentelemetry": ["@opentelemetry/api"],
 };
 

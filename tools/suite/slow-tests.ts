@@ -16,6 +16,7 @@ export const slowTests: readonly string[] = [
   "examples/simulator/test/",
   "examples/starter/test/store",
   "packages/adapters/test/failover",
+  "packages/adapters/test/socket-io",
   "packages/cli/test/data",
   "packages/cli/test/data-import",
   "packages/cli/test/data-undo",

@@ -2,7 +2,9 @@ import {
   anything,
   aString,
   boolean,
+  checkOptions,
   formatValue,
+  integer,
   optional,
   type Rule,
   rule,
@@ -16,7 +18,9 @@ import {
   type StoreDefinition,
   table,
 } from "@octopii/store";
+import { defineEvents, events } from "./events.js";
 import type {
+  AdapterOptions,
   AdapterTables,
   AdapterTypes,
   ExpiryInput,
@@ -163,11 +167,15 @@ type Checked<Types> = Types extends {
   : unknown;
 
 /**
- * Returns the table and handlers that the adapters call, for the `include` of a store. Their names
- * start with `adapter`.
+ * Returns the tables and handlers that the adapters call, for the `include` of a store. Their names
+ * start with `adapter` or `topic.adapterEvents`.
+ * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
  */
-export function adapters(): ModuleDefinition<AdapterTypes> {
-  return definition as unknown as Checked<NonNullable<typeof definition.types>>;
+export function adapters(options?: AdapterOptions): ModuleDefinition<AdapterTypes> {
+  checkOptions("adapters()", options, { maxEventAgeMs: integer(1), maxEventBytes: integer(1) });
+  // Share the default topic, because two modules of one store may both include this one.
+  const module = defineModule({ include: [definition, options ? defineEvents(options) : events] });
+  return module as unknown as Checked<NonNullable<typeof definition.types>>;
 }
 
 /** A store with only {@link adapters}, for an application that has no store of its own. */

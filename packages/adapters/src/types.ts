@@ -72,4 +72,15 @@ export interface AdapterTypes {
 }
 
 /** A node or a client of a store that includes `adapters()`. An adapter never closes it. */
-export type AdapterBackend = Pick<Store<ModuleDefinition<AdapterTypes>>, "commands" | "queries">;
+export type AdapterBackend = Pick<
+  Store<ModuleDefinition<AdapterTypes>>,
+  "commands" | "queries" | "live"
+>;
+
+/** How long the events of Socket.IO are kept, for clients that reconnect and servers that lag. */
+export interface AdapterOptions {
+  /** Keep it above Socket.IO's `maxDisconnectionDuration`. Default: 300,000. */
+  readonly maxEventAgeMs?: number | undefined;
+  /** Drops the oldest events beyond about this total size. Default: 64 MiB. */
+  readonly maxEventBytes?: number | undefined;
+}

@@ -3,11 +3,13 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { createRealCluster, kill } from "../../../tools/suite/real-cluster.js";
+import { connectClient } from "./connect-client.js";
 
 const resolve = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const limit = 40;
+const waiting = { timeout: 60_000, interval: 5 };
 
 /** Starts three servers from the sources. Two use a client, so one of those outlives the leader. */
 async function startServers() {
@@ -40,7 +42,7 @@ async function startServers() {
       const response = await fetch(url, { headers: { cookie } });
       return { status: response.status, headers: response.headers, body: await response.text() };
     };
-    return { get, kill: () => kill(child) };
+    return { get, port: Number(String(port)), kill: () => kill(child) };
   };
   return Promise.all([start(1), start(2), start(3)]);
 }
@@ -76,4 +78,26 @@ it("keeps sessions, cache entries and exact hit counts when the leader is killed
     expect(JSON.parse((await get("/me", ada)).body)).toEqual({ user: "ada", profile: "cached" });
     expect((await get("/me", bob)).body).toBe("{}");
   }
+}, 120_000);
+
+it("delivers each Socket.IO broadcast once and in order when the leader is killed", async () => {
+  const servers = await startServers();
+  const all = await Promise.all(servers.map(({ port }) => connectClient(port)));
+  const roles = await Promise.all(servers.map(({ get }) => get("/leader")));
+  const leader = roles.findIndex(({ body }) => body === "true");
+  const clients = all.filter((_, index) => index !== leader);
+  const numbers = Array.from({ length: 200 }, (_, n) => n);
+  let killed: Promise<void> | undefined;
+  for (const n of numbers) {
+    for (const [sender, { socket }] of clients.entries()) socket.emit("say", [sender, n]);
+    if (n === 100) killed = (servers[leader] ?? expect.unreachable()).kill();
+    // Wait for an earlier broadcast, so that some are committed and some in flight at the kill.
+    await vi.waitUntil(() => clients.every(({ values }) => values.length >= 2 * (n - 20)), waiting);
+  }
+  await killed;
+  await vi.waitUntil(() => clients.every(({ values }) => values.length >= 400), waiting);
+  const [first = [], second] = clients.map(({ values }) => values as number[][]);
+  expect(second).toEqual(first);
+  for (const sender of [0, 1])
+    expect(first.filter(([from]) => from === sender).map(([, n]) => n)).toEqual(numbers);
 }, 120_000);

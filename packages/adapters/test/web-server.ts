@@ -1,14 +1,16 @@
-// Runs a node and an Express application that uses all three adapters, and prints the HTTP port.
+// Runs a node and an Express application that uses all adapters, and prints the HTTP port.
 import type { AddressInfo } from "node:net";
 import { connect, startNode } from "@octopii/store";
 import express from "express";
 import { rateLimit } from "express-rate-limit";
 import session from "express-session";
 import Keyv from "keyv";
+import { Server } from "socket.io";
 import { RateLimitStore } from "../src/express-rate-limit/index.js";
 import { SessionStore } from "../src/express-session/index.js";
 import { adaptersStore } from "../src/index.js";
 import { KeyvStore } from "../src/keyv/index.js";
+import { createAdapter } from "../src/socket-io/index.js";
 
 const { addresses, limit, clientCredentials, ...options } = JSON.parse(process.argv[2] as string);
 const node = await startNode(adaptersStore, options);
@@ -48,3 +50,5 @@ app.get(
 const server = app.listen(0, "127.0.0.1", () =>
   console.log((server.address() as AddressInfo).port),
 );
+const io = new Server(server, { adapter: createAdapter(backend) });
+io.on("connection", (socket) => socket.on("say", (value) => io.emit("value", value)));

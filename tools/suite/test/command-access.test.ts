@@ -26,13 +26,14 @@ const expected = {
     kvDelete kvDeleteRange kvPut kvTransaction
     leaseGrant leaseKeepAlive leasePark leaseRevoke lockEnqueue
     rateLimit.a.reset rateLimit.a.take
-    topic.a.append topic.a.commit topic.a.seek`,
+    topic.a.append topic.a.commit topic.a.seek
+    topic.adapterEvents.append topic.adapterEvents.commit topic.adapterEvents.seek`,
   internal: `
     $access.deny $jobs.checkLease
     cronEnqueue cronTick
     etcd.clean etcd.compact etcd.compactOnSchedule etcd.expireLease etcd.setClientUrl
     leaseCheckpoint leaseExpire lockGrant
-    topic.a.trim`,
+    topic.a.trim topic.adapterEvents.trim`,
 };
 
 const limiter = rateLimiter("a", { limit: 1, intervalMs: 1_000 });
