@@ -42,7 +42,7 @@ const allowedImports = {
   store: {
     packages: ["core", "rpc", "certificates"],
     inTests: ["walrus"],
-    npm: ["sorted-btree"],
+    npm: ["sorted-btree", "@opentelemetry/api"],
   },
   coordination: { packages: ["store"], inTests: ["walrus"], npm: ["croner"] },
   "store-lmdb": { packages: ["store"], npm: ["lmdb", "sorted-btree"] },
@@ -216,10 +216,10 @@ const rules = [
     to: { path: matchSources(allowedImports.rpc.lazy) },
   },
   {
-    name: "rpc-opentelemetry",
-    comment: "Only the opentelemetry entry point of rpc may depend on OpenTelemetry.",
-    from: { path: "^packages/rpc/src/", pathNot: "^packages/rpc/src/opentelemetry/" },
-    to: { path: "(node_modules/@|^packages/rpc/src/)opentelemetry/" },
+    name: "opentelemetry",
+    comment: "Only the opentelemetry entry points may depend on OpenTelemetry.",
+    from: { path: "^packages/(rpc|store)/src/", pathNot: "/src/opentelemetry/" },
+    to: { path: "(node_modules/@|^packages/[^/]+/src/)opentelemetry/" },
   },
   {
     name: "live-client",

@@ -1272,6 +1272,12 @@ importers:
       '@octopii/walrus':
         specifier: workspace:*
         version: link:../walrus
+      '@opentelemetry/api':
+        specifier: 'catalog:'
+        version: 1.9.1
+      '@opentelemetry/sdk-trace-node':
+        specifier: 'catalog:'
+        version: 2.12.2(@opentelemetry/api@1.9.1)
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2

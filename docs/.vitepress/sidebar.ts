@@ -31,6 +31,7 @@ const guides = listFolder(
   "rate-limits",
   "jobs",
   "replace-redis",
+  "tracing",
   "etcd",
   "schema-changes",
   "large-data",

@@ -3,5 +3,10 @@ import { base } from "../../tsup.base.ts";
 
 export default defineConfig({
   ...base,
-  entry: { index: "src/index.ts", admin: "src/admin.ts", conformance: "src/conformance.ts" },
+  entry: {
+    index: "src/index.ts",
+    admin: "src/admin.ts",
+    conformance: "src/conformance.ts",
+    "opentelemetry/index": "src/opentelemetry/index.ts",
+  },
 });

@@ -34,6 +34,7 @@ const entryPeers: Readonly<Record<string, readonly string[]>> = {
   "@octopii/adapters/keyv": ["keyv@5"],
   "@octopii/adapters/socket-io": ["socket.io", "socket.io-adapter"],
   "@octopii/rpc/opentelemetry": ["@opentelemetry/api"],
+  "@octopii/store/opentelemetry": ["@opentelemetry/api"],
 };
 
 /** How many packages the install command of a README may add to an empty project. */

@@ -1,3 +1,5 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import type { Tracing } from "@octopii/store";
 import { expect, it } from "vitest";
 import { startCluster } from "../../../tools/suite/simulated-cluster.js";
 import { coordinationStore, createCoordinator } from "../src/index.js";
@@ -177,4 +179,24 @@ it("rejects a candidate whose value could make the handover too large to commit"
     run(a.store.commands.lockEnqueue({ name: "election/e", lease, value })),
   ).rejects.toMatchObject({ code: "OCTOPII_STORE_INVALID_INPUT" });
   await run(a.campaign("e", value.slice(1)));
+});
+
+it("sends keep-alives outside the async context of the request that took the lock", async () => {
+  const request = new AsyncLocalStorage<string>();
+  const seen = new Map<string, string | undefined>();
+  const tracing: Tracing = {
+    trace({ name }, send) {
+      seen.set(name, request.getStore());
+      return send(undefined);
+    },
+  };
+  const options = { tracing };
+  const { run, world, leader, leaderProcess } = await startCluster(coordinationStore, { options });
+  const { clock, scheduler } = leaderProcess();
+  await request.run("POST", async () => {
+    await run(createCoordinator(leader(), { clock, scheduler }).lock("a", { ttlMs: 3_000 }));
+    await world.runUntil(() => seen.has("commands.leaseKeepAlive"));
+  });
+  expect(seen.get("commands.lockEnqueue")).toBe("POST");
+  expect(seen.get("commands.leaseKeepAlive")).toBeUndefined();
 });

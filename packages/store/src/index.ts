@@ -111,6 +111,7 @@ export type {
 } from "./definition/table.js";
 export { missing } from "./definition/table.js";
 export type { TimerOptions, TimerRetryOptions } from "./definition/timers.js";
+export type { SpanRequest, Tracing } from "./definition/tracing.js";
 export type { Change, Watch, WatchOptions, WatchProgress } from "./definition/watch.js";
 export { createStoreNode } from "./node/create-store-node.js";
 export { type OpenedStore, openStore } from "./node/open/adapters/open-store.js";

@@ -1,4 +1,4 @@
-import { describeCause, onAbort, sleep } from "@octopii/common";
+import { describeCause, onAbort, runDetached, sleep } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import type { CallOptions } from "@octopii/store";
 import { CoordinationError } from "../errors.js";
@@ -170,7 +170,8 @@ export class LeaseKeeper {
       this.#checkDeadline();
       const now = clock.now();
       const isDue = delayMs < stepMs || now - startedAt >= delayMs + busyDelayMs;
-      if (isDue) void this.#renew(++this.#renewals);
+      // A lease can outlast the request that took it, whose trace must not grow with each renewal.
+      if (isDue) void runDetached(() => this.#renew(++this.#renewals));
       this.#scheduleRenewal(isDue ? now : sentAt);
     });
   }

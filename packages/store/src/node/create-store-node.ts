@@ -18,6 +18,7 @@ import { StoreMachine } from "../data/machine/store-machine.js";
 import { bindAll } from "../definition/bind-all.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { isStoreError } from "../definition/errors.js";
+import { aTracing } from "../definition/tracing.js";
 import { runContained as runInVm } from "../execution/executor/adapters/run-contained.js";
 import { Executor } from "../execution/executor/executor.js";
 import { Reads } from "../execution/executor/reads.js";
@@ -88,7 +89,7 @@ export function createStoreNode<D extends StoreDefinition>(
     },
   });
   const { cluster, handlers, clock, scheduler, logger, releaseGate } = parts;
-  const { requestTimeoutMs = defaultRequestTimeoutMs } = options;
+  const { requestTimeoutMs = defaultRequestTimeoutMs, recordStacks = true, tracing } = options;
   const feed = createFeedFeature(parts, requestTimeoutMs, forwardLiveQueries);
   const recorder: ManifestRecorder = new ManifestRecorder(parts, () => features);
   const features: Feature[] = [
@@ -111,15 +112,13 @@ export function createStoreNode<D extends StoreDefinition>(
   const live = subscribe.bind(null, feed.live);
   const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
   const jobs: JobService = new JobService(
-    { command, query, live, clock, scheduler, logger, recordStacks: jobHost.recordStacks },
+    { command, query, live, clock, scheduler, logger, recordStacks, tracing },
     { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 },
   );
   addNodeLink(parts, { send, open: feed.open, closeWorkers: () => jobs.close() });
   const worker = workerOptions && jobs.createWorker(definition, workerOptions);
-  const shutdown: Shutdown = new Shutdown(
-    { ...parts, caller, jobs, leadership, feed, engine },
-    closeTimeoutMs,
-  );
+  const closing = { ...parts, caller, jobs, leadership, feed, engine };
+  const shutdown: Shutdown = new Shutdown(closing, closeTimeoutMs);
   return {
     cluster,
     get isExecuting() {
@@ -156,16 +155,13 @@ function createParts(
   dependencies: StoreNodeDependencies,
   { resetTime, onEvent: observe, ...hooks }: NodeCallbacks,
 ) {
-  const { engine = memoryEngine(), timers, worker, recordStacks = true, ...nodeOptions } = options;
-  const { runtime, onEvent } = dependencies;
-  const clock = runtime?.clock ?? dependencies.clock ?? systemClock;
-  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(options.id, printToStderr));
-  const scheduler = runtime?.scheduler ?? dependencies.scheduler ?? systemScheduler;
+  const { engine = memoryEngine(), recordStacks = true, tracing } = options;
+  const { clock, scheduler, logger } = resolveSystem(options.id, dependencies);
   const machine = new StoreMachine(definition.name, engine, { clock, scheduler });
   const { wrapStateMachine, runContained = runInVm, ...coreDependencies } = dependencies;
   const router = createRouter();
   const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
-  const cluster: EmbeddedNode = createEmbeddedNode(withSmallApplyBatches(nodeOptions), {
+  const cluster: EmbeddedNode = createEmbeddedNode(toCoreOptions(options), {
     ...coreDependencies,
     stateMachine: wrapStateMachine?.(machine) ?? machine,
     services: addServices(router, dependencies.services),
@@ -183,7 +179,7 @@ function createParts(
         machine.rows.isRepairing = event.isActive;
       // Every write causes these events, and no part of the store needs them.
       if (event.type !== "append" && event.type !== "commit") observe(event);
-      onEvent?.(event);
+      dependencies.onEvent?.(event);
     },
   });
   const random = (dependencies.random ?? systemRandom).fork("store");
@@ -201,7 +197,8 @@ function createParts(
   const reads = new Reads(machine, cluster, storeClock);
   const releaseGate = new ReleaseGate(createManifest(definition), machine.rows);
   const settings = { maxEntryBytes: executor.maxEntryBytes, recordStacks, random, releaseGate };
-  const { handlers, jobHost } = createHandlers(definition, settings, { clock, runContained });
+  const guard = { clock, runContained, tracing };
+  const { handlers, jobHost } = createHandlers(definition, settings, guard);
   const parts: StoreParts = {
     definition,
     cluster,
@@ -219,6 +216,20 @@ function createParts(
     logFailure: createFailureLog(clock, logger),
   };
   return { parts, engine, jobHost };
+}
+
+function resolveSystem(id: number | undefined, dependencies: StoreNodeDependencies) {
+  const { runtime, clock, scheduler, logger } = dependencies;
+  return {
+    clock: runtime?.clock ?? clock ?? systemClock,
+    scheduler: runtime?.scheduler ?? scheduler ?? systemScheduler,
+    logger: adaptLogger(logger ?? createDefaultLogger(id, printToStderr)),
+  };
+}
+
+function toCoreOptions(options: StoreNodeOptions): NodeOptions {
+  const { engine, timers, worker, recordStacks, tracing, ...nodeOptions } = options;
+  return withSmallApplyBatches(nodeOptions);
 }
 
 /** Raft's default of 4 MiB can hold 60,000 small rows, which would block a node for seconds. */
@@ -273,6 +284,7 @@ function checkArguments(
   checkArgument(call, "options", options, anObject);
   checkArgument(call, "options.engine", options.engine, optional(anEngine));
   checkArgument(call, "options.recordStacks", options.recordStacks, optional(boolean));
+  checkArgument(call, "options.tracing", options.tracing, optional(aTracing));
   if (options.worker !== false)
     checkArgument(call, "options.worker", options.worker, optional(anObject));
   checkArgument(call, "dependencies", dependencies, anObject);

@@ -32,6 +32,7 @@ export async function restoreNode(
     throw new CoreError("OCTOPII_STATE_MACHINE_MISMATCH", message);
   }
   const completed: StartOptions = completeOptions(definition.name, options, dependencies.logger);
-  const { certificates, dev, engine, timers, worker, recordStacks, ...nodeOptions } = completed;
+  const { certificates, dev, engine, timers, worker, recordStacks, tracing, ...nodeOptions } =
+    completed;
   return restoreBackup(path, nodeOptions as NodeOptions, dependencies);
 }

@@ -6,6 +6,7 @@ import type { ModuleDefinition } from "../definition/definition.js";
 import type { WorkerOptions } from "../definition/jobs.js";
 import type { Store } from "../definition/store.js";
 import type { TimerRetryOptions } from "../definition/timers.js";
+import type { Tracing } from "../definition/tracing.js";
 
 /** The options of `core`'s node, and the engine. */
 export interface StoreNodeOptions extends NodeOptions {
@@ -20,6 +21,8 @@ export interface StoreNodeOptions extends NodeOptions {
    * whose rows must be the same on every machine turns it off. Default: true.
    */
   readonly recordStacks?: boolean;
+  /** Records spans: pass `openTelemetry` of `@octopii/store/opentelemetry`. Default: none. */
+  readonly tracing?: Tracing | undefined;
 }
 
 /** The dependencies of `core`'s node. The store supplies the state machine. */

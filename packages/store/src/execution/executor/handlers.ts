@@ -15,6 +15,7 @@ import {
 } from "../../definition/errors.js";
 import type { HandlerTotals } from "../../definition/operations.js";
 import { isStoreRejection } from "../../definition/store.js";
+import type { Tracing } from "../../definition/tracing.js";
 import { expectSynchronous, isThenable, shorten, validate } from "../../definition/validate.js";
 import { onPromiseCreated } from "./adapters/on-promise-created.js";
 import { CallCounter } from "./call-counter.js";
@@ -33,11 +34,12 @@ export interface BuiltIns {
   readonly queries: Readonly<Record<string, (view: ReadTransaction, input: never) => unknown>>;
 }
 
-/** What {@link Handlers.guard} needs. */
+/** What {@link Handlers} needs to guard and to trace a handler. */
 export interface GuardDependencies {
   readonly clock: Clock;
   /** Runs synchronous code, and throws instead of letting it end or block the process. */
   readonly runContained: (run: () => unknown, timeoutMs: number) => unknown;
+  readonly tracing?: Tracing | undefined;
 }
 
 /** Runs several calls of one command, and returns their results. */
@@ -279,7 +281,7 @@ export class Handlers {
       // a timeout would skip the exit from that context, and corrupt Node's async context stack.
       const result = this.#isGuardingQueries
         ? call(subject, run)
-        : runDetached(call, subject, checked);
+        : this.#callDetached(tx, subject, checked);
       // The handler called reject(), but neither returned nor threw the rejection.
       if (rejection !== undefined) throw rejection;
       return result;
@@ -287,6 +289,19 @@ export class Handlers {
       limitReads(tx, Infinity);
       tx.deviations = undefined;
     }
+  }
+
+  #callDetached(tx: ReadTransaction, subject: string, run: () => unknown): unknown {
+    const { tracing } = this.#dependencies;
+    const parent = tx.traceContext;
+    if (tracing === undefined || parent === undefined) return runDetached(call, subject, run);
+    // The span ends outside `run`, which must not create promises as an exporter does.
+    return runDetached(() =>
+      tracing.trace({ name: subject, kind: "command", parent }, (context) => {
+        tx.traceContext = context ?? parent;
+        return call(subject, run);
+      }),
+    );
   }
 
   #contain(tx: ReadTransaction, run: () => unknown): unknown {

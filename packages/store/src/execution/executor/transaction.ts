@@ -25,6 +25,8 @@ export interface ReadTransaction extends RowAccess {
   /** The log time minus the store time, which handlers see. It is 0 until the time is reset. */
   readonly timeOffsetMs: number;
   readonly revision: number;
+  /** The span of the running command, if it has one. The jobs that it enqueues continue it. */
+  traceContext: string | undefined;
   /** Returns any table. The names of system tables start with `$`. */
   table<Value, K extends Key = string>(
     name: string,
@@ -103,6 +105,7 @@ export class ReadView implements ReadTransaction {
   expiredRowsLeft: number = Infinity;
   validUntil: number = Infinity;
   deviations: StoredDeviations | undefined;
+  traceContext: string | undefined;
   readonly #source: RowSource;
   #reader: EngineReader;
   protected onAccess: ((key: string) => void) | undefined;

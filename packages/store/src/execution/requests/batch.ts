@@ -13,6 +13,7 @@ export type Call = readonly [
   input: Packed,
   idempotencyKey?: string | undefined,
   lease?: CallLease | undefined,
+  traceContext?: string | undefined,
 ];
 
 /** A call's encoded error. Only a caller in the same process gets the original, with its stack. */
@@ -101,7 +102,8 @@ export const isFailure = (result: Result): result is Failure => Array.isArray(re
 export const getCallSize = (call: Call): number =>
   getSize(call[1]) +
   3 * (call[0].length + (call[2]?.length ?? 0)) +
-  (call[3] ? 2 * maxJobIdChars : 0);
+  (call[3] ? 2 * maxJobIdChars : 0) +
+  (call[4] ? 2 * call[4].length : 0);
 
 /** Returns an upper bound of the encoded size. */
 export function getSize(result: Result): number {

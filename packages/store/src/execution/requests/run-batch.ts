@@ -109,6 +109,7 @@ function runCalls(
   while (results.length < calls.length) {
     const start = results.length;
     const call = calls[start] as Call;
+    tx.traceContext = call[4];
     const runAll = start < triedEnd ? undefined : findRunAll?.(call[0]);
     let next: Result[] | undefined;
     if (runAll !== undefined) {
@@ -135,13 +136,13 @@ function runCalls(
 
 /**
  * Returns the end index of the consecutive calls from `start` that can share one `runAll`: they
- * call the same command, and have no idempotency key or lease.
+ * call the same command, and have no idempotency key, lease or trace.
  */
 function findRunAllEnd(calls: readonly Call[], start: number): number {
   const [name] = calls[start] as Call;
   let end = start;
   const canShare = (call: Call | undefined): boolean =>
-    call?.[0] === name && call[2] === undefined && call[3] === undefined;
+    call?.[0] === name && call[2] === undefined && call[3] === undefined && call[4] === undefined;
   while (end < start + maxRunAllCalls && canShare(calls[end])) end++;
   return end;
 }

@@ -73,7 +73,9 @@ export function claimJobs(
     writer.update(id, job, { state: "active", at, token, attempts, startedAt: now });
     if (job.group !== undefined) writer.admit(job.group[0]);
     const input = writer.getInput(id) as StoredInput;
-    jobs.push([id, attempts, getInputBytes(input) <= maxInlineInputBytes ? input : null]);
+    const inline = getInputBytes(input) <= maxInlineInputBytes ? input : null;
+    const { traceContext } = job;
+    jobs.push(traceContext ? [id, attempts, inline, traceContext] : [id, attempts, inline]);
   }
   if (jobs.length > 0) recordStarts(writer.editType(name), policy.rateLimit, now, jobs.length);
   const hasMore = countLeft() > 0;

@@ -5,6 +5,7 @@ import type { ModuleDefinition } from "../../definition/definition.js";
 import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
 import type { JobDefinition, JobState } from "../../definition/jobs.js";
 import type { CommandOptions } from "../../definition/store.js";
+import type { Tracing } from "../../definition/tracing.js";
 import type { CallLease } from "../../execution/requests/batch.js";
 import { readJobInput, type StoredInput } from "./job-input.js";
 import {
@@ -34,6 +35,7 @@ export interface AttemptHost {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly recordStacks: boolean;
+  readonly tracing?: Tracing | undefined;
   readonly onProgress: () => void;
   /** Called once, when the attempt no longer occupies a slot. */
   readonly onEnded: (attempt: JobAttempt) => void;
@@ -53,6 +55,7 @@ export class JobAttempt {
   isSettled = false;
   readonly #host: AttemptHost;
   readonly #number: number;
+  readonly #traceContext: string | undefined;
   readonly #controller = new AbortController();
   #timer: Timer | undefined;
   #error: unknown;
@@ -61,11 +64,19 @@ export class JobAttempt {
   #isRevoked = false;
   #hasRefused = false;
 
-  constructor(host: AttemptHost, claim: Claim, id: string, number: number, sentAt: number) {
+  constructor(
+    host: AttemptHost,
+    claim: Claim,
+    id: string,
+    number: number,
+    sentAt: number,
+    traceContext?: string,
+  ) {
     this.#host = host;
     this.claim = claim;
     this.id = id;
     this.#number = number;
+    this.#traceContext = traceContext;
     this.renewedAt = sentAt;
   }
 
@@ -97,7 +108,7 @@ export class JobAttempt {
       outcome = "failed";
       const job = jobs[name] as JobDefinition;
       const handler = typeof job === "function" ? job : job.run;
-      const value = await runDetached(handler, input as never, this.#createContext() as never);
+      const value = await this.#callHandler(handler, input);
       this.#end(toCompleted(value));
     } catch (error) {
       // Count an input that is too large to read as a failure, or the job would be claimed forever.
@@ -140,6 +151,20 @@ export class JobAttempt {
     else if (state === "completed") logger.warn(failure, "Job completed without its result");
     else if (retryAfterMs !== undefined) logger.warn(failure, "Job was asked to wait");
     else logger.warn(failure, "Job failed and will be retried");
+  }
+
+  #callHandler(handler: (input: never, context: never) => unknown, input: unknown): unknown {
+    const { tracing } = this.#host;
+    const context = this.#createContext() as never;
+    if (tracing === undefined) return runDetached(handler, input as never, context);
+    const span = {
+      name: `Job ${this.claim.name}`,
+      kind: "job",
+      parent: this.#traceContext,
+      attributes: { "octopii.job.id": this.id, "octopii.job.attempt": this.#number },
+      signal: this.#controller.signal,
+    } as const;
+    return runDetached(() => tracing.trace(span, async () => handler(input as never, context)));
   }
 
   #fail(outcome: Ending["outcome"], error: unknown): void {

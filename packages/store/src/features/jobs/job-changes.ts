@@ -23,11 +23,15 @@ const cancelJob: JobChange = (writer, id, job) => {
 
 const retryJob: JobChange = (writer, id, job, host) => {
   if (job.state !== "failed") return false;
-  const { name, priority, key, dueAt = 0 } = job;
+  const { name, priority, key, traceContext, dueAt = 0 } = job;
   const [group, , limits] = job.group ?? [];
   const { tx } = writer;
   writer.remove(id, job, true);
-  const kept = { ...(priority && { priority }), ...(key && { key }) };
+  const kept = {
+    ...(priority && { priority }),
+    ...(key && { key }),
+    ...(traceContext && { traceContext }),
+  };
   if (name.startsWith(timerPrefix))
     host.retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
   else {

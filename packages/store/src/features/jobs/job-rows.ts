@@ -68,6 +68,8 @@ export interface JobRow {
   postponedAt?: number;
   /** When a dead letter that has never run was due, so that a retry does not run it early. */
   dueAt?: number;
+  /** The span that enqueued the job. It is dropped once the job cannot run again. */
+  traceContext?: string;
   progress?: Uint8Array;
   result?: Uint8Array;
   error?: JobFailure;
@@ -77,7 +79,7 @@ export interface JobRow {
 const jobFields = [
   ...["name", "state", "at", "sequence", "batch", "attempts", "token", "startedAt", "priority"],
   ...["group", "key", "result", "progress", "error", "interruptions", "isCancelled", "postponedAt"],
-  "dueAt",
+  ...["dueAt", "traceContext"],
 ] as readonly (keyof JobRow)[];
 
 function encodeJob(job: JobRow): Uint8Array {
@@ -347,6 +349,7 @@ export class JobWriter extends JobReader {
     const { tx, groups } = this;
     const { name, key, sequence, group } = job;
     if (group !== undefined && state === "failed") group[2] = groups.edit(group[0]).limits;
+    if (job.traceContext !== undefined && state !== "failed") delete job.traceContext;
     this.update(id, job, { state, at: tx.now });
     if (state !== "failed") tx.write(encodeKey(inputsTable, id), undefined);
     if (key !== undefined) {

@@ -165,6 +165,7 @@ export class Enqueuer {
     const job: NewJob = { name, at: tx.now + Math.ceil(delayMs), attempts: 0 };
     if (priority) job.priority = priority;
     if (key !== undefined) job.key = key;
+    if (tx.traceContext !== undefined) job.traceContext = tx.traceContext;
     // Copy the group, because the handler may change its object before the flush.
     this.#pending.push({ id, job, group: typeof group === "object" ? { ...group } : group });
     return id;

@@ -34,7 +34,8 @@ import {
 import { describeFailure } from "./shared.js";
 
 /** The node or client through which jobs are used. */
-export interface JobConnection extends Pick<AttemptHost, "command" | "query" | "recordStacks"> {
+export interface JobConnection
+  extends Pick<AttemptHost, "command" | "query" | "recordStacks" | "tracing"> {
   readonly live: (name: string, input: unknown, options: LiveOptions) => AsyncIterable<LiveResult>;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -335,8 +336,8 @@ export class JobWorker implements Worker {
     const now = this.#connection.clock.now();
     // The lease may have started as soon as the call was sent.
     this.#renewWithin(Math.max(0, sentAt + claim.leaseMs / renewalsPerLease - now));
-    for (const [id, number, input] of claim.jobs) {
-      const attempt = new JobAttempt(this.#host, claim, id, number, sentAt);
+    for (const [id, number, input, traceContext] of claim.jobs) {
+      const attempt = new JobAttempt(this.#host, claim, id, number, sentAt, traceContext);
       type.free--;
       this.#running.begin();
       this.#attempts.add(attempt);

@@ -54,7 +54,7 @@ export interface Claim {
   readonly leaseMs: number;
   readonly timeoutMs: number;
   /** A large input is null, and the worker reads it with a query. */
-  readonly jobs: [id: string, attempt: number, input: StoredInput | null][];
+  readonly jobs: [id: string, attempt: number, input: StoredInput | null, traceContext?: string][];
   /** Whether another claim would return a job. */
   readonly hasMore: boolean;
 }

@@ -12,6 +12,7 @@ import {
 import type { Consistency } from "@octopii/core/client";
 import { StoreError } from "../../definition/errors.js";
 import type { CommandOptions, QueryOptions } from "../../definition/store.js";
+import type { Tracing } from "../../definition/tracing.js";
 import {
   type BatchResponse,
   type Call,
@@ -24,10 +25,11 @@ import {
 import type { BatchRequest } from "../rpc/protocol.js";
 import { Batcher, type BatcherDependencies } from "./batcher.js";
 
-/** The options that a node and a client share with core. */
+/** The options that a node and a client share. */
 export interface CallerOptions {
   readonly requestTimeoutMs?: number | undefined;
   readonly maxEntryBytes?: number | undefined;
+  readonly tracing?: Tracing | undefined;
 }
 
 /** The same default as in `@octopii/core`. */
@@ -56,11 +58,21 @@ export function createInputTooLargeError([name, input]: Call, maxBytes: number):
   return new StoreError("OCTOPII_TOO_LARGE", message);
 }
 
+/**
+ * Returns null for most built-in calls. A worker's own calls would otherwise join the trace of
+ * whichever request woke it.
+ */
+function getSpanName(kind: "commands" | "queries", name: string): string | null {
+  if (name[0] !== "$") return `${kind}.${name}`;
+  return name === "$jobs.enqueue" || name === "$jobs.complete" ? name.slice(1) : null;
+}
+
 /** Validates and encodes the calls of one node or client, and batches those of each kind. */
 export class Caller {
   readonly #batchers: Readonly<Record<Consistency | "command" | "reserved", Batcher>>;
   readonly #requestTimeoutMs: number;
   readonly #maxInputBytes: number;
+  readonly #tracing: Tracing | undefined;
 
   constructor(
     send: (request: BatchRequest, timeoutMs: number) => Promise<BatchResponse>,
@@ -69,6 +81,7 @@ export class Caller {
   ) {
     this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
     this.#maxInputBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
+    this.#tracing = options.tracing;
     const frameBytes = this.#maxInputBytes + safeBatchBytes;
     const forQueries = (consistency: Consistency) =>
       new Batcher(
@@ -100,7 +113,11 @@ export class Caller {
     try {
       if (options !== undefined) checkOptions(`commands.${name}()`, options, commandRules);
       const batcher = this.#batchers[options?.reserved ? "reserved" : "command"];
-      return this.#add(batcher, name, input, options, lease);
+      const spanName = this.#tracing && getSpanName("commands", name);
+      if (!spanName) return this.#add(batcher, name, input, options, lease);
+      return this.#tracing.trace({ name: spanName, kind: "call" }, (context) =>
+        this.#add(batcher, name, input, options, lease, context),
+      );
     } catch (error) {
       return Promise.reject(error);
     }
@@ -109,11 +126,11 @@ export class Caller {
   query(name: string, input: unknown, options?: QueryOptions): Promise<unknown> {
     try {
       if (options !== undefined) checkOptions(`queries.${name}()`, options, queryRules);
-      return this.#add(
-        this.#batchers[options?.consistency ?? "linearizable"],
-        name,
-        input,
-        options,
+      const batcher = this.#batchers[options?.consistency ?? "linearizable"];
+      const spanName = this.#tracing && getSpanName("queries", name);
+      if (!spanName) return this.#add(batcher, name, input, options);
+      return this.#tracing.trace({ name: spanName, kind: "call" }, () =>
+        this.#add(batcher, name, input, options),
       );
     } catch (error) {
       return Promise.reject(error);
@@ -135,12 +152,14 @@ export class Caller {
     input: unknown,
     options?: CommandOptions,
     lease?: CallLease,
+    traceContext?: string,
   ): Promise<unknown> {
     options?.signal?.throwIfAborted();
     const packed = pack(input, "The input");
     if (getSize(packed) > this.#maxInputBytes)
       throw createInputTooLargeError([name, packed], this.#maxInputBytes);
     const timeoutMs = Math.min(options?.timeoutMs ?? this.#requestTimeoutMs, maxTimerMs);
-    return batcher.add([name, packed, options?.idempotencyKey, lease], timeoutMs, options?.signal);
+    const call: Call = [name, packed, options?.idempotencyKey, lease, traceContext];
+    return batcher.add(call, timeoutMs, options?.signal);
   }
 }

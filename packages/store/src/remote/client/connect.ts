@@ -37,6 +37,7 @@ import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError, toStoreError } from "../../definition/errors.js";
 import type { LiveOptions, LiveResult } from "../../definition/live.js";
 import type { CallOptions, Store } from "../../definition/store.js";
+import { aTracing, type Tracing } from "../../definition/tracing.js";
 import {
   type BatchResponse,
   type Call,
@@ -94,6 +95,8 @@ export interface ConnectOptions extends Partial<ClientOptions>, CertificateOptio
   readonly transport?: TransportName | DuplexTransport;
   /** Whether this client's workers store the error's stack with a dead letter. Default: true. */
   readonly recordStacks?: boolean;
+  /** Records spans: pass `openTelemetry` of `@octopii/store/opentelemetry`. Default: none. */
+  readonly tracing?: Tracing | undefined;
 }
 
 /** Names are truncated to this length. Handler names are shorter, so no valid name is affected. */
@@ -119,6 +122,7 @@ const optionRules: Rules<ConnectOptions> = {
   certificates: aPath,
   dev: boolean,
   recordStacks: boolean,
+  tracing: aTracing,
   credentials: anObject,
   transport: aTransportChoice,
 };
@@ -228,8 +232,16 @@ export function openConnection(
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
   const follow = subscribe.bind(null, live);
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
-  const { recordStacks = true } = options;
-  const jobs = new JobService({ ...system, command, query, live: follow, logger, recordStacks });
+  const { recordStacks = true, tracing } = options;
+  const jobs = new JobService({
+    ...system,
+    command,
+    query,
+    live: follow,
+    logger,
+    recordStacks,
+    tracing,
+  });
   const close = async (): Promise<void> => {
     const workersClosed = jobs.close();
     if (jobs.hasWorkers) await workersClosed;
@@ -266,7 +278,7 @@ async function openClient(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies> & { readonly clock: Clock },
 ): Promise<Client> {
-  const { name, version, release, recordStacks, directory, ...shared } = options;
+  const { name, version, release, recordStacks, tracing, directory, ...shared } = options;
   const {
     certificates,
     dev,

@@ -2,6 +2,7 @@ import { type Consistency, toRpcError } from "@octopii/core/client";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import type { HandlerStats, HandlerTotals } from "../../definition/operations.js";
+import { aTraceContext } from "../../definition/tracing.js";
 import {
   type Batch,
   type BatchResponse,
@@ -93,21 +94,23 @@ export function fromReply<Response>(reply: Response | Uint8Array): Response {
 }
 
 /**
- * The handler names, idempotency keys and leases in a request's header. A call has a label only if
- * it has a key or a lease, or its name differs from the previous call's.
+ * The handler names, idempotency keys, leases and trace contexts in a request's header. A call has
+ * a label only if it has one of the last three, or its name differs from the previous call's.
  */
 type Labels = [
   index: number,
   name: string,
   idempotencyKey?: string | undefined,
-  lease?: CallLease,
+  lease?: CallLease | undefined,
+  traceContext?: string,
 ][];
 
 function encodeRequest(request: BatchRequest): Uint8Array {
   const { id, time, calls, store, release = {}, consistency, isReserved, isSuspect } = request;
   const labels: Labels = [];
-  for (const [index, [name, , key, lease]] of calls.entries()) {
-    if (lease !== undefined) labels.push([index, name, key, lease]);
+  for (const [index, [name, , key, lease, traceContext]] of calls.entries()) {
+    if (traceContext !== undefined) labels.push([index, name, key, lease, traceContext]);
+    else if (lease !== undefined) labels.push([index, name, key, lease]);
     else if (key !== undefined) labels.push([index, name, key]);
     else if (name !== labels.at(-1)?.[1]) labels.push([index, name]);
   }
@@ -153,7 +156,7 @@ function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
   let next = 0;
   const calls = inputs.map((input, index) => {
     const label = labels[next]?.[0] === index ? labels[next++] : undefined;
-    return [labels[next - 1][1], input, label?.[2], label?.[3]] as Call;
+    return [labels[next - 1][1], input, label?.[2], label?.[3], label?.[4]] as Call;
   });
   const flags = { isReserved: isReserved === true, isSuspect: isSuspect === true };
   return { id, time, calls, ...flags, store, release, consistency };
@@ -182,7 +185,8 @@ const isLabel = (label: unknown): boolean =>
   Array.isArray(label) &&
   typeof label[1] === "string" &&
   (label[2] === undefined || isText(label[2], maxIdempotencyKeyChars)) &&
-  (label[3] === undefined || isLease(label[3]));
+  (label[3] === undefined || isLease(label[3])) &&
+  (label[4] === undefined || aTraceContext.accepts(label[4]));
 
 const isLease = (lease: unknown): boolean =>
   Array.isArray(lease) && isText(lease[0], maxJobIdChars) && typeof lease[1] === "number";

@@ -55,9 +55,9 @@ export class SharedStore {
     const command: Caller["command"] = (...call) => this.#call((one) => one.command(...call));
     const query: Caller["query"] = (...call) => this.#call((one) => one.query(...call));
     const live = subscribe.bind(null, this.#feeds[0]);
-    const { recordStacks = true } = options;
+    const { recordStacks = true, tracing } = options;
     const { logger } = this;
-    this.#jobs = new JobService({ ...system, command, query, live, logger, recordStacks });
+    this.#jobs = new JobService({ ...system, command, query, live, logger, recordStacks, tracing });
     this.store = {
       commands: createCallers(command),
       queries: createCallers(query),
