@@ -54,6 +54,25 @@ it("runs an edit and its undo at once, and keeps pending calls and live queries"
   expect(await store.queries.count()).toBe(2);
 });
 
+it("follows an undo that reloads no bundle, and then stops restarting", async () => {
+  const page = openStore;
+  // A query string makes Vite load a second copy of the module.
+  const path = "../../src/node/open/adapters/open-store.js?route";
+  const route: typeof openStore = (await import(path)).openStore;
+  const wrapStateMachine = vi.fn((machine) => machine);
+  const load = (open: typeof openStore, word: string) =>
+    open(define(word), { directory }, { wrapStateMachine });
+  load(page, "old");
+  await using inRoute = load(route, "old");
+  expect(await load(page, "new").queries.word()).toBe("new");
+  expect(await inRoute.queries.word()).toBe("old");
+  const inPage = load(page, "old");
+  for (const store of [inRoute, inPage]) await store.queries.word();
+  wrapStateMachine.mockClear();
+  for (const store of [inRoute, inPage, inRoute]) expect(await store.queries.word()).toBe("old");
+  expect(wrapStateMachine).not.toHaveBeenCalled();
+});
+
 it("keeps the node in production when another bundle opens the store", async () => {
   vi.stubEnv("NODE_ENV", "production");
   await using store = openStore(define("page"), { directory });

@@ -5,6 +5,7 @@ import type { Store } from "../../../definition/store.js";
 import { aDefinition } from "../../argument-rules.js";
 import type { StartOptions } from "../../start-node.js";
 import type { StoreNodeDependencies } from "../../store-node.js";
+import { Bundles } from "./bundles.js";
 import type { Application } from "./candidate.js";
 import { SharedStore } from "./shared-store.js";
 
@@ -19,7 +20,7 @@ export interface OpenedStore<D extends StoreDefinition = StoreDefinition> extend
 }
 
 const signals = ["SIGTERM", "SIGINT"] as const;
-const stores = new Map<string, SharedStore>();
+const stores = new Map<string, Bundles>();
 /** The stores that have been used and not closed. The process has listeners while there are any. */
 const started = new Set<SharedStore>();
 
@@ -51,16 +52,16 @@ export function openStore<D extends StoreDefinition>(
   shared[key] ??= findOrCreate;
   const loadedAt = performance.timeOrigin;
   const application = { definition, options, dependencies, isReloaded: false, loadedAt };
-  return shared[key](application).store as OpenedStore<D>;
+  const bundles = shared[key](application);
+  const isProduction = process.env.NODE_ENV === "production";
+  const store = isProduction ? bundles.shared.store : bundles.load(openStore, application);
+  return store as OpenedStore<D>;
 }
 
-function findOrCreate(application: Application): SharedStore {
+function findOrCreate(application: Application): Bundles {
   const key = JSON.stringify([application.definition.name, application.options.directory]);
   const found = stores.get(key);
-  if (found !== undefined) {
-    if (process.env.NODE_ENV !== "production") found.reload(application);
-    return found;
-  }
+  if (found !== undefined) return found;
   const created: SharedStore = new SharedStore(application, {
     onStart() {
       if (started.size === 0) addListeners();
@@ -72,8 +73,9 @@ function findOrCreate(application: Application): SharedStore {
       if (started.size === 0) removeListeners();
     },
   });
-  stores.set(key, created);
-  return created;
+  const bundles = new Bundles(created);
+  stores.set(key, bundles);
+  return bundles;
 }
 
 function addListeners(): void {

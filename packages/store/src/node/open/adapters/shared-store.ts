@@ -82,7 +82,7 @@ export class SharedStore {
     if (definition === this.#application.definition) return;
     this.#application = { ...application, isReloaded: true, loadedAt: Date.now() };
     Object.assign(this.#release, { version: definition.version, number: definition.release });
-    if (this.#candidate === null) return;
+    if (this.#candidate === null || this.#closing !== null) return;
     void this.suspend();
     // Jobs and timers continue without a call. The next call reports a failure.
     this.#call(async () => undefined).catch(() => undefined);

@@ -1,0 +1,57 @@
+import type { Application } from "./candidate.js";
+import type { SharedStore } from "./shared-store.js";
+
+/** The code that one bundle has loaded last. */
+interface Bundle {
+  readonly store: SharedStore["store"];
+  application: Application;
+  /** The number of edits when its code was last known to be current. */
+  edits: number;
+}
+
+/**
+ * Decides whose code a store runs during development: that of the bundle that loaded it last.
+ *
+ * Next.js reloads a bundle only for a request, and only if it differs. After an edit and its undo,
+ * a bundle that missed both is current without a reload. A bundle that is used after another's edit
+ * therefore gets the node, but only once, so that two current bundles do not keep restarting it.
+ */
+export class Bundles {
+  readonly shared: SharedStore;
+  readonly #bundles = new WeakMap<object, Bundle>();
+  #newest: Bundle | undefined;
+  #edits = 0;
+
+  constructor(shared: SharedStore) {
+    this.shared = shared;
+  }
+
+  /** @param copy - Identifies a bundled copy of this package. */
+  load(copy: object, application: Application): SharedStore["store"] {
+    const known = this.#bundles.get(copy);
+    if (known?.application.definition === application.definition) return known.store;
+    if (known !== undefined) this.#edits++;
+    const bundle: Bundle = known ?? {
+      application,
+      edits: 0,
+      store: new Proxy(this.shared.store, {
+        get: (store, name) => {
+          this.#use(bundle);
+          return Reflect.get(store, name);
+        },
+      }),
+    };
+    this.#newest = Object.assign(bundle, { application, edits: this.#edits });
+    this.#bundles.set(copy, bundle);
+    this.shared.reload(application);
+    return bundle.store;
+  }
+
+  #use(bundle: Bundle): void {
+    if (bundle.edits === this.#edits) return;
+    // The caller may be a leftover timer of old code, so the newest bundle can take the node back.
+    (this.#newest as Bundle).edits = -1;
+    bundle.edits = this.#edits;
+    this.shared.reload(bundle.application);
+  }
+}
