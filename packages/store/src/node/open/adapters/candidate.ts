@@ -1,12 +1,12 @@
 import { join } from "node:path";
-import { getErrorCode, maxTimerMs, onAbort, sleep } from "@octopii/common";
+import { aPath, checkArgument, getErrorCode, maxTimerMs, onAbort, sleep } from "@octopii/common";
 import type { FileLock, Logger } from "@octopii/interfaces";
 import { backgroundScheduler, nodeFileSystem, systemScheduler } from "@octopii/system";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import { StoreError } from "../../../definition/errors.js";
 import { type Link, openLink, type RemoteLink } from "../../../remote/client/connect.js";
 import { getRelease } from "../../../schema/release.js";
-import { completeOptions } from "../../adapters/environment.js";
+import { completeOptions, isSingleNode } from "../../adapters/environment.js";
 import { type Claim, claimMethod, getNodeLink, type NodeLink } from "../../node-link.js";
 import { type StartOptions, startNode } from "../../start-node.js";
 import type { StoreNode, StoreNodeDependencies } from "../../store-node.js";
@@ -69,6 +69,7 @@ export class Candidate {
   constructor(application: Application, owner: CandidateOwner, previous: Promise<void>) {
     const { definition, options, dependencies, isReloaded, loadedAt } = application;
     this.options = completeOptions(definition.name, options, dependencies.logger);
+    checkArgument("openStore()", "options.directory", this.options.directory, aPath);
     this.#application = application;
     this.#owner = owner;
     this.#claim = { ...getRelease(definition), isReloaded, loadedAt };
@@ -117,9 +118,13 @@ export class Candidate {
   async #tryToOwn(): Promise<void> {
     const { definition, options, dependencies } = this.#application;
     const { fileSystem = nodeFileSystem, runtime } = dependencies;
+    const directory = this.options.directory as string;
+    // Only members use QUIC, and a node warns if a bundle lacks its binary.
+    const isTcpOnly = isSingleNode(this.options) && !this.options.transport;
+    const resolved = { ...options, directory, ...(isTcpOnly && { transport: "tcp" as const }) };
     // A node writes to its directory and binds its port before it locks its log, so processes that
     // start together need an earlier lock.
-    const path = join(this.options.directory as string, "candidates");
+    const path = join(directory, "candidates");
     let lock: FileLock | undefined;
     try {
       await fileSystem.makeDirectory(path);
@@ -128,8 +133,7 @@ export class Candidate {
       // An engine in memory still has the rows of the last node that used it.
       if (options.engine && !options.engine.persistence) await options.engine.restore(noRows());
       const all = runtime ? dependencies : { scheduler: backgroundScheduler, ...dependencies };
-      const directory = this.options.directory as string;
-      await this.#serve(await startNode(definition, { ...options, directory }, all));
+      await this.#serve(await startNode(definition, resolved, all));
     } catch (error) {
       const code = getErrorCode(error);
       if (code !== "ELOCKED" && code !== "OCTOPII_WALRUS_LOCKED") throw error;
