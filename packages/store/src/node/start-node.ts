@@ -20,9 +20,11 @@ import { writeOwnerFile } from "../remote/client/adapters/owner-file.js";
 import {
   completeOptions,
   fallBackToFreePort,
+  isDevelopmentNode,
   isSingleNode,
   reportDirectory,
 } from "./adapters/environment.js";
+import { closeReloadedNode, recordDevelopmentNode } from "./adapters/reloaded-nodes.js";
 import { createStoreNode } from "./create-store-node.js";
 import { issueRunCredentials } from "./issue-run-credentials.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
@@ -57,6 +59,12 @@ export async function startNode<D extends StoreDefinition>(
   // Only the clients with development certificates rely on the default port.
   const anyPort = isSingle && !dev && { listenAddress: rest.listenAddress ?? "127.0.0.1:0" };
   const nodeOptions = { ...rest, ...anyPort, ...identity } as StoreNodeOptions;
+  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
+  const isReplaceable =
+    options.directory === undefined &&
+    !dependencies.fileSystem &&
+    isDevelopmentNode(String(definition?.name), completed);
+  if (isReplaceable) await closeReloadedNode(nodeOptions.directory, definition, logger);
   const node = await createAndStart(definition, nodeOptions, dependencies).catch((error) => {
     const mayMove = isSingle && nodeOptions.listenAddress === undefined;
     if (!isCoreError(error, "OCTOPII_CORE_ADDRESS_IN_USE") || !mayMove) throw error;
@@ -64,7 +72,7 @@ export async function startNode<D extends StoreDefinition>(
     const listenAddress = fallBackToFreePort(dependencies.logger);
     return createAndStart(definition, { ...nodeOptions, listenAddress }, dependencies);
   });
-  const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
+  if (isReplaceable) recordDevelopmentNode(nodeOptions.directory, definition, node);
   if (isSingle) reportDirectory(definition.name, nodeOptions.directory, logger);
   // The address and the directory of a node with injected I/O may not be real.
   if (!dependencies.fileSystem && !dependencies.transport && !dependencies.runtime)

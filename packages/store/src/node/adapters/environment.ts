@@ -72,6 +72,10 @@ export function reportDirectory(name: string, given: string, logger: Logger): vo
   logger.warn({ directory }, message);
 }
 
+/** Whether the result of {@link completeOptions} has the default directory of development. */
+export const isDevelopmentNode = (name: string, { directory }: Options): boolean =>
+  !isProduction() && directory === getDefaultDirectory(name);
+
 /** Warns that the default address is in use, and returns one with any free port. */
 export function fallBackToFreePort(logger: Logger | undefined): string {
   const message = "The default address is in use; set OCTOPII_LISTEN_ADDRESS to serve clients";
