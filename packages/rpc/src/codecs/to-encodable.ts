@@ -25,6 +25,9 @@ const typedArrayClasses = new Map<unknown, TypedArrayClass>(
   ].map((Class) => [Class.name, Class as TypedArrayClass]),
 );
 
+/** The fake timers of Jest and Vitest replace `Date` with a subclass that adds no data. */
+const dateClassNames = new Set(["Date", "ClockDate", "MockDate"]);
+
 /** A string that is encoded as UTF-16, because a CBOR text string would change it. */
 export class Utf16String {
   readonly bytes: Buffer;
@@ -111,7 +114,7 @@ class Converter {
     const TypedArray = typedArrayClasses.get(name);
     if (TypedArray !== undefined && types.isTypedArray(value))
       return new TypedArray(value.buffer, value.byteOffset, value.length);
-    if (name === "Date" && types.isDate(value)) return this.#convertDate(value.getTime());
+    if (dateClassNames.has(name) && types.isDate(value)) return this.#convertDate(value.getTime());
     if (name === "Set" && types.isSet(value))
       return new Set(Array.from(value, (item, at) => this.#convertChild(at, item, depth + 2)));
     if (name === "Map" && types.isMap(value)) return this.#convertMap(value, depth + 2);
