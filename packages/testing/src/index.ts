@@ -11,6 +11,7 @@ export type {
   PlannedFault,
   SilentFaultKind,
 } from "./disk/faults.js";
+export { createMemoryFileSystem } from "./disk/memory-file-system.js";
 export { type DiskConfig, type DiskOptions, diskDefaults, type Latency } from "./disk/options.js";
 export type {
   DiskImage,
