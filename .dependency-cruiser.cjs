@@ -40,7 +40,7 @@ const allowedImports = {
     npm: ["@aws-sdk/client-s3", "age-encryption", "piscina", "sorted-btree"],
   },
   store: {
-    packages: ["core", "rpc", "certificates"],
+    packages: ["core", "rpc", "certificates", "testing"],
     inTests: ["walrus"],
     npm: ["sorted-btree", "@opentelemetry/api"],
   },
@@ -187,6 +187,7 @@ const storeLayers = [
   "remote/rpc",
   "remote/client",
   "node",
+  "test-store",
 ];
 
 const storeRules = storeLayers.map((folder, index) => ({
@@ -208,6 +209,12 @@ const rules = [
     comment: "Move the file into a layer of store, or add its folder to .dependency-cruiser.cjs.",
     from: {},
     to: { path: "^packages/store/src/.+/", pathNot: `^packages/store/src/${anyOf(storeLayers)}/` },
+  },
+  {
+    name: "store-testing",
+    comment: "Only the testing entry point of store may load test code.",
+    from: { path: "^packages/store/src/", pathNot: "/src/(test-store/|testing\\.ts$)" },
+    to: { path: "^packages/(testing/|store/src/test-store/)" },
   },
   {
     name: "rpc-optional-peers",

@@ -1256,6 +1256,9 @@ importers:
       '@octopii/rpc':
         specifier: workspace:^
         version: link:../rpc
+      '@octopii/testing':
+        specifier: workspace:^
+        version: link:../testing
       sorted-btree:
         specifier: 'catalog:'
         version: 2.1.0
@@ -1266,9 +1269,6 @@ importers:
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
-      '@octopii/testing':
-        specifier: workspace:*
-        version: link:../testing
       '@octopii/walrus':
         specifier: workspace:*
         version: link:../walrus

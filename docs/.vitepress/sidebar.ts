@@ -30,6 +30,7 @@ const guides = listFolder(
   "topics",
   "rate-limits",
   "jobs",
+  "testing",
   "replace-redis",
   "tracing",
   "etcd",

@@ -8,5 +8,6 @@ export default defineConfig({
     admin: "src/admin.ts",
     conformance: "src/conformance.ts",
     "opentelemetry/index": "src/opentelemetry/index.ts",
+    testing: "src/testing.ts",
   },
 });

@@ -1,8 +1,24 @@
 import { simulateStore } from "@octopii/simulator";
-import { expect, test } from "vitest";
+import { testStore } from "@octopii/store/testing";
+import { expect, test, vi } from "vitest";
 import { store } from "../src/store.js";
 
 const names = ["ann", "bob", "eve"];
+
+test("transfers money, and retries a notification that failed", async () => {
+  const notify = vi.fn().mockRejectedValueOnce(new Error("The mail service is down"));
+  await using t = await testStore(store, { jobs: { notify } });
+  await t.commands.deposit({ account: "ann", amount: 10 });
+  await t.commands.transfer({ from: "ann", to: "bob", amount: 7 });
+  expect(await t.queries.account("bob")).toMatchObject({ balance: 7 });
+
+  const overdraft = t.commands.transfer({ from: "ann", to: "bob", amount: 7 });
+  await expect(overdraft).rejects.toMatchObject({ code: "NO_FUNDS" });
+
+  // Runs the jobs, retries and timers of the next minute, without waiting for it.
+  await t.advance(60_000);
+  expect(notify).toHaveBeenCalledTimes(2);
+});
 
 test("neither creates nor loses money under crashes, partitions and disk faults", async () => {
   // A simulation cannot do real I/O, so it replaces the job.

@@ -24,6 +24,8 @@ export class DueWorkLoop {
   readonly #signal: AbortSignal;
   readonly #work: DueWork;
   #timer: Timer | undefined;
+  #dueAt = Infinity;
+  /** The log time of the next run, which is at most `maxSleepMs` away. */
   #runsAt = Infinity;
 
   constructor(parts: StoreParts, signal: AbortSignal, work: DueWork) {
@@ -44,30 +46,40 @@ export class DueWorkLoop {
     });
   }
 
-  /** The log time of the next run, or Infinity if none is requested. */
-  get runsAt(): number {
-    return this.#runsAt;
+  /** The earliest log time that was requested since the last run, or Infinity. */
+  get dueAt(): number {
+    return this.#dueAt;
   }
 
   /** Requests a run no later than the log time `at`. Infinity requests nothing. */
   runBy(at: number): void {
-    if (at >= this.#runsAt || this.#signal.aborted) return;
-    const { executor, scheduler } = this.#parts;
+    if (at >= this.#dueAt || this.#signal.aborted) return;
+    const { executor, scheduler, onWorkScheduled } = this.#parts;
+    this.#dueAt = at;
+    onWorkScheduled?.(at);
+    if (at >= this.#runsAt) return;
     const now = executor.now();
     this.#runsAt = Math.min(at, now + maxSleepMs);
     this.#timer?.cancel();
     this.#timer = scheduler.setTimer(Math.max(this.#runsAt - now, 0), () => this.#run());
   }
 
+  /** Requests a run within `maxSleepMs`, for work that has no exact time. */
+  poll(): void {
+    this.runBy(Number.MAX_SAFE_INTEGER);
+  }
+
   /** Requests a run in the next turn of the event loop, which is sooner than any timer. */
   wake(): void {
     if (this.#runsAt === -Infinity || this.#signal.aborted) return;
+    this.#dueAt = -Infinity;
     this.#runsAt = -Infinity;
     this.#timer?.cancel();
     this.#parts.scheduler.nextTurn(() => this.#run());
   }
 
   #run(): void {
+    this.#dueAt = Infinity;
     this.#runsAt = Infinity;
     if (!this.#signal.aborted) this.#work.run();
   }

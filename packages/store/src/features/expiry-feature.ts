@@ -9,8 +9,6 @@ import { deleteExpiredRecords, findRecordExpiry } from "../execution/requests/ru
 import type { Feature, StoreParts } from "../schema/store-parts.js";
 import { DueWorkLoop } from "./due-work-loop.js";
 
-/** How often expired idempotency keys and batch records are deleted, many in one entry. */
-const requestSweepIntervalMs = 10_000;
 /** Lets many expired rows share a log entry. Watches report the deletions up to this much later. */
 const minSleepMs = 100;
 /** An upper bound of the entry bytes that delete one idempotency key and one batch record. */
@@ -37,8 +35,9 @@ function sweepExpired(parts: StoreParts, signal: AbortSignal): void {
   });
   let isSweeping = false;
   const schedule = (rowExpiry: number): void => {
-    const now = executor.now();
-    loop.runBy(Math.min(Math.max(rowExpiry, now + minSleepMs), now + requestSweepIntervalMs));
+    loop.runBy(Math.max(rowExpiry, executor.now() + minSleepMs));
+    // Polling lets many expired idempotency keys and batch records share a log entry.
+    loop.poll();
   };
   const sweep = async (): Promise<void> => {
     if (isSweeping) return;
@@ -70,7 +69,7 @@ function sweepExpired(parts: StoreParts, signal: AbortSignal): void {
       // A change of a default TTL can make extended rows due.
       if (key === catalogKey) return schedule(0);
       const rowExpiry = key.startsWith(expiriesTable) ? decodeExpiry(key) : Infinity;
-      if (rowExpiry < loop.runsAt || loop.runsAt === Infinity) schedule(rowExpiry);
+      if (rowExpiry < loop.dueAt || loop.dueAt === Infinity) schedule(rowExpiry);
     },
     run: () => void sweep(),
   });

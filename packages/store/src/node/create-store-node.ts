@@ -158,11 +158,11 @@ function createParts(
   const { engine = memoryEngine(), recordStacks = true, tracing } = options;
   const { clock, scheduler, logger } = resolveSystem(options.id, dependencies);
   const machine = new StoreMachine(definition.name, engine, { clock, scheduler });
-  const { wrapStateMachine, runContained = runInVm, ...coreDependencies } = dependencies;
+  const { wrapStateMachine, runContained = runInVm, onWorkScheduled, ...forCore } = dependencies;
   const router = createRouter();
   const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
   const cluster: EmbeddedNode = createEmbeddedNode(toCoreOptions(options), {
-    ...coreDependencies,
+    ...forCore,
     stateMachine: wrapStateMachine?.(machine) ?? machine,
     services: addServices(router, dependencies.services),
     serviceOperations: new Map([...(dependencies.serviceOperations ?? []), ...serviceOperations]),
@@ -170,10 +170,7 @@ function createParts(
     remoteProposals: false,
     ...hooks,
     mayHandOverTo: (id) => releaseGate.isRunBy(id),
-    replicatedTime: {
-      measureLead: () => storeClock.measureLead(),
-      reset: resetTime,
-    },
+    replicatedTime: { measureLead: () => storeClock.measureLead(), reset: resetTime },
     onEvent(event) {
       if (event.type === "alarm" && event.alarm.type === "stateDamaged")
         machine.rows.isRepairing = event.isActive;
@@ -214,6 +211,7 @@ function createParts(
     random,
     logger,
     logFailure: createFailureLog(clock, logger),
+    onWorkScheduled,
   };
   return { parts, engine, jobHost };
 }
@@ -288,6 +286,6 @@ function checkArguments(
   if (options.worker !== false)
     checkArgument(call, "options.worker", options.worker, optional(anObject));
   checkArgument(call, "dependencies", dependencies, anObject);
-  for (const name of ["wrapStateMachine", "runContained", "onEvent"] as const)
+  for (const name of ["wrapStateMachine", "runContained", "onWorkScheduled", "onEvent"] as const)
     checkArgument(call, `dependencies.${name}`, dependencies[name], optional(aFunction));
 }

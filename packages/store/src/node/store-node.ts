@@ -35,6 +35,11 @@ export interface StoreNodeDependencies
    * than `timeoutMs`. A simulator replaces it. Default: `node:vm`'s timeout, in real time.
    */
   readonly runContained?: (run: () => unknown, timeoutMs: number) => unknown;
+  /**
+   * Called on the leader with the log time of its next timer, expiry or change of a job, so that
+   * `testStore` can skip the time before it. The work may be cancelled later. Must not throw.
+   */
+  readonly onWorkScheduled?: (at: number) => void;
 }
 
 /** A cluster member that runs a store inside your process. */

@@ -28,6 +28,8 @@ export interface StoreParts {
   readonly logger: Logger;
   /** Logs a handler's exception, and returns the error. */
   readonly logFailure: (error: unknown, handler: string) => unknown;
+  /** See `StoreNodeDependencies.onWorkScheduled`. */
+  readonly onWorkScheduled?: ((at: number) => void) | undefined;
 }
 
 /**

@@ -1,0 +1,14 @@
+import * as timers from "node:timers";
+import type { Scheduler } from "@octopii/interfaces";
+
+/** Captured at import, because fake timers replace these functions in the module too. */
+const { setTimeout, clearTimeout, setImmediate } = timers;
+
+/** The scheduler of the real event loop, which a test's fake timers do not affect. */
+export const realScheduler: Scheduler = {
+  setTimer(delayMs, callback) {
+    const handle = setTimeout(callback, delayMs);
+    return { cancel: () => clearTimeout(handle) };
+  },
+  nextTurn: (callback) => void setImmediate(callback),
+};

@@ -1,0 +1,12 @@
+/**
+ * An isolated store for unit tests. It works with any test runner.
+ *
+ * @packageDocumentation
+ */
+
+export {
+  type JobReplacements,
+  type TestStore,
+  type TestStoreOptions,
+  testStore,
+} from "./test-store/test-store.js";
