@@ -25,6 +25,7 @@ import type { Key } from "./table.js";
  * - `SCHEMA_MISMATCH`: no reachable voter has code that can use the stored schema version, or
  *   the data has been migrated past the caller's version.
  * - `MIGRATION_FAILED`: a migration threw the error in `cause`, and no node can serve.
+ * - `UNSUPPORTED_RUNTIME`: the process is not a supported version of Node.js or Bun.
  */
 export type StoreErrorCode =
   | CallErrorCode
@@ -39,7 +40,8 @@ export type StoreErrorCode =
   | "OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED"
   | "OCTOPII_STORE_REVISION_UNAVAILABLE"
   | "OCTOPII_STORE_SCHEMA_MISMATCH"
-  | "OCTOPII_STORE_MIGRATION_FAILED";
+  | "OCTOPII_STORE_MIGRATION_FAILED"
+  | "OCTOPII_STORE_UNSUPPORTED_RUNTIME";
 
 /** An error from a store. If `outcome` is `failed`, the command changed nothing. */
 export interface StoreError extends CodedError {

@@ -29,6 +29,7 @@ import { subscribe, watch } from "../features/feed/iterators.js";
 import { JobService } from "../features/jobs/job-client.js";
 import { createJobFeature } from "../features/jobs/job-feature.js";
 import { createTimerFeature, resolveTimerOptions } from "../features/timers/timer-feature.js";
+import { checkRuntime } from "../remote/client/adapters/check-runtime.js";
 import { Caller, defaultRequestTimeoutMs } from "../remote/client/caller.js";
 import {
   commandMethod,
@@ -277,6 +278,7 @@ function checkArguments(
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies,
 ): void {
+  checkRuntime();
   const call = "createStoreNode()";
   checkArgument(call, "definition", definition, aDefinition);
   checkArgument(call, "options", options, anObject);

@@ -12,6 +12,7 @@ import { isCoreError } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { printToStderr } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
+import { checkRuntime } from "../remote/client/adapters/check-runtime.js";
 import {
   type CertificateOptions,
   loadCredentials,
@@ -46,6 +47,7 @@ export async function startNode<D extends StoreDefinition>(
   options: StartOptions = {},
   dependencies: StoreNodeDependencies = {},
 ): Promise<StoreNode<D>> {
+  checkRuntime();
   checkArgument("startNode()", "options", options, anObject);
   if (options.dev || typeof options.certificates !== "object")
     checkArgument("startNode()", "options.certificates", options.certificates, optional(aPath));

@@ -11,7 +11,10 @@ const copyBelowBytes = 2 * 1024;
  * copy.
  */
 export class ReceiveBuffer {
-  #chunk: Uint8Array = allocateShared(chunkBytes);
+  /**
+   * Allocated on first use, so that importing the package cannot fail on an unsupported runtime.
+   */
+  #chunk: Uint8Array = new Uint8Array(0);
   #used = 0;
 
   /**

@@ -60,6 +60,7 @@ import {
   queryMethod,
 } from "../rpc/protocol.js";
 import { readFeedReplies, type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
+import { checkRuntime } from "./adapters/check-runtime.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
 import { createOwnerTransport } from "./adapters/owner-file.js";
 import { Caller, createInputTooLargeError, defaultRequestTimeoutMs } from "./caller.js";
@@ -150,6 +151,7 @@ export function connect<D extends ModuleDefinition>(
   options: ConnectOptions,
   dependencies: Partial<ClientDependencies> = {},
 ): Store<D> {
+  checkRuntime();
   const { command, query, live, watch, jobs, close } = openConnection(options, dependencies);
   return {
     commands: createCallers(command),

@@ -2,6 +2,7 @@ import { constants } from "node:os";
 import { anObject, checkArgument } from "@octopii/common";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import type { Store } from "../../../definition/store.js";
+import { checkRuntime } from "../../../remote/client/adapters/check-runtime.js";
 import { aDefinition } from "../../argument-rules.js";
 import type { StartOptions } from "../../start-node.js";
 import type { StoreNodeDependencies } from "../../store-node.js";
@@ -43,6 +44,7 @@ export function openStore<D extends StoreDefinition>(
   options: StartOptions = {},
   dependencies: StoreNodeDependencies = {},
 ): OpenedStore<D> {
+  checkRuntime();
   checkArgument("openStore()", "definition", definition, aDefinition);
   checkArgument("openStore()", "options", options, anObject);
   checkArgument("openStore()", "dependencies", dependencies, anObject);

@@ -1,0 +1,24 @@
+import { StoreError } from "../../../definition/errors.js";
+
+/** @throws {StoreError} `UNSUPPORTED_RUNTIME` unless this is at least Node.js 20.19 or Bun 1.4. */
+export function checkRuntime(): void {
+  const name = findUnsupportedRuntime();
+  if (name === null) return;
+  const message = `${name} is not supported. Run the store on Node.js 20.19, Bun 1.4 or newer. Code in other runtimes can call such a server over HTTP.`;
+  throw new StoreError("OCTOPII_STORE_UNSUPPORTED_RUNTIME", message);
+}
+
+function findUnsupportedRuntime(): string | null {
+  // These runtimes can emulate `process.versions.node`, so they are tested first.
+  if ("EdgeRuntime" in globalThis || "WebSocketPair" in globalThis) return "An edge runtime";
+  if ("Deno" in globalThis) return "Deno";
+  const { bun, node } = globalThis.process?.versions ?? {};
+  if (bun !== undefined) return isAtLeast(bun, 1, 4) ? null : `Bun ${bun}`;
+  if (node !== undefined) return isAtLeast(node, 20, 19) ? null : `Node.js ${node}`;
+  return "This JavaScript runtime";
+}
+
+function isAtLeast(version: string, minMajor: number, minMinor: number): boolean {
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  return major > minMajor || (major === minMajor && minor >= minMinor);
+}

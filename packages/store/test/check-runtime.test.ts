@@ -1,0 +1,25 @@
+import { afterEach, expect, it, vi } from "vitest";
+import { connect, defineStore, openStore, startNode } from "../src/index.js";
+
+afterEach(() => void vi.unstubAllGlobals());
+
+const withVersions = (value: object) => Object.create(process, { versions: { value } });
+
+it.each([
+  ["Deno", "Deno", {}],
+  ["An edge runtime", "EdgeRuntime", "edge-runtime"],
+  ["An edge runtime", "WebSocketPair", {}],
+  ["Node.js 18.20.4", "process", withVersions({ node: "18.20.4" })],
+  ["Node.js 20.18.3", "process", withVersions({ node: "20.18.3" })],
+  ["Bun 1.3.11", "process", withVersions({ node: "24.3.0", bun: "1.3.11" })],
+])("reports that %s is not supported, by the global %s", async (name, key, value) => {
+  const definition = defineStore({ name: "app" });
+  const message = `${name} is not supported. Run the store on Node.js 20.19, Bun 1.4 or newer.`;
+  vi.stubGlobal(key, value);
+  expect(() => openStore(definition)).toThrow(message);
+  expect(() => connect({ directory: "data" })).toThrow(message);
+  const starting = startNode(definition);
+  // The test runner needs the real globals while the test waits.
+  vi.unstubAllGlobals();
+  await expect(starting).rejects.toMatchObject({ code: "OCTOPII_STORE_UNSUPPORTED_RUNTIME" });
+});

@@ -1,0 +1,61 @@
+import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { promisify } from "node:util";
+import { expect, it, onTestFinished } from "vitest";
+import { findProgram } from "../../shared/find-program.js";
+import { repositoryRoot } from "../../shared/root.js";
+
+const entry = pathToFileURL(join(repositoryRoot, "packages/store/dist/index.js")).href;
+
+/** Runs a script that uses the built store, and returns the lines that it prints. */
+async function runScript(program: string, args: string[], source: string): Promise<string[]> {
+  const cwd = mkdtempSync(join(tmpdir(), "octopii-runtime-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  const imports = `import { connect, defineStore, openStore, startNode, table } from "${entry}";`;
+  writeFileSync(join(cwd, "app.mjs"), `${imports}\n${source}`);
+  const options = { cwd, timeout: 100_000, killSignal: "SIGKILL" } as const;
+  const { stdout } = await promisify(execFile)(program, [...args, "app.mjs"], options);
+  return stdout.trim().split("\n");
+}
+
+it("runs the store on Bun", { timeout: 120_000 }, async ({ skip }) => {
+  const bun = findProgram("bun") ?? skip("bun is not installed. Run .ci/install-tools.");
+  const source = `
+    const definition = defineStore({
+      name: "app",
+      tables: { words: table() },
+      commands: {
+        put: ({ db }, word) => void db.words.set("last", word),
+        mention: () => "async",
+        promise: () => Promise.resolve(),
+      },
+      queries: { last: ({ db }) => db.words.get("last") ?? "none" },
+      jobs: { echo: async (_, word) => word },
+    });
+    const node = await startNode(definition, { directory: "data" });
+    const live = node.live.last();
+    console.log((await live.next()).value.result);
+    const client = connect({ directory: "data" });
+    await client.commands.put("remote");
+    await client.close();
+    console.log((await live.next()).value.result);
+    console.log(await node.commands.mention());
+    console.log(await node.commands.promise().catch((error) => error.code));
+    const id = await node.jobs.enqueue("echo", "delayed", { delayMs: 200 });
+    await node.close();
+    const store = openStore(definition, { directory: "data" });
+    console.log(await store.jobs.wait(id));
+    console.log(await store.queries.last());
+    await store.close();`;
+  expect(await runScript(bun, ["run"], source)).toEqual([
+    "none",
+    "remote",
+    "async",
+    "OCTOPII_STORE_INVALID_DEFINITION",
+    "delayed",
+    "remote",
+  ]);
+});
