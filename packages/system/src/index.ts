@@ -1,3 +1,4 @@
+export { excludeDebuggerPauses, isDebugging } from "./debugger-pauses.js";
 export { isDirectoryLocked } from "./file-system/directory-lock.js";
 export { blockingFileSystem, nodeFileSystem } from "./file-system.js";
 export { admitConnection, selectEvicted } from "./listeners/admit-connection.js";

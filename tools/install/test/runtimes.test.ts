@@ -33,7 +33,7 @@ it("runs the store on Bun", { timeout: 120_000 }, async ({ skip }) => {
         promise: () => Promise.resolve(),
       },
       queries: { last: ({ db }) => db.words.get("last") ?? "none" },
-      jobs: { echo: async (_, word) => word },
+      jobs: { echo: async (word) => word },
     });
     const node = await startNode(definition, { directory: "data" });
     const live = node.live.last();
@@ -58,4 +58,31 @@ it("runs the store on Bun", { timeout: 120_000 }, async ({ skip }) => {
     "delayed",
     "remote",
   ]);
+});
+
+// Blocking the thread while the inspector is open has the same effect as a breakpoint.
+const pausingScript = `
+  const pause = (ms) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+  let [commandRuns, queryRuns] = [0, 0];
+  const definition = defineStore({
+    name: "app",
+    commands: { slow: () => pause(++commandRuns === 1 ? 5_000 : 0) },
+    queries: { slow: () => pause(++queryRuns === 1 ? 2_500 : 0) },
+  });
+  const node = await startNode(definition, { directory: "data" });
+  const report = (call) => call.then(() => "ok", (error) => error.code).then(console.log);
+  await report(node.live.slow().next());
+  await report(node.commands.slow(undefined, { timeoutMs: 4_000 }));
+  console.log(commandRuns);
+  await node.close();`;
+
+it("fails and repeats nothing after a pause in the debugger", { timeout: 120_000 }, async () => {
+  const lines = await runScript(process.execPath, ["--inspect=127.0.0.1:0"], pausingScript);
+  expect(lines).toEqual(["ok", "ok", "1"]);
+});
+
+it("keeps its time limits under a debugger in production", { timeout: 120_000 }, async () => {
+  const source = `process.env.NODE_ENV = "production";${pausingScript}`;
+  const lines = await runScript(process.execPath, ["--inspect=127.0.0.1:0"], source);
+  expect(lines.slice(0, 2)).toEqual(["OCTOPII_STORE_HANDLER_FAILED", "OCTOPII_TIMEOUT"]);
 });

@@ -18,6 +18,7 @@ import {
   loadCredentials,
 } from "../remote/client/adapters/load-credentials.js";
 import { writeOwnerFile } from "../remote/client/adapters/owner-file.js";
+import { allowDebugging } from "./adapters/allow-debugging.js";
 import {
   completeOptions,
   fallBackToFreePort,
@@ -56,6 +57,7 @@ export async function startNode<D extends StoreDefinition>(
   const completed = completeOptions(String(definition?.name), options, dependencies.logger);
   const { certificates, dev, ...rest } = completed;
   const isSingle = isSingleNode(completed);
+  allowDebugging(completed, isSingle);
   const { node: credentials, admin } = await getCredentials(completed, dependencies);
   const identity = credentials ? { credentials } : certificates && { certificates };
   // Only the clients with development certificates rely on the default port.
