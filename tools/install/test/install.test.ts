@@ -198,6 +198,37 @@ describe("create-app", () => {
     expect(dev.exitCode).toBe(0);
   });
 
+  it("reloads on save, also after a syntax error and an undo", { timeout: 240_000 }, async () => {
+    const cwd = createDirectory();
+    copyStarter({ directory: cwd, manager: "npm" });
+    symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
+    const { scripts } = JSON.parse(readFileSync(join(cwd, "package.json"), "utf8"));
+    const args = [...scripts.dev.split(" ").slice(1), "--port=auto", "--http=0", "--nodes=1"];
+    const dev = spawn(process.execPath, [cli, ...args], { cwd });
+    const closed = once(dev, "close");
+    let output = "";
+    dev.stdout.on("data", (chunk) => {
+      output += chunk;
+    });
+    const waitFor = (text: RegExp) => expect.poll(() => output, { timeout: 90_000 }).toMatch(text);
+    const path = join(cwd, "src/server.ts");
+    const source = readFileSync(path, "utf8");
+    const save = (text: string, expected: RegExp) => {
+      output = "";
+      writeFileSync(path, text);
+      return waitFor(expected);
+    };
+    try {
+      await waitFor(/listening on/);
+      await save(`${source} const = ;`, /Fix the cause, and save again/);
+      await save(source.replace("listening on", "edited on"), /^(?=.*edited on).*deployed to all/s);
+      await save(source, /^(?=.*listening on).*Safe to deploy.*deployed to all/s);
+    } finally {
+      dev.kill();
+      await closed;
+    }
+  });
+
   it("checks a change before it deploys it", { timeout: 180_000 }, async () => {
     const cwd = createDirectory();
     copyStarter({ directory: cwd, manager: "npm" });
@@ -205,6 +236,7 @@ describe("create-app", () => {
     const { scripts } = JSON.parse(readFileSync(join(cwd, "package.json"), "utf8"));
     const runScript = (name: string, ...args: string[]) =>
       spawn(process.execPath, [cli, ...scripts[name].split(" ").slice(1), ...args], { cwd });
+    scripts.dev = scripts.dev.replace(" --watch src", "");
     const runCheck = async () => (await once(runScript("check:deploy"), "exit"))[0];
     const dev = runScript("dev", "--port=auto", "--http=0", "--nodes=1");
     const closed = once(dev, "close");

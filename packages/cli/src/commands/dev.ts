@@ -11,6 +11,7 @@ import { serveDashboard } from "../dev/dashboard.js";
 import { createLayout } from "../dev/layout.js";
 import { Shell } from "../dev/shell.js";
 import { createLiveView, createPlainView, shortPath, type View } from "../dev/view.js";
+import { watchSources } from "../dev/watch-sources.js";
 import { signalDebounceMs } from "../interruption.js";
 import { limitBlockedOutput } from "../output.js";
 import { toStatusJson } from "../status-json.js";
@@ -32,6 +33,7 @@ on 127.0.0.1 at $PORT. TypeScript runs through your project's tsx. Node options
 come from the script and from OCTOPII_* variables, not from config.json. The
 prompt has "deploy", a rolling restart, in place of put, get and del.
 With --schema, it runs "octopii schema check" first; "deploy force" skips that.
+With --watch, saving a source file in that directory starts a deploy.
 NODE_ENV is "development" unless you set it.
 
 --port forwards HTTP requests to the nodes that are up, and node N has that port
@@ -54,6 +56,7 @@ interface DevOptions {
   readonly basePort?: number | "auto";
   readonly app?: string;
   readonly schema?: string;
+  readonly watch?: string;
   readonly port?: number | "auto";
   readonly fresh?: boolean;
   /** The etcd port of node 1, or true if `--etcd` was given without a port. */
@@ -77,6 +80,7 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
     .description("Run a development cluster on this machine")
     .option("--app <script>", "run this application on each node", parsePath)
     .option("--schema <module>", "check this definition before each deploy of --app", parsePath)
+    .option("--watch <dir>", "deploy --app when a source file in here is saved", parsePath)
     .option("--port <port>", 'port of --app, or "auto" (default: 3000, or a free port)', parsePort)
     .option("--directory <dir>", "where to keep all files", parsePath, ".octopii/dev")
     .option("--fresh", "delete the nodes' data first")
@@ -103,10 +107,9 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
     .action((options: DevOptions) => {
       const { json, once, basePort, nodes = maxNodes } = options;
       if (json && !once) throw usageError("--json requires --once");
-      if (options.port !== undefined && options.app === undefined)
-        throw usageError("--port requires --app");
-      if (options.schema !== undefined && options.app === undefined)
-        throw usageError("--schema requires --app");
+      for (const name of ["port", "schema", "watch"] as const)
+        if (options[name] !== undefined && options.app === undefined)
+          throw usageError(`--${name} requires --app`);
       if (options.etcd && options.app)
         throw usageError(
           "--etcd cannot be combined with --app. Call serveEtcd() in the application",
@@ -115,19 +118,23 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
         throw usageError("--etcd-insecure requires --etcd");
       if (typeof basePort === "number" && basePort + nodes > 65_536)
         throw usageError(`--base-port must be at most ${65_536 - nodes}, not ${basePort}`);
-      return runDev(options, io);
+      const { watch, ...rest } = options;
+      const commands = new CommandQueue();
+      const onSave = (): void => commands.pushOnce("deploy saved");
+      const stopWatching = watch === undefined ? undefined : watchSources(watch, onSave);
+      return runDev(rest, commands, io).finally(stopWatching);
     });
 }
 
 async function runDev(
   { once = false, json = false, http, etcd, etcdInsecure, schema, ...clusterOptions }: DevOptions,
+  commands: CommandQueue,
   io: Io,
 ): Promise<void> {
   let cluster: DevCluster | null = null;
   let dashboard: HttpServer | null = null;
   const stopper = new Stopper(() => cluster?.killAll());
   const paint = wantsColour(io.stdout, io.env) ? colourful : plain;
-  const commands = new CommandQueue();
   const interactive =
     !once && io.stdin.isTTY === true && io.stdout.isTTY === true && io.env.TERM !== "dumb";
   const current = (): DevCluster | null => cluster;
@@ -263,6 +270,11 @@ class CommandQueue {
     }
     this.#lines.push(line);
     void this.#run();
+  }
+
+  /** Queues a line unless the same one is already waiting. */
+  pushOnce(line: string): void {
+    if (!this.#lines.includes(line)) this.push(line);
   }
 
   get #isWaiting(): boolean {

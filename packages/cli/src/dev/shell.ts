@@ -75,7 +75,10 @@ export class Shell {
       {
         usage: "deploy",
         description: "restart the nodes one at a time, with the current code",
-        run: (rest) => this.#deploy(rest === "force" ? undefined : schema),
+        run: (rest) =>
+          rest === "saved"
+            ? this.#deploySaved(schema)
+            : this.#deploy(rest === "force" ? undefined : schema),
       },
     ];
     const commands: ShellCommand[] = [
@@ -220,7 +223,19 @@ export class Shell {
     }
   }
 
-  async #deploy(schema: string | undefined): Promise<void> {
+  /**
+   * Deploys after a save. The schema check needs a majority, which the last save may have ended.
+   */
+  #deploySaved(schema: string | undefined): Promise<void> {
+    const reports = this.#cluster.report();
+    const canCheck = reports.filter(({ state }) => state === "up").length * 2 > reports.length;
+    this.#output.print(["  A source file has changed. Deploying…"]);
+    if (schema !== undefined && !canCheck)
+      this.#printWarning("Skipping the schema check, because the cluster is down");
+    return this.#deploy(canCheck ? schema : undefined, "save");
+  }
+
+  async #deploy(schema: string | undefined, retry = 'type "deploy"'): Promise<void> {
     const started = performance.now();
     try {
       if (schema !== undefined && !(await this.#checkSchema(schema)))
@@ -230,7 +245,7 @@ export class Shell {
     } catch (error) {
       if (this.#signal.aborted) return;
       this.#printWarning(describeError(error));
-      this.#printWarning('The deploy has stopped. Fix the cause, and type "deploy" again');
+      this.#printWarning(`The deploy has stopped. Fix the cause, and ${retry} again`);
     }
   }
 
