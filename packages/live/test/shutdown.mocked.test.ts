@@ -1,4 +1,8 @@
-import { expect, it, vi } from "vitest";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { defineStore, openStore } from "@octopii/store";
+import { expect, it, onTestFinished, vi } from "vitest";
 
 it.each([
   ["leaves the exit to the application's listener", 1, []],
@@ -18,4 +22,30 @@ it.each([
   expect(await (await server.handler(post([["value", "[0]"]]))).text()).toBe("");
   expect([server.countSubscriptions(), kill.mock.calls]).toEqual([0, kills]);
   kill.mockRestore();
+});
+
+it("lets a store that started after the first stream close before the exit", async () => {
+  vi.resetModules();
+  const { onShutdown } = await import("../src/server/adapters/shutdown.js");
+  const directory = mkdtempSync(join(tmpdir(), "live-"));
+  const store = openStore(defineStore({ name: "a", queries: { one: () => 1 } }), { directory });
+  onTestFinished(async () => {
+    await store.close();
+    vi.restoreAllMocks();
+    rmSync(directory, { recursive: true });
+  });
+  process.removeAllListeners("SIGTERM");
+  const end = vi.fn();
+  onShutdown(end);
+  await store.queries.one();
+  vi.spyOn(process, "exit").mockReturnValue(undefined as never);
+  const isLockedAtExit = new Promise((resolve) => {
+    vi.spyOn(process, "kill").mockImplementation((_, signal) => {
+      if (signal === "SIGTERM") resolve(existsSync(join(directory, "log", "lock")));
+      return true;
+    });
+  });
+  process.emit("SIGTERM", "SIGTERM");
+  expect(end).toHaveBeenCalledOnce();
+  expect(await isLockedAtExit).toBe(false);
 });

@@ -10,6 +10,8 @@ let state: "unwatched" | "running" | "stopping" = "unwatched";
 export function onShutdown(end: () => void): () => void {
   if (state === "unwatched") {
     state = "running";
+    // `openStore` must not mistake this listener for an application that handles the signal.
+    Object.assign(onSignal, { [Symbol.for("octopii.passiveSignalListener")]: true });
     // Run first, so that `onSignal` still counts the listeners that were added with `once`.
     for (const signal of signals) process.prependListener(signal, onSignal);
   }

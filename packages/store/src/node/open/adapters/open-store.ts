@@ -21,6 +21,8 @@ export interface OpenedStore<D extends StoreDefinition = StoreDefinition> extend
 }
 
 const signals = ["SIGTERM", "SIGINT"] as const;
+/** Marks the listeners of `@octopii/live`, which only end streams and leave the exit to others. */
+const passiveListener = Symbol.for("octopii.passiveSignalListener");
 const stores = new Map<string, Bundles>();
 /** The stores that have been used and not closed. The process has listeners while there are any. */
 const started = new Set<SharedStore>();
@@ -97,7 +99,7 @@ function suspendAll(): void {
 }
 
 function onSignal(signal: NodeJS.Signals): void {
-  if (process.listenerCount(signal) > 0) {
+  if (process.listeners(signal).some((listener) => !(passiveListener in listener))) {
     // The application may be finishing its requests, and a stream of results would never finish.
     for (const store of started) void store.stopBackgroundWork();
     return;
