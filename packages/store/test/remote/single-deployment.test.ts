@@ -29,7 +29,9 @@ async function collectWarnings(options: StartOptions = {}): Promise<unknown[]> {
   return warn.mock.calls.filter(([fields]) => "directory" in fields);
 }
 
-it.each([{}, { dev: true }])("refuses to start in production with only %j", async (options) => {
+const withoutDirectory = [{}, { dev: true }, { directory: null as never }];
+
+it.each(withoutDirectory)("refuses to start in production with only %j", async (options) => {
   vi.stubEnv("NODE_ENV", "production");
   vi.stubEnv("OCTOPII_DIRECTORY", " ");
   await expect(startNode(counter, options)).rejects.toMatchObject({

@@ -37,8 +37,9 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
       (one) => one === undefined,
     )
   ) {
-    if (options.directory === undefined && isProduction()) throw createError([missingDirectory]);
-    return { ...localNode, ...options, directory: options.directory ?? getDefaultDirectory(name) };
+    const directory = options.directory ?? (isProduction() ? undefined : getDefaultDirectory(name));
+    if (directory === undefined) throw createError([missingDirectory]);
+    return { ...localNode, ...options, directory };
   }
   const required = {
     ...(discovery === undefined && { id }),
