@@ -43,6 +43,20 @@ it("reports an unexpected error only to onError", async () => {
   expect(onError).toHaveBeenCalledExactlyOnceWith(new Error("a secret path"));
 });
 
+it.each([
+  ["OCTOPII_STORE_INVALID_VALUE", true],
+  ["OCTOPII_TOO_LARGE", true],
+  ["OCTOPII_INVALID_ARGUMENT", false],
+])("reports the message of %s only to onError", async (code, isFinal) => {
+  const server = createServer();
+  const error = Object.assign(new Error("a secret key"), { code });
+  server.set(error);
+  const text = await (await server.handler(post([["value", "[0]"]]))).text();
+  expect(text).not.toContain("secret");
+  expect(text).toContain(`"isFinal":${isFinal}`);
+  expect(server.onError).toHaveBeenCalledExactlyOnceWith(error);
+});
+
 it("queues one result for a browser that does not read, and ends at its time limit", async () => {
   const server = createServer();
   const response = await server.handler(post([["value", "[0]"]]));

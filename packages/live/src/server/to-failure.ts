@@ -9,9 +9,8 @@ const outageCodes: ReadonlySet<unknown> = new Set([
   "OCTOPII_STORE_INDEX_NOT_READY",
   "OCTOPII_STORE_SCHEMA_MISMATCH",
 ]);
-const inputCodes: ReadonlySet<unknown> = new Set([
-  "OCTOPII_INVALID_ARGUMENT",
-  "OCTOPII_STORE_INVALID_INPUT",
+/** A retry fails again. The cause may be the input, or the server's code and data. */
+const valueCodes: ReadonlySet<unknown> = new Set([
   "OCTOPII_STORE_INVALID_VALUE",
   "OCTOPII_TOO_LARGE",
 ]);
@@ -31,11 +30,12 @@ export function toFailure(thrown: unknown, onError: (error: unknown) => void): F
     const shown = code === "UNIQUE_VIOLATION" ? undefined : data;
     return { code, message, data: encodeValue(shown), isFinal: data?.retryAfterMs === undefined };
   }
-  if (inputCodes.has(code)) return { code, message, isFinal: true };
+  if (code === "OCTOPII_STORE_INVALID_INPUT") return { code, message, isFinal: true };
   if (outageCodes.has(code)) return { code, message: "The store is unavailable.", isFinal: false };
   const status = name === "TRPCError" ? getHTTPStatusCodeFromError(error) : 500;
   if (status < 500) return { code, message, isFinal: status !== 408 && status !== 429 };
   onError(error);
   const advice = "The live query failed. See the server's log.";
+  if (valueCodes.has(code)) return { code, message: advice, isFinal: true };
   return { code: "INTERNAL_SERVER_ERROR", message: advice, isFinal: false };
 }
