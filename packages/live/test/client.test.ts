@@ -44,6 +44,19 @@ describe("tabs", () => {
     expect(server.countStreams()).toBe(2);
   });
 
+  it("do not share a stream if a relative url leads to different handlers", async () => {
+    const server = createServer();
+    const tabs = ["a", "b"].map((tenant) => {
+      vi.stubGlobal("document", { baseURI: `http://127.0.0.1/${tenant}/` });
+      return server.openTab({ url: "live" });
+    });
+    vi.stubGlobal("document", undefined);
+    for (const tab of tabs) server.watch(0, tab);
+    await advance();
+    const addresses = server.fetch.mock.calls.map(([address]) => address);
+    expect(addresses).toEqual(["http://127.0.0.1/a/live", "http://127.0.0.1/b/live"]);
+  });
+
   it("pause while they are hidden", async () => {
     const server = createServer();
     const [page, document] = [new EventTarget(), { hidden: false }];

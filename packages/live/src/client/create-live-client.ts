@@ -6,6 +6,7 @@ import type {
   inferSubscriptionOutput,
 } from "@trpc/server";
 import { encodeInput, type Query } from "../protocol.js";
+import { resolveUrl } from "./adapters/resolve-url.js";
 import type { LiveState } from "./live-state.js";
 import { createQueryOptions, type LiveQueryOptions } from "./query-options.js";
 import { Subscriptions } from "./subscriptions.js";
@@ -55,7 +56,7 @@ export function createLiveClient<Router extends AnyTRPCRouter>(
   if (typeof options?.url !== "string")
     throw new TypeError('createLiveClient() needs options.url, such as "/api/live".');
   const { url, headers = {} } = options;
-  const subscriptions = new Subscriptions({ url, headers });
+  const subscriptions = new Subscriptions({ url: resolveUrl(url), headers });
   // Separates the cache entries of different credentials, without putting those in the keys.
   const scope = options.headers ? ++clientsWithHeaders : 0;
 
