@@ -16,7 +16,8 @@ function setUp() {
     const unmount = observer.subscribe(({ data }) => {
       if (data !== shown.at(-1)) shown.push(data);
     });
-    return { shown, unmount, read: () => observer.getCurrentResult() };
+    const render = () => observer.setOptions({ ...observer.options });
+    return { shown, unmount, render, read: () => observer.getCurrentResult() };
   }
   return { server, client, mount };
 }
@@ -41,6 +42,16 @@ it("keeps the data during an outage, and clears it when access is revoked", asyn
   void client.resetQueries();
   await advance();
   expect(read()).toMatchObject({ data: "third", error: null });
+});
+
+it("does not show the server's initial data again after access is revoked", async () => {
+  const { server, mount } = setUp();
+  const { read, render } = mount({ initialData: { result: "rendered" } });
+  await advance();
+  server.set(new StoreRejection("REVOKED", undefined));
+  await advance();
+  render();
+  expect(read()).toMatchObject({ data: undefined, error: { code: "REVOKED" } });
 });
 
 it("shows the newer of two results that arrive together", async () => {

@@ -69,7 +69,8 @@ function follow(context: QueryContext, subscribe: Subscribe): Promise<{ result: 
       if (pending === undefined || query.state.fetchStatus !== "idle") return;
       const { result, error } = pending;
       pending = undefined;
-      if (error) return query.setState({ status: "error", error, data: undefined });
+      // TanStack Query refills an entry without data from `initialData`, and clears its error.
+      if (error) return query.setState({ status: "error", error, data: { result: undefined } });
       client.setQueryData(queryKey, { result });
       query.setState({ fetchFailureCount: 0, fetchFailureReason: null });
     }
