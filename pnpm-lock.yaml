@@ -299,6 +299,9 @@ importers:
       oxlint-tsgolint:
         specifier: 'catalog:'
         version: 7.0.2007
+      playwright-core:
+        specifier: 'catalog:'
+        version: 1.64.1
       prettier:
         specifier: 'catalog:'
         version: 3.10.3

@@ -1,6 +1,8 @@
 packages:
   - packages/*
   - examples/*
+  # Next.js is large, so only the projects that `pnpm create-app` makes from it install it.
+  - "!examples/nextjs"
   - bench
   - docs
 

@@ -24,15 +24,23 @@ const tier = process.env.OCTOPII_TEST_TIER;
 const toGlob = (path: string) => (path.endsWith("/") ? `${path}**/*.test.ts` : `${path}.test.ts`);
 const include =
   tier === "slow" ? slowTests.map(toGlob) : ["{packages,tools,examples}/*/test/**/*.test.ts"];
-const exclude = ["**/node_modules/**", ...(tier === "fast" ? slowTests.map(toGlob) : [])];
+// The tests of examples/nextjs need its dependencies, so tools/install/test runs them in a copy.
+const exclude = [
+  "**/node_modules/**",
+  "examples/nextjs/**",
+  ...(tier === "fast" ? slowTests.map(toGlob) : []),
+];
 
 // A test that needs the QUIC binary has "QUIC" in its title, or is in one of these folders.
 const hasQuic = await checkQuic();
 if (!hasQuic) exclude.push("packages/transport-quic/test/{*,namespaces/*}.test.ts");
 
 // Loading extra CA certificates adds 100 ms to each Node.js start. Tests start hundreds of
-// processes, which connect only to this machine.
-const env = { NODE_EXTRA_CA_CERTS: "" };
+// processes, which connect only to this machine. A test that uses the npm registry restores them.
+const env = {
+  NODE_EXTRA_CA_CERTS: "",
+  OCTOPII_TEST_EXTRA_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? "",
+};
 const setupFiles = ["./tools/suite/hide-node-logs.ts", "./tools/suite/seed-properties.ts"];
 const shared = {
   pool: "forks",

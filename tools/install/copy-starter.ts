@@ -5,14 +5,33 @@ import { type Manifest, readJson } from "../shared/workspace.js";
 import { declineInstallScripts, type Project } from "./install-packages.js";
 import { listOwnNames, resolveThirdParty, type Selection } from "./vendor-packages.js";
 
-const template = join(repositoryRoot, "examples/starter");
-const files = [".gitignore", "README.md", "src", "test", "tsconfig.json", "vitest.config.ts"];
+/** The folders of `examples` that `create-app` can copy. */
+export const templates = {
+  starter: {
+    files: ["src", "vitest.config.ts"],
+    installScripts: ["esbuild"],
+    descriptions: { dev: "runs three nodes", test: "simulates them under faults" },
+  },
+  nextjs: {
+    files: ["app", "lib", "instrumentation.ts", "next.config.ts"],
+    installScripts: [],
+    descriptions: { dev: "serves the application", test: "tests its store" },
+  },
+};
+export type Template = keyof typeof templates;
+
+const commonFiles = [".gitignore", "README.md", "test", "tsconfig.json"];
 
 /**
- * Copies the starter to an empty or missing directory.
+ * Copies a template to an empty or missing directory.
  * @returns the packages to vendor, which its `package.json` does not list yet.
  */
-export function copyStarter({ directory, manager }: Project): Selection {
+export function copyStarter(
+  { directory, manager }: Project,
+  name: Template = "starter",
+): Selection {
+  const template = join(repositoryRoot, "examples", name);
+  const { files, installScripts } = templates[name];
   const existing = existsSync(directory) ? readdirSync(directory) : [];
   const obstacle = existing.find((name) => name !== ".git");
   if (obstacle !== undefined)
@@ -20,7 +39,7 @@ export function copyStarter({ directory, manager }: Project): Selection {
       `${directory} is not empty: it contains ${obstacle}. Choose another directory, or add ` +
         "the packages to that project with install-into.",
     );
-  for (const file of files)
+  for (const file of [...commonFiles, ...files])
     cpSync(join(template, file), join(directory, file), { recursive: true });
   const source = readJson<Manifest>(join(template, "package.json"));
   const manifest = {
@@ -34,10 +53,11 @@ export function copyStarter({ directory, manager }: Project): Selection {
     dependencies: resolveThirdParty(source.dependencies),
     devDependencies: resolveThirdParty(source.devDependencies),
     // npm warns about an install script until the project decides about it.
-    allowScripts: { esbuild: false },
+    allowScripts: Object.fromEntries(installScripts.map((name) => [name, false])),
   };
   writeFileSync(join(directory, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
-  if (manager === "pnpm") declineInstallScripts(directory, ["esbuild"]);
+  if (manager === "pnpm" && installScripts.length > 0)
+    declineInstallScripts(directory, installScripts);
   return {
     dependencies: listOwnNames(source.dependencies),
     devDependencies: listOwnNames(source.devDependencies),

@@ -1,0 +1,16 @@
+import type { ReactNode } from "react";
+import { Providers } from "./providers";
+import "./style.css";
+
+export const metadata = { title: "Notebook" };
+
+export default function Layout({ children }: { children: ReactNode }) {
+  return (
+    <html lang="en">
+      <body>
+        <h1>Notebook</h1>
+        <Providers>{children}</Providers>
+      </body>
+    </html>
+  );
+}
