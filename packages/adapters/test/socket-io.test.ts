@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { createStoreNode, defineStore } from "@octopii/store";
+import { createStoreNode, defineStore, StoreError } from "@octopii/store";
 import { Server, type Socket as ServerSocket } from "socket.io";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createRealCluster } from "../../../tools/suite/real-cluster.js";
@@ -173,4 +173,19 @@ it("reports an event that is too large, and sends the next one", async () => {
   await settle(a.io, b.client);
   expect(b.client.values).toEqual(["small"]);
   expect(errors).toMatchObject([{ code: "OCTOPII_TOO_LARGE" }]);
+});
+
+it("keeps broadcasting after a shutdown has ended the live queries", async () => {
+  const { node, serve, a, errors } = await start();
+  const refuse = () => {
+    throw new StoreError("OCTOPII_CLOSED", "The store is closed.");
+  };
+  const live = new Proxy(node.live, { get: () => refuse });
+  const draining = await serve({ ...node, live });
+  draining.io.emit("value", "own");
+  await settle(draining.io, draining.client);
+  a.io.emit("value", "other");
+  await settle(a.io, draining.client);
+  expect(draining.client.values).toEqual(["own", "other"]);
+  expect(errors).toEqual([]);
 });

@@ -23,6 +23,7 @@ const maxBatchBytes = 256 * 1024;
 const maxPendingBytes = 64 * 1024 * 1024;
 const envelopeOverheadBytes = 256;
 const retryDelayMs = 1_000;
+const pollIntervalMs = 50;
 
 /** The offset of a batch in the topic, and the index of a message in that batch. */
 type Position = readonly [offset: number, index: number];
@@ -164,8 +165,7 @@ export class EventLog {
     while (!signal.aborted) {
       try {
         await this.start();
-        const batches = events.follow(this.#backend, { from: this.#next[0], signal });
-        for await (const { offset, value } of batches) {
+        for await (const { offset, value } of this.#read(signal)) {
           await this.#deliver(offset, value).catch(this.#onError);
           this.#next = [offset + 1, 0];
         }
@@ -177,6 +177,23 @@ export class EventLog {
           await sleep(retryDelayMs, undefined, { ref: false });
         }
       }
+    }
+  }
+
+  /**
+   * Polls once live queries have ended. On a signal, `openStore` ends them while the server still
+   * has clients. If the store has closed entirely, the query rejects too.
+   */
+  async *#read(signal: AbortSignal): AsyncGenerator<{ offset: number; value: Batch }, void> {
+    try {
+      yield* events.follow(this.#backend, { from: this.#next[0], signal });
+    } catch (error) {
+      if (!isStoreError(error, "OCTOPII_CLOSED")) throw error;
+    }
+    while (!signal.aborted) {
+      const { messages } = await events.read(this.#backend, { from: this.#next[0], limit: 1_000 });
+      yield* messages;
+      if (messages.length === 0) await sleep(pollIntervalMs, undefined, { ref: false });
     }
   }
 
