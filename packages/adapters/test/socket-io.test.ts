@@ -189,3 +189,28 @@ it("keeps broadcasting after a shutdown has ended the live queries", async () =>
   expect(draining.client.values).toEqual(["own", "other"]);
   expect(errors).toEqual([]);
 });
+
+it("replays no event from before a client connected or joined, whatever its offset", async () => {
+  const { serve, a, b } = await start();
+  await settle(a.io, a.client);
+  const early = Reflect.get(a.client.socket, "_lastOffset");
+  a.io.emit("value", "before connecting");
+  await settle(a.io, a.client);
+  const late = await serve();
+  a.io.to("tea").emit("value", "before joining");
+  await settle(a.io, late.client);
+  await late.socket.join("tea");
+  await cut(late);
+  a.io.to("tea").emit("value", "missed");
+  await settle(a.io, b.client);
+  Reflect.set(late.client.socket, "_lastOffset", early);
+  await late.client.reconnect(b.port);
+  await until(() => expect(late.client.values).toContain("missed"));
+  expect(late.client.values).toEqual(["missed"]);
+
+  // The next recovery still knows when the client joined.
+  await cut({ ...late, socket: b.io.sockets.sockets.get(late.socket.id) as ServerSocket });
+  Reflect.set(late.client.socket, "_lastOffset", early);
+  await late.client.reconnect(a.port);
+  await until(() => expect(late.client.values).toEqual(["missed", "missed"]));
+});

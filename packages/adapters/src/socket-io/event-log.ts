@@ -26,9 +26,9 @@ const retryDelayMs = 1_000;
 const pollIntervalMs = 50;
 
 /** The offset of a batch in the topic, and the index of a message in that batch. */
-type Position = readonly [offset: number, index: number];
+export type Position = readonly [offset: number, index: number];
 
-const isBefore = (a: Position, b: Position): boolean => (a[0] - b[0] || a[1] - b[1]) < 0;
+export const isBefore = (a: Position, b: Position): boolean => (a[0] - b[0] || a[1] - b[1]) < 0;
 
 export function parsePosition(text: string): Position | null {
   const match = /^(\d{1,16})-(\d{1,6})$/.exec(text);
@@ -44,7 +44,6 @@ export class EventLog {
   readonly #queue: Outgoing[] = [];
   /** The batches that were sent and have not been read back, by ID. */
   readonly #sent = new Map<string, Outgoing[]>();
-  /** The position of the next message to deliver. */
   #next: Position = [0, 0];
   #pendingBytes = 0;
   #sending: Promise<void> | undefined;
@@ -88,6 +87,11 @@ export class EventLog {
       this.#queue.push(outgoing);
       this.#sending ??= runDetached(() => this.#send());
     });
+  }
+
+  /** The position of the next message to deliver. */
+  get position(): Position {
+    return this.#next;
   }
 
   hasDelivered(position: Position): boolean {

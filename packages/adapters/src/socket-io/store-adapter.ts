@@ -14,7 +14,13 @@ import {
 import type { Envelope } from "../events.js";
 import { Namespace } from "../namespace.js";
 import type { AdapterBackend } from "../types.js";
-import { type EventLog, parsePosition, type Subscriber } from "./event-log.js";
+import {
+  type EventLog,
+  isBefore,
+  type Position,
+  parsePosition,
+  type Subscriber,
+} from "./event-log.js";
 import { decodeJson, encodeJson } from "./json.js";
 
 /** What the adapters of all namespaces share. */
@@ -25,11 +31,18 @@ export interface AdapterOwner {
   readonly onClosed: () => void;
 }
 
-type StoredSession = Omit<Session, "missedPackets">;
+/**
+ * The position at which a socket joined each of its rooms. The client chooses where a replay
+ * begins, and must not obtain events from before it was a member.
+ */
+type Joins = Map<string, Position>;
+
+type ClosedSession = Omit<Session, "missedPackets">;
+type StoredSession = ClosedSession & { readonly joins: [string, Position][] };
 
 /** A session that is being restored, and the events that have arrived for it meanwhile. */
 interface Recovery {
-  readonly rooms: readonly string[];
+  readonly joins: Joins;
   readonly packets: unknown[][];
 }
 
@@ -57,6 +70,7 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   readonly #servers: Namespace;
   readonly #sessions: Namespace;
   readonly #recoveries = new Map<string, Recovery>();
+  readonly #joins = new Map<string, Joins>();
   readonly #acks = new Map<string, AckListeners>();
   readonly #writes = new Set<Promise<void>>();
   readonly #registered: Promise<void>;
@@ -151,8 +165,8 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   receive(envelope: Envelope, position: string): void {
     const message = this.#open(envelope);
     if (message === undefined) return;
-    for (const { rooms, packets } of this.#recoveries.values())
-      packets.push(...selectMissed(message, position, rooms));
+    for (const { joins, packets } of this.#recoveries.values())
+      packets.push(...selectMissed(message, position, joins));
     this.onMessage(message, position);
   }
 
@@ -160,7 +174,8 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     for (const socket of this.#namespace.sockets.values()) socket.conn.close();
   }
 
-  override persistSession(session: StoredSession): void {
+  override persistSession(closed: ClosedSession): void {
+    const session: StoredSession = { ...closed, joins: [...(this.#joins.get(closed.sid) ?? [])] };
     const ttlMs = this.nsp.server.opts.connectionStateRecovery.maxDisconnectionDuration;
     const store = async () => this.#sessions.set(session.pid, encodeJson(session), ttlMs);
     void this.#track(store());
@@ -177,9 +192,22 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     }
   }
 
+  override addAll(id: string, rooms: Set<string>): void {
+    const joins: Joins = this.#joins.get(id) ?? new Map(this.#recoveries.get(id)?.joins);
+    this.#joins.set(id, joins);
+    for (const room of rooms) if (!joins.has(room)) joins.set(room, this.#owner.log.position);
+    super.addAll(id, rooms);
+  }
+
+  override del(id: string, room: string): void {
+    this.#joins.get(id)?.delete(room);
+    super.del(id, room);
+  }
+
   /** Socket.IO also calls this if a middleware refuses a restored session. */
   override delAll(id: string): void {
     this.#recoveries.delete(id);
+    this.#joins.delete(id);
     super.delAll(id);
   }
 
@@ -194,13 +222,14 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     if (!log.hasDelivered(after))
       await this.publishAndReturnOffset({ type: MessageType.HEARTBEAT });
     if (!log.hasDelivered(after)) return null;
-    const { sid, rooms } = session;
-    this.#recoveries.set(sid, { rooms, packets: [] });
+    const { sid } = session;
+    const joins = new Map(session.joins);
+    this.#recoveries.set(sid, { joins, packets: [] });
     try {
       const missedPackets: unknown[][] = [];
       for await (const [envelope, at] of log.replay(after)) {
         const message = this.#open(envelope);
-        if (message) missedPackets.push(...selectMissed(message, at, rooms));
+        if (message) missedPackets.push(...selectMissed(message, at, joins));
       }
       return { ...session, missedPackets };
     } catch (error) {
@@ -245,18 +274,21 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
 
 const copy = (packet: object): object => decodeJson(...encodeJson(packet));
 
-/** Returns the message's event, if Socket.IO replays its kind and it was sent to these rooms. */
-function selectMissed(
-  message: ClusterMessage,
-  position: string,
-  rooms: readonly string[],
-): unknown[][] {
+/** Returns the message's event, if Socket.IO replays its kind and the socket was a recipient. */
+function selectMissed(message: ClusterMessage, position: string, joins: Joins): unknown[][] {
   if (message.type !== MessageType.BROADCAST) return [];
   const { opts, requestId } = message.data;
   const packet = message.data.packet as { type: number; id?: number; data: unknown[] };
   const wantsAck = packet.id !== undefined || requestId !== undefined;
   if (packet.type !== eventPacket || wantsAck || opts.flags?.volatile) return [];
-  const isMember = (room: string): boolean => rooms.includes(room);
-  const isIncluded = opts.rooms.length === 0 || opts.rooms.some(isMember);
-  return isIncluded && !opts.except.some(isMember) ? [[...packet.data, position]] : [];
+  const at = parsePosition(position) as Position;
+  const wasMember = (room: string): boolean => {
+    const joinedAt = joins.get(room);
+    return joinedAt !== undefined && !isBefore(at, joinedAt);
+  };
+  // A socket joins the room of its own ID when it connects.
+  const isIncluded = (opts.rooms.length === 0 ? [...joins.keys()] : opts.rooms).some(wasMember);
+  return isIncluded && !opts.except.some((room) => joins.has(room))
+    ? [[...packet.data, position]]
+    : [];
 }
