@@ -11,8 +11,8 @@ import { expect, it, onTestFinished } from "vitest";
 
 const tsx = pathToFileURL(createRequire(import.meta.url).resolve("tsx")).href;
 
-function launch(directory: string, mode: string) {
-  const args = ["--import", tsx, join(import.meta.dirname, "application.ts"), directory, mode];
+function launch(directory: string, ...mode: string[]) {
+  const args = ["--import", tsx, join(import.meta.dirname, "application.ts"), directory, ...mode];
   const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "inherit"] });
   const exited = once(child, "exit");
   onTestFinished(async () => {
@@ -53,4 +53,15 @@ it("shares one node among scripts and servers", { timeout: 180_000 }, async () =
   standby.child.kill("SIGTERM");
   await standby.exited;
   expect(isLocked()).toBe(false);
+});
+
+it("takes the node from a later script with different code", { timeout: 180_000 }, async () => {
+  const directory = await mkdtemp(join(tmpdir(), "octopii-open-"));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  const server = launch(directory, "lazy");
+  expect(await server.read()).toBe("waiting");
+  expect(await launch(directory, "edited", "--wait").read()).toBe("1");
+  server.child.stdin.write("\n");
+  expect(await server.read()).toBe("original");
+  expect(await server.read()).toBe("2");
 });

@@ -152,7 +152,8 @@ export class Candidate {
     if (this.#closing.signal.aborted) end();
     node.cluster.events.on("node:stopped", end);
     local.onClaim = (claim) => {
-      if (claim.isServer && isNewer(claim, this.#claim)) end();
+      const own = { ...this.#claim, isServer: this.#owner.isServer() };
+      if (claim.isServer && outranks(claim, own)) end();
       return ended.signal.aborted;
     };
     void this.#remote?.close();
@@ -212,12 +213,15 @@ async function* noRows(): AsyncGenerator<never> {
   yield* [];
 }
 
-/** Orders by version, then release, then the time of loading. No two claims outrank each other. */
-function isNewer(claim: Claim, own: Omit<Claim, "isServer">): boolean {
+/**
+ * Orders a server's claim by version, then release. If the code still differs, it outranks a script
+ * or a server that loaded earlier. No two claims outrank each other.
+ */
+function outranks(claim: Claim, own: Claim): boolean {
   if (claim.version !== own.version) return claim.version > own.version;
   if (claim.number !== own.number) return claim.number > own.number;
   const isDifferent = claim.isReloaded || claim.fingerprint !== own.fingerprint;
-  return isDifferent && claim.loadedAt > own.loadedAt;
+  return isDifferent && (!own.isServer || claim.loadedAt > own.loadedAt);
 }
 
 /** A session in this process has no connection whose loss would end it when the node closes. */
