@@ -73,6 +73,16 @@ it("follows an undo that reloads no bundle, and then stops restarting", async ()
   expect(wrapStateMachine).not.toHaveBeenCalled();
 });
 
+it("takes the node back from a stale bundle through a method that was kept", async () => {
+  const path = "../../src/node/open/adapters/open-store.js?timer";
+  const timer: typeof openStore = (await import(path)).openStore;
+  await using stale = timer(define("old"), { directory });
+  openStore(define("old"), { directory });
+  const { word } = openStore(define("new"), { directory }).queries;
+  await stale.queries.word();
+  expect(await word()).toBe("new");
+});
+
 it("keeps the node in production when another bundle opens the store", async () => {
   vi.stubEnv("NODE_ENV", "production");
   await using store = openStore(define("page"), { directory });

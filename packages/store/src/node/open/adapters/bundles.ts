@@ -1,3 +1,4 @@
+import { createCallers } from "../../../remote/client/connect.js";
 import type { Application } from "./candidate.js";
 import type { SharedStore } from "./shared-store.js";
 
@@ -34,17 +35,29 @@ export class Bundles {
     const bundle: Bundle = known ?? {
       application,
       edits: 0,
-      store: new Proxy(this.shared.store, {
-        get: (store, name) => {
-          this.#use(bundle);
-          return Reflect.get(store, name);
-        },
-      }),
+      store: this.#observe(() => this.#use(bundle)),
     };
     this.#newest = Object.assign(bundle, { application, edits: this.#edits });
     this.#bundles.set(copy, bundle);
     this.shared.reload(application);
     return bundle.store;
+  }
+
+  /** Also observes each call, because a module may keep `store.commands` or one of its methods. */
+  #observe(onUse: () => void): SharedStore["store"] {
+    const { store } = this.shared;
+    const wrap = (methods: object): object =>
+      createCallers((name, input, options) => {
+        onUse();
+        return Reflect.get(methods, name)(input, options);
+      });
+    const [commands, queries, live] = [store.commands, store.queries, store.live].map(wrap);
+    return new Proxy({ ...store, commands, queries, live } as typeof store, {
+      get(target, name) {
+        onUse();
+        return Reflect.get(target, name);
+      },
+    });
   }
 
   #use(bundle: Bundle): void {
