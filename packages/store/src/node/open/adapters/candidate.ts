@@ -30,6 +30,11 @@ const successorPollMs = 20;
 /** How long a process that has closed its node leaves the lock to the others. */
 const yieldMs = 2_000;
 const claimTimeoutMs = 5_000;
+/** How long code that failed to start after a takeover leaves another process's node running. */
+const takeoverBackoffMs = 60_000;
+
+/** Outlives a candidate, because the next call replaces one that has failed. */
+const failedTakeovers = new WeakMap<Application, { error: unknown; until: number }>();
 
 /** Keeps the process alive until the returned function is called. */
 export const holdProcess = (): (() => void) =>
@@ -136,7 +141,11 @@ export class Candidate {
       await this.#serve(await startNode(definition, resolved, all));
     } catch (error) {
       const code = getErrorCode(error);
-      if (code !== "ELOCKED" && code !== "OCTOPII_WALRUS_LOCKED") throw error;
+      if (code !== "ELOCKED" && code !== "OCTOPII_WALRUS_LOCKED") {
+        const until = performance.now() + takeoverBackoffMs;
+        if (this.#isSuccessor) failedTakeovers.set(this.#application, { error, until });
+        throw error;
+      }
       this.lastError = error;
     } finally {
       await lock?.release();
@@ -159,6 +168,7 @@ export class Candidate {
     void this.#remote?.close();
     this.#remote = null;
     this.#isSuccessor = false;
+    failedTakeovers.delete(this.#application);
     this.lastError = undefined;
     this.local = local;
     this.link = { send: local.send, open: endSessionsWith(local, ended.signal) };
@@ -175,6 +185,8 @@ export class Candidate {
   /** Checks that the owner is running, and whether this process may use it or should replace it. */
   async #sendClaim(): Promise<void> {
     const { definition } = this.#application;
+    const failed = failedTakeovers.get(this.#application);
+    if (failed !== undefined && performance.now() < failed.until) throw failed.error;
     const isServer = this.#owner.isServer();
     this.#remote ??= this.#connect();
     const limits = { timeoutMs: claimTimeoutMs, retry: false };
