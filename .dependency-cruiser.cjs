@@ -188,6 +188,7 @@ const storeLayers = [
   "remote/client",
   "node",
   "test-store",
+  "opentelemetry",
 ];
 
 const storeRules = storeLayers.map((folder, index) => ({

@@ -183,8 +183,9 @@ describe("testStore", () => {
   });
 
   it("rejects an unknown job, a negative time and overlapping calls of advance()", async () => {
-    // @ts-expect-error The store has no such job.
-    await expect(start({ jobs: { male: never } })).rejects.toThrow("options.jobs.male is unknown");
+    await expect(start({ jobs: { male: never } as never })).rejects.toThrow(
+      "options.jobs.male is unknown",
+    );
     const t = await start();
     await expect(t.advance(-1)).rejects.toThrow("ms must be");
     const advancing = t.advance(1);

@@ -86,7 +86,9 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     const register = () =>
       this.#track(owner.log.start().then(() => this.#servers.set(this.uid, null, serverTtlMs)));
     this.#registered = register();
-    this.#renewal = runDetached(() => setInterval(register, renewalIntervalMs).unref());
+    this.#renewal = runDetached(() =>
+      setInterval(() => void register(), renewalIntervalMs).unref(),
+    );
     // Hold the first clients until this server receives messages and the others count it.
     namespace.use((_socket, next) => void this.#registered.then(() => next()));
     namespace.prependListener("connect", ({ id }) => this.#finishRecovery(id));

@@ -1,5 +1,3 @@
-import { type Rule, text, withMethods } from "@octopii/common";
-
 /** A span that the store starts. */
 export interface SpanRequest {
   readonly name: string;
@@ -21,8 +19,3 @@ export interface Tracing {
    */
   trace<Result>(span: SpanRequest, run: (context: string | undefined) => Result): Result;
 }
-
-export const aTracing: Rule = withMethods("openTelemetry of @octopii/store/opentelemetry", "trace");
-
-/** A context is sent with a call and stored with a job, so it must be small. */
-export const aTraceContext: Rule = text("a trace context", /^[ -~]{1,256}$/);

@@ -18,7 +18,7 @@ import { StoreMachine } from "../data/machine/store-machine.js";
 import { bindAll } from "../definition/bind-all.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { isStoreError } from "../definition/errors.js";
-import { aTracing } from "../definition/tracing.js";
+import { aTracing } from "../definition/tracing-rules.js";
 import { runContained as runInVm } from "../execution/executor/adapters/run-contained.js";
 import { Executor } from "../execution/executor/executor.js";
 import { Reads } from "../execution/executor/reads.js";

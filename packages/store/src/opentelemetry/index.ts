@@ -17,7 +17,8 @@ import {
   trace,
 } from "@opentelemetry/api";
 import { isStoreRejection } from "../definition/store.js";
-import { aTraceContext, type Tracing } from "../definition/tracing.js";
+import type { Tracing } from "../definition/tracing.js";
+import { aTraceContext } from "../definition/tracing-rules.js";
 
 const kinds = { call: SpanKind.CLIENT, command: SpanKind.SERVER, job: SpanKind.CONSUMER };
 

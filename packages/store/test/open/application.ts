@@ -31,12 +31,13 @@ store.commands.add().then(console.log, (error) => console.log(error.code));
 // An open stdin keeps this script running.
 if (mode === "edited" && process.argv[4] === "--wait") process.stdin.resume();
 // Each line on stdin starts writes, and prints their results.
-if (mode === "server")
-  process.stdin.on("data", async () => {
-    const results = [];
-    for (let count = 0; count < 100; count++) {
-      results.push(await store.commands.add());
-      if (count === 0) console.log("writing");
-    }
-    console.log(results.join());
-  });
+if (mode === "server") process.stdin.on("data", () => void write());
+
+async function write(): Promise<void> {
+  const results = [];
+  for (let count = 0; count < 100; count++) {
+    results.push(await store.commands.add());
+    if (count === 0) console.log("writing");
+  }
+  console.log(results.join());
+}

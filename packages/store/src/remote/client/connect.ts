@@ -37,7 +37,8 @@ import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError, toStoreError } from "../../definition/errors.js";
 import type { LiveOptions, LiveResult } from "../../definition/live.js";
 import type { CallOptions, Store } from "../../definition/store.js";
-import { aTracing, type Tracing } from "../../definition/tracing.js";
+import type { Tracing } from "../../definition/tracing.js";
+import { aTracing } from "../../definition/tracing-rules.js";
 import {
   type BatchResponse,
   type Call,

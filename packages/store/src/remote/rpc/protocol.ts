@@ -2,7 +2,7 @@ import { type Consistency, toRpcError } from "@octopii/core/client";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import type { HandlerStats, HandlerTotals } from "../../definition/operations.js";
-import { aTraceContext } from "../../definition/tracing.js";
+import { aTraceContext } from "../../definition/tracing-rules.js";
 import {
   type Batch,
   type BatchResponse,

@@ -98,7 +98,7 @@ export class SharedStore {
   /** Ends the workers, watches and live queries. Commands and queries still work. */
   async stopBackgroundWork(): Promise<void> {
     this.#releaseProcess?.();
-    const workers = [this.#jobs.close(), this.#candidate?.local?.closeWorkers()];
+    const workers = [this.#jobs.close(), Promise.resolve(this.#candidate?.local?.closeWorkers())];
     for (const feed of this.#feeds) feed.close(closedMessage);
     await Promise.all(workers).finally(holdProcess());
   }
