@@ -127,7 +127,7 @@ function pack(pkg: WorkspacePackage, selected: Selected, vendor: string): string
   }
 }
 
-function toVendored(manifest: Manifest, selected: Selected): object {
+function toVendored(manifest: Manifest, selected: Selected): Manifest {
   const named = listOwnNames({ ...manifest.dependencies, ...manifest.peerDependencies });
   // npm looks up an optional peer that the project does not provide.
   const peers = named.filter((name) => selected.has(name));

@@ -63,7 +63,7 @@ export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[
 }
 
 /** Returns the declaration files that the entry points import, directly or indirectly. */
-function findReachableDeclarations(
+export function findReachableDeclarations(
   manifest: Manifest,
   text: (path: string) => string,
 ): Set<string> {

@@ -1,7 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
+import { findReachableDeclarations } from "../lint/tarball-contents.js";
 import { repositoryRoot } from "../shared/root.js";
-import type { WorkspacePackage } from "../shared/workspace.js";
+import type { Manifest, WorkspacePackage } from "../shared/workspace.js";
 
 /** The folder of a package that pnpm packs: its `publishConfig.directory`. */
 export const stagingFolder = ".cache/package";
@@ -10,22 +11,25 @@ export const stagingFolder = ".cache/package";
 const codeOrLink = /(`+)[\s\S]*?\1|!?\[([^\]]*)\]\((?![a-z]+:)([^)#\s]+)(#[^)]*)?\)/g;
 
 /**
- * Writes the files that users install to `target`: the build without its source maps, the README,
- * and the pages that the README links to.
+ * Writes the files that users install to `target`: the build without its source maps and internal
+ * declarations, the README, and the pages that the README links to.
  */
 export function stagePackage(
   { directory, folder }: Pick<WorkspacePackage, "directory" | "folder">,
   target: string,
-  manifest: object,
+  manifest: Manifest,
 ): void {
   const write = (path: string, text: string, mode?: number) => {
     mkdirSync(dirname(join(target, path)), { recursive: true });
     writeFileSync(join(target, path), text, { mode });
   };
   const built = readdirSync(join(directory, "dist"), { recursive: true, encoding: "utf8" })
-    .filter((path) => /\.(js|d\.ts)$/.test(path))
+    .filter((path) => path.endsWith(".js"))
     .map((path) => join("dist", path));
-  for (const path of ["LICENSE", ...built]) {
+  const declarations = findReachableDeclarations(manifest, (path) =>
+    readFileSync(join(directory, path), "utf8"),
+  );
+  for (const path of ["LICENSE", ...built, ...declarations]) {
     const source = join(directory, path);
     const text = readFileSync(source, "utf8").replace(/^\/\/# sourceMappingURL=.*\n?/gm, "");
     write(path, text, statSync(source).mode);
