@@ -134,7 +134,8 @@ function toVendored(manifest: Manifest, selected: Selected): Manifest {
   const otherPeers = Object.entries(manifest.peerDependenciesMeta ?? {}).filter(
     ([name]) => !name.startsWith(scope),
   );
-  const forEachPeer = (value: unknown) => Object.fromEntries(peers.map((name) => [name, value]));
+  const forEachPeer = <Value>(value: Value) =>
+    Object.fromEntries(peers.map((name) => [name, value]));
   return {
     ...manifest,
     devDependencies: undefined,
