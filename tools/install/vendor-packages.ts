@@ -136,9 +136,9 @@ function toVendored(manifest: Manifest, selected: Selected): Manifest {
   );
   const forEachPeer = <Value>(value: Value) =>
     Object.fromEntries(peers.map((name) => [name, value]));
+  const { devDependencies: _omitted, ...fields } = manifest;
   return {
-    ...manifest,
-    devDependencies: undefined,
+    ...fields,
     dependencies: resolveThirdParty(manifest.dependencies),
     optionalDependencies: resolveThirdParty(manifest.optionalDependencies),
     peerDependencies: { ...resolveThirdParty(manifest.peerDependencies), ...forEachPeer("*") },
