@@ -229,6 +229,17 @@ describe("create-app", () => {
     }
   });
 
+  it("runs one node under a debugger", { timeout: 120_000 }, async () => {
+    const cwd = createDirectory();
+    copyStarter({ directory: cwd, manager: "npm" });
+    symlinkSync(join(repositoryRoot, "examples/starter/node_modules"), join(cwd, "node_modules"));
+    const args = ["--inspect=0", cli, "dev", "--app=src/server.ts", "--port=auto", "--once"];
+    const { stderr } = await promisify(execFile)(process.execPath, args, { cwd });
+    expect(stderr).toContain("one node runs");
+    const names = readdirSync(join(cwd, ".octopii/debug"));
+    expect(names.filter((name) => name.startsWith("node-"))).toEqual(["node-1"]);
+  });
+
   it("checks a change before it deploys it", { timeout: 180_000 }, async () => {
     const cwd = createDirectory();
     copyStarter({ directory: cwd, manager: "npm" });

@@ -17,6 +17,10 @@ import { limitBlockedOutput } from "../output.js";
 import { toStatusJson } from "../status-json.js";
 import { colourful, plain, wantsColour } from "../text.js";
 
+const defaultDirectory = ".octopii/dev";
+/** The size of a cluster cannot change, so the node for debugging has its own data. */
+const debugDirectory = ".octopii/debug";
+
 const help = `
 Each node runs in its own process, with a certificate, a durable log and QUIC.
 The first run creates the cluster; later runs restart it with its data.
@@ -34,7 +38,8 @@ come from the script and from OCTOPII_* variables, not from config.json. The
 prompt has "deploy", a rolling restart, in place of put, get and del.
 With --schema, it runs "octopii schema check" first; "deploy force" skips that.
 With --watch, saving a source file in that directory starts a deploy.
-NODE_ENV is "development" unless you set it.
+NODE_ENV is "development" unless you set it. Under a debugger, the default is
+one node in ${debugDirectory}, so that a breakpoint causes no failover.
 
 --port forwards HTTP requests to the nodes that are up, and node N has that port
 plus N. If a node fails before it responds, a GET, a HEAD or a request with an
@@ -82,7 +87,7 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
     .option("--schema <module>", "check this definition before each deploy of --app", parsePath)
     .option("--watch <dir>", "deploy --app when a source file in here is saved", parsePath)
     .option("--port <port>", 'port of --app, or "auto" (default: 3000, or a free port)', parsePort)
-    .option("--directory <dir>", "where to keep all files", parsePath, ".octopii/dev")
+    .option("--directory <dir>", "where to keep all files", parsePath, defaultDirectory)
     .option("--fresh", "delete the nodes' data first")
     .option("--nodes <n>", "number of nodes, 1 to 9 (default: 3)", integerParser(1, maxNodes))
     .option(
@@ -122,8 +127,21 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
       const commands = new CommandQueue();
       const onSave = (): void => commands.pushOnce("deploy saved");
       const stopWatching = watch === undefined ? undefined : watchSources(watch, onSave);
-      return runDev(rest, commands, io).finally(stopWatching);
+      return runDev(adaptToDebugger(rest, io), commands, io).finally(stopWatching);
     });
+}
+
+/** Selects a single node under a debugger, because peers would treat a paused node as failed. */
+function adaptToDebugger(options: DevOptions, io: Io): DevOptions {
+  const { app, nodes = 1, directory } = options;
+  const isDebugged =
+    process.features.inspector && process.getBuiltinModule("node:inspector").url() !== undefined;
+  if (!isDebugged || app === undefined || nodes > 1 || directory !== defaultDirectory)
+    return options;
+  io.stderr.write(
+    `octopii: A debugger is on, so one node runs, with its data in ${debugDirectory}.\n`,
+  );
+  return { ...options, nodes, directory: debugDirectory };
 }
 
 async function runDev(
