@@ -86,3 +86,32 @@ it("keeps its time limits under a debugger in production", { timeout: 120_000 },
   const lines = await runScript(process.execPath, ["--inspect=127.0.0.1:0"], source);
   expect(lines.slice(0, 2)).toEqual(["OCTOPII_STORE_HANDLER_FAILED", "OCTOPII_TIMEOUT"]);
 });
+
+it("runs an edit and its undo under Vite's SSR", { timeout: 120_000 }, async () => {
+  const source = `
+    import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+    import { createViteServer } from "${import.meta.resolve("vitest/node")}";
+    mkdirSync("node_modules/@octopii", { recursive: true });
+    symlinkSync(${JSON.stringify(join(repositoryRoot, "packages/store"))}, "node_modules/@octopii/store");
+    const server = { middlewareMode: true, ws: false, watch: null };
+    // Vite treats an installed package like this by default, but not a linked one.
+    const ssr = { external: ["@octopii/store"] };
+    const vite = await createViteServer({ logLevel: "silent", server, ssr });
+    let store;
+    for (const word of ["old", "new", "old"]) {
+      writeFileSync("store.js", \`
+        import { defineStore, openStore, table } from "@octopii/store";
+        export const store = openStore(defineStore({
+          name: "app",
+          tables: { words: table() },
+          commands: { add: ({ db }, key) => void db.words.set(key, "\${word}") },
+          queries: { list: ({ db }) => [...db.words.range()].map(({ value }) => value).join() },
+        }));\`);
+      vite.moduleGraph.invalidateAll();
+      ({ store } = await vite.ssrLoadModule("/store.js"));
+      await store.commands.add((await store.queries.list()).length);
+    }
+    console.log(await store.queries.list());
+    await Promise.all([store.close(), vite.close()]);`;
+  expect(await runScript(process.execPath, [], source)).toEqual(["old,new,old"]);
+});
