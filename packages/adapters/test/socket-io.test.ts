@@ -214,3 +214,41 @@ it("replays no event from before a client connected or joined, whatever its offs
   await late.client.reconnect(a.port);
   await until(() => expect(late.client.values).toEqual(["missed", "missed"]));
 });
+
+it("replays no event that excluded a room that the client has since left", async () => {
+  const { a, b } = await start();
+  await a.socket.join("guests");
+  await settle(a.io, a.client);
+  const early = Reflect.get(a.client.socket, "_lastOffset");
+  a.io.except("guests").emit("value", "secret");
+  await settle(a.io, a.client);
+  await a.socket.leave("guests");
+  await cut(a);
+  a.io.except("guests").emit("value", "missed");
+  await settle(a.io, b.client);
+  await a.client.reconnect(b.port);
+  expect(a.client.socket.recovered).toBe(true);
+
+  await cut({ ...a, socket: b.io.sockets.sockets.get(a.socket.id) as ServerSocket });
+  Reflect.set(a.client.socket, "_lastOffset", early);
+  await a.client.reconnect(a.port);
+  await settle(a.io, a.client);
+  expect([a.client.socket.recovered, a.client.values]).toEqual([false, ["missed"]]);
+});
+
+it.each<[string, boolean, (io: Server) => void]>([
+  ["socketsLeave()", false, (io) => io.socketsLeave("tea")],
+  ["disconnectSockets()", false, (io) => io.in("tea").disconnectSockets()],
+  ["socketsLeave() of another room", true, (io) => io.socketsLeave("coffee")],
+  ["disconnectSockets() of another room", true, (io) => io.in("coffee").disconnectSockets()],
+])("after %s, sets recovered to %s for a client that was away", async (_, recovered, revoke) => {
+  const { a, b } = await start();
+  await a.socket.join("tea");
+  await cut(a);
+  revoke(b.io);
+  await settle(b.io, b.client);
+  // A later offset must not hide the revocation.
+  Reflect.set(a.client.socket, "_lastOffset", Reflect.get(b.client.socket, "_lastOffset"));
+  await a.client.reconnect(b.port);
+  expect(a.client.socket.recovered).toBe(recovered);
+});

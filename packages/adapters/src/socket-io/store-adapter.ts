@@ -38,12 +38,21 @@ export interface AdapterOwner {
 type Joins = Map<string, Position>;
 
 type ClosedSession = Omit<Session, "missedPackets">;
-type StoredSession = ClosedSession & { readonly joins: [string, Position][] };
+
+interface StoredSession extends ClosedSession {
+  readonly joins: [string, Position][];
+  /** The position at which the socket last left a room. */
+  readonly leftAt: Position | undefined;
+  /** The position of the first message that could not reach the socket. */
+  readonly closedAt: Position;
+}
 
 /** A session that is being restored, and the events that have arrived for it meanwhile. */
 interface Recovery {
+  readonly session: StoredSession;
   readonly joins: Joins;
   readonly packets: unknown[][];
+  isRefused: boolean;
 }
 
 interface AckListeners {
@@ -71,6 +80,7 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   readonly #sessions: Namespace;
   readonly #recoveries = new Map<string, Recovery>();
   readonly #joins = new Map<string, Joins>();
+  readonly #leftAt = new Map<string, Position>();
   readonly #acks = new Map<string, AckListeners>();
   readonly #writes = new Set<Promise<void>>();
   readonly #registered: Promise<void>;
@@ -167,8 +177,10 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   receive(envelope: Envelope, position: string): void {
     const message = this.#open(envelope);
     if (message === undefined) return;
-    for (const { joins, packets } of this.#recoveries.values())
-      packets.push(...selectMissed(message, position, joins));
+    for (const recovery of this.#recoveries.values()) {
+      recovery.packets.push(...selectMissed(message, position, recovery.joins));
+      recovery.isRefused ||= isRevocation(message, recovery.joins);
+    }
     this.onMessage(message, position);
   }
 
@@ -177,7 +189,12 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   }
 
   override persistSession(closed: ClosedSession): void {
-    const session: StoredSession = { ...closed, joins: [...(this.#joins.get(closed.sid) ?? [])] };
+    const session: StoredSession = {
+      ...closed,
+      joins: [...(this.#joins.get(closed.sid) ?? [])],
+      leftAt: this.#leftAt.get(closed.sid),
+      closedAt: this.#owner.log.position,
+    };
     const ttlMs = this.nsp.server.opts.connectionStateRecovery.maxDisconnectionDuration;
     const store = async () => this.#sessions.set(session.pid, encodeJson(session), ttlMs);
     void this.#track(store());
@@ -195,14 +212,17 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   }
 
   override addAll(id: string, rooms: Set<string>): void {
-    const joins: Joins = this.#joins.get(id) ?? new Map(this.#recoveries.get(id)?.joins);
+    const recovery = this.#recoveries.get(id);
+    const leftAt = this.#leftAt.get(id) ?? recovery?.session.leftAt;
+    if (leftAt) this.#leftAt.set(id, leftAt);
+    const joins: Joins = this.#joins.get(id) ?? new Map(recovery?.joins);
     this.#joins.set(id, joins);
     for (const room of rooms) if (!joins.has(room)) joins.set(room, this.#owner.log.position);
     super.addAll(id, rooms);
   }
 
   override del(id: string, room: string): void {
-    this.#joins.get(id)?.delete(room);
+    if (this.#joins.get(id)?.delete(room)) this.#leftAt.set(id, this.#owner.log.position);
     super.del(id, room);
   }
 
@@ -210,6 +230,7 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   override delAll(id: string): void {
     this.#recoveries.delete(id);
     this.#joins.delete(id);
+    this.#leftAt.delete(id);
     super.delAll(id);
   }
 
@@ -225,19 +246,37 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
       await this.publishAndReturnOffset({ type: MessageType.HEARTBEAT });
     if (!log.hasDelivered(after)) return null;
     const { sid } = session;
-    const joins = new Map(session.joins);
-    this.#recoveries.set(sid, { joins, packets: [] });
+    const recovery = { session, joins: new Map(session.joins), packets: [], isRefused: false };
+    this.#recoveries.set(sid, recovery);
     try {
-      const missedPackets: unknown[][] = [];
-      for await (const [envelope, at] of log.replay(after)) {
-        const message = this.#open(envelope);
-        if (message) missedPackets.push(...selectMissed(message, at, joins));
-      }
-      return { ...session, missedPackets };
+      const missedPackets = await this.#readMissed(recovery, after);
+      if (missedPackets && !recovery.isRefused) return { ...session, missedPackets };
+      this.#recoveries.delete(sid);
+      return null;
     } catch (error) {
       this.#recoveries.delete(sid);
       throw error;
     }
+  }
+
+  /** Returns the events after a position, or null if the session must not be restored. */
+  async #readMissed({ session, joins }: Recovery, after: Position): Promise<unknown[][] | null> {
+    const { closedAt, leftAt } = session;
+    // The client's position must not skip a revocation.
+    const start: Position = isBefore(after, closedAt) ? after : [closedAt[0], closedAt[1] - 1];
+    const missed: unknown[][] = [];
+    for await (const [envelope, position] of this.#owner.log.replay(start)) {
+      const message = this.#open(envelope);
+      if (message === undefined) continue;
+      const at = parsePosition(position) as Position;
+      if (!isBefore(at, closedAt) && isRevocation(message, joins)) return null;
+      const packets = isBefore(after, at) ? selectMissed(message, position, joins) : [];
+      // The event may have excluded a room that the socket has left since.
+      if (packets.length > 0 && leftAt && isBefore(at, leftAt) && hasExclusion(message))
+        return null;
+      missed.push(...packets);
+    }
+    return missed;
   }
 
   /** Deletes the session, so that only one connection restores it. */
@@ -275,6 +314,19 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
 }
 
 const copy = (packet: object): object => decodeJson(...encodeJson(packet));
+
+const hasExclusion = (message: ClusterMessage): boolean =>
+  message.type === MessageType.BROADCAST && message.data.opts.except.length > 0;
+
+/** Whether the message disconnects a socket with these rooms, or removes it from one. */
+function isRevocation(message: ClusterMessage, joins: Joins): boolean {
+  const isLeave = message.type === MessageType.SOCKETS_LEAVE;
+  if (!isLeave && message.type !== MessageType.DISCONNECT_SOCKETS) return false;
+  const isMember = (room: string): boolean => joins.has(room);
+  if (isLeave && !message.data.rooms.some(isMember)) return false;
+  const { rooms, except } = message.data.opts;
+  return (rooms.length === 0 || rooms.some(isMember)) && !except.some(isMember);
+}
 
 /** Returns the message's event, if Socket.IO replays its kind and the socket was a recipient. */
 function selectMissed(message: ClusterMessage, position: string, joins: Joins): unknown[][] {
