@@ -167,6 +167,25 @@ describe("a subscription", () => {
     expect([failing.seen, working.seen]).toEqual([["INTERNAL_SERVER_ERROR"], ["first", "second"]]);
   });
 
+  it("gets a slow first result while another query of its stream keeps failing", async () => {
+    const server = createServer();
+    server.watch(new Set());
+    const slow = server.watch({ delayMs: 8_000 });
+    await advance(9_000);
+    expect([slow.seen, server.fetch.mock.calls.length]).toEqual([["first"], 2]);
+  });
+
+  it("is retried although another query of its stream has no first result", async () => {
+    const server = createServer();
+    server.set(new StoreError("OCTOPII_BUSY", "Busy."));
+    const { seen } = server.watch();
+    server.watch({ delayMs: 3_600_000 });
+    await advance();
+    server.set("second");
+    await advance(16_000);
+    expect(seen).toEqual(["OCTOPII_BUSY", "second"]);
+  });
+
   it("refuses an input that would fail the shared request", () => {
     const server = createServer();
     expect(() => server.watch("x".repeat(20_000))).toThrow("exceeds 16384 characters");

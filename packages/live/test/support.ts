@@ -54,6 +54,8 @@ export function createServer() {
   const t = initTRPC.create();
   const value = t.procedure.input(z.unknown()).subscription(async function* ({ input, signal }) {
     signals.push(signal as AbortSignal);
+    const { delayMs } = Object(input);
+    if (delayMs) await new Promise((resolve) => setTimeout(resolve, delayMs));
     for (;;) {
       const sent = current;
       if (input instanceof Set) throw new Error("a secret path");

@@ -12,6 +12,8 @@ export type Queries = ReadonlyMap<string, Query>;
 /** Also the time that a stream has for its first results before new queries replace it. */
 const minRetryMs = 250;
 const maxRetryMs = 5_000;
+/** A retry replaces the stream, so it waits this long for the first results of other queries. */
+const maxFirstResultMs = 15_000;
 const maxSilenceMs = 3 * keepAliveMs;
 
 /**
@@ -66,18 +68,22 @@ export class Connection {
     this.#requested = this.#wanted;
     const groups = groupByQuery(this.#requested);
     const queries = groups.map(({ query }) => query);
-    let [hasResult, hasFailed] = [false, false];
+    const unanswered = new Set(queries.keys());
+    let [hasResult, hasFailed, isRetrying] = [false, false, false];
     const retry = (): void => {
-      if (hasFailed) return;
-      hasFailed = true;
+      if (isRetrying) return;
+      isRetrying = true;
       const delayMs = Math.min(minRetryMs * 2 ** this.#failures++, maxRetryMs);
       this.#openAfter(delayMs * (0.5 + Math.random() / 2));
     };
     try {
       for await (const event of readEvents(this.#endpoint, queries, stream)) {
         if (this.#stream !== stream) return;
+        unanswered.delete(event.index);
         if ("result" in event) hasResult = true;
-        else if (!event.failure.isFinal) retry();
+        else if (!event.failure.isFinal) hasFailed = true;
+        if (hasFailed && unanswered.size === 0) retry();
+        else if (hasFailed) this.#openAfter(maxFirstResultMs);
         this.#deliver(groups[event.index]?.ids ?? [], event);
       }
       if (!hasResult && !hasFailed) throw new Error("the stream ended without a result");
