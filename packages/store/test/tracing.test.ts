@@ -28,6 +28,9 @@ const shop = defineStore({
       mark("in command");
       return enqueue("mail", failures);
     },
+    orderMany({ enqueue }, count: number): void {
+      for (let n = 0; n < count; n++) enqueue("mail", 0, { delayMs: 3_600_000 });
+    },
     record: () => true,
     refuse: ({ reject }) => reject("SOLD_OUT"),
   },
@@ -46,7 +49,9 @@ const shop = defineStore({
   },
 });
 
-async function start(options: { tracing?: Tracing } = { tracing: openTelemetry }) {
+async function start(
+  options: { tracing?: Tracing; maxEntryBytes?: number } = { tracing: openTelemetry },
+) {
   const cluster = await startCluster(shop, { options });
   const client = connect<typeof shop>(
     { addresses: members.map(({ address }) => address), tracing: openTelemetry },
@@ -151,6 +156,15 @@ it("passes on the sampling decision and the trace state", async () => {
   expect(listPaths()).toEqual([]);
   await run(orderWith(1));
   expect(findSpans("in job")[0]?.spanContext().traceState?.get("vendor")).toBe("1");
+});
+
+it("commits a command with many jobs, whatever the size of its trace state", async () => {
+  const { run, client } = await start({ tracing: openTelemetry, maxEntryBytes: 128 * 1024 });
+  const traceState = createTraceState(`vendor=${"x".repeat(190)}`);
+  const parent = { traceId: "a".repeat(32), spanId: "b".repeat(16), traceFlags: 1, traceState };
+  const traced = trace.setSpanContext(context.active(), parent);
+  const ordering = context.with(traced, () => client.commands.orderMany(500));
+  await expect(run(ordering)).resolves.toBeUndefined();
 });
 
 it("records nothing on nodes without the option, which still serve a traced client", async () => {

@@ -59,7 +59,10 @@ export interface JobHost extends TimerHost {
   /** On the leader, it also has the types that only other members declare. */
   readonly policies: Map<string, JobPolicy>;
   readonly random: Random;
-  /** How many bytes one call of a worker may write. The worker sends the rest in its next call. */
+  /**
+   * How many bytes one call of a worker may write. The worker sends the rest in its next call. It
+   * also limits the trace contexts in the jobs of one command.
+   */
   readonly maxCallBytes: number;
   /** Whether the dead letters of timers get a stack. */
   readonly recordStacks: boolean;
@@ -126,6 +129,7 @@ export class Enqueuer {
   readonly #tx: Transaction;
   readonly #host: JobHost;
   #pending: { id: string; job: NewJob; group: string | JobGroup | undefined }[] = [];
+  #traceBytes = 0;
   #hasEnded = false;
 
   private constructor(tx: Transaction, host: JobHost) {
@@ -165,7 +169,11 @@ export class Enqueuer {
     const job: NewJob = { name, at: tx.now + Math.ceil(delayMs), attempts: 0 };
     if (priority) job.priority = priority;
     if (key !== undefined) job.key = key;
-    if (tx.traceContext !== undefined) job.traceContext = tx.traceContext;
+    if (tx.traceContext !== undefined) {
+      // An outside caller can choose the context's size, and many jobs must still fit in an entry.
+      this.#traceBytes += tx.traceContext.length;
+      if (this.#traceBytes <= this.#host.maxCallBytes) job.traceContext = tx.traceContext;
+    }
     // Copy the group, because the handler may change its object before the flush.
     this.#pending.push({ id, job, group: typeof group === "object" ? { ...group } : group });
     return id;
