@@ -126,7 +126,8 @@ export function addDevCommand(program: Command, { io }: CommandContext): void {
       const { watch, ...rest } = options;
       const commands = new CommandQueue();
       const onSave = (): void => commands.pushOnce("deploy saved");
-      const stopWatching = watch === undefined ? undefined : watchSources(watch, onSave);
+      const stopWatching =
+        watch === undefined ? undefined : watchSources(watch, rest.directory, onSave);
       return runDev(adaptToDebugger(rest, io), commands, io).finally(stopWatching);
     });
 }
