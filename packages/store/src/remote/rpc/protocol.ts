@@ -156,7 +156,9 @@ function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
   let next = 0;
   const calls = inputs.map((input, index) => {
     const label = labels[next]?.[0] === index ? labels[next++] : undefined;
-    return [labels[next - 1][1], input, label?.[2], label?.[3], label?.[4]] as Call;
+    const call = [labels[next - 1][1], input, label?.[2], label?.[3]];
+    if (label?.[4] !== undefined) call.push(label[4]);
+    return call as unknown as Call;
   });
   const flags = { isReserved: isReserved === true, isSuspect: isSuspect === true };
   return { id, time, calls, ...flags, store, release, consistency };
