@@ -23,7 +23,9 @@ const start = (options: StartOptions = {}) => startNode(defineCounter(), { direc
 
 async function expectNoNode(directory: string): Promise<void> {
   await using client = connect<Counter>({ directory });
-  await expect(client.commands.add({ by: 1 }, { timeoutMs: 1_000 })).rejects.toMatchObject({
+  const add = () => client.commands.add({ by: 1 }, { timeoutMs: 1_000 }).catch((error) => error);
+  // A call whose timeout falls within a dial has the outcome `unknown`, so it may need another try.
+  await expect.poll(add, { timeout: 20_000 }).toMatchObject({
     outcome: "failed",
     message: expect.stringContaining(`No node is running on ${directory}`),
   });
