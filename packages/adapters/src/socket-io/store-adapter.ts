@@ -218,12 +218,12 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     const joins: Joins = this.#joins.get(id) ?? new Map(recovery?.joins);
     this.#joins.set(id, joins);
     for (const room of rooms) if (!joins.has(room)) joins.set(room, this.#owner.log.position);
-    super.addAll(id, rooms);
+    void super.addAll(id, rooms);
   }
 
   override del(id: string, room: string): void {
     if (this.#joins.get(id)?.delete(room)) this.#leftAt.set(id, this.#owner.log.position);
-    super.del(id, room);
+    void super.del(id, room);
   }
 
   /** Socket.IO also calls this if a middleware refuses a restored session. */
