@@ -89,7 +89,10 @@ it("counts idempotency keys, and still replays results and deletes at the quota"
   await cluster.run(commands.remove("log0", { idempotencyKey: "remove" }));
 });
 
-it("deletes expired keys and records on an idle store at the quota, and then rests", async () => {
+it("deletes expired keys and records on an idle store at the quota, and then rests", {
+  // It simulates a minute of a full cluster, which takes about 15 s on a loaded machine.
+  timeout: 120_000,
+}, async () => {
   const engine = memoryEngine();
   const limits = { maxDataBytes: 1_500_000, maxEntryBytes: 65_536 };
   const cluster = await startCluster(createStore(), {
