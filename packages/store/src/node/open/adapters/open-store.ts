@@ -93,7 +93,7 @@ function removeListeners(): void {
   for (const signal of signals) process.off(signal, onSignal);
 }
 
-/** Does not close for good, because another listener of `beforeExit` may still make a call. */
+/** Does not close permanently, because another `beforeExit` listener may still make a call. */
 function suspendAll(): void {
   for (const store of started) void store.suspend();
 }
