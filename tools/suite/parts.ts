@@ -77,9 +77,12 @@ function listFullParts(directory: string): Part[] {
     OCTOPII_TEST_REQUIRE_QUIC: "",
     NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "hide-quic.cjs"))}`,
   };
+  const slow = { OCTOPII_TEST_TIER: "slow" };
   return [
     createTurboPart(["build", ...slowChecks]),
-    createVitestPart(directory, "tests", { OCTOPII_TEST_TIER: "slow" }),
+    // Together, these two can exceed the time limit of a part.
+    createVitestPart(directory, "packages", slow, "packages/"),
+    createVitestPart(directory, "tools", slow, "tools/", "examples/"),
     createVitestPart(directory, "without-quic", withoutQuic, ...testsWithoutQuic),
     // Five consecutive seeds include one of the store, so its determinism is checked too.
     createSimulationPart(directory, { seeds: 200, repeat: 5 }),

@@ -1,13 +1,13 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { listFiles } from "../../shared/files.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { run } from "../../shared/run.js";
 import { readJson } from "../../shared/workspace.js";
-import { createVitestCommand } from "../parts.js";
+import { createVitestCommand, tiers } from "../parts.js";
 import { type Counts, runPart } from "../run-part.js";
 import { slowTests } from "../slow-tests.js";
 
@@ -84,6 +84,22 @@ it("leaves fast tests in every package that has tests", () => {
   const listFolders = (paths: string[]) => new Set(paths.map((path) => path.split("/")[1]));
   expect(listFolders(fast)).toEqual(listFolders(tests));
 });
+
+it("runs every slow test file in exactly one part of the full tier", async () => {
+  const listTestFiles = async (filters: readonly string[]): Promise<string[]> => {
+    const file = join(directory, "files.json");
+    const args = ["list", ...filters, "--filesOnly", `--json=${file}`];
+    const env = { OCTOPII_TEST_TIER: "slow" };
+    await run("vitest", args, { output: "capture", timeoutMs: 25_000, env });
+    return readJson<{ file: string }[]>(file).map((one) => relative(repositoryRoot, one.file));
+  };
+  const parts = tiers.full?.(directory).filter(({ env }) => env?.OCTOPII_TEST_TIER === "slow");
+  const files: string[] = [];
+  for (const { command } of parts ?? [])
+    files.push(...(await listTestFiles(command.slice(createVitestCommand("").length))));
+  expect(files).toContain(relative(repositoryRoot, import.meta.filename));
+  expect(files.toSorted()).toEqual((await listTestFiles([])).toSorted());
+}, 90_000);
 
 it.for([
   ["echo 5 passed, 0 failed", "echo 7 passed, 0 failed", "13 passed, 0 failed", 0],
