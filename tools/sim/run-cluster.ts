@@ -6,7 +6,7 @@ import type {
   ClusterRunResult,
 } from "../../packages/simulator/src/run/options.js";
 import type { SimulatedService } from "../../packages/simulator/src/service/service.js";
-import { createRandom } from "../../packages/testing/src/index.js";
+import { createRandom, type SeededRandom } from "../../packages/testing/src/index.js";
 import { getProfile } from "./profiles.js";
 import { createAsyncMachine } from "./workloads/async-machine.js";
 import { bankService } from "./workloads/bank-service.js";
@@ -20,6 +20,11 @@ import { withBackup } from "./workloads/with-backup.js";
 
 /** One seed in this many has a backup, which makes a run longer. */
 const backupPeriod = 6;
+/**
+ * A backup starts with a snapshot, and a store's has up to a megabyte. At the lowest rate that a
+ * seed draws, writing it would take longer than the healed cluster has to finish the backup.
+ */
+const minStoreBackupBytesPerSecond = 100_000;
 
 const services = {
   keyValue: keyValueService,
@@ -37,7 +42,19 @@ const services = {
  */
 export function createPlan({ seed, profile = "swarm", plan }: ClusterRunOptions): ClusterPlan {
   const selected = getProfile(profile);
-  return drawPlan(seed, { ...selected, ...selected.vary?.(seed) }, plan);
+  const ranges = { ...selected, ...selected.vary?.(seed) };
+  const rate = drawPlan(seed, ranges).tuning.snapshotBytesPerSecond ?? 0;
+  const isSlow = rate > 0 && rate < minStoreBackupBytesPerSecond;
+  if (!isSlow || selected.service === "keyValue" || drawBackup(seed) === null)
+    return drawPlan(seed, ranges, plan);
+  const tuning = { ...ranges.tuning, snapshotBytesPerSecond: minStoreBackupBytesPerSecond };
+  return drawPlan(seed, { ...ranges, tuning }, plan);
+}
+
+/** Returns the random numbers of a seed's backup, or null if it has none. */
+function drawBackup(seed: number): SeededRandom | null {
+  const random = createRandom(`${seed}/backup`);
+  return random.chance(1, backupPeriod) ? random : null;
 }
 
 /**
@@ -51,8 +68,8 @@ export async function runCluster(options: ClusterRunOptions): Promise<ClusterRun
     ...services[service](plan, options.seed),
     ...(isAsync && { source: createAsyncMachine }),
   };
-  const random = createRandom(`${options.seed}/backup`);
-  if (!random.chance(1, backupPeriod)) return runService(options, plan, plain);
+  const random = drawBackup(options.seed);
+  if (random === null) return runService(options, plan, plain);
   // The workloads of the other stores watch from the first revision.
   return runService(options, plan, withBackup(plain, random, service === "tables"));
 }

@@ -39,6 +39,15 @@ describe("runCluster", () => {
     expect(acknowledged).toBe(operations);
   });
 
+  it("finishes the backup of a large store whose seed draws slow snapshots", {
+    timeout: 60_000,
+  }, async () => {
+    const calm = { nodes: 1, valueBytes: 4_000, faults: [] };
+    const result = await runCluster({ seed: 2_953_680_305, profile: "store", plan: calm });
+    expect(result.failure).toBeNull();
+    expect(result.reached).toHaveProperty(["backup restored"]);
+  });
+
   it("finishes the remaining operations after the fault phase", {
     timeout: 60_000,
   }, async () => {
