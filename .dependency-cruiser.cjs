@@ -42,10 +42,10 @@ const allowedImports = {
   store: {
     packages: ["core", "rpc", "certificates", "testing"],
     inTests: ["walrus"],
-    npm: ["sorted-btree", "@opentelemetry/api"],
+    npm: ["sorted-btree", "xxhash-wasm", "@opentelemetry/api"],
   },
   coordination: { packages: ["store"], inTests: ["walrus"], npm: ["croner"] },
-  "store-lmdb": { packages: ["store"], npm: ["lmdb", "sorted-btree"] },
+  "store-lmdb": { packages: ["store"], npm: ["lmdb", "sorted-btree", "xxhash-wasm"] },
   adapters: {
     packages: ["store", "coordination"],
     inTests: ["walrus"],

@@ -1265,6 +1265,9 @@ importers:
       sorted-btree:
         specifier: 'catalog:'
         version: 2.1.0
+      xxhash-wasm:
+        specifier: 'catalog:'
+        version: 1.1.0
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
@@ -1307,6 +1310,9 @@ importers:
       sorted-btree:
         specifier: 'catalog:'
         version: 2.1.0
+      xxhash-wasm:
+        specifier: 'catalog:'
+        version: 1.1.0
     devDependencies:
       '@octopii/common':
         specifier: workspace:*

@@ -1,4 +1,7 @@
-import { hashBytes, hashText, readU32, writeU32 } from "@octopii/common";
+import { createFastHashBytes, hashText, readU32, writeU32 } from "@octopii/common";
+import loadXxhash from "xxhash-wasm";
+
+const hashBytes = createFastHashBytes(loadXxhash);
 
 // LMDB has no checksums, so each stored value starts with two: a hash of the key (u32), and a hash
 // of the key and the value (u32). The first lets a search check the keys that it stops at without

@@ -106,7 +106,9 @@ const measurePair = (key: string, value: Uint8Array | undefined): number =>
 const maxHashedBytes = 256;
 
 const hashPair = (key: string, value: Uint8Array | undefined): number =>
-  value === undefined ? 0 : hashBytes(hashText(0, key), value, maxHashedBytes);
+  value === undefined
+    ? 0
+    : hashBytes(hashText(value.length, key), value.subarray(0, maxHashedBytes));
 
 /** Yields the matching keys in order. They are adjacent in the tree, so no other key is visited. */
 function* scanKeys(

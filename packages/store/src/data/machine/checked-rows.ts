@@ -1,4 +1,5 @@
-import { describeCause, hashBytes, hashText } from "@octopii/common";
+import { createFastHashBytes, describeCause, hashText } from "@octopii/common";
+import loadXxhash from "xxhash-wasm";
 import { StoreError } from "../../definition/errors.js";
 import { endOfKeys } from "../encoding/keys.js";
 import { countRows } from "../engine/count-rows.js";
@@ -15,6 +16,8 @@ const scrubRowOverheadBytes = 128;
  * would be read in full on every call.
  */
 const minCallsPerPass = 20;
+
+const hashBytes = createFastHashBytes(loadXxhash);
 
 /** Returns 0 for a row that does not exist. */
 export const hashRow = (key: string, value: Uint8Array | undefined): number =>
