@@ -55,6 +55,8 @@ export class BackupUploader {
   #uploadedAt = -Infinity;
   /** The snapshot that this uploader has taken and not uploaded yet, or 0. */
   #takenIndex = 0;
+  /** A snapshot that has all of its parts. Its marker may exist too, if the response was lost. */
+  #unmarked: SnapshotObject | undefined;
   /** The cluster's time at the first pruning, and the monotonic time then. */
   #firstPruning: { readonly time: number; readonly at: number } | undefined;
 
@@ -232,7 +234,7 @@ export class BackupUploader {
     const { retentionMs } = this.#options;
     const last = this.#snapshots.at(-1);
     if (last !== undefined && !this.#isListed && !this.#failures.has("lost"))
-      await this.#listHistory(last);
+      await this.#publish(last);
     const isLost = this.#failures.has("lost");
     if (this.#moments.lastIndex <= (isLost ? 0 : (last?.index ?? 0))) return;
     const time = running.timekeeper.now();
@@ -251,13 +253,14 @@ export class BackupUploader {
     if (isNeeded) this.#takenIndex ||= await takeSnapshot(context, running, this.#signal);
     const newestIndex = Math.max(this.#takenIndex, running.group.raft.status().snapshotIndex);
     if (newestIndex > this.#moments.lastIndex) return;
-    const snapshot = await this.#uploadParts(newestIndex);
+    this.#unmarked ??= await this.#uploadParts(newestIndex);
+    const snapshot = this.#unmarked;
     await this.#objects.destination.put(this.#objects.getSnapshotName(snapshot), new Uint8Array(0));
+    this.#unmarked = undefined;
     this.#snapshots.push(snapshot);
     this.#logBytesSinceSnapshot = this.#takenIndex = 0;
     if (isLost) this.#failures.delete("lost");
-    if (!this.#isListed) await this.#listHistory(snapshot);
-    if (this.#position === null) this.#continueAfter(snapshot);
+    await this.#publish(snapshot);
     const { index, bytes, isConfirmed } = snapshot;
     context.dependencies.logger.info({ index, bytes, isConfirmed }, "Backup snapshot written");
   }
@@ -298,6 +301,12 @@ export class BackupUploader {
       }
     }
     return snapshot;
+  }
+
+  /** Lists the history, and continues the log after `snapshot` if it was waiting for one. */
+  async #publish(snapshot: SnapshotObject): Promise<void> {
+    if (!this.#isListed) await this.#listHistory(snapshot);
+    if (this.#position === null) this.#continueAfter(snapshot);
   }
 
   /** Makes readers find this history, which has a snapshot. */
