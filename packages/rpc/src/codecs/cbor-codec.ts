@@ -1,6 +1,10 @@
 import {
   aFunction,
+  anObject,
+  arrayOf,
+  aString,
   aUint8Array,
+  boolean,
   checkArgument,
   checkOptions,
   describeCause,
@@ -8,9 +12,14 @@ import {
 } from "@octopii/common";
 import { addExtension, Encoder } from "cbor-x/encode";
 import { RpcError } from "../errors.js";
-import { findCborProblem, objectEntriesTag, utf16StringTag } from "./cbor-validator.js";
+import {
+  findCborProblem,
+  firstStructureTag,
+  objectEntriesTag,
+  utf16StringTag,
+} from "./cbor-validator.js";
 import type { Codec } from "./codec.js";
-import { ObjectEntries, toEncodable, Utf16String } from "./to-encodable.js";
+import { ObjectEntries, StructuredValues, toEncodable, Utf16String } from "./to-encodable.js";
 
 /** Options of {@link cborCodec}. */
 export interface CborCodecOptions<T> {
@@ -26,6 +35,24 @@ export interface CborCodecOptions<T> {
    * one byte of input can decode to an object of about 200 bytes. Default: 250,000.
    */
   readonly maxItems?: number;
+  /**
+   * Makes `decode` skip the validation of the CBOR. Set it only for bytes that this program has
+   * encoded and stored itself, never for a peer's. Default: false.
+   */
+  readonly trusted?: boolean;
+  /**
+   * Replaces the keys of objects with a number (the shared structures of cbor-x). The result is not
+   * standard CBOR, and decoding it needs the same list or a longer one. Default: none.
+   */
+  readonly structures?: CborStructures;
+}
+
+/** See {@link CborCodecOptions.structures}. */
+export interface CborStructures {
+  /** Each structure is the keys of an object, in order. At most 4,096. */
+  readonly list: readonly (readonly string[])[];
+  /** Returns the index of the structure that equals `keys`, or -1 to encode the keys themselves. */
+  readonly select: (keys: readonly string[]) => number;
 }
 
 /** The default of {@link CborCodecOptions.maxDepth}. */
@@ -36,13 +63,14 @@ const defaultMaxItems = 250_000;
 // and a Uint8Array has tag 64 (RFC 8746), so each keeps its type. Decoded bytes are copied, so that
 // a small value does not retain a large buffer. The instance is shared, because it keeps no state
 // between calls.
-const cbor = new Encoder({
-  useRecords: false,
-  mapsAsObjects: true,
-  variableMapSize: true,
-  tagUint8Array: true,
-  copyBuffers: true,
-});
+const decoderOptions = { useRecords: false, mapsAsObjects: true, copyBuffers: true };
+const cbor = new Encoder({ ...decoderOptions, variableMapSize: true, tagUint8Array: true });
+
+/**
+ * Small inputs are copied here. cbor-x needs a DataView of its input, and keeps it in a property of
+ * that input. Creating the two costs more than decoding a small object.
+ */
+const scratch = Buffer.allocUnsafeSlow(2_048);
 
 // cbor-x would copy a Uint8Array twice. Its argument is already a copy, with a buffer of its own.
 const decodeUint8Array = (copy: Uint8Array): Uint8Array =>
@@ -63,6 +91,13 @@ addExtension<ObjectEntries, unknown[]>({
   decode: decodeObjectEntries as never,
 });
 
+// cbor-x decodes these tags itself. Its own encoder of structures cannot undo a new one.
+addExtension({
+  Class: StructuredValues,
+  getTag: ({ structure }: StructuredValues) => firstStructureTag + structure,
+  encode: ({ values }: StructuredValues, encode: (value: unknown) => void) => encode(values),
+} as never);
+
 /** Like `JSON.parse`, makes `__proto__` an own property and leaves the prototype alone. */
 function decodeObjectEntries(items: readonly unknown[]): object {
   const entries: [string, unknown][] = [];
@@ -82,10 +117,14 @@ export function encodeCbor(
   value: unknown,
   maxDepth: number,
   maxItems: number = defaultMaxItems,
+  structures?: CborStructures,
 ): Uint8Array {
-  const encoded = cbor.encode(toEncodable(value, maxDepth));
+  const encoded = cbor.encode(toEncodable(value, maxDepth, structures?.select));
   // Each item takes at least one byte, so a shorter message cannot exceed the limit.
-  const problem = encoded.length > maxItems ? findCborProblem(encoded, maxDepth, maxItems) : null;
+  const problem =
+    encoded.length > maxItems
+      ? findCborProblem(encoded, maxDepth, maxItems, structures?.list)
+      : null;
   if (problem !== null) throw new TypeError(problem);
   return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
 }
@@ -101,11 +140,22 @@ export function decodeCbor(
   maxDepth: number,
   maxItems: number = defaultMaxItems,
 ): unknown {
-  const problem = findCborProblem(bytes, maxDepth, maxItems);
+  rejectProblem(findCborProblem(bytes, maxDepth, maxItems));
+  return decodeValid(bytes, cbor);
+}
+
+function rejectProblem(problem: string | null): void {
   if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem);
+}
+
+function decodeValid(bytes: Uint8Array, decoder: Encoder): unknown {
   try {
     // Pass a new view: the decoder adds a property to its input, and slices it for byte strings.
-    return cbor.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+    if (bytes.length > scratch.length)
+      return decoder.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+    scratch.set(bytes);
+    // The type declarations lack the parameter for the end.
+    return (decoder.decode as (source: Buffer, end: number) => unknown)(scratch, bytes.length);
   } catch (cause) {
     throw new RpcError(
       "INVALID_ARGUMENT",
@@ -130,15 +180,28 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): Codec<T> {
     check: aFunction,
     maxDepth: integer(1, 512),
     maxItems: integer(1),
+    trusted: boolean,
+    structures: anObject,
   });
-  const { check, maxDepth = defaultCborDepth, maxItems } = options;
+  const { check, maxDepth = defaultCborDepth, maxItems = defaultMaxItems } = options;
+  const { trusted = false, structures } = options;
+  const decoder = structures === undefined ? cbor : createDecoder(structures);
 
   return Object.freeze({
-    encode: (value: T) => encodeCbor(value, maxDepth, maxItems),
+    encode: (value: T) => encodeCbor(value, maxDepth, maxItems, structures),
     decode: (bytes: Uint8Array) => {
       checkArgument("decode()", "bytes", bytes, aUint8Array);
-      const value = decodeCbor(bytes, maxDepth, maxItems);
+      if (!trusted) rejectProblem(findCborProblem(bytes, maxDepth, maxItems, structures?.list));
+      const value = decodeValid(bytes, decoder);
       return check === undefined ? (value as T) : check(value);
     },
   });
+}
+
+function createDecoder({ list, select }: CborStructures): Encoder {
+  checkArgument("cborCodec()", "options.structures.list", list, arrayOf(arrayOf(aString)));
+  checkArgument("cborCodec()", "the number of structures", list.length, integer(0, 4_096));
+  checkArgument("cborCodec()", "options.structures.select", select, aFunction);
+  // cbor-x keeps its compiled readers in properties of these arrays.
+  return new Encoder({ ...decoderOptions, structures: list.map((keys) => [...keys]) });
 }

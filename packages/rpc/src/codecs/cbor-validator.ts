@@ -19,6 +19,10 @@ const mapTag = 259;
 /** Two unregistered tags, for the rare strings and objects that standard CBOR would change. */
 export const utf16StringTag = 48_016;
 export const objectEntriesTag = 48_017;
+/** cbor-x tags the values of an object with this number plus the index of its structure. */
+export const firstStructureTag = 0xe000;
+
+type StructureList = readonly (readonly string[])[];
 
 /**
  * Returns null if `bytes` is exactly one supported item, and an error message otherwise.
@@ -28,14 +32,16 @@ export function findCborProblem(
   bytes: Uint8Array,
   maxDepth: number,
   maxItems: number,
+  structures: StructureList = [],
 ): string | null {
-  return new CborValidator(bytes, maxDepth, maxItems).run();
+  return new CborValidator(bytes, maxDepth, maxItems, structures).run();
 }
 
 class CborValidator {
   readonly #bytes: Uint8Array;
   readonly #maxDepth: number;
   readonly #maxItems: number;
+  readonly #structures: StructureList;
   #items = 0;
   /**
    * The items remaining in each open array, map or tag, innermost last. Infinity for an
@@ -50,7 +56,8 @@ class CborValidator {
   #info = 0;
   #argument = 0;
 
-  constructor(bytes: Uint8Array, maxDepth: number, maxItems: number) {
+  constructor(bytes: Uint8Array, maxDepth: number, maxItems: number, structures: StructureList) {
+    this.#structures = structures;
     this.#bytes = bytes;
     this.#maxDepth = maxDepth;
     this.#maxItems = maxItems;
@@ -150,6 +157,10 @@ class CborValidator {
     const tag = this.#argument;
     const contentAt = this.#position;
     if (!this.#readHead()) return "The CBOR item is truncated or malformed.";
+    const fields = tag >= firstStructureTag ? this.#structures[tag - firstStructureTag] : undefined;
+    // A structure counts as one level, like the map that it replaces.
+    if (this.#major === majorTypes.array && this.#info < 31 && this.#argument === fields?.length)
+      return this.#open(fields.length);
     if (!this.#isValidContent(tag)) return `CBOR tag ${tag} is unsupported or has invalid content.`;
     this.#position = contentAt;
     return this.#open(1);

@@ -42,6 +42,17 @@ export class ObjectEntries {
   readonly items: unknown[] = [];
 }
 
+/** An object encoded as the index of its structure and its values. */
+export class StructuredValues {
+  readonly structure: number;
+  readonly values: unknown[];
+
+  constructor(structure: number, values: unknown[]) {
+    this.structure = structure;
+    this.values = values;
+  }
+}
+
 /** UTF-8 has no unpaired surrogates, and cbor-x drops a leading byte order mark. */
 const isText = (text: string): boolean => text.isWellFormed() && text.charCodeAt(0) !== 0xfeff;
 
@@ -54,17 +65,21 @@ const isMapKey = (key: string): boolean => isText(key) && key !== "__proto__";
  * @param maxDepth - The nesting limit for arrays, maps and tags, counted as the decoder counts it.
  * @throws {TypeError} with the path of the first unsupported value and a remedy.
  */
-export function toEncodable(value: unknown, maxDepth: number): unknown {
-  return new Converter(maxDepth).convert(value, 0);
+export function toEncodable(value: unknown, maxDepth: number, select?: SelectStructure): unknown {
+  return new Converter(maxDepth, select).convert(value, 0);
 }
+
+type SelectStructure = (keys: readonly string[]) => number;
 
 class Converter {
   readonly #maxDepth: number;
+  readonly #select: SelectStructure | undefined;
   /** The containers around the current value, outermost first, and its key in each of them. */
   readonly #ancestors: object[] = [];
   readonly #path: (string | number)[] = [];
 
-  constructor(maxDepth: number) {
+  constructor(maxDepth: number, select: SelectStructure | undefined) {
+    this.#select = select;
     this.#maxDepth = maxDepth;
   }
 
@@ -127,6 +142,11 @@ class Converter {
   #convertRecord(record: Record<string, unknown>, depth: number): unknown {
     const keys = Object.keys(record);
     if (keys.every(isMapKey)) {
+      const structure = this.#select?.(keys) ?? -1;
+      if (structure >= 0) {
+        const values = keys.map((key) => this.#convertChild(key, record[key], depth + 1));
+        return new StructuredValues(structure, values);
+      }
       const copy: Record<string, unknown> = {};
       for (const key of keys) copy[key] = this.#convertChild(key, record[key], depth + 1);
       return copy;
