@@ -112,6 +112,12 @@ export class ReplicatedStateMachine {
     if (this.halt !== null) throw haltedError(this.halt, "failed");
   }
 
+  /** Whether {@link query} would run now, without waiting or throwing. */
+  get canQuery(): boolean {
+    if (this.#isClosed || this.#isRestoring || this.#applier.isInTransaction) return false;
+    return this.damage.description === null && this.halt === null && this.lock.canRead;
+  }
+
   hasSkipped(index: Index): boolean {
     return this.#applier.skipped.has(index);
   }

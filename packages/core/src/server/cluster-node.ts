@@ -20,7 +20,7 @@ import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
-import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
 import {
   CoreError,
@@ -58,7 +58,7 @@ import { LeaderPolls } from "./rpc/leader-polls.js";
 import { MemberLane, type NodeLane } from "./rpc/node-lane.js";
 import { type ServedNode, serveNode } from "./rpc/node-service.js";
 import { proposeOnce, validateRemoteEntry } from "./rpc/propose-once.js";
-import { catchUpForQuery, QueryRunner } from "./rpc/query-runner.js";
+import { canReadNow, catchUpForQuery, expectRecovered, QueryRunner } from "./rpc/query-runner.js";
 
 const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" in Object(value));
 
@@ -194,22 +194,23 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     return this.#query(request, options);
   }
 
+  canReadNow(consistency: Consistency): boolean {
+    return this.#running !== null && this.#isAccepting && canReadNow(this.#running, consistency);
+  }
+
   /** @param remote - The call, if the query came from another process. */
   async #query(
     request: Uint8Array,
     options: QueryOptions,
     remote?: RpcContext,
   ): Promise<Uint8Array> {
-    const { consistency } = options ?? {};
     const invalid = findBytesError("The query", request) ?? this.#findAddresseeError(options);
     if (invalid !== null) throw invalid;
     const wasAccepted = this.#isAccepting;
     const retry = this.#createRetryContext(options);
     const attempt = async (limits: AttemptLimits): Promise<Uint8Array> => {
       const running = this.#expectRunning(wasAccepted);
-      await catchUpForQuery(running, consistency, limits, remote);
-      const waiting = consistency === "stale" ? undefined : running.timekeeper.waitUntilCurrent();
-      if (waiting !== undefined) await waiting;
+      await catchUpForQuery(running, options?.consistency, limits, remote);
       return this.#queries.query(running.group.stateMachine, request, retry, remote);
     };
     return retry.run(attempt, undefined, this.#pending);
@@ -465,9 +466,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   /** A node that may not vote yet still forwards requests, if it knows a leader. */
   #expectReady(isAccepted?: boolean): StartedNode {
     const running = this.#expectRunning(isAccepted);
-    const { raft } = running.group;
-    if (raft.isRecovering && raft.leaderId === 0 && raft.stoppedBy === null)
-      throw new CoreError("OCTOPII_UNAVAILABLE", running.bootstrapper.describeWait());
+    if (running.group.raft.leaderId === 0) expectRecovered(running);
     return running;
   }
 

@@ -11,7 +11,7 @@ import type { ClusterAdmin } from "../protocol/cluster-admin.js";
 import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
-import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
 import type { NodeOperation } from "../types/operation.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
@@ -201,6 +201,11 @@ export interface EmbeddedNode extends Node {
    * the clocks of other voters: after its start, a pause, or a step of its own clock.
    */
   readonly clusterTime: number | null;
+  /**
+   * Whether the state machine can be read synchronously now, with the given consistency. Other than
+   * `stale`, that needs a cluster of one voter. If it returns false, use {@link Node.query}.
+   */
+  canReadNow(consistency: Consistency): boolean;
   /**
    * Like {@link Node.propose}, for an application that builds its commands on the leader, as
    * `@octopii/store` does. It makes one attempt, forwards nothing and does not check for space.

@@ -25,7 +25,7 @@ import { MessageRouter } from "./message-router.js";
 import { takeOutput } from "./output.js";
 import { propose, proposeChange } from "./proposals.js";
 import { RaftState } from "./raft-state.js";
-import { requestRead, sendRound } from "./read-index.js";
+import { isCurrentAlone, requestRead, sendRound } from "./read-index.js";
 import { setRecovering } from "./recovery.js";
 import { appendOwn, handleFetched, handleOwnDurability } from "./replication.js";
 import {
@@ -163,6 +163,11 @@ export class RaftCore {
   get readableIndex(): Index {
     const { restoringIndex, appliedIndex } = this.#raft.log;
     return restoringIndex === 0 ? appliedIndex : 0;
+  }
+
+  /** Whether reading the state now is linearizable without a message. Only a sole voter's is. */
+  get isCurrent(): boolean {
+    return isCurrentAlone(this.#raft);
   }
 
   /** The index of the snapshot that is waiting to be restored or being restored; 0 for none. */

@@ -39,6 +39,18 @@ function readOnLeader(raft: RaftState, from: NodeId, id: number, lease: boolean)
   else raft.reads.addConfirming(from, id, log.committedIndex);
 }
 
+/** Whether this node is the only voter, leads, and has applied every entry that is committed. */
+export function isCurrentAlone(raft: RaftState): boolean {
+  const { log } = raft;
+  return (
+    raft.role === "leader" &&
+    raft.isOnlyVoter &&
+    log.restoringIndex === 0 &&
+    log.appliedIndex >= log.committedIndex &&
+    log.termAt(log.committedIndex) === raft.currentTerm
+  );
+}
+
 /**
  * After a TimeoutNow the target may be elected at any time in this term, so the lease is revoked.
  */

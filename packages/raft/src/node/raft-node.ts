@@ -354,6 +354,14 @@ export class RaftNode<Result> {
     return this.#context.core.isRecovering;
   }
 
+  /**
+   * Whether a read of the state in this same tick is linearizable without {@link readIndex}: this
+   * node is the only voter, leads, and has applied every committed entry.
+   */
+  get isCurrent(): boolean {
+    return !this.#context.driver.isStopped && this.#context.core.isCurrent;
+  }
+
   /** The leader known to this node; 0 if unknown. */
   get leaderId(): NodeId {
     return this.#context.core.leaderId;

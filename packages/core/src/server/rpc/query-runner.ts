@@ -13,19 +13,35 @@ import type { StartedNode } from "./forwarder.js";
  * @param remote - The call, if the query came from another process.
  */
 export async function catchUpForQuery(
-  { group, bootstrapper, forwarder }: StartedNode,
+  node: StartedNode,
   consistency: Consistency | undefined,
   limits: AttemptLimits,
   remote: RpcContext | undefined,
-): Promise<unknown> {
+): Promise<void> {
+  const { group, forwarder, timekeeper } = node;
   const { raft } = group;
-  if (raft.isRecovering && raft.stoppedBy === null)
-    throw new CoreError("OCTOPII_UNAVAILABLE", bootstrapper.describeWait());
+  expectRecovered(node);
   group.expectConsistentLog();
   if (consistency === "stale") return;
-  if (remote === undefined) return raft.readIndex({ lease: consistency === "lease", ...limits });
-  const left = raft.leaderId === 0 ? await forwarder.waitForLeader(limits, remote) : limits;
-  return readIndexForClient(raft, left);
+  if (remote === undefined) await raft.readIndex({ lease: consistency === "lease", ...limits });
+  else {
+    const left = raft.leaderId === 0 ? await forwarder.waitForLeader(limits, remote) : limits;
+    await readIndexForClient(raft, left);
+  }
+  await timekeeper.waitUntilCurrent();
+}
+
+/** @throws {CoreError} `UNAVAILABLE` while the node waits to be bootstrapped or repaired. */
+export function expectRecovered({ group: { raft }, bootstrapper }: StartedNode): void {
+  if (raft.isRecovering && raft.stoppedBy === null)
+    throw new CoreError("OCTOPII_UNAVAILABLE", bootstrapper.describeWait());
+}
+
+/** Whether a query of this node would neither wait nor fail before it runs. */
+export function canReadNow({ group, timekeeper }: StartedNode, consistency: Consistency): boolean {
+  const { raft, stateMachine, alarms } = group;
+  if (raft.isRecovering || !stateMachine.canQuery || alarms.get("logDiverged")) return false;
+  return consistency === "stale" || (raft.isCurrent && timekeeper.isCurrent());
 }
 
 type Response = Uint8Array | Promise<Uint8Array>;

@@ -63,16 +63,21 @@ export class Timekeeper {
     return this.#request !== null || (isLeader && !this.#clock.isCurrent) ? null : time;
   }
 
+  /** Whether the cluster time is current, or the application does not need it. */
+  isCurrent(): boolean {
+    if (this.#context.dependencies.replicatedTime === null) return true;
+    if (this.#group.raft.leaderId !== this.#leaderId) this.#readGroup();
+    this.now();
+    return this.#hasWaited && this.#clock.isCurrent;
+  }
+
   /**
    * Returns a promise if the application needs the cluster time and that is not current. Getting
    * it takes one round trip.
    * @throws {CoreError} `UNAVAILABLE` if too few voters respond.
    */
   waitUntilCurrent(): Promise<void> | undefined {
-    if (this.#context.dependencies.replicatedTime === null) return undefined;
-    if (this.#group.raft.leaderId !== this.#leaderId) this.#readGroup();
-    this.now();
-    if (this.#hasWaited && this.#clock.isCurrent) return undefined;
+    if (this.isCurrent()) return undefined;
     return this.#requestReports().then(() => {
       if (this.#clock.isCurrent) return;
       const message = "Too few voters have reported their clocks to this node. Retry.";
