@@ -83,6 +83,7 @@ export type { LiveOptions, LiveResult } from "./definition/live.js";
 export {
   type Callers,
   type CallOptions,
+  type CausalSession,
   type CommandOptions,
   isStoreRejection,
   type JobClient,

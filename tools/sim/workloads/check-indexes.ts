@@ -23,7 +23,7 @@ const listRows = (rows: EngineReader, prefix: string): [string, Uint8Array][] =>
 
 function readCatalog(rows: EngineReader, table: string) {
   const row = listRows(rows, "$settings\0").find(([key]) => key.includes("catalog"));
-  const catalog = row && (decodeRow(...row).value as Catalog);
+  const catalog = row && (decodeRow(rows, ...row).value as Catalog);
   return { indexes: catalog?.tables.get(table)?.indexes ?? [], dropped: catalog?.dropped ?? [] };
 }
 
@@ -42,7 +42,7 @@ export function checkIndexes(rows: EngineReader, table: string): void {
   }
   const decoded = listRows(rows, `${table}\0`).map(([rowKey, bytes]) => ({
     pointer: rowKey.slice(table.length + 1),
-    ...decodeRow(rowKey, bytes),
+    ...decodeRow(rows, rowKey, bytes),
   }));
   for (const { id, name, fields, isUnique, state } of indexes) {
     const subject = `the ${state} index ${name}`;

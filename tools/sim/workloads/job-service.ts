@@ -284,7 +284,9 @@ const toJob = (row: unknown[]) =>
   }) as JobRow;
 
 function readJobs(rows: EngineReader): Map<string, JobRow> {
-  const decoded = [...rows.range("$jobs\0", "$jobs\x01", false)].map((row) => decodeRow(...row));
+  const decoded = [...rows.range("$jobs\0", "$jobs\x01", false)].map((row) =>
+    decodeRow(rows, ...row),
+  );
   return new Map(decoded.map(({ key, value }) => [key as string, toJob(value as unknown[])]));
 }
 

@@ -25,7 +25,7 @@ export class StoreReplica {
       if (key.startsWith("$head\0")) continue;
       let cached = this.#lines.get(key);
       if (cached === undefined || Buffer.compare(cached.bytes, bytes) !== 0) {
-        cached = { bytes, line: formatRow(key, bytes) };
+        cached = { bytes, line: formatRow(this.#engine, key, bytes) };
         this.#lines.set(key, cached);
       }
       lines.push(cached.line);
@@ -42,9 +42,9 @@ export class StoreReplica {
   }
 }
 
-function formatRow(rowKey: string, bytes: Uint8Array): string {
+function formatRow(engine: EngineReader, rowKey: string, bytes: Uint8Array): string {
   if (rowKey.startsWith("$")) return `${JSON.stringify(rowKey).slice(1, -1)} #${hashBytes(bytes)}`;
-  const { table, key, value } = decodeRow(rowKey, bytes);
+  const { table, key, value } = decodeRow(engine, rowKey, bytes);
   const text = formatValue(value);
   const shown =
     text.length > maxValueLength ? `${text.slice(0, maxValueLength)}… #${hashBytes(bytes)}` : text;

@@ -21,7 +21,7 @@ export interface StoredJob {
 /** Returns the rows of a table, including expired ones. It needs no definition. */
 export function readRows<Value>(rows: EngineReader, table: string): Map<Key, Value> {
   const stored = [...rows.range(`${table}\0`, `${table}\x01`, false)];
-  const decoded = stored.map((row) => decodeRow(...row));
+  const decoded = stored.map((row) => decodeRow(rows, ...row));
   return new Map(decoded.map(({ key, value }) => [key, value as Value]));
 }
 

@@ -199,11 +199,37 @@ export interface JobClient<D extends ModuleDefinition = ModuleDefinition> {
   startWorker(definition: ModuleDefinition, options?: WorkerOptions): Worker;
 }
 
+/**
+ * The calls of one user or request. Its queries see at least what its earlier calls have written
+ * and read (causal consistency, as in MongoDB's sessions). They may miss recent writes of other
+ * callers.
+ */
+export interface CausalSession<D extends ModuleDefinition = ModuleDefinition> {
+  readonly commands: Callers<TypesOf<D>["commands"], CommandOptions>;
+  /**
+   * Each is a stale read if the node is not behind the session, and otherwise a linearizable one.
+   */
+  readonly queries: Callers<TypesOf<D>["queries"], CallOptions>;
+  /**
+   * Continues the session on any node or client of the store. Read it after the last call has
+   * settled. It has at most 33 digits and dots, fits in a cookie, and grants no access.
+   */
+  readonly token: string;
+}
+
 /** The interface that a node and a remote client both implement. */
 export interface Store<D extends ModuleDefinition = ModuleDefinition> {
   /** Each runs a command as a transaction, and resolves when a quorum has persisted its writes. */
   readonly commands: Callers<TypesOf<D>["commands"], CommandOptions>;
   readonly queries: Callers<TypesOf<D>["queries"], QueryOptions>;
+  /**
+   * Starts a session whose queries need no round trip while the node is current. It holds no
+   * resources, so start one for each request.
+   * @param token - {@link CausalSession.token} of an earlier session. If it is missing, malformed
+   *   or ahead of the store, the first query is linearizable.
+   * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT` if `token` is not a string, null or undefined.
+   */
+  startCausalSession(token?: string | null): CausalSession<D>;
   /**
    * Each yields the result of a query, and again whenever that changes. The first result is
    * linearizable, and a slow consumer skips to the newest. It starts with the first call of

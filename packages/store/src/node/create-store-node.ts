@@ -31,6 +31,7 @@ import { createJobFeature } from "../features/jobs/job-feature.js";
 import { createTimerFeature, resolveTimerOptions } from "../features/timers/timer-feature.js";
 import { checkRuntime } from "../remote/client/adapters/check-runtime.js";
 import { Caller, defaultRequestTimeoutMs } from "../remote/client/caller.js";
+import { startCausalSession } from "../remote/client/causal-session.js";
 import {
   commandMethod,
   handlerStatsMethod,
@@ -107,8 +108,8 @@ export function createStoreNode<D extends StoreDefinition>(
   const leadership: Leadership = new Leadership(parts, schema, features);
   const health: HealthMonitor = new HealthMonitor(parts, schema);
   const storeMetrics = new StoreMetrics(parts, leadership);
-  const send = serveCalls(parts, { leadership, schema, feed, metrics: storeMetrics });
-  const caller = new Caller(send, options, parts);
+  const link = serveCalls(parts, { leadership, schema, feed, metrics: storeMetrics });
+  const caller = new Caller(link.send, options, parts, () => link.reader);
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
   const live = subscribe.bind(null, feed.live);
   const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
@@ -116,7 +117,7 @@ export function createStoreNode<D extends StoreDefinition>(
     { command, query, live, clock, scheduler, logger, recordStacks, tracing },
     { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 },
   );
-  addNodeLink(parts, { send, open: feed.open, closeWorkers: () => jobs.close() });
+  addNodeLink(parts, { ...link, open: feed.open, closeWorkers: () => jobs.close() });
   const worker = workerOptions && jobs.createWorker(definition, workerOptions);
   const closing = { ...parts, caller, jobs, leadership, feed, engine };
   const shutdown: Shutdown = new Shutdown(closing, closeTimeoutMs);
@@ -128,6 +129,7 @@ export function createStoreNode<D extends StoreDefinition>(
     commands: bindAll(definition.commands, command),
     queries: bindAll(definition.queries, query),
     live: bindAll(definition.queries, live),
+    startCausalSession: (token) => startCausalSession({ command, query }, token),
     watch: watch.bind(null, feed.watches) as StoreNode<D>["watch"],
     jobs: jobs.createClient<D>(),
     instrument: (metrics) => storeMetrics.instrument(metrics),

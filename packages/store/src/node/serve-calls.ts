@@ -26,8 +26,10 @@ import {
 } from "../remote/rpc/protocol.js";
 import { serveFeed } from "../remote/rpc/serve-feed.js";
 import { hasIndexes } from "../schema/derive-schema.js";
+import type { CallerRelease } from "../schema/release.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { StoreParts } from "../schema/store-parts.js";
+import { DirectQueries } from "./direct-queries.js";
 import type { Leadership } from "./leadership.js";
 import { OverloadMonitor } from "./overload-monitor.js";
 import type { StoreMetrics } from "./store-metrics.js";
@@ -102,11 +104,11 @@ function createRunners({ handlers, reads, machine, logFailure }: StoreParts) {
   return { runCommand, runQuery };
 }
 
-/** Serves the calls of clients and other members, and returns the sender of this node's own. */
+/** Serves the calls of clients and other members, and returns the link for this node's own. */
 export function serveCalls(
   parts: StoreParts,
   { leadership, schema, feed, metrics }: Services,
-): Link["send"] {
+): Omit<Link, "open"> {
   const { cluster, executor, handlers, reads, releaseGate, clock, machine } = parts;
   const { name, tables, commands } = parts.definition;
   const { runCommand, runQuery } = createRunners(parts);
@@ -129,6 +131,9 @@ export function serveCalls(
       execute(batch, timeoutMs, isClaimed ? runGuarded : refuseCommand)
     );
   };
+  // The code of a deploy may declare an index that the leader has not added, or has removed.
+  const canQuery = (caller: CallerRelease): boolean =>
+    releaseGate.canQuery(caller) && hasIndexes(machine.catalog, tables);
   const local: LocalStore = {
     name,
     cluster,
@@ -141,12 +146,11 @@ export function serveCalls(
       (batch.isSuspect
         ? executeSuspect(batch, timeoutMs)
         : execute(batch, timeoutMs, runCommand, findRunAll)),
+    getPosition: () => machine.head,
     isLate: (queuedAt, slices) => overload.check(queuedAt, slices),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner(caller, isSuspect) {
-      // The code of a deploy may declare an index that the leader has not added, or has removed.
-      if (releaseGate.canQuery(caller) && hasIndexes(machine.catalog, tables))
-        return isSuspect ? guardQueries(runQuery, parts) : runQuery;
+      if (canQuery(caller)) return isSuspect ? guardQueries(runQuery, parts) : runQuery;
       if (cluster.isLeader)
         throw schema.explain() ?? releaseGate.findNewerError(caller) ?? createNotLeaderError();
       return null;
@@ -156,7 +160,10 @@ export function serveCalls(
   serveFeed(parts.router, feed.open, local);
   serveHandlerStats(parts.router, cluster, handlers);
   const { release } = releaseGate;
-  return (request, timeoutMs) => gateway.send({ ...request, release }, timeoutMs);
+  return {
+    send: (request, timeoutMs) => gateway.send({ ...request, release }, timeoutMs),
+    reader: new DirectQueries(parts, runQuery, () => canQuery(release)),
+  };
 }
 
 /** A member that is down delays the response by this much at most. */

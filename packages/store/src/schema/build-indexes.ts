@@ -1,4 +1,3 @@
-import { decodeStored } from "../data/encoding/expiry.js";
 import { getPrefixRange } from "../data/encoding/keys.js";
 import { encodeValue, readValue } from "../data/encoding/values.js";
 import type { Catalog, StoredIndex } from "../data/machine/catalog.js";
@@ -130,7 +129,7 @@ function indexRow(
     writeRow(tx, table, rowKey, undefined);
     return true;
   }
-  const entry = toIndexEntry(table, index, rowKey, decodeStored(stored));
+  const entry = toIndexEntry(table, index, rowKey, tx.getStructures(table).decode(stored));
   return !(entry instanceof Error) && addEntry(tx, table, index, rowKey, entry) === null;
 }
 

@@ -1,5 +1,4 @@
 import { asBuffer } from "./rows.js";
-import { decodeValue } from "./values.js";
 
 // The stored value of a row with a TTL is a marker byte, the log time of its expiry (f64), and the
 // CBOR. If the TTL is its table's default, the log time of the write (f64) follows the expiry.
@@ -33,9 +32,6 @@ export function withoutExpiry(stored: Uint8Array): Uint8Array {
   if (stored[0] === ownMarker) return stored.subarray(ownHeaderBytes);
   return stored[0] === defaultMarker ? stored.subarray(defaultHeaderBytes) : stored;
 }
-
-/** Decodes the value of a row. */
-export const decodeStored = (stored: Uint8Array): unknown => decodeValue(withoutExpiry(stored));
 
 /** Prepends the expiry header to a CBOR value, unless the row never expires. */
 export function withExpiry(value: Uint8Array, { at, writtenAt }: Expiry): Uint8Array {

@@ -3,14 +3,20 @@ import { type Codec, cborCodec } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 
 /** The limits bound the stack and the memory that decoding one value needs. */
-const codec: Codec<unknown> = cborCodec({ maxDepth: 256, maxItems: 1_000_000 });
+export const valueLimits = { maxDepth: 256, maxItems: 1_000_000 } as const;
+const plainCodec: Codec<unknown> = cborCodec(valueLimits);
+const trustedCodec: Codec<unknown> = cborCodec({ trusted: true });
 
 /**
  * Encodes a value as CBOR.
  * @param subject - Names the value in the error.
  * @throws {StoreError} `INVALID_VALUE`.
  */
-export function encodeValue(value: unknown, subject = "The value"): Uint8Array {
+export function encodeValue(
+  value: unknown,
+  subject = "The value",
+  codec: Codec<unknown> = plainCodec,
+): Uint8Array {
   try {
     return codec.encode(value);
   } catch (cause) {
@@ -19,14 +25,14 @@ export function encodeValue(value: unknown, subject = "The value"): Uint8Array {
   }
 }
 
-/** Decodes a value. The result shares no memory with `bytes`. */
-export const decodeValue = (bytes: Uint8Array): unknown => codec.decode(bytes);
+/** Validates and decodes a value. The result shares no memory with `bytes`. */
+export const decodeValue = (bytes: Uint8Array): unknown => plainCodec.decode(bytes);
 
-/** Reads and decodes a row. Returns undefined if it does not exist. */
+/** Reads and decodes a row of a system table. Returns undefined if it does not exist. */
 export function readValue<Value>(
   reader: { get(key: string): Uint8Array | undefined },
   rowKey: string,
 ): Value | undefined {
   const bytes = reader.get(rowKey);
-  return bytes && (decodeValue(bytes) as Value);
+  return bytes && (trustedCodec.decode(bytes) as Value);
 }

@@ -2,7 +2,8 @@ import { concatBytes, describeCause, readU32, writeU32 } from "@octopii/common";
 import { Rejection, type StatePersistence } from "@octopii/core";
 import type { EmbeddedStateMachine, StateIntegrity } from "@octopii/core/embedding";
 import type { Logger } from "@octopii/interfaces";
-import { encodeKey } from "../encoding/keys.js";
+import { decodeKey, encodeKey } from "../encoding/keys.js";
+import { readStructures, type Structures, structuresPrefix } from "../encoding/structures.js";
 import { encodeValue, readValue } from "../encoding/values.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
 import { type Catalog, catalogKey, decodeCatalog } from "./catalog.js";
@@ -20,6 +21,8 @@ export interface Head {
   /** The ID of the last applied entry. */
   readonly id: string;
   readonly revision: number;
+  /** The number of applied entries. Unlike the revision, it counts writes to system tables too. */
+  readonly entries: number;
   readonly time: number;
   /** The size of the data, which the quota limits. */
   readonly dataBytes: number;
@@ -57,6 +60,7 @@ const invalidCheckpoint = Uint8Array.of(0);
 const createEmptyHead = (): Head => ({
   id: "",
   revision: 0,
+  entries: 0,
   time: 0,
   dataBytes: 0,
   requests: [0, 0],
@@ -84,8 +88,10 @@ export class StoreMachine implements EmbeddedStateMachine {
   /** The head that was last written to the engine. `#headRow` is its encoded form. */
   #savedHead = this.#head;
   #headRow: Uint8Array | undefined;
-  /** Caches the decoded catalog. Reset to null when its row is written. */
+  /** These cache decoded rows, and are reset when those are written. */
   #catalog: Catalog | null = null;
+  #timeOffsetMs: number | null = null;
+  readonly #structures = new Map<string, Structures>();
 
   /** @param storeName - The name of the store's definition. */
   constructor(storeName: string, engine: Engine, time: SnapshotTime) {
@@ -126,6 +132,22 @@ export class StoreMachine implements EmbeddedStateMachine {
     return this.#catalog;
   }
 
+  /** The log time minus the store time. */
+  get timeOffsetMs(): number {
+    this.#timeOffsetMs ??= readValue<number>(this.rows, timeOffsetKey) ?? 0;
+    return this.#timeOffsetMs;
+  }
+
+  /** Returns the committed structures of a table. */
+  getStructures(table: string): Structures {
+    let structures = this.#structures.get(table);
+    if (structures === undefined) {
+      structures = readStructures(this.rows, table, true);
+      this.#structures.set(table, structures);
+    }
+    return structures;
+  }
+
   /** Returns a function that removes the listener. */
   subscribe(listener: MachineListener): () => void {
     this.#listeners.add(listener);
@@ -146,15 +168,29 @@ export class StoreMachine implements EmbeddedStateMachine {
     for (const transaction of entry.transactions) {
       revision = Math.max(revision, transaction.revision);
       for (const write of transaction.writes) {
-        if (write.key === catalogKey) this.#catalog = null;
+        if (write.key[0] === "$") this.#resetCache(write.key);
         dataBytes += measureChange(write, rows.write(write.key, write.value));
       }
     }
     const { id, requests } = entry;
     const time = Math.max(head.time, entry.time);
-    this.#head = { id, revision, time, dataBytes, requests, history: head.history };
+    const entries = head.entries + 1;
+    this.#head = { id, revision, entries, time, dataBytes, requests, history: head.history };
     for (const listener of this.#listeners) listener.onApplied(entry, encoded);
     return Uint8Array.of(1);
+  }
+
+  #resetCache(key: string): void {
+    if (key === catalogKey) this.#catalog = null;
+    else if (key === timeOffsetKey) this.#timeOffsetMs = null;
+    else if (key.startsWith(structuresPrefix))
+      this.#structures.delete((decodeKey(key) as string[])[0] as string);
+  }
+
+  #resetCaches(): void {
+    this.#catalog = null;
+    this.#timeOffsetMs = null;
+    this.#structures.clear();
   }
 
   /** Returns a store time. An entry that the predecessor check discards does not advance it. */
@@ -162,7 +198,7 @@ export class StoreMachine implements EmbeddedStateMachine {
     const { head } = this;
     const entry = command && parseEntry(command);
     const time = Math.max(head.time, entry?.predecessor === head.id ? entry.time : 0);
-    return time - (readValue<number>(this.rows, timeOffsetKey) ?? 0);
+    return time - this.timeOffsetMs;
   }
 
   #truncate(command: Uint8Array, revision: number): Uint8Array | null {
@@ -218,7 +254,7 @@ export class StoreMachine implements EmbeddedStateMachine {
   }
 
   #loadHead(): void {
-    this.#catalog = null;
+    this.#resetCaches();
     this.rows.applying(() => {
       this.#head = readHead(this.rows);
       this.#savedHead = this.#head;
@@ -245,7 +281,7 @@ export class StoreMachine implements EmbeddedStateMachine {
    */
   #verifyCheckpoint(stored: Uint8Array | null, logger: Logger | undefined): Uint8Array | null {
     const { rows } = this;
-    this.#catalog = null;
+    this.#resetCaches();
     this.#head = createEmptyHead();
     this.#savedHead = this.#head;
     try {

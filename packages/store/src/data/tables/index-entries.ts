@@ -4,7 +4,6 @@ import { formatValue } from "@octopii/common";
 import type { IndexValue } from "../../definition/define-table.js";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import type { IndexStatus } from "../../definition/table.js";
-import { decodeStored } from "../encoding/expiry.js";
 import {
   decodeKey,
   encodePart,
@@ -178,10 +177,11 @@ export function findProblem(
   index: StoredIndex,
   rowKey: string,
 ): IndexStatus["problems"][number] | null {
+  const structures = access.getStructures(table);
   const stored = access.reader.get(rowKey, true);
   if (stored === undefined || getRowExpiry(access, table, stored) <= access.now) return null;
   const key = decodeKey(rowKey);
-  const entry = toIndexEntry(table, index, rowKey, decodeStored(stored));
+  const entry = toIndexEntry(table, index, rowKey, structures.decode(stored));
   if (entry instanceof Error)
     return { key, message: `Row ${formatRowKey(rowKey)}: ${entry.message}` };
   const owner = findOwner(access, table, entry.key);

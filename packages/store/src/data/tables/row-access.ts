@@ -1,3 +1,4 @@
+import type { Structures } from "../encoding/structures.js";
 import { encodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import { type Catalog, catalogKey, decodeCatalog, type StoredTable } from "../machine/catalog.js";
@@ -30,6 +31,10 @@ export interface RowAccess {
   validUntil: number;
   /** Collects the rows that the running command has read from tables with a schema. */
   deviations: StoredDeviations | undefined;
+  /** How many bytes the transaction may write in all. 0 for a query. */
+  readonly maxBytes: number;
+  /** Returns the codec of a table's rows. It is valid until the next write or rollback. */
+  getStructures(table: string): Structures;
   write(key: string, value: Uint8Array | undefined): void;
   /** Runs `work` under a savepoint. If it throws, its writes are dropped and it is rethrown. */
   attempt<T>(work: () => T): T;

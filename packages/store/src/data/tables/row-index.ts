@@ -42,9 +42,12 @@ export class RowIndex<Value, K extends Key>
     const entryKey = this.#encode(values, this.#definition.fields.length);
     if (values.includes(missing) || !isExclusive(this.#expectReady(), values))
       return this.range({ prefix: values, limit: 1 })[0];
+    const structures = this.access.getStructures(this.table);
     const rowKey = findOwner(this.access, this.table, entryKey);
     const stored = rowKey === undefined ? undefined : this.access.reader.get(rowKey, true);
-    return this.recordRead(stored, true) ? decodeEntry(rowKey as string, stored) : undefined;
+    return this.recordRead(stored, true)
+      ? decodeEntry(structures, rowKey as string, stored)
+      : undefined;
   }
 
   status(): IndexStatus {

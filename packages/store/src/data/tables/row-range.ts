@@ -2,8 +2,8 @@ import { anything, boolean, checkOptions, integer } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import type { Entry, Key, OrderedRows, Page, Selection } from "../../definition/table.js";
-import { decodeStored } from "../encoding/expiry.js";
 import { decodeKey, endOfKeys, validateBounds } from "../encoding/keys.js";
+import type { Structures } from "../encoding/structures.js";
 import { countRows } from "../engine/count-rows.js";
 import type { EngineReader } from "../engine/engine.js";
 import { getRowExpiry } from "./expiries.js";
@@ -84,8 +84,9 @@ export abstract class RowRange<Value, K extends Key, Cursor>
 
   range(options: Options = {}): Entry<Value, K>[] {
     const entries: Entry<Value, K>[] = [];
+    const structures = this.access.getStructures(this.table);
     this.#scan(this.#select("range()", options), true, (rowKey, stored) => {
-      entries.push(decodeEntry(rowKey, stored));
+      entries.push(decodeEntry(structures, rowKey, stored));
     });
     return entries;
   }
@@ -172,7 +173,8 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     const expiresAt = stored === undefined ? 0 : getRowExpiry(access, this.table, stored);
     const isPresent = stored !== undefined && expiresAt > access.now;
     if (isPresent && expiresAt < access.validUntil) access.validUntil = expiresAt;
-    if (isPresent && isDecoded && this.schema) access.deviations?.add(this.schema, stored);
+    if (isPresent && isDecoded && this.schema)
+      access.deviations?.add(this.schema, access.getStructures(this.table), stored);
     const extraRows = Math.min(Math.floor((stored?.length ?? 0) / bytesPerRow), maxExtraRows);
     access.rowsLeft -= isPresent && isDecoded ? 1 + extraRows : (1 + extraRows) / keysPerRow;
     return isPresent;
@@ -185,9 +187,12 @@ export abstract class RowRange<Value, K extends Key, Cursor>
   ): { entries: Entry<Value, K>[]; positions: string[] } {
     const entries: Entry<Value, K>[] = [];
     const positions: string[] = [];
+    const structures = this.access.getStructures(this.table);
     let bytes = 0;
     this.#scan({ ...span, limit }, isDecoded, (rowKey, stored, position) => {
-      entries.push(isDecoded ? decodeEntry(rowKey, stored) : ({ key: decodeKey(rowKey) } as never));
+      entries.push(
+        isDecoded ? decodeEntry(structures, rowKey, stored) : ({ key: decodeKey(rowKey) } as never),
+      );
       positions.push(position);
       bytes += rowKey.length + stored.length;
       return bytes >= maxPageBytes;
@@ -279,9 +284,10 @@ export abstract class RowRange<Value, K extends Key, Cursor>
 }
 
 export const decodeEntry = <Value, K extends Key>(
+  structures: Structures,
   rowKey: string,
   stored: Uint8Array,
-): Entry<Value, K> => ({ key: decodeKey(rowKey) as K, value: decodeStored(stored) as Value });
+): Entry<Value, K> => ({ key: decodeKey(rowKey) as K, value: structures.decode(stored) as Value });
 
 /** Yields the rows of a span without visiting those in its gaps. */
 function* readAroundGaps(reader: EngineReader, span: Span): Generator<[string, Uint8Array]> {

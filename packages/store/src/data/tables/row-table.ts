@@ -3,9 +3,8 @@ import type { TableDefinition } from "../../definition/define-table.js";
 import { StoreError } from "../../definition/errors.js";
 import type { ExpiryOptions, Key, Table } from "../../definition/table.js";
 import { aTtl } from "../../definition/ttl-rule.js";
-import { decodeStored, type Expiry, withoutExpiry } from "../encoding/expiry.js";
+import { type Expiry, withoutExpiry } from "../encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
-import { encodeValue } from "../encoding/values.js";
 import { getRowExpiry } from "./expiries.js";
 import type { RowAccess } from "./row-access.js";
 import { RowIndex } from "./row-index.js";
@@ -44,8 +43,9 @@ export class RowTable<Value, K extends Key>
   }
 
   get(key: K): Value | undefined {
+    const structures = this.access.getStructures(this.table);
     const stored = this.access.reader.get(encodeKey(this.table, key), true);
-    return this.recordRead(stored, true) ? (decodeStored(stored) as Value) : undefined;
+    return this.recordRead(stored, true) ? (structures.decode(stored) as Value) : undefined;
   }
 
   getExpiry(key: K): number | undefined {
@@ -68,7 +68,8 @@ export class RowTable<Value, K extends Key>
       const message = `A value of table ${table} is undefined. Store null, or call delete().`;
       throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
     }
-    writeRow(access, table, rowKey, encodeValue(row, `A value of table ${table}`), {
+    const encoded = access.getStructures(table).encode(access, rowKey, row);
+    writeRow(access, table, rowKey, encoded, {
       expiry: this.#getNewExpiry(options?.ttlMs),
       clearsDefaultExpiry: !isMigration,
       indexes: this.#definition?.indexes,

@@ -1,6 +1,6 @@
 import type { StandardSchema } from "@octopii/rpc";
 import { hasFields, type Issue, type Path } from "../../definition/validate.js";
-import { decodeStored } from "../encoding/expiry.js";
+import type { Structures } from "../encoding/structures.js";
 import { getAt, inspectStoredRow } from "./inspect-row.js";
 
 /**
@@ -9,12 +9,12 @@ import { getAt, inspectStoredRow } from "./inspect-row.js";
  * move and copy those rows. It inspects the rows only if a write has a deviation.
  */
 export class StoredDeviations {
-  readonly #uninspected: [schema: StandardSchema, stored: Uint8Array][] = [];
+  readonly #uninspected: [StandardSchema, Structures, stored: Uint8Array][] = [];
   #ids: Set<string> | undefined;
 
   /** Copies `stored`, which may be an engine's own memory. */
-  add(schema: StandardSchema, stored: Uint8Array): void {
-    this.#uninspected.push([schema, new Uint8Array(stored)]);
+  add(schema: StandardSchema, structures: Structures, stored: Uint8Array): void {
+    this.#uninspected.push([schema, structures, new Uint8Array(stored)]);
   }
 
   /** Whether a row has an unknown field with the name that `path` ends in. */
@@ -29,8 +29,8 @@ export class StoredDeviations {
 
   #inspect(): Set<string> {
     this.#ids ??= new Set();
-    for (const [schema, stored] of this.#uninspected.splice(0)) {
-      const row = decodeStored(stored);
+    for (const [schema, structures, stored] of this.#uninspected.splice(0)) {
+      const row = structures.decode(stored);
       const { issues, unknownFields } = inspectStoredRow("", schema, row);
       for (const issue of issues) this.#ids.add(identifyIssue(row, issue));
       for (const path of unknownFields) this.#ids.add(String(path.at(-1)));

@@ -6,7 +6,6 @@ import {
   type Path,
   toUnknownIssue,
 } from "../../definition/validate.js";
-import { decodeStored } from "../encoding/expiry.js";
 import { getRowExpiry } from "./expiries.js";
 import { copyRow, getAt, inspectRow, inspectStoredRow } from "./inspect-row.js";
 import { keepFields } from "./keep-fields.js";
@@ -32,13 +31,14 @@ export function validateRow(access: RowAccess, target: Target, value: unknown): 
   const { table, rowKey, schema, isMigration } = target;
   const subject = `Table ${table}`;
   const { output, issues, unknownFields, unusedFields } = inspectRow(table, schema, value);
+  const structures = access.getStructures(table);
   let stored = access.reader.get(rowKey, true);
   if (stored && getRowExpiry(access, table, stored) <= access.now) stored = undefined;
-  const previous = stored && !isMigration ? decodeStored(stored) : undefined;
+  const previous = stored && !isMigration ? structures.decode(stored) : undefined;
   let passed: Path[] = [];
   if (issues.length + unknownFields.length + unusedFields.length > 0) {
     const deviations = access.deviations ?? new StoredDeviations();
-    if (stored !== undefined) deviations.add(schema, stored);
+    if (stored !== undefined) deviations.add(schema, structures, stored);
     const isNew = (issue: Issue): boolean =>
       !deviations.hasIssue(value, issue) || (isMigration && getAt(value, issue.path) === undefined);
     let added = issues.filter(isNew);

@@ -1,8 +1,7 @@
 import type { IndexDefinition } from "../../definition/define-table.js";
 import { isStoreError, StoreRejection, type UniqueViolation } from "../../definition/errors.js";
-import { decodeStored, type Expiry, noExpiry, readExpiry, withExpiry } from "../encoding/expiry.js";
+import { type Expiry, noExpiry, readExpiry, withExpiry } from "../encoding/expiry.js";
 import { decodeKey, getTableName } from "../encoding/keys.js";
-import { decodeValue } from "../encoding/values.js";
 import { isSameIndex, type StoredIndex } from "../machine/catalog.js";
 import { extendRow, getRowExpiry, listDueRows, moveExpiry } from "./expiries.js";
 import {
@@ -50,8 +49,9 @@ export function writeRow(
     const next = (value && (options.expiry ?? (isKept() ? old : undefined))) ?? noExpiry;
     moveExpiry(access, table, rowKey, [old, next]);
     if (storedTable !== undefined && storedTable.indexes.length > 0) {
+      const structures = access.getStructures(table);
       // Index the decoded bytes, not the handler's object, whose getters could return other values.
-      const [before, after] = [previous && decodeStored(previous), value && decodeValue(value)];
+      const [before, after] = [previous, value].map((one) => one && structures.decode(one));
       for (const index of storedTable.indexes) {
         const conflict = updateIndex(access, table, index, rowKey, before, after);
         if (conflict === null) continue;

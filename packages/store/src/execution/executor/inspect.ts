@@ -1,6 +1,6 @@
 import { anObject, aString, aUint8Array, checkArgument, withMethods } from "@octopii/common";
-import { decodeStored } from "../../data/encoding/expiry.js";
 import { decodeKey, getTableName } from "../../data/encoding/keys.js";
+import { readStructures } from "../../data/encoding/structures.js";
 import type { EngineReader } from "../../data/engine/engine.js";
 import { catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
 import type { ReadonlyDatabase } from "../../definition/context.js";
@@ -8,6 +8,8 @@ import type { ModuleDefinition } from "../../definition/definition.js";
 import type { TypesOf } from "../../definition/store.js";
 import type { Key } from "../../definition/table.js";
 import { ReadView } from "./transaction.js";
+
+const anEngine = withMethods("an engine", "get", "range");
 
 /**
  * Returns a live, read-only view of the tables in an engine, for tests and tools. It has no limit
@@ -18,7 +20,7 @@ export function readTables<D extends ModuleDefinition>(
   engine: EngineReader,
 ): ReadonlyDatabase<TypesOf<D>["tables"]> {
   checkArgument("readTables()", "definition.tables", definition?.tables, anObject);
-  checkArgument("readTables()", "engine", engine, withMethods("an engine", "get", "range"));
+  checkArgument("readTables()", "engine", engine, anEngine);
   const source = {
     rows: engine,
     get catalog() {
@@ -33,12 +35,18 @@ export function readTables<D extends ModuleDefinition>(
   return Object.fromEntries(tables);
 }
 
-/** Decodes a row of an application's table, as an engine stores it, for tests and tools. */
+/**
+ * Decodes a row of an application's table, for tests and tools.
+ * @param engine - The engine that stores the row, and with it the names of the row's fields.
+ */
 export function decodeRow(
+  engine: EngineReader,
   rowKey: string,
   value: Uint8Array,
 ): { table: string; key: Key; value: unknown } {
+  checkArgument("decodeRow()", "engine", engine, anEngine);
   checkArgument("decodeRow()", "rowKey", rowKey, aString);
   checkArgument("decodeRow()", "value", value, aUint8Array);
-  return { table: getTableName(rowKey), key: decodeKey(rowKey), value: decodeStored(value) };
+  const table = getTableName(rowKey);
+  return { table, key: decodeKey(rowKey), value: readStructures(engine, table).decode(value) };
 }

@@ -1,9 +1,11 @@
 import { getPrefixRange, getTableName } from "../../data/encoding/keys.js";
 import type { Write } from "../../data/encoding/rows.js";
+import { readStructures, type Structures } from "../../data/encoding/structures.js";
 import { countRows } from "../../data/engine/count-rows.js";
 import type { EngineReader } from "../../data/engine/engine.js";
 import { createTree, scanTree, type Tree } from "../../data/engine/tree.js";
 import { type Catalog, catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
+import { timeOffsetKey } from "../../data/machine/store-machine.js";
 
 /** What a transaction reads from: the rows, and the decoded form of their catalog row. */
 export interface RowSource {
@@ -11,7 +13,14 @@ export interface RowSource {
   readonly catalog: Catalog;
   /** A running count of the uncommitted deletions that scans have stepped over. */
   readonly skippedRows?: number;
+  /** The value of the row at `timeOffsetKey`, if the source has cached it. */
+  readonly timeOffsetMs?: number | undefined;
+  /** Returns cached structures. Without it, they are read each time, and rows are validated. */
+  getStructures?(table: string): Structures;
 }
+
+export const getStructures = (source: RowSource, table: string): Structures =>
+  source.getStructures?.(table) ?? readStructures(source.rows, table);
 
 /** The committed rows, with the leader's writes that have not been applied yet on top. */
 export class Overlay implements EngineReader, RowSource {
@@ -43,6 +52,18 @@ export class Overlay implements EngineReader, RowSource {
     if (this.#pendingCatalog?.write !== write)
       this.#pendingCatalog = { write, catalog: decodeCatalog(write.value) };
     return this.#pendingCatalog.catalog;
+  }
+
+  get timeOffsetMs(): number | undefined {
+    return this.#writes.has(timeOffsetKey) ? undefined : this.#source.timeOffsetMs;
+  }
+
+  getStructures(table: string): Structures {
+    for (let structures = getStructures(this.#source, table); ; ) {
+      const pending = this.#writes.get(structures.nextKey)?.value;
+      if (pending === undefined) return structures;
+      structures = structures.append(pending);
+    }
   }
 
   get(key: string, borrow?: boolean): Uint8Array | undefined {

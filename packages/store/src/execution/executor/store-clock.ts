@@ -1,7 +1,5 @@
 import type { Clock } from "@octopii/interfaces";
-import { readValue } from "../../data/encoding/values.js";
 import type { Head, StoreMachine } from "../../data/machine/store-machine.js";
-import { timeOffsetKey } from "../../data/machine/store-machine.js";
 import type { Transaction } from "./transaction.js";
 
 /** If log time is ahead of the cluster time by at most this, it pauses until that catches up. */
@@ -92,7 +90,7 @@ export class StoreClock {
   /** Updates `#time`. Returns its target, the cluster time plus the offset, or null if unknown. */
   #update(): number | null {
     const { head, rows } = this.#machine;
-    const readOffset = () => (head.id === "" ? 0 : (readValue<number>(rows, timeOffsetKey) ?? 0));
+    const readOffset = () => (head.id === "" ? 0 : this.#machine.timeOffsetMs);
     const offsetMs = head === this.#head ? undefined : rows.readIfIntact(readOffset);
     if (offsetMs !== undefined) {
       if (offsetMs !== this.#offsetMs) this.#time = 0;

@@ -1,4 +1,5 @@
 import { measureRow, type Write } from "../../data/encoding/rows.js";
+import type { Structures } from "../../data/encoding/structures.js";
 import { encodeValue, readValue } from "../../data/encoding/values.js";
 import { countRows } from "../../data/engine/count-rows.js";
 import type { EngineReader } from "../../data/engine/engine.js";
@@ -16,7 +17,7 @@ import type { StoredDeviations } from "../../data/tables/stored-deviations.js";
 import type { TableDefinition } from "../../definition/define-table.js";
 import { StoreError } from "../../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../../definition/table.js";
-import type { Overlay, RowSource } from "./overlay.js";
+import { getStructures, type Overlay, type RowSource } from "./overlay.js";
 
 /** A consistent view of all tables. It and its tables are valid only until the work returns. */
 export interface ReadTransaction extends RowAccess {
@@ -100,6 +101,7 @@ export class ReadView implements ReadTransaction {
   readonly now: number;
   revision: number;
   writeCount = 0;
+  maxBytes = 0;
   maxRows: number = Infinity;
   rowsLeft: number = Infinity;
   expiredRowsLeft: number = Infinity;
@@ -133,7 +135,13 @@ export class ReadView implements ReadTransaction {
   }
 
   get timeOffsetMs(): number {
-    return readValue<number>(this.reader, timeOffsetKey) ?? 0;
+    const { reader } = this;
+    return this.#source.timeOffsetMs ?? readValue<number>(reader, timeOffsetKey) ?? 0;
+  }
+
+  getStructures(table: string): Structures {
+    this.checkOpen();
+    return getStructures(this.#source, table);
   }
 
   table<Value, K extends Key = string>(
@@ -217,7 +225,6 @@ export class OverlayTransaction extends ReadView implements Transaction {
   /** The number of writes at the end of each revision. */
   readonly #revisionEnds: number[] = [];
   readonly #overlay: Overlay;
-  readonly #maxBytes: number;
   readonly #getNoSpaceReason: GetNoSpaceReason | null;
   /** For each write, the growth of the data up to and including it. */
   readonly #growth: number[] = [];
@@ -232,7 +239,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
   ) {
     super(overlay, now, revision);
     this.#overlay = overlay;
-    this.#maxBytes = maxBytes;
+    this.maxBytes = maxBytes;
     this.#getNoSpaceReason = getNoSpaceReason;
   }
 
@@ -241,7 +248,7 @@ export class OverlayTransaction extends ReadView implements Transaction {
   }
 
   get isLarge(): boolean {
-    return this.bytes >= Math.min(largeTransactionBytes, this.#maxBytes / 4);
+    return this.bytes >= Math.min(largeTransactionBytes, this.maxBytes / 4);
   }
 
   override write(key: string, value: Uint8Array | undefined): void {
@@ -249,10 +256,10 @@ export class OverlayTransaction extends ReadView implements Transaction {
     this.onAccess?.(key);
     const write = { key, value };
     const bytes = this.bytes + measureRow(write);
-    if (bytes > this.#maxBytes) {
+    if (bytes > this.maxBytes) {
       throw new StoreError(
         "OCTOPII_TOO_LARGE",
-        `The transaction writes at least ${bytes} bytes, but a log entry holds ${this.#maxBytes}. Write less in one command, or raise maxEntryBytes on every node.`,
+        `The transaction writes at least ${bytes} bytes, but a log entry holds ${this.maxBytes}. Write less in one command, or raise maxEntryBytes on every node.`,
       );
     }
     const growthBytes = this.#getNoSpaceReason && measureGrowth(this.#overlay, write);

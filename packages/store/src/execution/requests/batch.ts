@@ -1,4 +1,5 @@
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
+import { StoreError } from "../../definition/errors.js";
 import { reservedLane } from "../executor/transaction.js";
 
 /** A value in a batch: CBOR, or a primitive that needs no encoding of its own. */
@@ -38,6 +39,12 @@ export interface Batch {
   readonly isSuspect?: boolean | undefined;
 }
 
+/** How far a node has applied the log: the fields of the same names in its `Head`. */
+export interface StatePosition {
+  readonly revision: number;
+  readonly entries: number;
+}
+
 /** The response to a {@link Batch}. */
 export interface BatchResponse {
   /** The leader's log time, which the caller uses to date its next batch. 0 for queries. */
@@ -53,6 +60,8 @@ export interface BatchResponse {
   readonly results: readonly Result[] | null;
   /** Set if the batch had to wait long behind other calls. */
   readonly isOverloaded?: boolean;
+  /** A state that includes all that the calls have read and written. The gateway adds it. */
+  readonly position?: StatePosition;
 }
 
 /** The built-in command that only an operator may call. */
@@ -88,6 +97,14 @@ export const maxIdempotencyKeyChars = 256;
 export function pack(value: unknown, subject: string): Packed {
   if (value === undefined || value === null || typeof value === "boolean") return value;
   return typeof value === "number" && !Object.is(value, -0) ? value : encodeValue(value, subject);
+}
+
+/** @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`. */
+export function packResult(query: string, value: unknown, maxEntryBytes: number): Packed {
+  const result = pack(value, "The result");
+  if (getSize(result) <= maxEntryBytes) return result;
+  const message = `The result of ${query} is ${getSize(result)} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Read it in pages.`;
+  throw new StoreError("OCTOPII_TOO_LARGE", message);
 }
 
 export const unpack = (packed: Packed): unknown =>

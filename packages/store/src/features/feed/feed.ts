@@ -101,7 +101,7 @@ export class Feed {
     const page =
       revision < position.revision
         ? { ...position, changes: [] }
-        : readChanges(rows, request, position, head);
+        : readChanges(rows, request, position, head, (stored) => this.#expand(request, stored));
     if (request.isRecentOnly) checkResumeWindow(this.#parts, request.table, page, storeClock.now());
     subscription.position = { revision: page.revision, rowKey: page.rowKey };
     if (revision < page.revision || (revision === page.revision && page.rowKey === undefined)) {
@@ -168,11 +168,14 @@ export class Feed {
       let change: RawChange | undefined;
       for (const subscription of this.#index.find(rowKey)) {
         if (!isAfter(revision, rowKey, subscription.position)) continue;
-        // Copy the value, because a view would keep the whole log entry in memory.
-        change ??= [revision, rowKey, value === undefined ? null : new Uint8Array(value)];
+        change ??= [revision, rowKey, value ? this.#expand(subscription.request, value) : null];
         this.#buffer(subscription, change);
       }
     }
+  }
+
+  #expand({ table }: FeedRequest, stored: Uint8Array): Uint8Array {
+    return this.#parts.machine.getStructures(table).expand(stored);
   }
 
   #buffer(subscription: Subscription, change: RawChange): void {

@@ -18,7 +18,7 @@ import { checkNotLost } from "./recovery.js";
 // `$history` has one row for each log entry and table, keyed by the table and the last revision.
 // Every replica derives these rows from the entries, so they must not depend on its configuration.
 
-/** A change with its row key and encoded value, which is null for a delete. */
+/** A change with its row key and its value in standard CBOR, which is null for a delete. */
 export type RawChange = [revision: number, rowKey: string, value: Uint8Array | null];
 
 /** The changes up to `revision` have been read; if there is a `rowKey`, only up to that key. */
@@ -155,6 +155,7 @@ const getRevision = (historyKey: string): number =>
 
 /**
  * Reads the next changes of a table whose row keys start with `prefix`.
+ * @param expand - Converts a stored value to the one that is sent.
  * @returns A page that may be empty. At the end, its position is the head's revision.
  * @throws {StoreError} `REVISION_UNAVAILABLE`.
  */
@@ -163,6 +164,7 @@ export function readChanges(
   { table, prefix }: { readonly table: string; readonly prefix: string },
   after: Position,
   { revision, history }: Head,
+  expand: (stored: Uint8Array) => Uint8Array,
 ): ChangePage {
   checkNotLost(engine, table, after.revision);
   const first = after.rowKey === undefined ? after.revision + 1 : after.revision;
@@ -181,8 +183,9 @@ export function readChanges(
     const maxBytes = Math.max(maxPageBytes, row.length / 8);
     for (const { revision: at, writes } of transactions) {
       if (at < first) continue;
-      for (const [rowKey, value = null] of getFinalWrites(writes, prefix)) {
+      for (const [rowKey, stored] of getFinalWrites(writes, prefix)) {
         if (!isAfter(at, rowKey, after)) continue;
+        const value = stored === undefined ? null : expand(stored);
         sent += measureChange(rowKey, value);
         const last = changes.at(-1);
         if (last !== undefined && (sent > maxBytes || changes.length === maxPageChanges)) {

@@ -9,7 +9,6 @@ import {
   type Rules,
   text,
 } from "@octopii/common";
-import { decodeStored } from "../../data/encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange, validateBounds } from "../../data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { StoreError } from "../../definition/errors.js";
@@ -55,9 +54,9 @@ export function watch(
         yield { revision: page };
         continue;
       }
-      for (const [revision, rowKey, stored] of page) {
+      for (const [revision, rowKey, encoded] of page) {
         signal.throwIfAborted();
-        const value = stored === null ? undefined : decodeStored(stored);
+        const value = encoded === null ? undefined : decodeValue(encoded);
         yield { revision, key: decodeKey(rowKey), value };
       }
     }

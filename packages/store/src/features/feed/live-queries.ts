@@ -328,7 +328,8 @@ export class LiveQueryRunner {
     try {
       this.#checkCaller(releaseGate);
       this.#catalog = machine.catalog;
-      return reads.read(run, { rows, catalog: rows.observe(this.#catalog) });
+      const getStructures = (table: string) => machine.getStructures(table);
+      return reads.read(run, { rows, catalog: rows.observe(this.#catalog), getStructures });
     } catch (error) {
       return { error };
     }

@@ -1,6 +1,5 @@
 import { createHash } from "node:crypto";
 import { describeCause } from "@octopii/common";
-import { decodeStored } from "../../data/encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
 import {
   findOwner,
@@ -72,8 +71,9 @@ function* listUniqueEntries(
   const rowKey = encodeKey(table, key);
   const stored = after.reader.get(rowKey);
   if (stored === undefined) return;
+  const value = after.getStructures(table).decode(stored);
   for (const index of before.catalog.tables.get(table)?.indexes ?? []) {
-    const entry = index.isUnique && toIndexEntry(table, index, rowKey, decodeStored(stored));
+    const entry = index.isUnique && toIndexEntry(table, index, rowKey, value);
     if (!entry || entry instanceof Error || !isExclusive(index, entry.values)) continue;
     const id = createHash("sha256").update(entry.key, "latin1").digest("base64url").slice(0, 22);
     const owner = findOwner(before, table, entry.key);

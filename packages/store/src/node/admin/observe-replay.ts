@@ -1,6 +1,6 @@
 import type { StateMachine } from "@octopii/core";
-import { decodeStored } from "../../data/encoding/expiry.js";
 import { decodeKey } from "../../data/encoding/keys.js";
+import { readStructures } from "../../data/encoding/structures.js";
 import type { StoreMachine } from "../../data/machine/store-machine.js";
 import type { Key } from "../../definition/table.js";
 import { getFinalWrites } from "../../features/feed/history.js";
@@ -34,7 +34,7 @@ export function observeReplay(
         reported = revision;
         for (const [rowKey, stored] of getFinalWrites(writes, `${range.table}\0`)) {
           if (!isSelected(rowKey)) continue;
-          const value = stored && decodeStored(stored.slice());
+          const value = stored && readStructures(store.rows, range.table).decode(stored);
           onChange({ revision, time: store.revisions.getTime(), key: decodeKey(rowKey), value });
         }
       }

@@ -1,9 +1,9 @@
 import { CoreError, type StorageDependencies, verifyBackup } from "@octopii/core";
 import { readBackupState } from "@octopii/core/embedding";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { decodeStored } from "../../data/encoding/expiry.js";
 import { decodeKey, encodeKey, getTableName, indexTablePrefix } from "../../data/encoding/keys.js";
-import { readValue } from "../../data/encoding/values.js";
+import { type Structures, structuresTable } from "../../data/encoding/structures.js";
+import { decodeValue, readValue } from "../../data/encoding/values.js";
 import type { Engine, EngineReader } from "../../data/engine/engine.js";
 import { memoryEngine } from "../../data/engine/memory-engine.js";
 import { catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
@@ -63,9 +63,11 @@ export async function openBackup(
 interface Summary {
   /** The size of each table and index. The size of an index counts only its entries. */
   readonly sizes: ReadonlyMap<string, TableSize>;
-  /** The head, the settings and the manifests, which every read can use. */
+  /** The head, the settings, the manifests and the structures, which every read can use. */
   readonly settings: readonly StoredRow[];
 }
+
+const settingsTables = ["$head", "$settings", manifestsTable, structuresTable];
 
 async function summarize(readRows: ReadRows): Promise<Summary> {
   const sizes = new Map<string, { rows: number; bytes: number }>();
@@ -73,8 +75,11 @@ async function summarize(readRows: ReadRows): Promise<Summary> {
   for await (const batch of readRows())
     for (const [rowKey, stored] of batch) {
       const table = getTableName(rowKey);
-      if (table === "$settings" || table === manifestsTable || rowKey === headKey)
+      if (settingsTables.includes(table)) {
+        // Validate the row now, because `readValue` does not.
+        decodeValue(stored);
         settings.push([rowKey, stored.slice()]);
+      }
       if (table.startsWith(indexTablePrefix) && rowKey[table.length + 1] !== "e") continue;
       const size = sizes.get(table) ?? { rows: 0, bytes: 0 };
       sizes.set(table, size);
@@ -139,11 +144,13 @@ class Backup {
     for (const table of tables ?? []) this.reader().validateTable(table);
     const view = this.view();
     const { timeOffsetMs } = view;
+    const structures = new Map<string, Structures>();
     for await (const batch of this.#readRows())
       for (const [rowKey, stored] of batch) {
         const table = getTableName(rowKey);
         if (!(tables?.includes(table) ?? table[0] !== "$")) continue;
-        const row = { table, key: decodeKey(rowKey), value: decodeStored(stored) };
+        if (!structures.has(table)) structures.set(table, view.getStructures(table));
+        const row = { table, key: decodeKey(rowKey), value: structures.get(table)?.decode(stored) };
         const expiresAt = getRowExpiry(view, table, stored) - timeOffsetMs;
         yield expiresAt === Infinity ? row : { ...row, expiresAt };
       }

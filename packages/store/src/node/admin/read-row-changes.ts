@@ -1,6 +1,6 @@
 import { checkArgument, integer, text } from "@octopii/common";
-import { decodeStored } from "../../data/encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
+import { decodeValue } from "../../data/encoding/values.js";
 import { getRowExpiry } from "../../data/tables/expiries.js";
 import type { ChangePosition, RowChangePage } from "../../definition/admin.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
@@ -13,7 +13,7 @@ export interface EncodedChangePage {
   readonly changes: [
     revision: number,
     rowKey: string,
-    stored: Uint8Array | null,
+    value: Uint8Array | null,
     expiresAt: number,
   ][];
   readonly next: Position;
@@ -40,19 +40,28 @@ export function readRowChanges(
   const selection = { table, prefix: getPrefixRange(table)[0] };
   const maxBytes = Math.min(maxPageBytes, maxEntryBytes / 2);
   const changes: EncodedChangePage["changes"] = [];
+  const structures = view.getStructures(table);
+  const expiries = new Map<Uint8Array | null, number>();
   let next: Position = {
     revision: after.revision,
     rowKey: after.key === undefined ? undefined : encodeKey(table, after.key),
   };
   for (let step = 0, bytes = 0; step < maxSteps; step++) {
-    const page = readChanges(view.reader, selection, next, head);
+    const page = readChanges(view.reader, selection, next, head, (stored) => {
+      const value = structures.expand(stored);
+      expiries.set(value, getRowExpiry(view, table, stored));
+      return value;
+    });
     checkResumeWindow(parts, table, page, view.now);
-    for (const [, rowKey, stored] of page.changes) bytes += measureChange(rowKey, stored);
+    for (const [, rowKey, value] of page.changes) bytes += measureChange(rowKey, value);
     if (changes.length > 0 && bytes > maxBytes) break;
-    for (const [revision, rowKey, stored] of page.changes) {
-      const expiresAt = stored === null ? Infinity : getRowExpiry(view, table, stored);
-      changes.push([revision, rowKey, stored, expiresAt - view.timeOffsetMs]);
-    }
+    for (const [revision, rowKey, value] of page.changes)
+      changes.push([
+        revision,
+        rowKey,
+        value,
+        (expiries.get(value) ?? Infinity) - view.timeOffsetMs,
+      ]);
     next = { revision: page.revision, rowKey: page.rowKey };
     if (next.revision === head.revision && next.rowKey === undefined) break;
   }
@@ -62,10 +71,10 @@ export function readRowChanges(
 /** Decodes the result of {@link readRowChanges} in the client. */
 export function decodeChangePage({ changes, next }: EncodedChangePage): RowChangePage {
   return {
-    changes: changes.map(([revision, rowKey, stored, expiresAt]) => ({
+    changes: changes.map(([revision, rowKey, value, expiresAt]) => ({
       revision,
       key: decodeKey(rowKey),
-      value: stored === null ? undefined : decodeStored(stored),
+      value: value === null ? undefined : decodeValue(value),
       ...(expiresAt < Infinity && { expiresAt }),
     })),
     next: {

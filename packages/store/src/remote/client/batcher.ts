@@ -18,6 +18,7 @@ import {
   maxBatchBytes,
   maxBatchCalls,
   type Result,
+  type StatePosition,
   unpack,
 } from "../../execution/requests/batch.js";
 import { decodeError } from "../../execution/requests/wire-error.js";
@@ -36,9 +37,13 @@ export interface BatcherDependencies {
   readonly random: Random;
 }
 
+/** Called before a call settles with its result or error, with the state in which it ran. */
+type OnPosition = (position: StatePosition) => void;
+
 interface PendingCall {
   readonly call: Call;
   readonly signal: AbortSignal | undefined;
+  readonly onPosition: OnPosition | undefined;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;
   readonly stopListening: (() => void) | undefined;
@@ -150,7 +155,12 @@ export class Batcher {
   }
 
   /** @throws {StoreError} `CLOSED` or `BUSY`, synchronously. */
-  add(call: Call, timeoutMs: number, signal: AbortSignal | undefined): Promise<unknown> {
+  add(
+    call: Call,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    onPosition?: OnPosition,
+  ): Promise<unknown> {
     if (this.#isClosed) throw createClosedError("failed");
     if (this.#pendingCalls >= maxPendingCalls || this.#pendingBytes >= maxPendingBytes) {
       const message = `${this.#pendingCalls} calls with ${this.#pendingBytes} bytes are pending. Wait for some of them, then retry.`;
@@ -166,7 +176,7 @@ export class Batcher {
     group.count++;
     return new Promise((resolve, reject) => {
       const stopListening = signal && onAbort(signal, reject);
-      group.calls.push({ call, signal, resolve, reject, stopListening });
+      group.calls.push({ call, signal, onPosition, resolve, reject, stopListening });
     });
   }
 
@@ -339,6 +349,7 @@ export class Batcher {
     const isComplete = group.calls.length === 0;
     let backlog: unknown;
     for (const [index, pending] of answered.entries()) {
+      if (response.position) pending.onPosition?.(response.position);
       const error = settle(pending, results[index]);
       if (error === undefined) continue;
       backlog = error;

@@ -6,12 +6,20 @@ import {
   defaultMaxEntryBytes,
   maxTimerMs,
   oneOf,
+  orAborted,
   type Rules,
   rule,
 } from "@octopii/common";
 import type { Consistency } from "@octopii/core/client";
-import { StoreError } from "../../definition/errors.js";
-import type { CommandOptions, QueryOptions } from "../../definition/store.js";
+import type { Clock } from "@octopii/interfaces";
+import { copyPlain, notPlain } from "../../data/encoding/copy-plain.js";
+import { StoreError, toStoreError } from "../../definition/errors.js";
+import {
+  type CallOptions,
+  type CommandOptions,
+  isStoreRejection,
+  type QueryOptions,
+} from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
 import {
   type BatchResponse,
@@ -19,11 +27,27 @@ import {
   type CallLease,
   getSize,
   maxIdempotencyKeyChars,
+  type Packed,
   pack,
+  type StatePosition,
   safeBatchBytes,
+  unpack,
 } from "../../execution/requests/batch.js";
 import type { BatchRequest } from "../rpc/protocol.js";
 import { Batcher, type BatcherDependencies } from "./batcher.js";
+import type { SessionPosition } from "./causal-session.js";
+
+/** Runs queries on a node in this process, without a batch. */
+export interface DirectReader {
+  /**
+   * Returns the node's state if one query with this consistency may run now, and otherwise null.
+   */
+  getPosition(consistency: Consistency): StatePosition | null;
+  /** Returns a copy of the result, or {@link notRun} if the query must wait or be retried. */
+  query(name: string, input: unknown): unknown;
+}
+
+export const notRun: unique symbol = Symbol("notRun");
 
 /** The options that a node and a client share. */
 export interface CallerOptions {
@@ -67,18 +91,26 @@ function getSpanName(kind: "commands" | "queries", name: string): string | null 
   return name === "$jobs.enqueue" || name === "$jobs.complete" ? name.slice(1) : null;
 }
 
+const noReader = (): undefined => undefined;
+
 /** Validates and encodes the calls of one node or client, and batches those of each kind. */
 export class Caller {
   readonly #batchers: Readonly<Record<Consistency | "command" | "reserved", Batcher>>;
   readonly #requestTimeoutMs: number;
   readonly #maxInputBytes: number;
   readonly #tracing: Tracing | undefined;
+  readonly #clock: Clock;
+  #getReader: () => DirectReader | undefined;
 
+  /** @param getReader - Returns the reader of the node, if that runs in this process. */
   constructor(
     send: (request: BatchRequest, timeoutMs: number) => Promise<BatchResponse>,
     options: CallerOptions,
     dependencies: BatcherDependencies,
+    getReader: () => DirectReader | undefined = noReader,
   ) {
+    this.#getReader = getReader;
+    this.#clock = dependencies.clock;
     this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
     this.#maxInputBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
     this.#tracing = options.tracing;
@@ -109,28 +141,38 @@ export class Caller {
     input: unknown,
     options?: CommandOptions,
     lease?: CallLease,
+    session?: SessionPosition,
   ): Promise<unknown> {
+    const add = (traceContext?: string): Promise<unknown> => {
+      options?.signal?.throwIfAborted();
+      const packed = this.#pack(name, input);
+      const call: Call = [name, packed, options?.idempotencyKey, lease, traceContext];
+      const batcher = this.#batchers[options?.reserved ? "reserved" : "command"];
+      return batcher.add(call, this.#getTimeoutMs(options), options?.signal, session?.confirm);
+    };
     try {
       if (options !== undefined) checkOptions(`commands.${name}()`, options, commandRules);
-      const batcher = this.#batchers[options?.reserved ? "reserved" : "command"];
       const spanName = this.#tracing && getSpanName("commands", name);
-      if (!spanName) return this.#add(batcher, name, input, options, lease);
-      return this.#tracing.trace({ name: spanName, kind: "call" }, (context) =>
-        this.#add(batcher, name, input, options, lease, context),
-      );
+      return spanName ? this.#tracing.trace({ name: spanName, kind: "call" }, add) : add();
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  query(name: string, input: unknown, options?: QueryOptions): Promise<unknown> {
+  /** @param session - Decides the consistency, which must then not be in `options`. */
+  query(
+    name: string,
+    input: unknown,
+    options?: QueryOptions,
+    session?: SessionPosition,
+  ): Promise<unknown> {
     try {
-      if (options !== undefined) checkOptions(`queries.${name}()`, options, queryRules);
-      const batcher = this.#batchers[options?.consistency ?? "linearizable"];
+      if (options !== undefined)
+        checkOptions(`queries.${name}()`, options, session ? (callRules as never) : queryRules);
       const spanName = this.#tracing && getSpanName("queries", name);
-      if (!spanName) return this.#add(batcher, name, input, options);
+      if (!spanName) return this.#query(name, input, options, session);
       return this.#tracing.trace({ name: spanName, kind: "call" }, () =>
-        this.#add(batcher, name, input, options),
+        this.#query(name, input, options, session),
       );
     } catch (error) {
       return Promise.reject(error);
@@ -139,27 +181,85 @@ export class Caller {
 
   /** Rejects later calls, and resolves when the pending ones have settled. */
   async drain(): Promise<void> {
+    this.#getReader = noReader;
     await Promise.all(Object.values(this.#batchers).map((batcher) => batcher.drain()));
   }
 
   close(): void {
+    this.#getReader = noReader;
     for (const batcher of Object.values(this.#batchers)) batcher.close();
   }
 
-  #add(
-    batcher: Batcher,
+  #query(
     name: string,
     input: unknown,
-    options?: CommandOptions,
-    lease?: CallLease,
-    traceContext?: string,
+    options: QueryOptions | undefined,
+    session: SessionPosition | undefined,
   ): Promise<unknown> {
+    const signal = options?.signal;
+    signal?.throwIfAborted();
+    let consistency = session?.isKnown ? "stale" : (options?.consistency ?? "linearizable");
+    const timeoutMs = this.#getTimeoutMs(options);
+    const reader = timeoutMs > 0 ? this.#getReader() : undefined;
+    const position = reader?.getPosition(consistency);
+    if (reader && position) {
+      if (consistency !== "stale") session?.confirm(position);
+      const isBehind = session?.accept(position) === false;
+      const result = isBehind ? notRun : this.#queryDirectly(reader, name, input);
+      if (isBehind) consistency = "linearizable";
+      // As with a batch, an abort in the same tick rejects the call.
+      if (result !== notRun)
+        return signal ? orAborted(Promise.resolve(result), signal) : Promise.resolve(result);
+    }
+    const call: Call = [name, this.#pack(name, input)];
+    if (session && consistency === "stale") return this.#queryIfCurrent(call, options, session);
+    return this.#batchers[consistency].add(call, timeoutMs, signal, session?.confirm);
+  }
+
+  #queryDirectly(reader: DirectReader, name: string, input: unknown): unknown {
+    const copy = copyPlain(input, this.#maxInputBytes / 2);
+    const own = copy === notPlain ? unpack(this.#pack(name, input)) : copy;
+    try {
+      return reader.query(name, own);
+    } catch (error) {
+      throw isStoreRejection(error) ? error : toStoreError(error, "failed");
+    }
+  }
+
+  /**
+   * Makes a stale read, and repeats it as a linearizable one if the node was behind the session.
+   */
+  async #queryIfCurrent(
+    call: Call,
+    options: CallOptions | undefined,
+    session: SessionPosition,
+  ): Promise<unknown> {
+    const { stale, linearizable } = this.#batchers;
+    const timeoutMs = this.#getTimeoutMs(options);
+    const startedAt = this.#clock.now();
+    let isBehind = false;
+    try {
+      const result = await stale.add(call, timeoutMs, options?.signal, (position) => {
+        isBehind = !session.accept(position);
+      });
+      if (!isBehind) return result;
+    } catch (error) {
+      if (!isBehind) throw error;
+    }
     options?.signal?.throwIfAborted();
+    // Only calls with the same timeout share a batch, so count the elapsed time in steps.
+    const elapsedMs = 100 * Math.floor((this.#clock.now() - startedAt) / 100);
+    const leftMs = Math.max(0, timeoutMs - elapsedMs);
+    return linearizable.add(call, leftMs, options?.signal, session.confirm);
+  }
+
+  #pack(name: string, input: unknown): Packed {
     const packed = pack(input, "The input");
-    if (getSize(packed) > this.#maxInputBytes)
-      throw createInputTooLargeError([name, packed], this.#maxInputBytes);
-    const timeoutMs = Math.min(options?.timeoutMs ?? this.#requestTimeoutMs, maxTimerMs);
-    const call: Call = [name, packed, options?.idempotencyKey, lease, traceContext];
-    return batcher.add(call, timeoutMs, options?.signal);
+    if (getSize(packed) <= this.#maxInputBytes) return packed;
+    throw createInputTooLargeError([name, packed], this.#maxInputBytes);
+  }
+
+  #getTimeoutMs(options: CallOptions | undefined): number {
+    return Math.min(options?.timeoutMs ?? this.#requestTimeoutMs, maxTimerMs);
   }
 }

@@ -64,7 +64,14 @@ import { readFeedReplies, type WatchRequest, watchMethod } from "../rpc/serve-fe
 import { checkRuntime } from "./adapters/check-runtime.js";
 import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
 import { createOwnerTransport } from "./adapters/owner-file.js";
-import { Caller, createInputTooLargeError, defaultRequestTimeoutMs } from "./caller.js";
+import {
+  Caller,
+  createInputTooLargeError,
+  type DirectReader,
+  defaultRequestTimeoutMs,
+} from "./caller.js";
+import { startCausalSession } from "./causal-session.js";
+import { createCallers } from "./create-callers.js";
 
 /**
  * Options of {@link connect}. Either `directory` or `addresses` is required. With `addresses`, so
@@ -100,10 +107,6 @@ export interface ConnectOptions extends Partial<ClientOptions>, CertificateOptio
   /** Records spans: pass `openTelemetry` of `@octopii/store/opentelemetry`. Default: none. */
   readonly tracing?: Tracing | undefined;
 }
-
-/** Names are truncated to this length. Handler names are shorter, so no valid name is affected. */
-const maxNameChars = 128;
-const maxCachedMethods = 1_024;
 
 const addressList = arrayOf(
   rule("host:port", (one) => typeof one === "string" && parseAddress(one, { minPort: 1 }) !== null),
@@ -158,6 +161,7 @@ export function connect<D extends ModuleDefinition>(
     commands: createCallers(command),
     queries: createCallers(query),
     live: createCallers(live),
+    startCausalSession: (token) => startCausalSession({ command, query }, token),
     ...{ watch, jobs, close },
     [Symbol.asyncDispose]: close,
   } as Store<D>;
@@ -178,6 +182,8 @@ export interface Connection
 export interface Link {
   readonly send: (request: BatchRequest, timeoutMs: number) => Promise<BatchResponse>;
   readonly open: OpenSession;
+  /** Present if the node runs in this process. */
+  readonly reader?: DirectReader | undefined;
 }
 
 /** A link through a client of `core`. */
@@ -352,35 +358,6 @@ const fetchInputLimit = (client: Client, timeoutMs: number): Promise<number> =>
   client.call(inputLimitMethod, null, { timeoutMs, retry: false }).catch((error: unknown) => {
     throw toStoreError(toAttemptError(error), "failed");
   });
-
-/**
- * Creates `commands`, `queries` or `live` as a Proxy that treats every property as a handler's
- * name. A client has only the definition's type, so it cannot list the names at run time.
- */
-export function createCallers(
-  call: (name: string, input: unknown, options: never) => unknown,
-): object {
-  const methods = new Map<string, unknown>();
-  return new Proxy(Object.create(null), {
-    get(_target, name) {
-      // `await` and `JSON.stringify` look for these methods.
-      if (typeof name === "symbol" || name === "then" || name === "toJSON") return undefined;
-      let method = methods.get(name);
-      if (method === undefined) {
-        method = call.bind(null, toEncodable(name));
-        if (methods.size < maxCachedMethods) methods.set(name, method);
-      }
-      return method;
-    },
-  });
-}
-
-/**
- * Truncates a name and replaces unpaired surrogates. A malformed name then fails only its own call
- * with `UNKNOWN_NAME`, instead of making the whole batch impossible to encode.
- */
-const toEncodable = (name: string): string =>
-  name.slice(0, maxNameChars).replace(/\p{Surrogate}/gu, "\ufffd");
 
 // A node's `maxEntryBytes` may be lower than the client's, so the client checks large batches
 // against the node's limit. An oversized frame would reset the stream, and fail every call in

@@ -5,14 +5,15 @@ import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
 import type { ModuleDefinition } from "../../definition/definition.js";
-import { isStoreError, StoreError } from "../../definition/errors.js";
+import { isStoreError } from "../../definition/errors.js";
 import {
   type BatchResponse,
   type Call,
   getSize,
   largeResponseBytes,
-  pack,
+  packResult,
   type Result,
+  type StatePosition,
   unpack,
 } from "../../execution/requests/batch.js";
 import { encodeError } from "../../execution/requests/wire-error.js";
@@ -46,6 +47,7 @@ export interface LocalStore {
   waitUntilExecuting(timeoutMs: number): Promise<void>;
   /** Runs commands. Rejects unless this node executes them. */
   execute(batch: BatchRequest, timeoutMs: number): Promise<BatchResponse>;
+  getPosition(): StatePosition;
   /** See `OverloadMonitor.check`. */
   isLate(queuedAt: number, slices: number): boolean;
   /** Makes one attempt to catch up until reads have the given consistency. */
@@ -118,11 +120,11 @@ export class Gateway {
       checkStoreName(request.store, local.name);
       if (consistency === undefined) {
         const batch = { ...request, calls: authorizeCalls(local, request.calls, context) };
-        if (local.isExecuting()) return local.execute(batch, timeoutMs);
+        if (local.isExecuting()) return this.#execute(batch, timeoutMs);
         // Forward the original request, because the leader's code decides about access.
         return this.#runOnLeader(commandMethod, request, options, async (leftMs) => {
           await local.waitUntilExecuting(leftMs);
-          return local.execute(batch, leftMs);
+          return this.#execute(batch, leftMs);
         });
       }
     } catch (error) {
@@ -132,6 +134,13 @@ export class Gateway {
     return query(timeoutMs).then(
       (response) => response ?? this.#runOnLeader(queryMethod, request, options, query),
     );
+  }
+
+  #execute(batch: BatchRequest, timeoutMs: number): Promise<BatchResponse> {
+    const local = this.#local;
+    return local
+      .execute(batch, timeoutMs)
+      .then((response) => ({ ...response, position: local.getPosition() }));
   }
 
   async #runOnLeader(
@@ -199,7 +208,7 @@ export class Gateway {
     // Without this, the share would count the batch as other work.
     void this.#share.step();
     if (bytes >= largeResponseBytes) this.#countBulkRead(context?.connection, bytes);
-    return isOverloaded ? { time: 0, results, isOverloaded } : { time: 0, results };
+    return { time: 0, results, isOverloaded, position: this.#local.getPosition() };
   }
 
   #countBulkRead(reader: unknown, bytes: number): void {
@@ -217,12 +226,8 @@ export class Gateway {
   }
 
   #runQuery(run: RunQuery, [name, input]: Call): Result {
-    const { maxEntryBytes } = this.#local;
     try {
-      const result = pack(run(name, unpack(input)), "The result");
-      if (getSize(result) <= maxEntryBytes) return result;
-      const message = `The result of ${name} is ${getSize(result)} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Read it in pages.`;
-      throw new StoreError("OCTOPII_TOO_LARGE", message);
+      return packResult(name, run(name, unpack(input)), this.#local.maxEntryBytes);
     } catch (error) {
       // The rows are damaged. Failing the batch makes the caller retry it.
       if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;

@@ -164,20 +164,21 @@ function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
   return { id, time, calls, ...flags, store, release, consistency };
 }
 
-/** The header of a response is its time, which is wrapped in an array if the node is overloaded. */
 function encodeReply(reply: BatchReply): Uint8Array {
   if (reply instanceof Uint8Array) return encodeMessage(reply, []);
-  return encodeMessage(reply.isOverloaded ? [reply.time] : reply.time, reply.results ?? []);
+  const { time, results, isOverloaded = false, position } = reply;
+  const header = [time, isOverloaded, position?.revision ?? 0, position?.entries ?? 0];
+  return encodeMessage(header, results ?? []);
 }
 
 function decodeReply(message: Uint8Array): BatchReply {
   const [header, results] = decodeMessage(message, maxBatchCalls);
   if (header instanceof Uint8Array) return header;
-  const isOverloaded = Array.isArray(header);
-  const time: unknown = isOverloaded ? header[0] : header;
-  if (typeof time !== "number") throw new TypeError("The response is malformed.");
-  const response = { time, results: results.length === 0 ? null : results };
-  return isOverloaded ? { ...response, isOverloaded } : response;
+  const [time, isOverloaded, revision, entries] = Array.isArray(header) ? header : [];
+  if (typeof time !== "number" || !Number.isSafeInteger(revision) || !Number.isSafeInteger(entries))
+    throw new TypeError("The response is malformed.");
+  const position = { revision, entries };
+  return { time, results: results.length === 0 ? null : results, isOverloaded, position };
 }
 
 const isText = (value: unknown, maxChars: number): boolean =>

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import { formatValue } from "@octopii/common";
-import { decodeStored } from "../../../data/encoding/expiry.js";
 import { getPrefixRange } from "../../../data/encoding/keys.js";
 import { type Catalog, findIndex, type StoredIndex } from "../../../data/machine/catalog.js";
 import { getRowExpiry } from "../../../data/tables/expiries.js";
@@ -94,6 +93,7 @@ const deviations = {
 
 function* checkRows(view: ReadTransaction, name: string, { schema }: TableDefinition) {
   if (schema === undefined) return;
+  const structures = view.getStructures(name);
   const tallies = new Map<keyof typeof deviations, Tally>();
   for (const { rowKey, stored } of scanTable(view, name)) {
     const add = (kind: keyof typeof deviations, path: Path, message: string): void => {
@@ -107,14 +107,14 @@ function* checkRows(view: ReadTransaction, name: string, { schema }: TableDefini
       output,
       issues: [issue],
       unknownFields: [field],
-    } = inspectStoredRow(name, schema, decodeStored(stored));
+    } = inspectStoredRow(name, schema, structures.decode(stored));
     if (issue !== undefined) {
       add("rejected", issue.path, issue.message);
       continue;
     }
     if (field !== undefined) add("extended", field, "Unknown field");
     // Decode the row again, because a schema may change its argument in place.
-    const changes = [...listChanges(decodeStored(stored), output, [])];
+    const changes = [...listChanges(structures.decode(stored), output, [])];
     const converted = changes.find(
       ({ from, to }) => from !== undefined && getType(from) !== getType(to),
     );

@@ -1,4 +1,4 @@
-import { createCallers } from "../../../remote/client/connect.js";
+import { createCallers } from "../../../remote/client/create-callers.js";
 import type { Application } from "./candidate.js";
 import type { SharedStore } from "./shared-store.js";
 

@@ -171,7 +171,11 @@ export class Candidate {
     failedTakeovers.delete(this.#application);
     this.lastError = undefined;
     this.local = local;
-    this.link = { send: local.send, open: endSessionsWith(local, ended.signal) };
+    this.link = {
+      send: local.send,
+      reader: local.reader,
+      open: endSessionsWith(local, ended.signal),
+    };
     this.#onReady();
     if (!ended.signal.aborted) await new Promise((resolve) => onAbort(ended.signal, resolve));
     stopListening();

@@ -8,7 +8,9 @@ import { FeedClient } from "../../../features/feed/feed-client.js";
 import { subscribe, watch } from "../../../features/feed/iterators.js";
 import { JobService } from "../../../features/jobs/job-client.js";
 import { Caller, defaultRequestTimeoutMs } from "../../../remote/client/caller.js";
-import { createCallers, type Link } from "../../../remote/client/connect.js";
+import { startCausalSession } from "../../../remote/client/causal-session.js";
+import type { Link } from "../../../remote/client/connect.js";
+import { createCallers } from "../../../remote/client/create-callers.js";
 import { isServing } from "../../adapters/process-kind.js";
 import { type Application, Candidate, holdProcess } from "./candidate.js";
 
@@ -62,6 +64,7 @@ export class SharedStore {
       commands: createCallers(command),
       queries: createCallers(query),
       live: createCallers(live),
+      startCausalSession: (token) => startCausalSession({ command, query }, token),
       watch: watch.bind(null, this.#feeds[1]) as Store["watch"],
       jobs: this.#jobs.createClient(),
       start: () => this.#start(),
@@ -143,7 +146,7 @@ export class SharedStore {
       this.#getLink()
         .send(request, timeoutMs)
         .catch((error: unknown) => Promise.reject(toRetryable(error)));
-    this.#caller ??= new Caller(send, options, system);
+    this.#caller ??= new Caller(send, options, system, () => this.#candidate?.link?.reader);
     return call(this.#caller);
   }
 

@@ -1,0 +1,50 @@
+import { decodeValue, encodeValue, valueLimits } from "./values.js";
+
+/** Far below the codec's limit. A cycle reaches it too. */
+const maxDepth = 32;
+/** The largest CBOR head, and the largest number. */
+const headBytes = 9;
+
+/** Returned by {@link copyPlain} for a value that only the codec can judge. */
+export const notPlain: unique symbol = Symbol("notPlain");
+
+/**
+ * Returns the same as encoding and decoding `value`, in a fraction of the time. Returns
+ * {@link notPlain} if the value has a rare type, or if its CBOR may be longer than `maxBytes`.
+ */
+export function copyPlain(value: unknown, maxBytes: number): unknown {
+  try {
+    // Each item takes at least one byte, so this also keeps the limit on items.
+    return copy(value, 0, { bytes: Math.min(maxBytes, valueLimits.maxItems) });
+  } catch {
+    return notPlain;
+  }
+}
+
+function copy(value: unknown, depth: number, left: { bytes: number }): unknown {
+  left.bytes -= typeof value === "string" ? headBytes + 3 * value.length : headBytes;
+  if (left.bytes < 0 || depth > maxDepth) throw notPlain;
+  if (typeof value === "string" || typeof value === "boolean") return value;
+  // Adding zero turns -0 into 0, as the codec does.
+  if (typeof value === "number") return value + 0;
+  if (value === null || value === undefined) return value;
+  const prototype = typeof value === "object" ? Object.getPrototypeOf(value) : undefined;
+  if (prototype === Object.prototype) {
+    const record: Record<string, unknown> = {};
+    for (const key of Object.keys(value)) {
+      if (key === "__proto__") throw notPlain;
+      left.bytes -= headBytes + 3 * key.length;
+      record[key] = copy((value as typeof record)[key], depth + 1, left);
+    }
+    return record;
+  }
+  if (prototype === Array.prototype && Array.isArray(value)) {
+    const items: unknown[] = [];
+    for (let at = 0; at < value.length; at++) items.push(copy(value[at], depth + 1, left));
+    return items;
+  }
+  if (!(value instanceof Date || value instanceof Uint8Array)) throw notPlain;
+  left.bytes -= value instanceof Date ? headBytes : value.length;
+  if (left.bytes < 0) throw notPlain;
+  return decodeValue(encodeValue(value));
+}

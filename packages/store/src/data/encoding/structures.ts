@@ -1,0 +1,152 @@
+import { type Codec, cborCodec } from "@octopii/rpc";
+import { withoutExpiry } from "./expiry.js";
+import { encodeKey } from "./keys.js";
+import { decodeValue, encodeValue, valueLimits } from "./values.js";
+
+// A structure is the list of an object's field names. A row refers to it by its ID, instead of
+// repeating the names. Each is a row of `$structures`, keyed by the table and the ID. It is written
+// in the transaction that first uses it, and never changed or deleted.
+
+export const structuresTable = "$structures";
+export const structuresPrefix: string = `${structuresTable}\0`;
+
+/** Limits for one table. Objects with other fields are stored with their names. */
+const maxStructures = 64;
+const maxStructureChars = 512;
+/**
+ * Fields become a structure once this many different rows have had them. The keys of an object that
+ * is used as a map rarely recur, so they neither use up the IDs nor outlive their rows.
+ */
+const minRows = 4;
+const maxCandidates = 256;
+/** Bounds how much larger a row is in a response than where it is stored and measured. */
+const maxSavedChars = 1_024;
+
+type Fields = readonly string[];
+type RowReader = { get(key: string): Uint8Array | undefined };
+
+/** The part of a transaction that encodes rows. */
+interface StructureWriter {
+  /** How many bytes the transaction may write in all. */
+  readonly maxBytes: number;
+  readonly reader: RowReader;
+  write(key: string, value: Uint8Array): void;
+}
+
+/** An immutable list of one table's structures, which encodes and decodes its rows. */
+export class Structures {
+  /** The key of the row that would hold the next structure. */
+  readonly nextKey: string;
+  readonly #table: string;
+  readonly #list: readonly Fields[];
+  readonly #isTrusted: boolean;
+  #codec: Codec<unknown> | undefined;
+  /** The keys of the rows that had fields without a structure, by those fields. */
+  #candidates = new Map<string, Set<string>>();
+  /** The last result of {@link append}. */
+  #next: { readonly row: Uint8Array; readonly structures: Structures } | undefined;
+  /** What the running `encode` has found. */
+  #savedChars = 0;
+  #unknown: Fields[] = [];
+
+  /** @param isTrusted - Whether the rows are a running node's own, so that they need no check. */
+  constructor(table: string, isTrusted: boolean, list: readonly Fields[] = []) {
+    this.nextKey = encodeKey(structuresTable, [table, list.length]);
+    this.#table = table;
+    this.#list = list;
+    this.#isTrusted = isTrusted;
+  }
+
+  /** Returns the list with one more structure, given the value of the row at {@link nextKey}. */
+  append(row: Uint8Array): Structures {
+    if (this.#next === undefined || Buffer.compare(this.#next.row, row) !== 0) {
+      const list = [...this.#list, decodeValue(row) as Fields];
+      const structures = new Structures(this.#table, this.#isTrusted, list);
+      structures.#candidates = this.#candidates;
+      this.#next = { row: new Uint8Array(row), structures };
+    }
+    return this.#next.structures;
+  }
+
+  /** Decodes the value of a row. The result shares no memory with `stored`. */
+  decode(stored: Uint8Array): unknown {
+    return this.#getCodec().decode(withoutExpiry(stored));
+  }
+
+  /** Converts the value of a row to standard CBOR, for a receiver without the structures. */
+  expand(stored: Uint8Array): Uint8Array {
+    const value = this.#list.length > 0 ? encodeValue(this.decode(stored)) : withoutExpiry(stored);
+    // A view would keep a log entry or the encoder's buffer in memory.
+    return new Uint8Array(value);
+  }
+
+  /**
+   * Encodes the value of a row, and writes a new structure if one is due.
+   * @throws {StoreError} `INVALID_VALUE`, or as `tx.write`.
+   */
+  encode(tx: StructureWriter, rowKey: string, value: unknown): Uint8Array {
+    const subject = `A value of table ${this.#table}`;
+    if (this.#table[0] === "$") return encodeValue(value, subject);
+    this.#savedChars = 0;
+    this.#unknown = [];
+    const encoded = encodeValue(value, subject, this.#getCodec());
+    // A row near the limit keeps its names, so that every row that fits can also be returned.
+    if (encoded.length + this.#savedChars > tx.maxBytes / 2)
+      return this.#savedChars === 0 ? encoded : encodeValue(value, subject);
+    const due = this.#unknown.find((fields) => this.#countRow(fields, rowKey) >= minRows);
+    // A getter of the value may have written a row, and with it a structure.
+    if (due === undefined || tx.reader.get(this.nextKey) !== undefined) return encoded;
+    const row = encodeValue(due);
+    tx.write(this.nextKey, row);
+    return this.append(row).encode(tx, rowKey, value);
+  }
+
+  #getCodec(): Codec<unknown> {
+    this.#codec ??= cborCodec({
+      ...valueLimits,
+      trusted: this.#isTrusted,
+      structures: { list: this.#list, select: (fields) => this.#select(fields) },
+    });
+    return this.#codec;
+  }
+
+  #select(fields: Fields): number {
+    let chars = 0;
+    for (const field of fields) chars += field.length;
+    if (chars === 0 || chars > maxStructureChars || this.#savedChars + chars > maxSavedChars)
+      return -1;
+    const id = this.#list.findIndex(
+      (one) => one.length === fields.length && one.every((field, at) => field === fields[at]),
+    );
+    if (id >= 0) this.#savedChars += chars;
+    else if (this.#list.length < maxStructures && this.#unknown.length < maxStructures)
+      this.#unknown.push(fields);
+    return id;
+  }
+
+  /** Returns how many different rows have had these fields. Only identifiers are counted. */
+  #countRow(fields: Fields, rowKey: string): number {
+    if (!fields.every((field) => /^[a-z_$][\w$]*$/i.test(field))) return 0;
+    const name = fields.join();
+    if (this.#candidates.size >= maxCandidates) this.#candidates.clear();
+    const rowKeys = this.#candidates.get(name) ?? new Set();
+    this.#candidates.set(name, rowKeys);
+    return rowKeys.size < minRows ? rowKeys.add(rowKey).size : minRows;
+  }
+}
+
+/** The empty list of each table that a reader has read. It links to the longer ones. */
+const emptyLists = new WeakMap<RowReader, Map<string, Structures>>();
+
+/** Reads the structures of a table. While they are unchanged, it returns the same object. */
+export function readStructures(reader: RowReader, table: string, isTrusted = false): Structures {
+  const lists = emptyLists.get(reader) ?? new Map<string, Structures>();
+  const name = `${table}/${isTrusted}`;
+  let structures = lists.get(name) ?? new Structures(table, isTrusted);
+  emptyLists.set(reader, lists.set(name, structures));
+  for (;;) {
+    const row = table[0] === "$" ? undefined : reader.get(structures.nextKey);
+    if (row === undefined) return structures;
+    structures = structures.append(row);
+  }
+}

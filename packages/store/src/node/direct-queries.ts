@@ -1,0 +1,74 @@
+import type { Consistency } from "@octopii/core";
+import { copyPlain, notPlain } from "../data/encoding/copy-plain.js";
+import type { Head } from "../data/machine/store-machine.js";
+import { isExpiryBacklog, isStoreError } from "../definition/errors.js";
+import { packResult, type StatePosition, unpack } from "../execution/requests/batch.js";
+import { type DirectReader, notRun } from "../remote/client/caller.js";
+import type { RunQuery } from "../remote/rpc/gateway.js";
+import type { StoreParts } from "../schema/store-parts.js";
+
+/**
+ * The queries that run directly in one turn of the event loop. Their promises resolve without I/O,
+ * so a loop of them would never let Raft run. The count also ends a turn in simulated time.
+ */
+const maxTurnMs = 2;
+const maxTurnQueries = 512;
+
+/** Runs the node's own queries in the caller's stack, if they need to wait for nothing. */
+export class DirectQueries implements DirectReader {
+  readonly #parts: StoreParts;
+  readonly #run: RunQuery;
+  readonly #matchesSchema: () => boolean;
+  /** The last state whose schema matched this node's code. */
+  #matchedHead: Head | null = null;
+  #turnQueries = 0;
+  #turnEndsAt = 0;
+  #isRunning = false;
+
+  constructor(parts: StoreParts, run: RunQuery, matchesSchema: () => boolean) {
+    this.#parts = parts;
+    this.#run = run;
+    this.#matchesSchema = matchesSchema;
+  }
+
+  getPosition(consistency: Consistency): StatePosition | null {
+    const { cluster, machine } = this.#parts;
+    if (this.#isRunning || !cluster.canReadNow(consistency) || !this.#countQuery()) return null;
+    try {
+      if (machine.head !== this.#matchedHead && !this.#matchesSchema()) return null;
+    } catch {
+      // The batch reports the error, or retries it.
+      return null;
+    }
+    this.#matchedHead = machine.head;
+    return machine.head;
+  }
+
+  query(name: string, input: unknown): unknown {
+    const { maxEntryBytes } = this.#parts.executor;
+    this.#isRunning = true;
+    try {
+      const result = this.#run(name, input);
+      // The handler may return an object that it keeps, or one that a client could not receive.
+      const copy = copyPlain(result, maxEntryBytes / 2);
+      return copy === notPlain ? unpack(packResult(name, result, maxEntryBytes)) : copy;
+    } catch (error) {
+      if (isStoreError(error, "OCTOPII_UNAVAILABLE") || isExpiryBacklog(error)) return notRun;
+      throw error;
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  /** Returns false if this turn's queries have had their share. */
+  #countQuery(): boolean {
+    const { clock, scheduler } = this.#parts;
+    if (this.#turnQueries++ > 0)
+      return this.#turnQueries <= maxTurnQueries && clock.now() < this.#turnEndsAt;
+    this.#turnEndsAt = clock.now() + maxTurnMs;
+    scheduler.nextTurn(() => {
+      this.#turnQueries = 0;
+    });
+    return true;
+  }
+}

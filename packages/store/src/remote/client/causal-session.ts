@@ -1,0 +1,82 @@
+import { aString, checkArgument, optional } from "@octopii/common";
+import type { StatePosition } from "../../execution/requests/batch.js";
+import { createCallers } from "./create-callers.js";
+
+/** No node reaches this position, so a session that needs it reads linearizably. */
+const unknown: StatePosition = { revision: Infinity, entries: Infinity };
+
+/** A restore skips revisions but may repeat counts of entries, so the revision decides first. */
+const isBefore = (a: StatePosition, b: StatePosition): boolean =>
+  a.revision < b.revision || (a.revision === b.revision && a.entries < b.entries);
+
+/** Tracks the oldest state that a causal session may read. */
+export class SessionPosition {
+  /**
+   * What the token claims, until a command or a linearizable read has made it unnecessary. A token
+   * that is forged or from another store thus costs one such read, and cannot block the session.
+   */
+  #claimed: StatePosition | null;
+  /** The newest state that the session's own calls have seen. */
+  #seen: StatePosition = { revision: 0, entries: 0 };
+
+  constructor(token: string) {
+    const [, revision, entries] = /^(\d{1,16})\.(\d{1,16})$/.exec(token) ?? [];
+    this.#claimed = entries ? { revision: Number(revision), entries: Number(entries) } : unknown;
+  }
+
+  get required(): StatePosition {
+    return this.#claimed !== null && isBefore(this.#seen, this.#claimed)
+      ? this.#claimed
+      : this.#seen;
+  }
+
+  get token(): string {
+    const { required } = this;
+    return required === unknown ? "" : `${required.revision}.${required.entries}`;
+  }
+
+  /** Whether the session has a position that a node could have reached. */
+  get isKnown(): boolean {
+    return this.#claimed !== unknown;
+  }
+
+  /** Records the state of a stale read and returns true, unless the state is too old. */
+  accept(position: StatePosition): boolean {
+    if (isBefore(position, this.required)) return false;
+    this.#seen = position;
+    return true;
+  }
+
+  /** Records the state of a command or a linearizable read, which has all earlier commits. */
+  readonly confirm = (position: StatePosition): void => {
+    this.#claimed = null;
+    if (isBefore(this.#seen, position)) this.#seen = position;
+  };
+}
+
+/** The methods of `Caller` that take a session. */
+interface SessionCalls {
+  command(
+    name: string,
+    input: unknown,
+    options: never,
+    lease: undefined,
+    session: SessionPosition,
+  ): unknown;
+  query(name: string, input: unknown, options: never, session: SessionPosition): unknown;
+}
+
+/** Implements `Store.startCausalSession`. */
+export function startCausalSession({ command, query }: SessionCalls, token?: string | null): never {
+  checkArgument("startCausalSession()", "token", token ?? undefined, optional(aString));
+  const session = new SessionPosition(token ?? "");
+  return {
+    commands: createCallers((name, input, options) =>
+      command(name, input, options, undefined, session),
+    ),
+    queries: createCallers((name, input, options) => query(name, input, options, session)),
+    get token() {
+      return session.token;
+    },
+  } as never;
+}

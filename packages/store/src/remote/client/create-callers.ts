@@ -1,0 +1,32 @@
+/** Names are truncated to this length. Handler names are shorter, so no valid name is affected. */
+const maxNameChars = 128;
+const maxCachedMethods = 1_024;
+
+/**
+ * Creates `commands`, `queries` or `live` as a Proxy that treats every property as a handler's
+ * name. A client has only the definition's type, so it cannot list the names at run time.
+ */
+export function createCallers(
+  call: (name: string, input: unknown, options: never) => unknown,
+): object {
+  const methods = new Map<string, unknown>();
+  return new Proxy(Object.create(null), {
+    get(_target, name) {
+      // `await` and `JSON.stringify` look for these methods.
+      if (typeof name === "symbol" || name === "then" || name === "toJSON") return undefined;
+      let method = methods.get(name);
+      if (method === undefined) {
+        method = call.bind(null, toEncodable(name));
+        if (methods.size < maxCachedMethods) methods.set(name, method);
+      }
+      return method;
+    },
+  });
+}
+
+/**
+ * Truncates a name and replaces unpaired surrogates. A malformed name then fails only its own call
+ * with `UNKNOWN_NAME`, instead of making the whole batch impossible to encode.
+ */
+const toEncodable = (name: string): string =>
+  name.slice(0, maxNameChars).replace(/\p{Surrogate}/gu, "\ufffd");
