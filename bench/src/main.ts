@@ -6,6 +6,7 @@ import { benchClusterDatabases } from "./cluster/databases/databases.js";
 import { benchQuiet } from "./cluster/quiet.js";
 import { benchClusterSpeed } from "./cluster/speed.js";
 import { benchClusterSweep } from "./cluster/sweep.js";
+import { benchEmbedded } from "./embedded/embedded.js";
 import { benchEtcd } from "./etcd/etcd.js";
 import { benchFailover } from "./failover/failover.js";
 import { benchJobs } from "./jobs/jobs.js";
@@ -42,6 +43,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   "store-large": benchStoreLarge,
   "store-speed": benchStoreSpeed,
   "store-blocking": benchStoreBlocking,
+  embedded: benchEmbedded,
   tables: benchTables,
   jobs: benchJobs,
   etcd: benchEtcd,

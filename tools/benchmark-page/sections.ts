@@ -69,6 +69,14 @@ By default, event loop blocks are measured with 1,000,000 rows, and the heap and
 2 GiB in LMDB.`,
   },
   {
+    title: "Reads in the same process",
+    benchmarks: /^embedded$/,
+    method: `A single node and SQLite hold the same 100,000 rows of nine fields and one index, in the
+process that reads them. Each read waits for the previous one. SQLite is \`node:sqlite\` with
+prepared statements and a cache that holds all rows. A page has 20 rows, and a scan adds up a field of
+10,000. Both are stale reads. The causal read is in a session that the node has caught up with.`,
+  },
+  {
     title: "Tables",
     benchmarks: /^tables$/,
     method: `Three node processes and one client process, with the memory engine, TCP, mutual TLS

@@ -25,6 +25,7 @@ Benchmarks (default: all):
     store-large       heap and restart time with 2 GiB in LMDB
     store-speed       single-row commands with each engine, against core's key-value machine
     store-blocking    the longest event-loop block in a snapshot, a scan and a restore
+  embedded            reads from a node in the same process, against SQLite; needs Node.js 22.13
   tables              indexes, counts, live queries and bytes per row, against PostgreSQL and etcd
   jobs                jobs against BullMQ and Graphile Worker, and a topic against a Redis stream
   etcd                puts, ranges and a leader kill through the etcd API, against etcd (7 minutes)
