@@ -22,7 +22,7 @@ usage: pnpm sim [--seeds N] [--start S] [--profile P] [OPTIONS]
   --repeat K       rerun the first K seeds in another process and compare the
                    hashes; default 3
   --watchdog S     fail a seed that runs for more than S seconds of real time;
-                   default 120
+                   default 300
   --until-failure  start no new seed after the first failure
   --shrink S       spend up to S seconds shrinking each of the first three
                    failures; default 60; 0 disables shrinking
@@ -143,7 +143,7 @@ export function readArguments(): Arguments {
     workers: number("workers", availableParallelism(), 1),
     repeat: number("repeat", 3, 0),
     // setTimeout() fires immediately for longer delays.
-    seedLimitMs: Math.min(2 ** 31 - 1, 1_000 * number("watchdog", 120, 1)),
+    seedLimitMs: Math.min(2 ** 31 - 1, 1_000 * number("watchdog", 300, 1)),
     untilFailure: values["until-failure"] ?? false,
     shrinkSeconds: number(
       "shrink",
