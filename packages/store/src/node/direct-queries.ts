@@ -11,7 +11,7 @@ import type { StoreParts } from "../schema/store-parts.js";
  * The queries that run directly in one turn of the event loop. Their promises resolve without I/O,
  * so a loop of them would never let Raft run. The count also ends a turn in simulated time.
  */
-const maxTurnMs = 2;
+const maxTurnMs = 5;
 const maxTurnQueries = 512;
 
 /** Runs the node's own queries in the caller's stack, if they need to wait for nothing. */

@@ -30,11 +30,14 @@ function copy(value: unknown, depth: number, left: { bytes: number }): unknown {
   if (value === null || value === undefined) return value;
   const prototype = typeof value === "object" ? Object.getPrototypeOf(value) : undefined;
   if (prototype === Object.prototype) {
-    const record: Record<string, unknown> = {};
-    for (const key of Object.keys(value)) {
+    // Spreading is several times as fast as adding each property, but it also copies symbols.
+    const record: Record<string, unknown> = { ...value };
+    if (Object.getOwnPropertySymbols(record).length > 0) throw notPlain;
+    for (const key in record) {
       if (key === "__proto__") throw notPlain;
       left.bytes -= headBytes + 3 * key.length;
-      record[key] = copy((value as typeof record)[key], depth + 1, left);
+      const child = copy(record[key], depth + 1, left);
+      if (typeof child === "object" || child === 0) record[key] = child;
     }
     return record;
   }

@@ -12,7 +12,6 @@ import {
   indexTablePrefix,
   maxKeyBytes,
 } from "../encoding/keys.js";
-import { asBuffer } from "../encoding/rows.js";
 import { readValue } from "../encoding/values.js";
 import { declarersKey, type StoredIndex } from "../machine/catalog.js";
 import { getRowExpiry } from "./expiries.js";
@@ -51,7 +50,7 @@ const maxCheckedProblems = 100;
 export const toPointer = (table: string, rowKey: string): string => rowKey.slice(table.length + 1);
 
 export const toRowKey = (table: string, pointer: Uint8Array): string =>
-  `${table}\0${asBuffer(pointer).toString("latin1")}`;
+  `${table}\0${String.fromCharCode.apply(null, pointer as never)}`;
 
 /**
  * Returns the key of the record that marks a row as not indexable. If the row's key is too long to

@@ -56,6 +56,8 @@ export interface Span {
   readonly gaps: string[];
 }
 
+type Visit = (rowKey: string, stored: Uint8Array, position: string) => unknown;
+
 export type Options = Selection<unknown, unknown, unknown>;
 
 /** Reads the rows of a table in the order of its keys, or of an index. */
@@ -130,14 +132,8 @@ export abstract class RowRange<Value, K extends Key, Cursor>
   ): [Entry<Value, K>[], Cursor | undefined] {
     const span = this.#select(method, options, pageRules);
     const limit = options.limit ?? defaultPageRows;
-    const { entries, positions } = this.#readChunk(span, limit, isDecoded);
-    const last = positions.at(-1);
-    if (last === undefined) return [entries, undefined];
-    let hasMore = false;
-    this.#scan({ ...skipThrough(span, last), limit: 1 }, false, () => {
-      hasMore = true;
-    });
-    return [entries, hasMore ? this.encodeCursor(last) : undefined];
+    const { entries, positions, hasMore } = this.#readChunk(span, limit, isDecoded, true);
+    return [entries, hasMore ? this.encodeCursor(positions.at(-1) as string) : undefined];
   }
 
   iterate(options: Options = {}): IterableIterator<Entry<Value, K>> {
@@ -184,49 +180,52 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     span: Span,
     limit: number,
     isDecoded = true,
-  ): { entries: Entry<Value, K>[]; positions: string[] } {
+    looksAhead = false,
+  ): { entries: Entry<Value, K>[]; positions: string[]; hasMore: boolean } {
     const entries: Entry<Value, K>[] = [];
     const positions: string[] = [];
     const structures = this.access.getStructures(this.table);
     let bytes = 0;
-    this.#scan({ ...span, limit }, isDecoded, (rowKey, stored, position) => {
+    const visit: Visit = (rowKey, stored, position) => {
       entries.push(
         isDecoded ? decodeEntry(structures, rowKey, stored) : ({ key: decodeKey(rowKey) } as never),
       );
       positions.push(position);
       bytes += rowKey.length + stored.length;
       return bytes >= maxPageBytes;
-    });
-    return { entries, positions };
+    };
+    const hasMore = this.#scan({ ...span, limit }, isDecoded, visit, looksAhead);
+    return { entries, positions, hasMore };
   }
 
   /**
    * Calls `visit` for each unexpired row in the span, until `visit` returns true. `stored` is valid
    * only during that call. Unless `isDecoded` is set, it may be an index entry, not the row's
    * value.
+   * @param looksAhead - Whether to find out if another row follows, and return that.
    */
-  #scan(
-    span: Span,
-    isDecoded: boolean,
-    visit: (rowKey: string, stored: Uint8Array, position: string) => unknown,
-  ): void {
+  #scan(span: Span, isDecoded: boolean, visit: Visit, looksAhead = false): boolean {
     const { reader, skippedRows } = this.access;
     const { from, to, reverse, limit, gaps } = span;
-    if (from >= to || limit === 0) return;
-    const needsRow = this.#isIndex && (isDecoded || this.#mayExpire());
+    if (from >= to || limit === 0) return false;
+    const mayExpire = this.#isIndex && this.#mayExpire();
     let left = limit;
+    let hasMore = false;
     const rows =
       gaps.length === 0 ? reader.range(from, to, reverse, true) : readAroundGaps(reader, span);
     for (const [position, bytes] of rows) {
       const rowKey = this.#isIndex ? toRowKey(this.table, bytes) : position;
-      const stored = needsRow ? reader.get(rowKey, true) : bytes;
+      const isRead = isDecoded && left > 0;
+      const stored = this.#isIndex && (isRead || mayExpire) ? reader.get(rowKey, true) : bytes;
       if (stored === undefined) {
         const message = `An index of table ${this.table} lists the missing row ${JSON.stringify(decodeKey(rowKey))}. Remove the index and add it again, and report this bug.`;
         throw new StoreError("OCTOPII_INTERNAL", message);
       }
       const { rowsLeft } = this.access;
-      if (!this.recordRead(stored, isDecoded)) this.#passExpired(rowsLeft);
-      else if (visit(rowKey, stored, position) === true || --left === 0) break;
+      if (!this.recordRead(stored, isRead)) this.#passExpired(rowsLeft);
+      else if (left === 0) hasMore = true;
+      else left = visit(rowKey, stored, position) === true ? 0 : left - 1;
+      if (left === 0 && (hasMore || !looksAhead)) break;
     }
     // Charge for the uncommitted deletions that the scan stepped over. A loop that repeatedly finds
     // and deletes the first row would otherwise take quadratic time without reaching the limit.
@@ -236,6 +235,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
       throw this.#createReadError(
         "Each read also passes the rows that were just deleted, so delete in one loop over keys() or iterate().",
       );
+    return hasMore;
   }
 
   /**
