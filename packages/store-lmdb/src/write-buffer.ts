@@ -20,23 +20,32 @@ export function overlay(buffer: WriteBuffer, base: EngineReader): EngineReader {
       const value = buffer.get(key);
       return value === undefined ? base.peek?.(key) : (value ?? undefined);
     },
-    *range(from, to, reverse) {
-      const writes = scan(buffer, from, to, reverse);
-      let write = writes.next().value;
-      for (const row of base.range(from, to, reverse)) {
-        const key = row[0];
-        let isReplaced = false;
-        while (write !== undefined && (reverse ? write[0] >= key : write[0] <= key)) {
-          isReplaced = write[0] === key;
-          if (write[1] !== null) yield [write[0], write[1]];
-          write = writes.next().value;
-        }
-        if (!isReplaced) yield row;
-      }
-      for (; write !== undefined; write = writes.next().value)
-        if (write[1] !== null) yield [write[0], write[1]];
+    range(from, to, reverse) {
+      const rows = base.range(from, to, reverse);
+      const [firstKey = to] = buffer.getPairOrNextHigher(from) ?? [];
+      return firstKey < to ? merge(rows, scan(buffer, from, to, reverse), reverse) : rows;
     },
   };
+}
+
+function* merge(
+  rows: Iterable<[string, Uint8Array]>,
+  writes: ReturnType<typeof scan>,
+  reverse: boolean,
+): Generator<[string, Uint8Array], void, void> {
+  let write = writes.next().value;
+  for (const row of rows) {
+    const key = row[0];
+    let isReplaced = false;
+    while (write !== undefined && (reverse ? write[0] >= key : write[0] <= key)) {
+      isReplaced = write[0] === key;
+      if (write[1] !== null) yield [write[0], write[1]];
+      write = writes.next().value;
+    }
+    if (!isReplaced) yield row;
+  }
+  for (; write !== undefined; write = writes.next().value)
+    if (write[1] !== null) yield [write[0], write[1]];
 }
 
 function* scan(

@@ -21,6 +21,19 @@ const keyEncoder = {
     source.toString("latin1", start + 1, end),
 };
 
+/**
+ * The library's binary encoding allocates an ArrayBuffer for each row, which doubles a read's time.
+ */
+const valueEncoder = {
+  encode: (value: Uint8Array): Uint8Array => value,
+  /** `source` is a reused buffer, whose `length` the library overrides. */
+  decode(source: Uint8Array): Uint8Array {
+    const copy = Buffer.allocUnsafe(source.length);
+    copy.set(new Uint8Array(source.buffer, source.byteOffset, source.length));
+    return copy;
+  },
+};
+
 /** An LMDB environment with two databases: `rows`, and `meta` for the checkpoint. */
 export class RowFile {
   /** The checkpoint at the time of opening. */
@@ -42,7 +55,7 @@ export class RowFile {
       ...{ permissionsMode: 0o600 },
     });
     const openDatabase = (name: string): Rows =>
-      this.#root.openDB({ name, encoding: "binary", ...{ keyEncoder } });
+      this.#root.openDB({ name, encoder: valueEncoder, ...{ keyEncoder } });
     try {
       this.#meta = openDatabase("meta");
       this.checkpoint = createReader(this.#meta, onDamage).get("checkpoint") ?? null;
