@@ -150,10 +150,11 @@ export abstract class RowRange<Value, K extends Key, Cursor>
       const { entries, positions } = this.#readChunk(span, Math.min(size, left));
       if (entries.length === 0) return;
       const { writeCount } = access;
-      for (let i = 0; i < entries.length && access.writeCount === writeCount; i++, left--) {
-        skipThrough(span, positions[i] as string);
-        yield entries[i] as Entry<Value, K>;
-      }
+      let count = 0;
+      while (count < entries.length && access.writeCount === writeCount)
+        yield entries[count++] as Entry<Value, K>;
+      skipThrough(span, positions[count - 1] as string);
+      left -= count;
       size = access.writeCount === writeCount ? Math.min(2 * size, maxChunkRows) : 1;
     }
   }
