@@ -20,7 +20,12 @@ export type {
   ChannelDependencies,
   ChannelOptions,
 } from "./channel/types.js";
-export { type CborCodecOptions, type CborStructures, cborCodec } from "./codecs/cbor-codec.js";
+export {
+  type CborCodec,
+  type CborCodecOptions,
+  type CborStructures,
+  cborCodec,
+} from "./codecs/cbor-codec.js";
 export { bytesCodec, type Codec, textCodec, voidCodec } from "./codecs/codec.js";
 export type {
   CallOptions,

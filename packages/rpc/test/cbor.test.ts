@@ -325,3 +325,31 @@ describe("textCodec", () => {
     expect(() => textCodec.encode("a\ud83d")).toThrow(/unpaired surrogate at index 1/);
   });
 });
+
+describe("cborCodec with structures", () => {
+  const list = [["id", "name"]];
+  const structures = {
+    list,
+    select: (keys: readonly string[]) => (`${keys}` === "id,name" ? 0 : -1),
+  };
+
+  it.each([false, true])("encodes only the values of a known object (trusted: %s)", (trusted) => {
+    const shared = cborCodec({ structures, trusted });
+    const value = [{ id: 1, name: Buffer.of(2) }, { id: 3 }];
+    const bytes = shared.encode(value).slice();
+    expect(bytes).toEqual(hex("82 d9e000 82 01 4102 a1 626964 03"));
+    // cbor-x compiles a reader after a few objects, and decodes small inputs from one buffer.
+    const decoded = Array.from({ length: 5 }, () => shared.decode(bytes));
+    shared.decode(shared.encode("x".repeat(20)));
+    expect(decoded).toEqual(Array(5).fill(value));
+  });
+
+  it("is rejected by a codec without them", () => {
+    expect(getDecodeError(hex("d9e000 82 01 02"))).toContain("CBOR tag 57344 is unsupported");
+  });
+
+  it("counts a structure toward the depth limit", () => {
+    const nested = hex("d9e000 82 01 d9e000 82 01 02");
+    expect(getDecodeError(nested, { structures, maxDepth: 1 })).toContain("deeper than 1");
+  });
+});

@@ -47,6 +47,15 @@ export interface CborCodecOptions<T> {
   readonly structures?: CborStructures;
 }
 
+/** The result of {@link cborCodec}. */
+export interface CborCodec<T> extends Codec<T> {
+  /**
+   * Checks the CBOR without decoding it, even if the codec is `trusted`. It does not call `check`.
+   * @throws {RpcError} `INVALID_ARGUMENT` unless `bytes` is exactly one supported item.
+   */
+  validate(bytes: Uint8Array): void;
+}
+
 /** See {@link CborCodecOptions.structures}. */
 export interface CborStructures {
   /** Each structure is the keys of an object, in order. At most 4,096. */
@@ -175,7 +184,7 @@ function decodeValid(bytes: Uint8Array, decoder: Encoder): unknown {
  * Integers above 2^32 are encoded as 64-bit floats, which are exact up to 2^53. 64-bit integers
  * from other encoders are decoded as bigints.
  */
-export function cborCodec<T>(options: CborCodecOptions<T> = {}): Codec<T> {
+export function cborCodec<T>(options: CborCodecOptions<T> = {}): CborCodec<T> {
   checkOptions("cborCodec()", options, {
     check: aFunction,
     maxDepth: integer(1, 512),
@@ -186,12 +195,16 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): Codec<T> {
   const { check, maxDepth = defaultCborDepth, maxItems = defaultMaxItems } = options;
   const { trusted = false, structures } = options;
   const decoder = structures === undefined ? cbor : createDecoder(structures);
+  const validate = (bytes: Uint8Array): void => {
+    checkArgument("decode()", "bytes", bytes, aUint8Array);
+    rejectProblem(findCborProblem(bytes, maxDepth, maxItems, structures?.list));
+  };
 
   return Object.freeze({
+    validate,
     encode: (value: T) => encodeCbor(value, maxDepth, maxItems, structures),
     decode: (bytes: Uint8Array) => {
-      checkArgument("decode()", "bytes", bytes, aUint8Array);
-      if (!trusted) rejectProblem(findCborProblem(bytes, maxDepth, maxItems, structures?.list));
+      if (!trusted) validate(bytes);
       const value = decodeValid(bytes, decoder);
       return check === undefined ? (value as T) : check(value);
     },

@@ -1,6 +1,6 @@
-import { type Codec, cborCodec } from "@octopii/rpc";
+import { type CborCodec, cborCodec } from "@octopii/rpc";
 import { withoutExpiry } from "./expiry.js";
-import { encodeKey } from "./keys.js";
+import { decodeKey, encodeKey, getTableName } from "./keys.js";
 import { decodeValue, encodeValue, valueLimits } from "./values.js";
 
 // A structure is the list of an object's field names. A row refers to it by its ID, instead of
@@ -8,7 +8,11 @@ import { decodeValue, encodeValue, valueLimits } from "./values.js";
 // in the transaction that first uses it, and never changed or deleted.
 
 export const structuresTable = "$structures";
-export const structuresPrefix: string = `${structuresTable}\0`;
+const structuresPrefix = `${structuresTable}\0`;
+
+/** Returns the table whose structure a row holds, or null if it is another kind of row. */
+export const getStructureOwner = (rowKey: string): string | null =>
+  rowKey.startsWith(structuresPrefix) ? String((decodeKey(rowKey) as unknown[])[0]) : null;
 
 /** Limits for one table. Objects with other fields are stored with their names. */
 const maxStructures = 64;
@@ -40,7 +44,7 @@ export class Structures {
   readonly #table: string;
   readonly #list: readonly Fields[];
   readonly #isTrusted: boolean;
-  #codec: Codec<unknown> | undefined;
+  #codec: CborCodec<unknown> | undefined;
   /** The keys of the rows that had fields without a structure, by those fields. */
   #candidates = new Map<string, Set<string>>();
   /** The last result of {@link append}. */
@@ -73,6 +77,11 @@ export class Structures {
     return this.#getCodec().decode(withoutExpiry(stored));
   }
 
+  /** @throws unless a trusted list may decode the value of the row. */
+  validate(stored: Uint8Array): void {
+    this.#getCodec().validate(withoutExpiry(stored));
+  }
+
   /** Converts the value of a row to standard CBOR, for a receiver without the structures. */
   expand(stored: Uint8Array): Uint8Array {
     const value = this.#list.length > 0 ? encodeValue(this.decode(stored)) : withoutExpiry(stored);
@@ -101,7 +110,7 @@ export class Structures {
     return this.append(row).encode(tx, rowKey, value);
   }
 
-  #getCodec(): Codec<unknown> {
+  #getCodec(): CborCodec<unknown> {
     this.#codec ??= cborCodec({
       ...valueLimits,
       trusted: this.#isTrusted,
@@ -148,5 +157,31 @@ export function readStructures(reader: RowReader, table: string, isTrusted = fal
     const row = table[0] === "$" ? undefined : reader.get(structures.nextKey);
     if (row === undefined) return structures;
     structures = structures.append(row);
+  }
+}
+
+/**
+ * Passes on the rows of a snapshot, which may come from a backup, and validates those of the
+ * application. The structures sort before them.
+ */
+export async function* validateRows(
+  batches: AsyncIterable<[string, Uint8Array][]>,
+  onInvalid: () => void,
+): AsyncGenerator<[string, Uint8Array][], void, void> {
+  const lists = new Map<string, Structures>();
+  for await (const batch of batches) {
+    for (const [rowKey, stored] of batch) {
+      const owner = getStructureOwner(rowKey);
+      if (owner === null && rowKey[0] === "$") continue;
+      const table = owner ?? getTableName(rowKey);
+      const structures = lists.get(table) ?? new Structures(table, false);
+      try {
+        if (owner === null) structures.validate(stored);
+        lists.set(table, owner === null ? structures : structures.append(stored));
+      } catch {
+        onInvalid();
+      }
+    }
+    yield batch;
   }
 }

@@ -2,8 +2,13 @@ import { concatBytes, describeCause, readU32, writeU32 } from "@octopii/common";
 import { Rejection, type StatePersistence } from "@octopii/core";
 import type { EmbeddedStateMachine, StateIntegrity } from "@octopii/core/embedding";
 import type { Logger } from "@octopii/interfaces";
-import { decodeKey, encodeKey } from "../encoding/keys.js";
-import { readStructures, type Structures, structuresPrefix } from "../encoding/structures.js";
+import { encodeKey } from "../encoding/keys.js";
+import {
+  getStructureOwner,
+  readStructures,
+  type Structures,
+  validateRows,
+} from "../encoding/structures.js";
 import { encodeValue, readValue } from "../encoding/values.js";
 import type { Engine, EngineReader } from "../engine/engine.js";
 import { type Catalog, catalogKey, decodeCatalog } from "./catalog.js";
@@ -92,6 +97,11 @@ export class StoreMachine implements EmbeddedStateMachine {
   #catalog: Catalog | null = null;
   #timeOffsetMs: number | null = null;
   readonly #structures = new Map<string, Structures>();
+  /**
+   * False if the last snapshot had an invalid row. Every read then validates its rows. Refusing the
+   * snapshot instead would let one row keep all others from being restored.
+   */
+  #isTrusted = true;
 
   /** @param storeName - The name of the store's definition. */
   constructor(storeName: string, engine: Engine, time: SnapshotTime) {
@@ -142,7 +152,7 @@ export class StoreMachine implements EmbeddedStateMachine {
   getStructures(table: string): Structures {
     let structures = this.#structures.get(table);
     if (structures === undefined) {
-      structures = readStructures(this.rows, table, true);
+      structures = readStructures(this.rows, table, this.#isTrusted);
       this.#structures.set(table, structures);
     }
     return structures;
@@ -183,8 +193,8 @@ export class StoreMachine implements EmbeddedStateMachine {
   #resetCache(key: string): void {
     if (key === catalogKey) this.#catalog = null;
     else if (key === timeOffsetKey) this.#timeOffsetMs = null;
-    else if (key.startsWith(structuresPrefix))
-      this.#structures.delete((decodeKey(key) as string[])[0] as string);
+    const table = getStructureOwner(key);
+    if (table !== null) this.#structures.delete(table);
   }
 
   #resetCaches(): void {
@@ -237,7 +247,11 @@ export class StoreMachine implements EmbeddedStateMachine {
   }
 
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    return this.rows.restore(readSnapshot(chunks, this.#time), () => this.#loadHead());
+    this.#isTrusted = true;
+    const rows = validateRows(readSnapshot(chunks, this.#time), () => {
+      this.#isTrusted = false;
+    });
+    return this.rows.restore(rows, () => this.#loadHead());
   }
 
   reset(): Promise<void> {
