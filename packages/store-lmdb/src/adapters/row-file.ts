@@ -55,7 +55,7 @@ export class RowFile {
       ...{ permissionsMode: 0o600 },
     });
     const openDatabase = (name: string): Rows =>
-      this.#root.openDB({ name, encoder: valueEncoder, ...{ keyEncoder } });
+      this.#root.openDB({ name, ...{ encoder: valueEncoder, keyEncoder } });
     try {
       this.#meta = openDatabase("meta");
       this.checkpoint = createReader(this.#meta, onDamage).get("checkpoint") ?? null;

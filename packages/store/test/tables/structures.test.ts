@@ -153,7 +153,13 @@ describe("shared structures", () => {
 
   it("validate the rows of a snapshot, which may come from a backup", async () => {
     const [source, target] = [createTable(), createTable()];
-    const copy = () => target.machine.restore(source.machine.snapshot().chunks);
+    const copy = async (): Promise<void> => {
+      let isDone = false;
+      const { chunks } = source.machine.snapshot();
+      const restored = target.machine.restore(chunks).finally(() => (isDone = true));
+      while (!isDone) await Promise.all([source.drain(), target.drain()]);
+      await restored;
+    };
     await source.commit((tx) => source.fill(tx, createOrder));
     await copy();
     expect(target.get(7)).toEqual(createOrder(7));
