@@ -2,7 +2,9 @@ import type { Consistency } from "@octopii/core";
 import { copyPlain, notPlain } from "../data/encoding/copy-plain.js";
 import type { Head } from "../data/machine/store-machine.js";
 import { isExpiryBacklog, isStoreError } from "../definition/errors.js";
+import { isStoreRejection } from "../definition/store.js";
 import { packResult, type StatePosition, unpack } from "../execution/requests/batch.js";
+import { decodeError, encodeError } from "../execution/requests/wire-error.js";
 import { type DirectReader, notRun } from "../remote/client/caller.js";
 import type { RunQuery } from "../remote/rpc/gateway.js";
 import type { StoreParts } from "../schema/store-parts.js";
@@ -54,7 +56,7 @@ export class DirectQueries implements DirectReader {
       return copy === notPlain ? unpack(packResult(name, result, maxEntryBytes)) : copy;
     } catch (error) {
       if (isStoreError(error, "OCTOPII_UNAVAILABLE") || isExpiryBacklog(error)) return notRun;
-      throw error;
+      throw isStoreRejection(error) ? decodeError(encodeError(error)) : error;
     } finally {
       this.#isRunning = false;
     }

@@ -6,6 +6,7 @@ import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { isStoreError } from "../../definition/errors.js";
+import { isStoreRejection } from "../../definition/store.js";
 import {
   type BatchResponse,
   type Call,
@@ -231,7 +232,8 @@ export class Gateway {
     } catch (error) {
       // The rows are damaged. Failing the batch makes the caller retry it.
       if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;
-      return [encodeError(error), error];
+      // A caller in this process also gets a copy of a rejection's data.
+      return isStoreRejection(error) ? [encodeError(error)] : [encodeError(error), error];
     }
   }
 }
