@@ -40,6 +40,20 @@ it("touches no file before its first call, or during next build", async () => {
   expect(await readdir(root)).toEqual([]);
 });
 
+it("continues a causal session in the process that runs the node, and in another", async () => {
+  await using store = openStore(define("a"), { directory });
+  const session = store.startCausalSession();
+  await session.commands.add();
+  expect(session.token).not.toBe("");
+  await using second = openSecond(define("a"));
+  for (const one of [store, second])
+    for (const token of [session.token, "9000000000000000.1"]) {
+      const next = one.startCausalSession(token);
+      expect(await next.queries.count()).toBe(1);
+      expect(next.token).not.toBe("9000000000000000.1");
+    }
+});
+
 it("runs an edit and its undo at once, and keeps pending calls and live queries", async () => {
   const options = { directory, engine: memoryEngine() };
   await using store = openStore(define("old"), options);

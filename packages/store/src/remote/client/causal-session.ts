@@ -21,7 +21,9 @@ export class SessionPosition {
 
   constructor(token: string) {
     const [, revision, entries] = /^(\d{1,16})\.(\d{1,16})$/.exec(token) ?? [];
-    this.#claimed = entries ? { revision: Number(revision), entries: Number(entries) } : unknown;
+    const claimed = { revision: Number(revision), entries: Number(entries) };
+    const isValid = Number.isSafeInteger(claimed.revision) && Number.isSafeInteger(claimed.entries);
+    this.#claimed = isValid ? claimed : unknown;
   }
 
   get required(): StatePosition {
