@@ -2,6 +2,7 @@ import { CoreError, Rejection, type StateMachine } from "@octopii/core";
 import type { Clock, FileSystem, Scheduler } from "@octopii/interfaces";
 import {
   type CallOptions,
+  type CausalSession,
   connect,
   createStoreNode,
   type EngineReader,
@@ -242,6 +243,23 @@ function createEndpoint<D extends StoreDefinition>(
       calls.mayWait = true;
       return call(...(args as never[])) as never;
     };
+  // A follower forwards commands, and may respond before it has applied them.
+  const trackCommands = (calls: Calls, commands: object): object =>
+    intercept(
+      commands,
+      (call) => (input, options) => calls.write(() => call(input, options), options, false),
+    );
+  const trackSession = (calls: Calls, session: CausalSession<D>): object => ({
+    commands: trackCommands(calls, session.commands),
+    queries: intercept(
+      session.queries,
+      (call) => (input, options) =>
+        calls.read(call(input, options), { ...options, consistency: "stale" }),
+    ),
+    get token() {
+      return session.token;
+    },
+  });
   const track = (calls: Calls): object => ({
     definition,
     time: {
@@ -256,11 +274,8 @@ function createEndpoint<D extends StoreDefinition>(
     // Other operations share the store, and the run closes it.
     close: async () => undefined,
     [Symbol.asyncDispose]: async () => undefined,
-    // A follower forwards commands, and may respond before it has applied them.
-    commands: intercept(
-      store.commands,
-      (call) => (input, options) => calls.write(() => call(input, options), options, false),
-    ),
+    startCausalSession: (token?: string) => trackSession(calls, store.startCausalSession(token)),
+    commands: trackCommands(calls, store.commands),
     queries: intercept(
       store.queries,
       (call) => (input, options) => calls.read(call(input, options), options),

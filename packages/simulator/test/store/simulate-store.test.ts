@@ -41,6 +41,15 @@ it("gives the same run for the same seed, and another for the next", slow, async
   expect(first?.faults).not.toEqual({});
 });
 
+it("gives the workload causal sessions", slow, async () => {
+  const workload: typeof options.workload = async (store) => {
+    const session = store.startCausalSession();
+    await session.commands.transfer("ann");
+    expect(await store.startCausalSession(session.token).queries.balance("ann")).toBeGreaterThan(0);
+  };
+  await expect(simulateStore(defineBank(), { ...options, workload })).resolves.toHaveLength(1);
+});
+
 it("passes a store whose handlers call Math.random()", slow, async () => {
   await expect(simulateStore(defineBank(0, Math.random), options)).resolves.toHaveLength(1);
 });
