@@ -27,6 +27,13 @@ export const raftReadsMutants: readonly Mutant[] = [
     profile: "leaders",
   },
   {
+    name: "read without a round trip on the leader of several voters",
+    file: "packages/raft/src/core/read-index.ts",
+    patches: [{ find: "raft.isOnlyVoter && log.restoringIndex", replace: "log.restoringIndex" }],
+    tests: ["node/is-current"],
+    profile: "store-leaders",
+  },
+  {
     name: "confirm a read without a quorum",
     file: "packages/raft/src/core/read-index.ts",
     patches: [

@@ -320,6 +320,20 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store-tables",
   },
   {
+    name: "serve a causal session from a node that is behind it",
+    file: "packages/store/src/remote/client/causal-session.ts",
+    patches: [{ find: "if (isBefore(position, this.required)) return false;", replace: "" }],
+    tests: ["remote/causal-sessions"],
+    profile: "store-leaders",
+  },
+  {
+    name: "compare only the revision in a causal session",
+    file: "packages/store/src/remote/client/causal-session.ts",
+    patches: [{ find: " || (a.revision === b.revision && a.entries < b.entries)", replace: "" }],
+    tests: ["remote/causal-sessions"],
+    profile: "store-leaders",
+  },
+  {
     name: "hand a lock over without a new fencing token",
     file: "packages/coordination/src/module/locks.ts",
     patches: [

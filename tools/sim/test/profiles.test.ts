@@ -8,7 +8,16 @@ it.each([
     ["timer fired", "job retried", "engine reopened", "migration step", "call during a rollback"],
   ],
   ["store-crashes", ["exit contained", "job abort reached its bound"]],
-  ["store-leaders", ["timer fired", "job retried"]],
+  [
+    "store-leaders",
+    [
+      "timer fired",
+      "job retried",
+      "session read on a follower without a round trip",
+      "node behind the session of a node",
+      "node behind the session of a client",
+    ],
+  ],
   ["store-clocks", ["lock granted", "cron job ran"]],
   [
     "store-jobs",

@@ -22,6 +22,8 @@ import {
   type Table,
   table,
 } from "../../../packages/store/src/index.js";
+import type { SeededRandom } from "../../../packages/testing/src/index.js";
+import { CausalChecker, drawSessionRequest, type SessionRequest } from "./causal-checker.js";
 import { FeedChecker } from "./feed-checker.js";
 import type { KeyValueSizes } from "./key-value-service.js";
 
@@ -70,9 +72,11 @@ const defineBank = (
   deliver: (number: number, id: string) => void,
   version: number,
   order: { readonly hasRelease: boolean; isIgnored: boolean },
+  sessions: CausalChecker["module"],
 ) =>
   defineStore({
     name: "bank",
+    include: [sessions],
     version,
     release: order.hasRelease ? build : 0,
     // Clients and their watches outlive the deploy.
@@ -154,7 +158,7 @@ function findMismatch(rows: ReadonlyTable<Account, number>, version: number): st
 }
 
 type Bank = ReturnType<typeof defineBank>;
-type BankInput = StoreInput & { readonly number?: number };
+type BankInput = StoreInput & { readonly number?: number; readonly session?: SessionRequest };
 
 /** Creates the service of the `store` profiles. Its history is that of a key-value store. */
 export function bankService(
@@ -164,13 +168,14 @@ export function bankService(
   const padding = "-".repeat(sizes.valueBytes);
   const audit = new Audit();
   const feeds = new FeedChecker();
+  const sessions = new CausalChecker();
   const deliver = audit.deliver.bind(audit);
   // Without `release`, the leader serves newer code that cannot take over: that of a learner, or
   // code that has lost the leadership five times.
   const hasRelease = sizes.learners > 0 || sizes.changes.some(isMembershipChange);
   const order = { hasRelease, isIgnored: false };
   const builds = [0, 1, lastBuild].map((build) =>
-    defineBank(build, deliver, build < lastBuild ? 1 : 2, order),
+    defineBank(build, deliver, build < lastBuild ? 1 : 2, order, sessions.module),
   );
   let deployed = 0;
   let mayDeploy = true;
@@ -187,30 +192,34 @@ export function bankService(
         // have seen build 0 first, and a migration cannot be rolled back.
         if (random.chance(1, 10) && mayDeploy && audit.hasCommitted && deployed < lastBuild)
           deployed = random.chance(1, 8) ? lastBuild : 1 - deployed;
-        const key = random.pick(keys);
-        const draw = random.below(10);
-        if (draw < 5) return { kind: "put", key, value: `${padding}v${number}`, number };
-        return draw < 8 ? { kind: "get", key } : { kind: "delete", key, number };
+        const input = drawInput(random, random.pick(keys), `${padding}v${number}`, number);
+        return random.chance(1, 3) ? { ...input, session: drawSessionRequest(random) } : input;
       },
       model: storeModel(),
       finalReads: () => keys.map((key) => ({ kind: "get", key })),
     },
     call: async (store, input, consistency) => {
+      if (input.session) sessions.start(store.time.clock, input.session);
       const build = store.definition ? builds.indexOf(store.definition) : 0;
       if (build > deployed) sometimes("call during a rollback");
       return input.kind === "get"
         ? { kind: "get", value: await store.queries.read([input.key, build], { consistency }) }
         : audit.write(store, input, build);
     },
-    onOpen: (store, { scheduler }) => feeds.watch(store, scheduler),
+    onOpen: (store, { clock, scheduler }) => {
+      feeds.watch(store, scheduler);
+      sessions.add(clock, store);
+    },
     checkState: (db, rows) => {
       const releases = readRows<[string, number][]>(rows, "$settings").get("releases") ?? [];
       order.isIgnored ||= !hasRelease && releases.some(([, handovers]) => handovers >= 5);
       feeds.check();
+      sessions.check();
       checkInvariants(db);
     },
     checkFinalState: (db) => {
       feeds.check();
+      sessions.check();
       audit.check(db);
     },
     findUnfinished: (db, node) => {
@@ -220,6 +229,12 @@ export function bankService(
       return feeds.findLag(node, db.journal.get("second") ?? 0) ?? audit.findUndelivered(db);
     },
   });
+}
+
+function drawInput(random: SeededRandom, key: string, value: string, number: number): BankInput {
+  const draw = random.below(10);
+  if (draw < 5) return { kind: "put", key, value, number };
+  return draw < 8 ? { kind: "get", key } : { kind: "delete", key, number };
 }
 
 function checkInvariants(db: TablesOf<Bank>): void {
