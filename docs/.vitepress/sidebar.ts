@@ -24,6 +24,7 @@ const guides = listFolder(
   "guides",
   "modeling-data",
   "live-queries",
+  "consistency",
   "frameworks",
   "locks",
   "cron",
