@@ -6,12 +6,13 @@ import { defineCounter } from "./remote/support.js";
 /**
  * Events per second. Each wakes the process, which is most of an idle node's CPU time. The leader
  * ticks and receives a response from each follower ten times a second. Every member receives two
- * reports and reads the free space once a second, and followers ping each other. The followers'
- * budgets allow for the worst phase of those pings.
+ * reports and reads the free space once a second, and followers ping each other. A follower
+ * runs its periodic checks when a heartbeat arrives. Its budgets allow for the worst phase of those
+ * pings.
  */
 const budgets = {
   leader: { timer: 11.5, disk: 1.5, net: 23 },
-  follower: { timer: 9.5, disk: 1.5, net: 19 },
+  follower: { timer: 5.5, disk: 1.5, net: 19 },
 };
 
 it("keeps the timers, file operations and messages of an idle cluster within budget", async () => {

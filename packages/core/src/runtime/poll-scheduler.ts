@@ -11,7 +11,7 @@ interface Poll {
 
 /**
  * The scheduler of a node's periodic checks. Waking the process costs more than a check does, so a
- * timer that is almost due runs early, together with Raft's tick or with another check.
+ * timer that is almost due runs early, together with Raft's tick, a heartbeat or another check.
  */
 export class PollScheduler implements Scheduler {
   readonly #clock: Clock;

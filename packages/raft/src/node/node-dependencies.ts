@@ -25,8 +25,8 @@ export interface RaftNodeDependencies<Result> {
   /** Receives the node's metrics, labeled with `node` and `group`. Default: none. */
   readonly metrics?: Metrics;
   /**
-   * Called when the node's timer has woken the process, so that other periodic work can run then.
-   * An idle follower wakes less often than once per tick. Must not throw. Default: none.
+   * Called when the node's timer or a heartbeat has woken the process, so that other periodic work
+   * can run then. Must not throw. Default: none.
    */
   readonly onTick?: () => void;
 }

@@ -265,6 +265,7 @@ export class RaftNodeContext<Result> {
           if (message === null) this.#emit({ type: "invalidMessage", from });
           else this.#traced({ type: "drop", message, reason });
         });
+        if (messages[0]?.type === "Heartbeat") this.dependencies.onTick?.();
       },
       receiveSnapshot: (from, message, chunks) =>
         this.driver.receiveSnapshot(from, message, chunks),
@@ -311,7 +312,9 @@ export class RaftNodeContext<Result> {
       this.#metrics?.sample(this.status());
       this.inbox.ticks += this.#ticksLeft;
       this.#scheduleTick();
-      this.driver.wake();
+      // Before a follower counts the tick, it reads any heartbeat that is waiting in its socket.
+      if (this.core.leaderId === this.id) this.driver.run();
+      else this.driver.wake();
     });
   }
 
