@@ -1,7 +1,7 @@
 import type { Scheduler, Stream } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { createManualTime } from "@octopii/testing";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import type { UdpSockets } from "../src/index.js";
 import { connectPair, createCluster, echo, until } from "./support.js";
@@ -9,7 +9,7 @@ import { connectPair, createCluster, echo, until } from "./support.js";
 const cluster = await createCluster();
 
 /** Opens an echo stream on the real engine. Its timers fire only when the test advances `time`. */
-async function openEcho() {
+async function openEcho(findRefusal: () => string | null = () => null) {
   const time = createManualTime();
   const clock = { now: () => time.clock.now(), wallTime: () => systemClock.wallTime() };
   const scheduler: Scheduler = {
@@ -28,7 +28,10 @@ async function openEcho() {
       return socket;
     },
   };
-  const pair = await connectPair(cluster, { dependencies: { clock, scheduler, sockets } });
+  const pair = await connectPair(cluster, {
+    options: { findRefusal },
+    dependencies: { clock, scheduler, sockets },
+  });
   echo(pair.acceptor);
   const stream = pair.dialer.openStream("echo");
   for (let i = 0; i < 5; i++) await exchange(stream);
@@ -73,4 +76,19 @@ describe("an acknowledgement", () => {
     expect(counter.datagrams).toBe(1);
     await pair.close();
   });
+});
+
+it("acknowledges the response to a heartbeat at once, and still checks the peer", async () => {
+  const findRefusal = vi.fn(() => null);
+  const { time, counter, stream, pair } = await openEcho(findRefusal);
+  for (let beat = 1; beat <= 60; beat++) {
+    if (beat === 30) findRefusal.mockClear();
+    time.advance(100);
+    const before = counter.datagrams;
+    await exchange(stream);
+    // Time stands still, so no timer can send the third datagram.
+    await until(() => counter.datagrams >= before + 3);
+  }
+  expect(findRefusal).toHaveBeenCalled();
+  await pair.close();
 });

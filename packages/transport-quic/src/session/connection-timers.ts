@@ -13,6 +13,11 @@ const shortCloseTimeoutMs = 1_000;
  * the engine's `max_ack_delay` of 25 ms.
  */
 const ackDelayMs = 10;
+/**
+ * Data that follows a pause of this length is probably a heartbeat. No further data would carry the
+ * acknowledgement of its response, and a timer that fires costs more than one that is moved.
+ */
+const quietMs = 75;
 
 /**
  * The deadlines of one connection: the engine's timer, acknowledgement, handshake, keep-alive,
@@ -30,6 +35,9 @@ export class ConnectionTimers {
   #hasSentKeepAlive = false;
   /** When the delayed acknowledgement is due. Infinity if there is none. */
   #ackAt = Number.POSITIVE_INFINITY;
+  #sentAt: number;
+  /** The end of the exchange that followed a pause of `quietMs`. */
+  #quietUntil = 0;
   /** The deadline for sending CONNECTION_CLOSE. Null until the connection starts closing. */
   #closeDeadline: number | null = null;
   #closeTimeoutMs = closeTimeoutMs;
@@ -46,6 +54,7 @@ export class ConnectionTimers {
     this.#keepAliveMs = config.idleTimeoutMs * (accepted ? 0.6 : 0.5);
     this.#idleTimeoutMs = config.idleTimeoutMs;
     this.#lastActivityAt = now;
+    this.#sentAt = now;
     // A dial has its own timeout, which includes the handshake.
     this.#handshakeDeadline = accepted ? now + config.handshakeTimeoutMs : Number.POSITIVE_INFINITY;
   }
@@ -53,6 +62,17 @@ export class ConnectionTimers {
   /** Records that a datagram arrived from the peer. */
   recordActivity(): void {
     this.#hasActivity = true;
+  }
+
+  /** Records that stream data is sent at `now`. */
+  recordData(now: number): void {
+    this.#quietUntil = now - this.#sentAt >= quietMs ? now + quietMs : 0;
+    this.#sentAt = now;
+  }
+
+  /** Whether the last data that was sent followed a pause, so that no burst is in flight. */
+  get isQuiet(): boolean {
+    return this.#quietUntil !== 0;
   }
 
   /**
@@ -65,6 +85,9 @@ export class ConnectionTimers {
       engineTimeoutMs === null ? Number.POSITIVE_INFINITY : now + engineTimeoutMs + 1;
     const silenceAt = this.#getSilenceDeadline(now);
     const own = this.#closeDeadline ?? (isHandshaking ? this.#handshakeDeadline : silenceAt);
+    // The timer must still fire now and then, because it also checks the peer's certificate.
+    if (now < this.#quietUntil && now - this.#timer.firedAt < this.#idleTimeoutMs / 10)
+      this.#timer.cancel();
     this.#timer.setBy(Math.min(engineAt, own, this.#ackAt), now);
   }
 
@@ -72,7 +95,7 @@ export class ConnectionTimers {
   delayAck(): boolean {
     const now = this.#clock.now();
     this.#ackAt = Math.min(this.#ackAt, now + ackDelayMs);
-    return now < this.#ackAt;
+    return now < this.#ackAt && now >= this.#quietUntil;
   }
 
   clearAckDelay(): void {
@@ -136,6 +159,7 @@ export class ConnectionTimers {
  * deadline, so it can fire early. It then sets itself again, and `isDue` is false.
  */
 class EarliestTimer {
+  firedAt = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #onTimer: (isDue: boolean) => void;
@@ -162,6 +186,7 @@ class EarliestTimer {
   readonly #fire = (): void => {
     this.#timer = null;
     const now = this.#clock.now();
+    this.firedAt = now;
     // Node.js counts whole milliseconds, so its timers can fire up to one early.
     const isDue = this.#dueAt - now < 1;
     if (!isDue) this.setBy(this.#dueAt, now);

@@ -218,7 +218,7 @@ export class QuicConnection
     const hasData = this.#engine.isReadable();
     this.#mustSend ||= this.#unacknowledgedBytes >= 2 * fullDatagramBytes || !hasData;
     // Data that does not fill its datagram ends a burst. Otherwise, read the rest of it first.
-    if (hasData && datagram.length < fullDatagramBytes) this.wake();
+    if ((hasData || this.#timers.isQuiet) && datagram.length < fullDatagramBytes) this.wake();
     else this.#wakeNextTurn();
   }
 
@@ -390,7 +390,11 @@ export class QuicConnection
 
   #sendPackets(): void {
     this.#unacknowledgedBytes = 0;
-    if (this.#streams.sender.hasWritten) this.#unansweredSince ??= this.context.clock.now();
+    if (this.#streams.sender.hasWritten) {
+      const now = this.context.clock.now();
+      this.#unansweredSince ??= now;
+      this.#timers.recordData(now);
+    }
     this.#streams.sender.hasWritten = false;
     this.#timers.clearAckDelay();
     this.#mustSend = this.#packets.sendBurst();
