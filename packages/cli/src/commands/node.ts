@@ -1,3 +1,4 @@
+import { setFlagsFromString } from "node:v8";
 import { formatLogLine, parseAddress } from "@octopii/common";
 import { coordinationStore } from "@octopii/coordination";
 import { isCoreError } from "@octopii/core";
@@ -112,6 +113,16 @@ export function addNodeCommand(program: Command, context: CommandContext): void 
   addEtcdOptions(command);
 }
 
+/**
+ * V8 counts new buffers as growth of the heap. A node's heap is small, so large values would start
+ * a full garbage collection every few megabytes.
+ */
+function reduceFullCollections(): void {
+  const isSet = process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag));
+  if (!isSet && process.versions.bun === undefined)
+    setFlagsFromString("--heap-growing-percent=200");
+}
+
 async function runNode(
   {
     config: configPath,
@@ -130,6 +141,7 @@ async function runNode(
   const options = readNodeOptions(file, flags.transport);
   validateDirectoryOwner(options.directory, { mayCreate: true });
   const etcd = await loadEtcd(etcdSettings, options.maxEntryBytes);
+  reduceFullCollections();
   const logger = createNodeLogger(io, level, isJson);
   const onOffer: OfferHandler =
     inbox === undefined
