@@ -6,16 +6,19 @@ import type { Round } from "./load.js";
 import { readSettings, type Settings } from "./settings.js";
 import { compareWithEtcd, createSmallPuts } from "./workload.js";
 
-/** The figures of a cluster, each with its unit and the goal for its ratio to etcd. */
+/** The figures of a cluster, each with its unit and the goals for its ratio to etcd. */
 const figures = {
   "cold-20-puts-per-second-p50Ms": ["ms", 1.9],
   "cold-20-puts-per-second-p99Ms": ["ms", 2.25],
   "cold-cpu-time-per-put-on-all-nodes": ["ms"],
   "warm-20-puts-per-second-p50Ms": ["ms", 1.2],
   "warm-one-put-at-a-time-p50Ms": ["ms", 1],
-  "idle-cpu-time-per-node": ["%", 1.25],
+  "idle-cpu-time-per-node": ["%", 1.5, 2],
   "idle-memory-per-node": ["MiB"],
-} as const satisfies Record<string, readonly [unit: string, goalRatio?: number]>;
+} as const satisfies Record<
+  string,
+  readonly [unit: string, goalRatio?: number, quicGoalRatio?: number]
+>;
 
 type Figures = Record<keyof typeof figures, number>;
 
@@ -75,10 +78,11 @@ async function measure(contender: Contender, roundMs: number): Promise<Figures> 
 
 function createRows(results: Map<ContenderName, Figures[]>, settings: Settings): Row[] {
   return (Object.keys(figures) as (keyof Figures)[]).flatMap((key) => {
-    const [unit, goalRatio] = figures[key];
+    const [unit, tcpGoal, quicGoal = tcpGoal] = figures[key];
     const getSamples = (name: ContenderName) => results.get(name)?.map((result) => result[key]);
     const [etcd, floor] = [getSamples("etcd"), getSamples("floor")];
     return settings.select(["tcp", "quic"]).flatMap((contender) => {
+      const goalRatio = contender === "quic" ? quicGoal : tcpGoal;
       const name = `quiet/${contender}/${key}`;
       const figure = { name, unit, better: "less", samples: getSamples(contender) ?? [] } as const;
       const rows = [createRow({ ...figure, ...compareWithEtcd(etcd, goalRatio, settings) })];

@@ -62,7 +62,7 @@ const workloads: readonly Workload[] = [
     load: { ...createSmallPuts(32), valueBytes: 64 * 1_024, keys: 100 },
     figure: "perSecond",
     contenders: [...withFloor, "quic-jumbo"],
-    goals: { tcp: 1.25, "quic-jumbo": 1 },
+    goals: { tcp: 1.25, quic: 0.5, "quic-jumbo": 1 },
   },
 ];
 
