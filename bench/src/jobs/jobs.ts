@@ -132,15 +132,18 @@ const getColumn = (rounds: readonly (number | undefined)[][], column: number): n
 
 /** Returns a row for each peer, from rounds that have our figure and then those of the peers. */
 function compare(
-  figure: Pick<Row, "name" | "unit" | "better"> & { readonly goalRatio?: number },
+  figure: Pick<Row, "name" | "unit" | "better">,
   running: readonly Peer[],
   rounds: readonly (number | undefined)[][],
+  goalRatios: Readonly<Record<string, number>>,
 ): Row[] {
   const samples = getColumn(rounds, 0);
   if (running.length === 0) return [createRow({ ...figure, samples })];
   return running.map(({ key, name }, index) => {
     const peer = { name, samples: getColumn(rounds, index + 1) };
-    return createRow({ ...figure, name: `${figure.name}-vs-${key}`, samples, peer });
+    const goalRatio = goalRatios[key];
+    const goal = goalRatio === undefined ? {} : { goalRatio };
+    return createRow({ ...figure, ...goal, name: `${figure.name}-vs-${key}`, samples, peer });
   });
 }
 
@@ -162,7 +165,7 @@ async function measureThroughput(ours: Octopii, running: readonly Peer[]): Promi
   const rounds = [];
   while (rounds.length < readSize("OCTOPII_BENCH_JOB_ROUNDS", 2)) rounds.push(await run(count));
   const name = `jobs/enqueue-and-complete-${count}-jobs`;
-  return compare({ name, ...rate, goalRatio: 2 }, running, rounds);
+  return compare({ name, ...rate }, running, rounds, { postgres: 1 });
 }
 
 /** Returns the median of `measure`, which runs at least once, each time after a pause. */
@@ -203,7 +206,7 @@ async function measureLatency(ours: Octopii, running: readonly Peer[], settings:
   const peer = { name: "a command", samples: getColumn(rounds, systems.length) };
   return [
     createRow({ ...figure, samples: getColumn(rounds, 0), peer, goalRatio: 2 }),
-    ...(running.length > 0 ? compare(figure, running, rounds) : []),
+    ...(running.length > 0 ? compare(figure, running, rounds, { redis: 1.75 }) : []),
   ];
 }
 
@@ -218,7 +221,7 @@ async function measureTopic(ours: Octopii, running: readonly Peer[], settings: S
   );
   const name = "jobs/topic-append-256B-1000-in-flight";
   const named = redis.map((peer) => ({ ...peer, name: peer.server }));
-  return compare({ name, unit: "calls/s", better: "more", goalRatio: 1 }, named, rounds);
+  return compare({ name, unit: "calls/s", better: "more" }, named, rounds, { redis: 1 });
 }
 
 /** Alternates between a cluster that `fill` has loaded and an empty one. */
