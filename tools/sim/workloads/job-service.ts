@@ -272,7 +272,7 @@ async function consume(store: Store<Jobs>): Promise<void> {
   }
 }
 
-/** The positions are those of `jobFields` in the store. */
+/** The positions are those of `encodeJob` in the store. */
 const toJob = (row: unknown[]) =>
   ({
     name: row[0],

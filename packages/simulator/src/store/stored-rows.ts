@@ -32,7 +32,7 @@ export function readIndexes(rows: EngineReader): StoredIndex[] {
   return [...tables].flatMap(([table, { indexes }]) => indexes.map((one) => ({ ...one, table })));
 }
 
-/** Returns all jobs. The positions in a row are those of `jobFields` in the store. */
+/** Returns all jobs. The positions in a row are those of `encodeJob` in the store. */
 export const readJobs = (rows: EngineReader): StoredJob[] =>
   [...readRows<unknown[]>(rows, "$jobs")].map(
     ([id, row]) => ({ id, name: row[0], state: row[1], key: row[10], error: row[13] }) as StoredJob,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { encodeKey } from "../../data/encoding/keys.js";
-import { encodeValue, readValue } from "../../data/encoding/values.js";
+import { encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
+import { decodeValue, encodeValue, readValue } from "../../data/encoding/values.js";
 import type { JobPolicy } from "../../definition/job-settings.js";
 import type { JobFailure, JobState } from "../../definition/jobs.js";
 import type { ReadonlyTable } from "../../definition/table.js";
@@ -16,7 +16,7 @@ import type { StoredInput } from "./job-input.js";
 import { countStartsLeft, type RateState } from "./rate-limit.js";
 import { inputsTable } from "./shared.js";
 
-/** An id to the members of its {@link JobRow}, in the order of {@link jobFields}. */
+/** An id to the members of its {@link JobRow}, as {@link encodeJob} orders them. */
 const jobsTable = "$jobs";
 /**
  * Orders the jobs of each type and state: {@link QueueKey} to a batch of ids. The jobs that one
@@ -75,24 +75,35 @@ export interface JobRow {
   error?: JobFailure;
 }
 
-/** The members that most jobs lack come last, and are left out of the row. */
-const jobFields = [
-  ...["name", "state", "at", "sequence", "batch", "attempts", "token", "startedAt", "priority"],
-  ...["group", "key", "result", "progress", "error", "interruptions", "isCancelled", "postponedAt"],
-  ...["dueAt", "traceContext"],
+/** The members that most jobs lack. They come last, and are left out of the row. */
+const rareFields = [
+  ...["priority", "group", "key", "result", "progress", "error", "interruptions", "isCancelled"],
+  ...["postponedAt", "dueAt", "traceContext"],
 ] as readonly (keyof JobRow)[];
 
 function encodeJob(job: JobRow): Uint8Array {
-  const values = jobFields.map((field) => job[field]);
+  const { name, state, at, sequence, batch, attempts, token, startedAt } = job;
+  const values: unknown[] = [name, state, at, sequence, batch, attempts, token, startedAt];
+  for (const field of rareFields) values.push(job[field]);
   while (values.at(-1) === undefined) values.pop();
   return encodeValue(values);
 }
 
 function decodeJob(values: readonly unknown[]): JobRow {
-  const job: Partial<Record<keyof JobRow, unknown>> = {};
-  for (const [index, value] of values.entries())
-    if (value !== undefined) job[jobFields[index] as keyof JobRow] = value;
-  return job as JobRow;
+  const [name, state, at, sequence, batch, attempts, token, startedAt, ...rare] = values;
+  const job: Record<string, unknown> = {
+    name,
+    state,
+    at,
+    sequence,
+    batch,
+    attempts,
+    token,
+    startedAt,
+  };
+  for (const [index, value] of rare.entries())
+    if (value !== undefined) job[rareFields[index] as string] = value;
+  return job as unknown as JobRow;
 }
 
 /** A job that is in no queue yet. */
@@ -116,23 +127,6 @@ export interface TypeRow extends RateState {
   retainedBytes: number;
   /** The attempts that have ended, those of them that failed, and the duration of all. */
   totals: { ended: number; failed: number; durationMs: number };
-}
-
-interface StoredType extends Omit<TypeRow, "starts" | "totals"> {
-  starts: [at: number, count: number][];
-  totals: [ended: number, failed: number, durationMs: number];
-}
-
-function encodeType(type: TypeRow): Uint8Array {
-  const { ended, failed, durationMs } = type.totals;
-  const starts = type.starts.map(({ at, count }) => [at, count]);
-  return encodeValue({ ...type, starts, totals: [ended, failed, durationMs] });
-}
-
-function decodeType(stored: StoredType): TypeRow {
-  const [ended, failed, durationMs] = stored.totals;
-  const starts = stored.starts.map(([at, count]) => ({ at, count }));
-  return { ...stored, starts, totals: { ended, failed, durationMs } };
 }
 
 type QueueKey = [name: string, state: number, priority: number, at: number, batch: number];
@@ -167,6 +161,7 @@ export function countClaimable(type: TypeRow, policy: JobPolicy | undefined, now
 export class JobReader {
   readonly view: ReadTransaction;
   readonly queues: ReadonlyTable<string[], QueueKey>;
+  #last = { id: "", rowKey: encodeKey(jobsTable, "") };
 
   constructor(view: ReadTransaction) {
     this.view = view;
@@ -178,8 +173,14 @@ export class JobReader {
   }
 
   get(id: string): JobRow | undefined {
-    const values = readValue<unknown[]>(this.view.reader, encodeKey(jobsTable, id));
+    const values = readValue<unknown[]>(this.view.reader, this.getRowKey(id));
     return values && decodeJob(values);
+  }
+
+  /** Reuses the key of a read for the write that follows, because hashing a new string is slow. */
+  protected getRowKey(id: string): string {
+    if (id !== this.#last.id) this.#last = { id, rowKey: encodeKey(jobsTable, id) };
+    return this.#last.rowKey;
   }
 
   getInput(id: string): StoredInput | undefined {
@@ -187,8 +188,7 @@ export class JobReader {
   }
 
   getType(name: string): TypeRow {
-    const stored = this.view.table<StoredType>(typesTable).get(name);
-    return stored ? decodeType(stored) : createType();
+    return readValue<TypeRow>(this.view.reader, encodeKey(typesTable, name)) ?? createType();
   }
 
   /** Returns the id of the first or last unfinished job that has a deduplication key. */
@@ -203,15 +203,15 @@ export class JobReader {
 
   /** Returns the ids of the first jobs of a queue whose `at` is at most `until`. */
   listFirst(name: string, state: JobState, limit: number, until?: number): string[] {
-    const prefix: [string, number] = [name, jobStates.indexOf(state)];
-    const bound = until === undefined ? {} : { lte: [...prefix, 0, until] as Partial<QueueKey> };
+    const prefix = [name, jobStates.indexOf(state)];
+    const [from] = getPrefixRange(queuesTable, prefix);
+    const [, to] = getPrefixRange(
+      queuesTable,
+      until === undefined ? prefix : [...prefix, 0, until],
+    );
     const ids: string[] = [];
-    for (let cursor: QueueKey | undefined; ids.length < limit; ) {
-      const page = this.queues.page({ prefix, ...bound, cursor, limit: Math.min(limit, 8) });
-      for (const { value } of page.entries) ids.push(...value);
-      cursor = page.cursor;
-      if (cursor === undefined) break;
-    }
+    for (const [, row] of this.view.reader.range(from, to, false))
+      if (ids.push(...(decodeValue(row) as string[])) >= limit) break;
     return ids.slice(0, limit);
   }
 
@@ -257,7 +257,7 @@ export class JobWriter extends JobReader {
       for (const [name, type] of jobs.#types) {
         type.version++;
         type.isClaimable = countClaimable(type, policies.get(name), tx.now) > 0;
-        tx.write(encodeKey(typesTable, name), encodeType(type));
+        tx.write(encodeKey(typesTable, name), encodeValue(type));
       }
       return result;
     });
@@ -327,7 +327,7 @@ export class JobWriter extends JobReader {
     this.#entered = batch;
     this.#batchBytes += idBytes;
     job.batch = batch.sequence;
-    this.tx.write(encodeKey(jobsTable, id), encodeJob(job));
+    this.tx.write(this.getRowKey(id), encodeJob(job));
   }
 
   /** Changes a job in place. `change` may set any member but `name`. */
@@ -367,7 +367,7 @@ export class JobWriter extends JobReader {
   remove(id: string, job: JobRow, keepsInput = false): void {
     this.#dequeue(id, job);
     this.#setMember(id, job, false);
-    this.tx.write(encodeKey(jobsTable, id), undefined);
+    this.tx.write(this.getRowKey(id), undefined);
     if (job.state === "failed" && !keepsInput) this.tx.write(encodeKey(inputsTable, id), undefined);
   }
 

@@ -3,7 +3,7 @@ import type { RateLimit } from "../../definition/jobs.js";
 /** What a job type or a group stores to keep to its rate limit. Times are log times. */
 export interface RateState {
   /** The claims that count against the rate limit, oldest first. */
-  starts: { at: number; count: number }[];
+  starts: [at: number, count: number][];
   /** No job is claimed before this time, because a handler threw `RetryAfterError`. */
   limitedUntil?: number;
 }
@@ -23,7 +23,7 @@ export function countStartsLeft(
   if ((state.limitedUntil ?? 0) > now) return 0;
   const { max = Infinity, durationMs = 0 } = limit ?? {};
   let left = max;
-  for (const { at, count } of state.starts) if (at + durationMs > now) left -= count;
+  for (const [at, count] of state.starts) if (at + durationMs > now) left -= count;
   return Math.max(0, left);
 }
 
@@ -34,7 +34,7 @@ export function listOpenings(
   now: number,
 ): number[] {
   const { starts, limitedUntil = 0 } = state;
-  const ends = starts.map(({ at }) => at + (limit?.durationMs ?? 0));
+  const ends = starts.map(([at]) => at + (limit?.durationMs ?? 0));
   return [limitedUntil, ...ends].filter((at) => at > now && at >= limitedUntil);
 }
 
@@ -45,10 +45,10 @@ export function recordStarts(
   count: number,
 ): void {
   const durationMs = limit?.durationMs ?? 0;
-  state.starts = state.starts.filter(({ at }) => at + durationMs > now);
+  state.starts = state.starts.filter(([at]) => at + durationMs > now);
   if (limit === undefined) return;
   const getSlice = (at: number): number => Math.floor((at * slicesPerPeriod) / durationMs);
   const last = state.starts.at(-1);
-  const merged = last && getSlice(last.at) === getSlice(now) ? state.starts.pop() : undefined;
-  state.starts.push({ at: now, count: count + (merged?.count ?? 0) });
+  const merged = last && getSlice(last[0]) === getSlice(now) ? state.starts.pop() : undefined;
+  state.starts.push([now, count + (merged?.[1] ?? 0)]);
 }
