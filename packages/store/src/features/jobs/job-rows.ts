@@ -130,7 +130,7 @@ export interface TypeRow extends RateState {
 }
 
 type QueueKey = [name: string, state: number, priority: number, at: number, batch: number];
-export type MemberKey = [group: string, state: number, position: number, id: string];
+export type MemberKey = [group: string, section: number, position: number, id: string];
 export type Policies = ReadonlyMap<string, JobPolicy>;
 
 /** Roughly the size of the rows of a finished job, without its values. */
@@ -145,6 +145,10 @@ const maxReleases = 256;
 
 export const isFinished = ({ state }: { state: JobState }): boolean =>
   state === "completed" || state === "cancelled" || state === "failed";
+
+/** Unfinished jobs share a section of their group, so that only their end moves their row. */
+export const getSection = (state: JobState): number =>
+  isFinished({ state }) ? jobStates.indexOf(state) : 0;
 
 export const getCount = (type: TypeRow, state: JobState): number =>
   type.counts[jobStates.indexOf(state)] as number;
@@ -291,11 +295,13 @@ export class JobWriter extends JobReader {
     const heldUntil = findNextStart(group, now);
     group.limits = limits;
     const nextAt = findNextStart(group, now);
-    const prefix: [string, number] = [groupId, jobStates.indexOf("delayed")];
-    const delayed = nextAt < heldUntil ? this.members.keys({ prefix, limit: maxReleases }) : [];
-    for (const [, , , id] of delayed) {
+    const admitted = { prefix: [groupId, 0], lt: [groupId, 0, group.next] } as const;
+    const keys = nextAt < heldUntil ? this.members.keys(admitted) : [];
+    let released = 0;
+    for (const [, , , id] of keys) {
       const job = this.get(id) as JobRow;
-      if (job.at === heldUntil) this.requeue(id, job, nextAt);
+      if (job.state === "delayed" && job.at === heldUntil && released++ < maxReleases)
+        this.requeue(id, job, nextAt);
     }
     this.admit(groupId);
   }
@@ -332,7 +338,7 @@ export class JobWriter extends JobReader {
 
   /** Changes a job in place. `change` may set any member but `name`. */
   update(id: string, job: JobRow, change: Partial<JobRow>): void {
-    const isMoved = (change.state ?? job.state) !== job.state;
+    const isMoved = getSection(change.state ?? job.state) !== getSection(job.state);
     if (isMoved) this.#setMember(id, job, false);
     this.#dequeue(id, job);
     this.insert(id, Object.assign(job, change));
@@ -377,8 +383,7 @@ export class JobWriter extends JobReader {
     const limit = Math.min(countFreeSlots(stored), maxAdmissions);
     if (limit <= 0 || stored.next === stored.end) return;
     const group = this.groups.edit(groupId);
-    const prefix: [string, number] = [groupId, jobStates.indexOf("blocked")];
-    const keys = this.members.keys({ prefix, gte: [...prefix, group.next], limit });
+    const keys = this.members.keys({ prefix: [groupId, 0], gte: [groupId, 0, group.next], limit });
     for (const [, , position, id] of keys) {
       group.next = position + 1;
       group.admitted++;
@@ -406,7 +411,7 @@ export class JobWriter extends JobReader {
   #setMember(id: string, { name, state, group }: JobRow, isMember: boolean): void {
     if (group === undefined) return;
     const [groupId, position] = group;
-    const key: MemberKey = [groupId, jobStates.indexOf(state), position, id];
+    const key: MemberKey = [groupId, getSection(state), position, id];
     this.tx.write(encodeKey(membersTable, key), isMember ? encodeValue(name) : undefined);
   }
 

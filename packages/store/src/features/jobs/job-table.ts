@@ -34,6 +34,7 @@ import {
 } from "../../execution/executor/transaction.js";
 import type { ReleaseGate } from "../../schema/release-gate.js";
 import { type JobAction, jobChanges, type TimerHost } from "./job-changes.js";
+import { JobGroups } from "./job-groups.js";
 import {
   createUnknownJobError,
   decodeJobInput,
@@ -42,6 +43,7 @@ import {
 } from "./job-input.js";
 import {
   getCount,
+  getSection,
   isFinished,
   JobReader,
   type JobRow,
@@ -352,16 +354,21 @@ function* scanGroup(
   state: JobState | undefined,
   cursor: string | undefined,
 ): Generator<[position: string, id: string, row: JobRow]> {
-  const prefix: Partial<MemberKey> = state ? [group, jobStates.indexOf(state)] : [group];
-  const [lastState, lastPosition, lastId = ""] = cursor?.split(",") ?? [];
-  let gt: MemberKey | undefined = cursor
-    ? [group, Number(lastState), Number(lastPosition), lastId]
-    : undefined;
-  for (;;) {
-    [gt] = reader.members.keys({ prefix, ...(gt && { gt }), limit: 1 });
-    if (gt === undefined) return;
-    const [, stateIndex, position, id] = gt;
-    yield [`${stateIndex},${position},${id}`, id, reader.get(id) as JobRow];
+  const [lastState = 0, lastPosition, lastId = ""] = cursor?.split(",") ?? [];
+  const { next = 0 } = new JobGroups(reader.view as Transaction).get(group) ?? {};
+  for (const [index, one] of jobStates.entries()) {
+    if (index < Number(lastState) || one !== (state ?? one)) continue;
+    const prefix: [string, number] = [group, getSection(one)];
+    // The jobs that the group has not admitted are all blocked, and there may be millions.
+    const end = one === "blocked" || prefix[1] > 0 ? Infinity : next;
+    const start = cursor && index === Number(lastState) ? Number(lastPosition) : -1;
+    for (let gt: MemberKey | undefined = [...prefix, start, lastId]; ; ) {
+      [gt] = reader.members.keys({ gt, lt: [...prefix, end], limit: 1 });
+      if (gt === undefined) break;
+      const [, , position, id] = gt;
+      const row = reader.get(id) as JobRow;
+      if (row.state === one) yield [`${index},${position},${id}`, id, row];
+    }
   }
 }
 
