@@ -31,7 +31,6 @@ export const raftReadsMutants: readonly Mutant[] = [
     file: "packages/raft/src/core/read-index.ts",
     patches: [{ find: "raft.isOnlyVoter && log.restoringIndex", replace: "log.restoringIndex" }],
     tests: ["node/is-current"],
-    profile: "store-leaders",
   },
   {
     name: "confirm a read without a quorum",

@@ -57,3 +57,22 @@ it.each([
   expect(missing).toEqual([]);
   expect(faultCount).toBeGreaterThan(0);
 });
+
+it("checks direct reads while a store grows from one voter", { timeout: 240_000 }, async () => {
+  const plan = {
+    ...{ nodes: 1, spares: 2, learners: 0, clients: 2, remoteClients: 0, operations: 80 },
+    changes: ["learner", "voter"] as const,
+    meanMsBetweenChanges: 150,
+  };
+  let hasGrown = false;
+  for (let seed = 1; seed <= 20 && !hasGrown; seed++) {
+    const { failure, reached, changes } = await runCluster({
+      profile: "store-leaders",
+      seed,
+      plan,
+    });
+    expect(failure).toBeNull();
+    hasGrown = "direct linearizable read beside a learner" in reached && "voter done" in changes;
+  }
+  expect(hasGrown).toBe(true);
+});
