@@ -4,7 +4,7 @@ import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { openBackup } from "../../src/admin.js";
 import { encodeKey, getPrefixRange } from "../../src/data/encoding/keys.js";
 import { readStructures } from "../../src/data/encoding/structures.js";
-import { decodeValue, encodeValue } from "../../src/data/encoding/values.js";
+import { decodeValue, encodeValue, valueLimits } from "../../src/data/encoding/values.js";
 import type { Transaction } from "../../src/execution/executor/transaction.js";
 import { defineStore, table } from "../../src/index.js";
 import { createManualLog } from "../support/manual-log.js";
@@ -138,6 +138,21 @@ describe("shared structures", () => {
     await commit((tx) => fill(tx, () => ({ [name]: "" }), 0, 4));
     const create = () => ({ [name]: "x".repeat(3_600) });
     await expect(commit((tx) => fill(tx, create, 0, 1))).rejects.toThrow("a log entry holds");
+  });
+
+  it("do not admit a row that has too many items without them", async () => {
+    const { commit, fill } = createTable(1 << 24);
+    const create = (length: number) => ({ a: 0, b: 0, c: 0, list: new Array(length).fill(0) });
+    await commit((tx) => fill(tx, () => create(0), 0, 4));
+    const tooMany = commit((tx) => fill(tx, () => create(valueLimits.maxItems - 6), 0, 1));
+    await expect(tooMany).rejects.toThrow("maxItems");
+  });
+
+  it("leave it to the receiver to reject an invalid row, because a watch runs in apply", async () => {
+    const { commit, fill, machine } = createTable();
+    await commit((tx) => fill(tx, (id) => ({ id })));
+    const sent = readStructures(machine.rows, "t").expand(Buffer.from("d9e0018107", "hex"));
+    expect(() => decodeValue(sent)).toThrow("is unsupported or has invalid content");
   });
 
   it("validate the rows of anything but a running node", async () => {

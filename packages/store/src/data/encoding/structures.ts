@@ -82,9 +82,17 @@ export class Structures {
     this.#getCodec().validate(withoutExpiry(stored));
   }
 
-  /** Converts the value of a row to standard CBOR, for a receiver without the structures. */
+  /**
+   * Converts the value of a row to standard CBOR, for a receiver without the structures. It never
+   * throws, because a watch calls it while an entry is applied, where an error halts the node.
+   */
   expand(stored: Uint8Array): Uint8Array {
-    const value = this.#list.length > 0 ? encodeValue(this.decode(stored)) : withoutExpiry(stored);
+    let value = withoutExpiry(stored);
+    try {
+      if (this.#list.length > 0) value = encodeValue(this.decode(stored));
+    } catch {
+      // The row is invalid. The receiver validates the unchanged bytes, and reports the error.
+    }
     // A view would keep a log entry or the encoder's buffer in memory.
     return new Uint8Array(value);
   }
@@ -99,8 +107,9 @@ export class Structures {
     this.#savedChars = 0;
     this.#unknown = [];
     const encoded = encodeValue(value, subject, this.#getCodec());
-    // A row near the limit keeps its names, so that every row that fits can also be returned.
-    if (encoded.length + this.#savedChars > tx.maxBytes / 2)
+    // A row near a limit keeps its names, so that every row that fits can also be returned. Names
+    // count as items too, and each item takes at least one byte.
+    if (encoded.length + this.#savedChars > Math.min(tx.maxBytes, valueLimits.maxItems) / 2)
       return this.#savedChars === 0 ? encoded : encodeValue(value, subject);
     const due = this.#unknown.find((fields) => this.#countRow(fields, rowKey) >= minRows);
     // A getter of the value may have written a row, and with it a structure.
