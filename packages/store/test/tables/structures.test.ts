@@ -121,6 +121,14 @@ describe("shared structures", () => {
     expect(listStructures()).toEqual([]);
   });
 
+  it("let a row shrink when it loses a field", async () => {
+    const { commit, fill, getStored } = createTable();
+    await commit((tx) => fill(tx, (id) => ({ customer: "ada", identifier: id, note: "" })));
+    const before = getStored(7).length;
+    await commit((tx) => fill(tx, (id) => ({ customer: "ada", identifier: id }), 7, 1));
+    expect(getStored(7).length).toBeLessThan(before);
+  });
+
   it("are limited to 64 for each table", async () => {
     const { commit, fill, get, listStructures } = createTable();
     await commit((tx) => fill(tx, (id) => ({ [`field${id >> 3}`]: id }), 0, 800));

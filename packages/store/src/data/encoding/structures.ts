@@ -111,7 +111,7 @@ export class Structures {
     // count as items too, and each item takes at least one byte.
     if (encoded.length + this.#savedChars > Math.min(tx.maxBytes, valueLimits.maxItems) / 2)
       return this.#savedChars === 0 ? encoded : encodeValue(value, subject);
-    const due = this.#unknown.find((fields) => this.#countRow(fields, rowKey) >= minRows);
+    const due = this.#unknown.find((fields) => this.#isDue(fields, rowKey));
     // A getter of the value may have written a row, and with it a structure.
     if (due === undefined || tx.reader.get(this.nextKey) !== undefined) return encoded;
     const row = encodeValue(due);
@@ -142,14 +142,16 @@ export class Structures {
     return id;
   }
 
-  /** Returns how many different rows have had these fields. Only identifiers are counted. */
-  #countRow(fields: Fields, rowKey: string): number {
-    if (!fields.every((field) => /^[a-z_$][\w$]*$/i.test(field))) return 0;
+  /** Counts a row that has these fields, and returns whether they should become a structure. */
+  #isDue(fields: Fields, rowKey: string): boolean {
+    if (!fields.every((field) => /^[a-z_$][\w$]*$/i.test(field))) return false;
+    // Removing a field must not make a row larger, because a full store would refuse the write.
+    if (this.#list.some((one) => fields.every((field) => one.includes(field)))) return true;
     const name = fields.join();
     if (this.#candidates.size >= maxCandidates) this.#candidates.clear();
     const rowKeys = this.#candidates.get(name) ?? new Set();
     this.#candidates.set(name, rowKeys);
-    return rowKeys.size < minRows ? rowKeys.add(rowKey).size : minRows;
+    return rowKeys.size >= minRows || rowKeys.add(rowKey).size >= minRows;
   }
 }
 
