@@ -20,7 +20,7 @@ const expected = {
   audited: `
     $jobs.cancel $jobs.changeAll $jobs.delete $jobs.pause $jobs.promote $jobs.resume $jobs.retry`,
   "read-write": `
-    $jobs.complete $jobs.enqueue $jobs.renew $jobs.sync
+    $jobs.complete $jobs.enqueue $jobs.poll $jobs.renew $jobs.sync
     adapterClear adapterDecrement adapterExpire adapterIncrement adapterSet
     etcd.deleteTxn etcd.grantLease etcd.keepLeaseAlive etcd.revokeLease etcd.txn
     kvDelete kvDeleteRange kvPut kvTransaction

@@ -28,6 +28,7 @@ import { createFeedFeature } from "../features/feed/feed-feature.js";
 import { subscribe, watch } from "../features/feed/iterators.js";
 import { JobService } from "../features/jobs/job-client.js";
 import { createJobFeature } from "../features/jobs/job-feature.js";
+import { LongPolls } from "../features/jobs/long-polls.js";
 import { createTimerFeature, resolveTimerOptions } from "../features/timers/timer-feature.js";
 import { checkRuntime } from "../remote/client/adapters/check-runtime.js";
 import { Caller, defaultRequestTimeoutMs } from "../remote/client/caller.js";
@@ -78,7 +79,7 @@ export function createStoreNode<D extends StoreDefinition>(
 ): StoreNode<D> {
   checkArguments(definition, options, dependencies);
   const timerOptions = resolveTimerOptions(options.timers);
-  const { parts, engine, jobHost } = createParts(definition, options, dependencies, {
+  const { parts, engine, jobHost, polls } = createParts(definition, options, dependencies, {
     beforeClose: async (signal) =>
       void (await Promise.all([schema.close(), shutdown.drain(signal)])),
     resetTime: () => leadership.resetTime(),
@@ -90,7 +91,7 @@ export function createStoreNode<D extends StoreDefinition>(
       if (event.type === "configuration") recorder.onConfiguration();
     },
   });
-  const { cluster, handlers, clock, scheduler, logger, releaseGate } = parts;
+  const { cluster, handlers, clock, scheduler, random, logger, releaseGate } = parts;
   const { requestTimeoutMs = defaultRequestTimeoutMs, recordStacks = true, tracing } = options;
   const feed = createFeedFeature(parts, requestTimeoutMs, forwardLiveQueries);
   const recorder: ManifestRecorder = new ManifestRecorder(parts, () => features);
@@ -98,7 +99,7 @@ export function createStoreNode<D extends StoreDefinition>(
     feed,
     recorder,
     createTimerFeature(parts, jobHost, timerOptions),
-    createJobFeature(parts, jobHost, (name) => jobs.hasWorkerFor(name)),
+    createJobFeature(parts, jobHost, polls, (name) => jobs.hasWorkerFor(name)),
     createExpiryFeature(parts),
     new IndexBuilder(parts),
     createAdminFeature(parts),
@@ -108,15 +109,14 @@ export function createStoreNode<D extends StoreDefinition>(
   const leadership: Leadership = new Leadership(parts, schema, features);
   const health: HealthMonitor = new HealthMonitor(parts, schema);
   const storeMetrics = new StoreMetrics(parts, leadership);
-  const link = serveCalls(parts, { leadership, schema, feed, metrics: storeMetrics });
+  const link = serveCalls(parts, { leadership, schema, feed, metrics: storeMetrics, polls });
   const caller = new Caller(link.send, options, parts, () => link.reader);
   const [command, query] = [caller.command.bind(caller), caller.query.bind(caller)];
   const live = subscribe.bind(null, feed.live);
   const { worker: workerOptions = {}, closeTimeoutMs = defaultCloseTimeoutMs } = options;
-  const jobs: JobService = new JobService(
-    { command, query, live, clock, scheduler, logger, recordStacks, tracing },
-    { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 },
-  );
+  const connection = { command, query, live, clock, scheduler, random, logger };
+  const settings = { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 };
+  const jobs: JobService = new JobService({ ...connection, recordStacks, tracing }, settings);
   addNodeLink(parts, { ...link, open: feed.open, closeWorkers: () => jobs.close() });
   const worker = workerOptions && jobs.createWorker(definition, workerOptions);
   const closing = { ...parts, caller, jobs, leadership, feed, engine };
@@ -216,7 +216,7 @@ function createParts(
     logFailure: createFailureLog(clock, logger),
     onWorkScheduled,
   };
-  return { parts, engine, jobHost };
+  return { parts, engine, jobHost, polls: new LongPolls(parts) };
 }
 
 function resolveSystem(id: number | undefined, dependencies: StoreNodeDependencies) {

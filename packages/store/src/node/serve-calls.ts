@@ -17,6 +17,7 @@ import {
 } from "../execution/requests/run-batch.js";
 import type { FeedFeature } from "../features/feed/feed-feature.js";
 import { isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
+import { isPoll, type LongPolls } from "../features/jobs/long-polls.js";
 import type { Link } from "../remote/client/connect.js";
 import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
 import {
@@ -40,6 +41,7 @@ interface Services {
   readonly schema: SchemaMigrator;
   readonly feed: FeedFeature;
   readonly metrics: StoreMetrics;
+  readonly polls: LongPolls;
 }
 
 /**
@@ -107,7 +109,7 @@ function createRunners({ handlers, reads, machine, logFailure }: StoreParts) {
 /** Serves the calls of clients and other members, and returns the link for this node's own. */
 export function serveCalls(
   parts: StoreParts,
-  { leadership, schema, feed, metrics }: Services,
+  { leadership, schema, feed, metrics, polls }: Services,
 ): Omit<Link, "open"> {
   const { cluster, executor, handlers, reads, releaseGate, clock, machine } = parts;
   const { name, tables, commands } = parts.definition;
@@ -131,6 +133,11 @@ export function serveCalls(
       execute(batch, timeoutMs, isClaimed ? runGuarded : refuseCommand)
     );
   };
+  const runOrRefuse: LocalStore["execute"] = (batch, timeoutMs) =>
+    refuseBatch(parts, leadership, batch, runCommand) ??
+    (batch.isSuspect
+      ? executeSuspect(batch, timeoutMs)
+      : execute(batch, timeoutMs, runCommand, findRunAll));
   // The code of a deploy may declare an index that the leader has not added, or has removed.
   const canQuery = (caller: CallerRelease): boolean =>
     releaseGate.canQuery(caller) && hasIndexes(machine.catalog, tables);
@@ -141,11 +148,15 @@ export function serveCalls(
     maxEntryBytes: executor.maxEntryBytes,
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
-    execute: (batch, timeoutMs) =>
-      refuseBatch(parts, leadership, batch, runCommand) ??
-      (batch.isSuspect
-        ? executeSuspect(batch, timeoutMs)
-        : execute(batch, timeoutMs, runCommand, findRunAll)),
+    execute(batch, timeoutMs, context) {
+      if (!isPoll(batch) || !leadership.isExecuting) return runOrRefuse(batch, timeoutMs);
+      // A repeated poll only returns a recorded result. If it claimed jobs, a late response to the
+      // first attempt could make the worker miss them.
+      if (batch.isSuspect) return submit((tx) => runBatch(tx, batch, () => null, clock));
+      return polls.hold(batch, timeoutMs, context?.signal, async () =>
+        runOrRefuse(batch, timeoutMs),
+      );
+    },
     getPosition: () => machine.head,
     isLate: (queuedAt, slices) => overload.check(queuedAt, slices),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),

@@ -88,8 +88,7 @@ const nodeOptions: StoreNodeOptions = {
   cluster: "test",
   directory: "/data",
   members: [{ id: 1, address: "127.0.0.1:7001" }],
-  // `close()` aborts running jobs at once.
-  worker: { closeTimeoutMs: 0 },
+  worker: false,
   // Snapshots pace themselves with timers, which do not fire while the time stands still.
   snapshotThreshold: 0,
   snapshotBytes: 0,
@@ -119,8 +118,9 @@ export async function testStore<D extends StoreDefinition>(
   const running = new RunningJobs(maxJobWaitMs, logger);
   const stepper = new Stepper(time, running, advanceTimers);
   const identity = { name: "test", cluster: "test", nodeId: 1, role: "read-write" } as const;
+  const tracked = replaceJobs(definition, replacements, running);
   const node = createStoreNode(
-    replaceJobs(definition, replacements, running),
+    tracked,
     { ...nodeOptions, ...limits },
     {
       clock: time,
@@ -134,6 +134,8 @@ export async function testStore<D extends StoreDefinition>(
   );
   await node.start();
   await time.runUntil(() => node.isExecuting);
+  // An earlier poll would wait for a timer to retry. `close()` aborts running jobs at once.
+  node.jobs.startWorker(tracked, { closeTimeoutMs: 0 });
   const closeNode = node.close;
   const close = async (): Promise<void> => {
     stepper.close();

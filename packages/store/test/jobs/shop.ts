@@ -77,6 +77,7 @@ export async function startShop(
   const { client } = connectAs("client");
   return {
     ...cluster,
+    definition,
     client,
     jobs: client.jobs,
     starts,

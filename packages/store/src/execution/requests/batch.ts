@@ -78,6 +78,9 @@ export const denyCommand = "$access.deny";
 /** The built-in command that throws unless a {@link CallLease} permits a call. */
 export const checkLeaseCommand = "$jobs.checkLease";
 
+/** The built-in command with which an idle worker waits for jobs. */
+export const pollCommand = "$jobs.poll";
+
 export const maxJobIdChars = 64;
 export const maxBatchCalls = 256;
 /** The size limit of a batch. A single call that exceeds it is sent in a batch of its own. */

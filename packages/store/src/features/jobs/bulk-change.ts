@@ -88,7 +88,8 @@ export function runBulkStep(tx: Transaction, host: JobHost, request: BulkRequest
     scanned += page.length;
     if (page.length === 0)
       Object.assign(progress, { queue: progress.queue + 1, cursor: undefined });
-    JobWriter.run(tx, host.policies, (writer) => {
+    // Wake no poll: `isSelected` needs the jobs to start at a later log time than this step.
+    JobWriter.run(tx, { policies: host.policies }, (writer) => {
       for (const [position, id] of page) {
         if (writer.bytes >= endBytes) return;
         progress.cursor = position;

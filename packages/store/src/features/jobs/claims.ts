@@ -79,7 +79,7 @@ export function claimJobs(
   }
   if (jobs.length > 0) recordStarts(writer.editType(name), policy.rateLimit, now, jobs.length);
   const hasMore = countLeft() > 0;
-  // Idle workers watch `isClaimable`. If it is stale, editing the type recomputes it.
+  // Polls run while `isClaimable` is set. If it is stale, editing the type recomputes it.
   if (writer.getType(name).isClaimable !== hasMore) writer.editType(name);
   return { name, token, leaseMs, timeoutMs, jobs, hasMore };
 }

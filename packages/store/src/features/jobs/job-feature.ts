@@ -1,17 +1,18 @@
-import { anArray, aString, checkArgument } from "@octopii/common";
+import { anArray, checkArgument, onAbort } from "@octopii/common";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
 import type { EnqueueOptions, JobSelection } from "../../definition/jobs.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
-import { type CallLease, checkLeaseCommand } from "../../execution/requests/batch.js";
+import { type CallLease, checkLeaseCommand, pollCommand } from "../../execution/requests/batch.js";
 import type { RunCommand } from "../../execution/requests/run-batch.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { type BulkRequest, runBulkStep } from "./bulk-change.js";
 import { claimJobs, createBudget, endAttempt, findLeased, renewLease } from "./claims.js";
 import type { JobAction } from "./job-changes.js";
-import { isFinished, JobReader, type JobRow, JobWriter } from "./job-rows.js";
+import { getCount, isFinished, JobReader, type JobRow, JobWriter } from "./job-rows.js";
 import { JobScheduler } from "./job-scheduler.js";
 import { Enqueuer, JobCommands, type JobHost, JobQueries } from "./job-table.js";
+import type { LongPolls } from "./long-polls.js";
 import {
   aLease,
   aSyncRequest,
@@ -20,14 +21,12 @@ import {
   type Lease,
   listOf,
   maxResultBytes,
-  maxTypesPerCall,
   type SyncRequest,
   type SyncResponse,
   toCompleted,
 } from "./protocol.js";
 
 const leaseList = listOf(aLease);
-const nameList = listOf(aString, maxTypesPerCall);
 
 /**
  * The commands and queries behind `Store.jobs` and workers, and the leader's job scheduler.
@@ -36,8 +35,10 @@ const nameList = listOf(aString, maxTypesPerCall);
 export function createJobFeature(
   parts: StoreParts,
   host: JobHost,
+  polls: LongPolls,
   isRunHere: (name: string) => boolean,
 ): Feature {
+  host.onClaimable = (name) => polls.wake(name);
   const change = (method: JobAction | "pause" | "resume") => [
     `$jobs.${method}`,
     (tx: Transaction, id: string) => new JobCommands(tx, host)[method](id),
@@ -46,6 +47,7 @@ export function createJobFeature(
   let scheduler: JobScheduler | undefined;
   return {
     lead(signal) {
+      onAbort(signal, () => polls.end());
       const names = listTypes();
       if (names.length + host.policies.size > 0) scheduler = new JobScheduler(parts, host, signal);
       scheduler?.check(names);
@@ -65,9 +67,10 @@ export function createJobFeature(
       },
       "$jobs.changeAll": (tx, request: BulkRequest) => runBulkStep(tx, host, request),
       "$jobs.sync": (tx, request: SyncRequest) => sync(tx, host, request, isRunHere),
+      [pollCommand]: (tx, request: SyncRequest) => sync(tx, host, request, isRunHere),
       "$jobs.renew"(tx, leases: Lease[]) {
         checkArgument("renew", "input", leases, leaseList);
-        return JobWriter.run(tx, host.policies, (writer) =>
+        return JobWriter.run(tx, host, (writer) =>
           mapUntil(leases, createBudget(writer, host), (lease) => renewLease(writer, host, lease)),
         );
       },
@@ -85,13 +88,6 @@ export function createJobFeature(
         const job = new JobReader(view).get(id);
         if (job === undefined) return undefined;
         return isFinished(job) ? { state: job.state, result: job.result, error: job.error } : null;
-      },
-      /** For each type, its version if a job can be claimed, and otherwise 0. */
-      "$jobs.claimable"(view, names: string[]) {
-        checkArgument("claimable", "input", names, nameList);
-        const reader = new JobReader(view);
-        const types = names.map((name) => reader.getType(name));
-        return types.map(({ isClaimable, version }) => (isClaimable ? version : 0));
       },
     },
   };
@@ -116,7 +112,7 @@ function adoptPolicies({ policies, releaseGate }: JobHost): void {
 
 /** Whether a command only ends or renews attempts, which code of any release may do. */
 export const isAttemptCommand = (name: string): boolean =>
-  name === "$jobs.sync" || name === "$jobs.renew";
+  name === "$jobs.sync" || name === pollCommand || name === "$jobs.renew";
 
 /**
  * Runs an {@link isAttemptCommand} of a caller whose other commands are refused, without its
@@ -125,7 +121,7 @@ export const isAttemptCommand = (name: string): boolean =>
 export const runWithoutClaims =
   (run: RunCommand): RunCommand =>
   (tx, name, input) => {
-    if (name !== "$jobs.sync") return run(tx, name, input);
+    if (name === "$jobs.renew") return run(tx, name, input);
     const { states } = run(tx, name, { ...Object(input), claims: [] }) as SyncResponse;
     return { states, claims: [] } satisfies SyncResponse;
   };
@@ -137,13 +133,14 @@ function sync(
   isRunHere: (name: string) => boolean,
 ): SyncResponse {
   checkArgument("sync", "input", request, aSyncRequest);
-  return JobWriter.run(tx, host.policies, (writer) => {
+  return JobWriter.run(tx, host, (writer) => {
     const isFull = createBudget(writer, host);
     const states = mapUntil(request.reports, isFull, (report) => endAttempt(writer, host, report));
     const claim = ([name, count]: SyncRequest["claims"][number]) =>
-      host.releaseGate.mayClaim(request.release, name, isRunHere(name))
+      getCount(writer.getType(name), "waiting") > 0 &&
+      (host.releaseGate.mayClaim(request.release, name, isRunHere(name))
         ? claimJobs(writer, host, name, count, isFull)
-        : null;
+        : null);
     return { states, claims: request.claims.map(claim) };
   });
 }
@@ -179,13 +176,13 @@ function complete(
   checkArgument("complete", "input", completion, aLease);
   const { id, token, progress, command, input } = completion;
   checkLease(tx, definition, completion, command);
-  JobWriter.run(tx, host.policies, (writer) => {
+  JobWriter.run(tx, host, (writer) => {
     endAttempt(writer, host, { id, token, progress, outcome: "completed" });
   });
   const value = handlers.runOwnCommand(tx, command, input);
   const { result, error } = toCompleted(value, Math.min(maxResultBytes, host.maxCallBytes));
   const change: Partial<JobRow> = { ...(result && { result }), ...(error && { error }) };
-  JobWriter.run(tx, host.policies, (writer) => {
+  JobWriter.run(tx, host, (writer) => {
     // The command may have deleted the job.
     const job = writer.get(id);
     if (job !== undefined && value !== undefined) writer.update(id, job, change);

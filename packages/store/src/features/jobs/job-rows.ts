@@ -114,12 +114,7 @@ export interface TypeRow extends RateState {
   /** In the order of {@link jobStates}. */
   counts: number[];
   sequence: number;
-  /**
-   * Counts the writes of this row. A worker's live query then reports new jobs even if
-   * `isClaimable` was already true.
-   */
-  version: number;
-  /** Whether a claim would return a job. Workers read it instead of applying limits themselves. */
+  /** Whether a claim would return a job. */
   isClaimable: boolean;
   isPaused: boolean;
   /** Set by a dead letter, until a job completes. */
@@ -131,7 +126,13 @@ export interface TypeRow extends RateState {
 
 type QueueKey = [name: string, state: number, priority: number, at: number, batch: number];
 export type MemberKey = [group: string, section: number, position: number, id: string];
-export type Policies = ReadonlyMap<string, JobPolicy>;
+
+export interface WriterHost {
+  /** On the leader, it also has the types that only other members declare. */
+  readonly policies: Map<string, JobPolicy>;
+  /** Called when a type has a job to claim. The transaction may still be rolled back. */
+  onClaimable?: (name: string) => void;
+}
 
 /** Roughly the size of the rows of a finished job, without its values. */
 const finishedJobBytes = 200;
@@ -252,16 +253,16 @@ export class JobWriter extends JobReader {
   }
 
   /** Runs `work` atomically, and then writes each type that it has passed to {@link editType}. */
-  static run<T>(tx: Transaction, policies: Policies, work: (jobs: JobWriter) => T): T {
+  static run<T>(tx: Transaction, host: WriterHost, work: (jobs: JobWriter) => T): T {
     const jobs = new JobWriter(tx);
     return tx.attempt(() => {
       const result = work(jobs);
       jobs.#writeBatches();
       jobs.groups.flush();
       for (const [name, type] of jobs.#types) {
-        type.version++;
-        type.isClaimable = countClaimable(type, policies.get(name), tx.now) > 0;
+        type.isClaimable = countClaimable(type, host.policies.get(name), tx.now) > 0;
         tx.write(encodeKey(typesTable, name), encodeValue(type));
+        if (type.isClaimable) host.onClaimable?.(name);
       }
       return result;
     });
@@ -475,7 +476,6 @@ const matchesPosition = (batch: Batch | undefined, job: JobRow): batch is Batch 
 const createType = (): TypeRow => ({
   counts: jobStates.map(() => 0),
   sequence: 0,
-  version: 0,
   isClaimable: false,
   isPaused: false,
   starts: [],

@@ -108,6 +108,8 @@ export class JobScheduler {
     const type = reader.getType(name);
     const isClaimable = countClaimable(type, this.#host.policies.get(name), now) > 0;
     if (isClaimable !== type.isClaimable || type.retainedBytes > maxRetainedBytes) return now;
+    // A poll may have arrived between the transaction that added the job and its commit.
+    if (isClaimable) this.#host.onClaimable?.(name);
     if (this.#isUndeclared(name) && queuedStates.some((state) => getCount(type, state) > 0))
       return now;
     const findFirst = (state: JobRow["state"]): number =>
@@ -173,7 +175,7 @@ export class JobScheduler {
     const { leaseMs } = policy;
     const { now } = tx;
     this.#detectPause(now);
-    return JobWriter.run(tx, this.#host.policies, (writer) => {
+    return JobWriter.run(tx, this.#host, (writer) => {
       const isFull = createBudget(writer, this.#host);
       const forEach = (
         state: JobRow["state"],

@@ -15,7 +15,7 @@ import { encodeKey } from "../../data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
-import { type JobPolicy, jobRules, yearMs } from "../../definition/job-settings.js";
+import { jobRules, yearMs } from "../../definition/job-settings.js";
 import type {
   EnqueueOptions,
   Job,
@@ -52,14 +52,13 @@ import {
   type MemberKey,
   maxBatchJobs,
   type NewJob,
+  type WriterHost,
 } from "./job-rows.js";
 import { createId, getCreationTime, inputsTable } from "./shared.js";
 
 /** The job types and settings of a node, for the transactions that read or change jobs. */
-export interface JobHost extends TimerHost {
+export interface JobHost extends TimerHost, WriterHost {
   readonly jobs: ModuleDefinition["jobs"];
-  /** On the leader, it also has the types that only other members declare. */
-  readonly policies: Map<string, JobPolicy>;
   readonly random: Random;
   /**
    * How many bytes one call of a worker may write. The worker sends the rest in its next call. It
@@ -164,7 +163,7 @@ export class Enqueuer {
     const existing =
       key === undefined ? undefined : findDuplicate(new JobReader(tx), name, key, deduplicateUntil);
     if (existing !== undefined && typeof group === "object")
-      JobWriter.run(tx, this.#host.policies, (writer) => applyLimits(writer, group));
+      JobWriter.run(tx, this.#host, (writer) => applyLimits(writer, group));
     if (existing !== undefined) return existing;
     const id = createId(tx.now, this.#host.random);
     tx.write(encodeKey(inputsTable, id), encodeValue(stored));
@@ -187,7 +186,7 @@ export class Enqueuer {
    */
   flush(): void {
     if (this.#pending.length === 0) return;
-    JobWriter.run(this.#tx, this.#host.policies, (writer) => {
+    JobWriter.run(this.#tx, this.#host, (writer) => {
       for (const { id, job, group } of this.#pending)
         writer.add(id, job, applyLimits(writer, group));
     });
@@ -283,7 +282,7 @@ export class JobCommands extends JobQueries implements JobTable {
   }
 
   #setPaused(name: string, isPaused: boolean): void {
-    JobWriter.run(this.view as Transaction, this.host.policies, (writer) => {
+    JobWriter.run(this.view as Transaction, this.host, (writer) => {
       if (!this.host.policies.has(name)) throw createUnknownJobError(name);
       const type = writer.editType(name);
       type.isPaused = isPaused;
@@ -293,7 +292,7 @@ export class JobCommands extends JobQueries implements JobTable {
 
   #change(action: JobAction, id: string): boolean {
     checkArgument(`jobs.${action}()`, "id", id, aString);
-    return JobWriter.run(this.view as Transaction, this.host.policies, (writer) => {
+    return JobWriter.run(this.view as Transaction, this.host, (writer) => {
       const job = writer.get(id);
       return job !== undefined && jobChanges[action](writer, id, job, this.host);
     });

@@ -11,13 +11,14 @@ import {
   settlesWithin,
   sleep,
 } from "@octopii/common";
-import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
+import type { Clock, Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
 import { bindAll } from "../../definition/bind-all.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import { getPolicy } from "../../definition/job-settings.js";
 import type { JobDefinition, Worker, WorkerOptions } from "../../definition/jobs.js";
 import type { LiveOptions, LiveResult } from "../../definition/live.js";
+import { pollCommand } from "../../execution/requests/batch.js";
 import type { CallerRelease } from "../../schema/release.js";
 import { type AttemptHost, JobAttempt } from "./job-attempt.js";
 import type { StoredInput } from "./job-input.js";
@@ -39,6 +40,7 @@ export interface JobConnection
   readonly live: (name: string, input: unknown, options: LiveOptions) => AsyncIterable<LiveResult>;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly random: Random;
   readonly logger: Logger;
 }
 
@@ -46,14 +48,13 @@ export interface JobConnection
 interface Slots {
   readonly name: string;
   free: number;
-  mayHaveJobs: boolean;
+  /** Whether the last claim has left jobs. If not, the worker polls for the type. */
+  hasMore: boolean;
   /** Set for a while after the leader has refused a claim because of a deploy. */
   isRefused: boolean;
-  /** The type's version from the live query `$jobs.claimable`, or 0 if no job can be claimed. */
-  version: number;
 }
 
-type Loop = "follow" | "sync" | "claim";
+type Loop = "poll" | "sync" | "claim";
 
 const defaultConcurrency = 16;
 const maxConcurrency = 10_000;
@@ -76,8 +77,8 @@ const optionRules = {
 };
 
 /**
- * Runs jobs on a node or a client. A live query tells it when a type has jobs to claim. One call at
- * a time then reports the attempts that have ended and claims jobs for the free slots.
+ * Runs jobs on a node or a client. One call at a time reports the attempts that have ended, and
+ * claims jobs of the types that have a backlog. A long poll claims those of the other types.
  */
 export class JobWorker implements Worker {
   readonly #connection: JobConnection;
@@ -96,12 +97,16 @@ export class JobWorker implements Worker {
   readonly #closeTimeoutMs: number;
   #closing: Promise<void> | null = null;
   readonly #starter: JobStarter;
+  readonly #id: number;
+  /** The poll in flight. No other call claims its types. */
+  #poll: { readonly types: ReadonlySet<Slots>; isEnding: boolean } | null = null;
+  readonly #polling = new PendingWork();
   #isSyncing = false;
   #maxReports = maxJobsPerCall;
   #renewal: { readonly timer: Timer; readonly at: number } | null = null;
   /**
-   * When each loop began to fail. They are tracked separately, because an outdated worker's live
-   * query succeeds while its claims fail.
+   * When each loop began to fail. They are tracked separately, because an outdated worker's reports
+   * succeed while its claims fail.
    */
   readonly #failingSince = new Map<Loop, number>();
 
@@ -121,10 +126,11 @@ export class JobWorker implements Worker {
       const { concurrency } = getPolicy(jobs[name] as JobDefinition);
       const byDefault = concurrency === Infinity ? defaultConcurrency : concurrency;
       const free = options.concurrency ?? Math.min(byDefault, maxConcurrency);
-      this.#types.set(name, { name, free, mayHaveJobs: false, isRefused: false, version: 0 });
+      this.#types.set(name, { name, free, hasMore: false, isRefused: false });
     }
     this.#connection = connection;
     this.#starter = new JobStarter(connection);
+    this.#id = connection.random.uint32();
     this.#release = release;
     this.#closeTimeoutMs = closeTimeoutMs;
     this.#host = {
@@ -150,7 +156,7 @@ export class JobWorker implements Worker {
   }
 
   start(): void {
-    if (this.#types.size > 0) void this.#follow();
+    if (this.#types.size > 0) this.#wake();
   }
 
   close(): Promise<void> {
@@ -177,9 +183,13 @@ export class JobWorker implements Worker {
       work.isIdle || settlesWithin(work.waitUntilIdle(), Math.max(0, timeoutMs), scheduler);
     const deadline = clock.now() + this.#closeTimeoutMs;
     this.#stopping.abort();
+    this.#endPoll();
+    // The poll may have claimed jobs, which must be handed back too.
+    const polled = waitFor(this.#polling, maxReleaseMs);
     await waitFor(this.#running, this.#closeTimeoutMs);
     await waitFor(this.#work, Math.min(deadline - clock.now(), maxReportMs));
     this.releaseAll();
+    await polled;
     await waitFor(this.#work, maxReleaseMs);
     this.abandon();
   }
@@ -190,27 +200,24 @@ export class JobWorker implements Worker {
     for (const attempt of this.#attempts) attempt.stop("released", reason);
   }
 
-  async #follow(): Promise<void> {
-    const { signal } = this.#stopping;
-    const types = [...this.#types.values()];
-    const names = types.map(({ name }) => name);
-    while (!signal.aborted) {
-      try {
-        for await (const { result } of this.#connection.live("$jobs.claimable", names, {
-          signal,
-        })) {
-          this.#failingSince.delete("follow");
-          for (const [index, type] of types.entries()) {
-            const version = (result as number[])[index] as number;
-            if (version !== type.version) type.mayHaveJobs = version !== 0;
-            type.version = version;
-          }
-          this.#wake();
-        }
-      } catch (error) {
-        await this.#backOff("follow", error, signal);
-      }
+  async #runPoll(types: readonly Slots[]): Promise<void> {
+    this.#poll = { types: new Set(types), isEnding: false };
+    this.#polling.begin();
+    try {
+      await this.#sync("poll", [], types);
+    } catch (error) {
+      await this.#backOff("poll", error, this.#stopping.signal);
     }
+    this.#poll = null;
+    this.#polling.end();
+    if (!this.#stopping.signal.aborted) this.#wake();
+  }
+
+  /** Makes the leader respond to the poll. If this call fails, the poll soon ends by itself. */
+  #endPoll(): void {
+    if (this.#poll === null || this.#poll.isEnding) return;
+    this.#poll.isEnding = true;
+    this.#sync("poll", [], []).catch(() => undefined);
   }
 
   async #backOff(loop: Loop, error: unknown, signal: AbortSignal): Promise<void> {
@@ -240,18 +247,17 @@ export class JobWorker implements Worker {
     const nextTurn = () => new Promise<void>((done) => this.#connection.scheduler.nextTurn(done));
     while (!signal.aborted) {
       const attempts = this.#takeReports();
-      // Also claim the reported types: ending a job may unblock its group or a concurrency limit.
-      const reported = new Set(attempts.map(({ claim }) => claim.name));
-      const types = [...this.#types.values()].filter(
-        ({ name, free, mayHaveJobs, isRefused }) =>
-          free > 0 &&
-          !isRefused &&
-          (mayHaveJobs || reported.has(name)) &&
-          !this.#stopping.signal.aborted,
+      const open = [...this.#types.values()].filter(
+        ({ free, isRefused }) => free > 0 && !isRefused && !this.#stopping.signal.aborted,
       );
+      const types = open.filter(({ hasMore }) => hasMore);
+      // Poll before reporting, because ending a job may unblock its group or a concurrency limit.
+      const idle = open.filter((type) => !type.hasMore && !this.#poll?.types.has(type));
+      if (idle.length > 0 && this.#poll === null) void this.#runPoll(idle);
+      else if (idle.length > 0) this.#endPoll();
       if (attempts.length + types.length === 0) break;
       try {
-        await this.#sync(attempts, types);
+        await this.#sync("sync", attempts, types);
         // Short jobs end in this turn, and their reports then share the next call.
         await nextTurn();
       } catch (error) {
@@ -288,27 +294,32 @@ export class JobWorker implements Worker {
     else if (first?.ending) first.ending = { ...first.ending, stack: undefined };
   }
 
-  async #sync(attempts: readonly JobAttempt[], types: readonly Slots[]): Promise<void> {
-    const versions = types.map(({ version }) => version);
+  async #sync(loop: Loop, attempts: readonly JobAttempt[], types: readonly Slots[]): Promise<void> {
+    const { clock, command } = this.#connection;
     const request: SyncRequest = {
       release: this.#release,
+      worker: this.#id,
       reports: attempts.map(({ report }) => report),
       claims: types.map(({ name, free }) => [name, Math.min(free, maxJobsPerCall)]),
     };
-    const sentAt = this.#connection.clock.now();
-    const response = (await this.#connection.command("$jobs.sync", request)) as SyncResponse;
+    const sentAt = clock.now();
+    const call =
+      loop === "poll"
+        ? command(pollCommand, request, { signal: this.#stopped.signal })
+        : command("$jobs.sync", request);
+    const response = (await call) as SyncResponse | null;
+    this.#failingSince.delete(loop);
+    if (response === null) return;
     for (const [index, state] of response.states.entries()) {
       attempts[index]?.logReport(state);
       this.#forget(attempts[index] as JobAttempt);
     }
-    this.#failingSince.delete("sync");
     const refused: Slots[] = [];
     for (const [index, type] of types.entries()) {
       const claim = response.claims[index];
-      if (!claim) refused.push(type);
-      // If the live query reported a change during the call, `hasMore` may be stale.
-      else if (type.version === versions[index]) type.mayHaveJobs = claim.hasMore;
+      type.hasMore = claim ? claim.hasMore : false;
       if (claim) this.#startAll(type, claim, sentAt);
+      else if (claim !== false) refused.push(type);
     }
     if (refused.length > 0) void this.#claimLater(refused);
     else if (types.length > 0) this.#failingSince.delete("claim");

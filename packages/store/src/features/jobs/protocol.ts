@@ -1,4 +1,4 @@
-import { anObject, arrayOf, between, integer, type Rule, rule } from "@octopii/common";
+import { anObject, arrayOf, aString, between, integer, type Rule, rule } from "@octopii/common";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { StoreError } from "../../definition/errors.js";
 import { yearMs } from "../../definition/job-settings.js";
@@ -14,8 +14,8 @@ export const maxResultBytes: number = 64 * 1024;
 export const maxProgressBytes = 1_024;
 /** The most attempts that one call reports or renews, or claims of one type. */
 export const maxJobsPerCall = 256;
-/** The most job types that one call claims or follows. */
-export const maxTypesPerCall = 4_096;
+/** The most job types that one call claims. */
+const maxTypesPerCall = 4_096;
 
 /** Identifies an attempt to the leader. */
 export interface Lease {
@@ -43,6 +43,8 @@ export type Report = Lease & Ending;
 /** Ends attempts, and claims jobs for the worker's free slots. */
 export interface SyncRequest {
   readonly release: CallerRelease;
+  /** A random number that identifies the worker, so that it can end its poll. */
+  readonly worker?: number;
   readonly reports: readonly Report[];
   readonly claims: readonly (readonly [name: string, count: number])[];
 }
@@ -65,8 +67,11 @@ export interface SyncResponse {
    * `reports` if the call reached its size limit.
    */
   readonly states: (JobState | null)[];
-  /** For each requested type. Null or missing if the worker's release may not claim it now. */
-  readonly claims: (Claim | null)[];
+  /**
+   * For each requested type. False if no job is waiting. Null or missing if the worker's release
+   * may not claim it now.
+   */
+  readonly claims: (Claim | false | null)[];
 }
 
 /** The response to the renewal of one lease. */
@@ -128,7 +133,10 @@ const aReport = rule("a report", (value) => {
 });
 
 const aCount = integer(1, maxJobsPerCall);
-const aClaim = rule("a claim", (claim) => aCount.accepts(Object(claim)[1]));
+const aClaim = rule(
+  "a claim",
+  (claim) => Array.isArray(claim) && aString.accepts(claim[0]) && aCount.accepts(claim[1]),
+);
 const reportList = listOf(aReport);
 const claimList = listOf(aClaim, maxTypesPerCall);
 

@@ -294,13 +294,13 @@ export class TimerRunner {
 
   /** Turns a timer into a failed job, which an operator can inspect, retry or delete. */
   #makeDeadLetter(tx: Transaction, timer: QueuedTimer, error: unknown): void {
-    const { policies, recordStacks, maxCallBytes } = this.#jobHost;
+    const { recordStacks, maxCallBytes } = this.#jobHost;
     const { name, attempts, key } = timer.row;
     const stack = recordStacks ? describeStack(error) : undefined;
     const failure = addStack(describeFailure(error), stack, maxCallBytes);
     const job = { name: timerPrefix + name, attempts, key, error: failure };
     dequeue(tx, timer);
-    JobWriter.run(tx, policies, (writer) => {
+    JobWriter.run(tx, this.#jobHost, (writer) => {
       const sequence = writer.editType(job.name).sequence++;
       writer.insert(timer.id, { ...job, state: "failed", at: tx.now, sequence, batch: sequence });
     });

@@ -29,6 +29,7 @@ import {
   maxIdempotencyKeyChars,
   type Packed,
   pack,
+  pollCommand,
   type StatePosition,
   safeBatchBytes,
   unpack,
@@ -95,7 +96,7 @@ const noReader = (): undefined => undefined;
 
 /** Validates and encodes the calls of one node or client, and batches those of each kind. */
 export class Caller {
-  readonly #batchers: Readonly<Record<Consistency | "command" | "reserved", Batcher>>;
+  readonly #batchers: Readonly<Record<Consistency | "command" | "reserved" | "poll", Batcher>>;
   readonly #requestTimeoutMs: number;
   readonly #maxInputBytes: number;
   readonly #tracing: Tracing | undefined;
@@ -124,6 +125,8 @@ export class Caller {
       );
     this.#batchers = {
       command: new Batcher(send, false, frameBytes, dependencies),
+      // The leader holds polls, so they must not share a batch or a latency with other commands.
+      poll: new Batcher(send, false, frameBytes, dependencies),
       reserved: new Batcher(
         (batch, timeoutMs) => send({ ...batch, isReserved: true }, timeoutMs),
         false,
@@ -147,7 +150,8 @@ export class Caller {
       options?.signal?.throwIfAborted();
       const packed = this.#pack(name, input);
       const call: Call = [name, packed, options?.idempotencyKey, lease, traceContext];
-      const batcher = this.#batchers[options?.reserved ? "reserved" : "command"];
+      const kind = name === pollCommand ? "poll" : "command";
+      const batcher = this.#batchers[options?.reserved ? "reserved" : kind];
       return batcher.add(call, this.#getTimeoutMs(options), options?.signal, session?.confirm);
     };
     try {
@@ -179,10 +183,11 @@ export class Caller {
     }
   }
 
-  /** Rejects later calls, and resolves when the pending ones have settled. */
+  /** Rejects later calls, and resolves when the pending ones, except polls, have settled. */
   async drain(): Promise<void> {
     this.#getReader = noReader;
-    await Promise.all(Object.values(this.#batchers).map((batcher) => batcher.drain()));
+    const { poll, ...awaited } = this.#batchers;
+    await Promise.all(Object.values(awaited).map((batcher) => batcher.drain()));
   }
 
   close(): void {

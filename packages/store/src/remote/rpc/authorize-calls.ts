@@ -10,6 +10,7 @@ import {
   editCommand,
   importCommand,
   pack,
+  pollCommand,
   purgeCommand,
   unpack,
 } from "../../execution/requests/batch.js";
@@ -34,6 +35,7 @@ const builtInAccess: Readonly<Record<string, Access | "audited">> = {
   "$jobs.changeAll": "audited",
   "$jobs.enqueue": "read-write",
   "$jobs.sync": "read-write",
+  [pollCommand]: "read-write",
   "$jobs.renew": "read-write",
   "$jobs.complete": "read-write",
 };

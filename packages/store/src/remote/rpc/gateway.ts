@@ -47,7 +47,7 @@ export interface LocalStore {
   /** Resolves when this new leader is ready for commands, or after a short time. */
   waitUntilExecuting(timeoutMs: number): Promise<void>;
   /** Runs commands. Rejects unless this node executes them. */
-  execute(batch: BatchRequest, timeoutMs: number): Promise<BatchResponse>;
+  execute(batch: BatchRequest, timeoutMs: number, context?: RpcContext): Promise<BatchResponse>;
   getPosition(): StatePosition;
   /** See `OverloadMonitor.check`. */
   isLate(queuedAt: number, slices: number): boolean;
@@ -121,11 +121,11 @@ export class Gateway {
       checkStoreName(request.store, local.name);
       if (consistency === undefined) {
         const batch = { ...request, calls: authorizeCalls(local, request.calls, context) };
-        if (local.isExecuting()) return this.#execute(batch, timeoutMs);
+        if (local.isExecuting()) return this.#execute(batch, timeoutMs, context);
         // Forward the original request, because the leader's code decides about access.
         return this.#runOnLeader(commandMethod, request, options, async (leftMs) => {
           await local.waitUntilExecuting(leftMs);
-          return this.#execute(batch, leftMs);
+          return this.#execute(batch, leftMs, context);
         });
       }
     } catch (error) {
@@ -137,10 +137,10 @@ export class Gateway {
     );
   }
 
-  #execute(batch: BatchRequest, timeoutMs: number): Promise<BatchResponse> {
+  #execute(batch: BatchRequest, timeoutMs: number, context?: RpcContext): Promise<BatchResponse> {
     const local = this.#local;
     return local
-      .execute(batch, timeoutMs)
+      .execute(batch, timeoutMs, context)
       .then((response) => ({ ...response, position: local.getPosition() }));
   }
 
