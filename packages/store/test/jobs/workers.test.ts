@@ -124,3 +124,18 @@ describe("workers", () => {
     expect(await run(client.queries.payments("order"))).toBe(60);
   });
 });
+
+it("a worker with many slots claims them in two calls, and never exceeds them", async () => {
+  const { world, run, jobs, starts, handler, sleep, startWorker } = await startWithoutWorkers();
+  let [running, peak] = [0, 0];
+  handler.run = async () => {
+    peak = Math.max(peak, ++running);
+    await sleep(50);
+    running--;
+  };
+  await run(Promise.all(Array.from({ length: 250 }, () => jobs.enqueue("work", "a"))));
+  startWorker("w1", { concurrency: 64 });
+  await world.runFor(1_000);
+  const firstCall = starts.filter(({ at }) => at === starts[0]?.at);
+  expect([firstCall.length, peak, starts.length]).toEqual([32, 64, 250]);
+});

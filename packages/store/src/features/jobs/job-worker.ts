@@ -47,7 +47,9 @@ export interface JobConnection
 /** What a worker knows about one job type. */
 interface Slots {
   readonly name: string;
+  /** The slots that neither run a job nor wait for a claim. */
   free: number;
+  readonly maxClaimJobs: number;
   /** Whether the last claim has left jobs. If not, the worker polls for the type. */
   hasMore: boolean;
   /** Set for a while after the leader has refused a claim because of a deploy. */
@@ -63,6 +65,10 @@ const maxReleaseMs = 1_000;
 /** How long a closing worker whose jobs have ended retries their reports. Covers an election. */
 const maxReportMs = 5_000;
 const maxReportBytes = 32 * 1024;
+/** From this many jobs per call on, the leader runs one call while another one commits. */
+const minOverlapJobs = 32;
+/** Keeps those two calls out of the same log entry. */
+const overlapDelayMs = 2;
 const renewalsPerLease = 4;
 const progressDelayMs = 100;
 const minRetryDelayMs = 100;
@@ -77,8 +83,8 @@ const optionRules = {
 };
 
 /**
- * Runs jobs on a node or a client. One call at a time reports the attempts that have ended, and
- * claims jobs of the types that have a backlog. A long poll claims those of the other types.
+ * Runs jobs on a node or a client. Each call reports the attempts that have ended, and claims
+ * jobs of the types that have a backlog. A long poll claims those of the other types.
  */
 export class JobWorker implements Worker {
   readonly #connection: JobConnection;
@@ -88,7 +94,7 @@ export class JobWorker implements Worker {
   /** The attempts whose leases it renews: from their claim until the leader has their report. */
   readonly #attempts = new Set<JobAttempt>();
   readonly #unreported = new Set<JobAttempt>();
-  /** Counts the unreported attempts and a running `#syncAll`. `close()` waits for them. */
+  /** Counts the unreported attempts and the calls in flight. `close()` waits for them. */
   readonly #work = new PendingWork();
   /** Counts the attempts that occupy a slot. */
   readonly #running = new PendingWork();
@@ -98,10 +104,11 @@ export class JobWorker implements Worker {
   #closing: Promise<void> | null = null;
   readonly #starter: JobStarter;
   readonly #id: number;
-  /** The poll in flight. No other call claims its types. */
+  /** The poll in flight. */
   #poll: { readonly types: ReadonlySet<Slots>; isEnding: boolean } | null = null;
   readonly #polling = new PendingWork();
-  #isSyncing = false;
+  #isAwake = false;
+  #syncs = 0;
   #maxReports = maxJobsPerCall;
   #renewal: { readonly timer: Timer; readonly at: number } | null = null;
   /**
@@ -126,7 +133,9 @@ export class JobWorker implements Worker {
       const { concurrency } = getPolicy(jobs[name] as JobDefinition);
       const byDefault = concurrency === Infinity ? defaultConcurrency : concurrency;
       const free = options.concurrency ?? Math.min(byDefault, maxConcurrency);
-      this.#types.set(name, { name, free, hasMore: false, isRefused: false });
+      const share = free < 2 * minOverlapJobs ? free : Math.ceil(free / 2);
+      const maxClaimJobs = Math.min(share, maxJobsPerCall);
+      this.#types.set(name, { name, free, maxClaimJobs, hasMore: false, isRefused: false });
     }
     this.#connection = connection;
     this.#starter = new JobStarter(connection);
@@ -210,7 +219,7 @@ export class JobWorker implements Worker {
     }
     this.#poll = null;
     this.#polling.end();
-    if (!this.#stopping.signal.aborted) this.#wake();
+    this.#wake();
   }
 
   /** Makes the leader respond to the poll. If this call fails, the poll soon ends by itself. */
@@ -235,38 +244,45 @@ export class JobWorker implements Worker {
     await sleep(scheduler, delayMs, signal);
   }
 
+  /** Waits for the next turn, so that the reports of short jobs share a call. */
   #wake(): void {
-    if (this.#isSyncing) return;
-    this.#isSyncing = true;
-    this.#work.begin();
-    this.#connection.scheduler.nextTurn(() => void this.#syncAll());
+    if (this.#isAwake) return;
+    this.#isAwake = true;
+    this.#connection.scheduler.nextTurn(() => {
+      this.#isAwake = false;
+      if (!this.isStopped) this.#startCalls();
+    });
   }
 
-  async #syncAll(): Promise<void> {
-    const { signal } = this.#stopped;
-    const nextTurn = () => new Promise<void>((done) => this.#connection.scheduler.nextTurn(done));
-    while (!signal.aborted) {
-      const attempts = this.#takeReports();
-      const open = [...this.#types.values()].filter(
-        ({ free, isRefused }) => free > 0 && !isRefused && !this.#stopping.signal.aborted,
-      );
-      const types = open.filter(({ hasMore }) => hasMore);
-      // Poll before reporting, because ending a job may unblock its group or a concurrency limit.
-      const idle = open.filter((type) => !type.hasMore && !this.#poll?.types.has(type));
-      if (idle.length > 0 && this.#poll === null) void this.#runPoll(idle);
-      else if (idle.length > 0) this.#endPoll();
-      if (attempts.length + types.length === 0) break;
-      try {
-        await this.#sync("sync", attempts, types);
-        // Short jobs end in this turn, and their reports then share the next call.
-        await nextTurn();
-      } catch (error) {
-        if (isStoreError(error, "OCTOPII_TOO_LARGE")) this.#shrinkReports(attempts);
-        await this.#backOff("sync", error, attempts.length > 0 ? signal : this.#stopping.signal);
-      }
+  #startCalls(): void {
+    const open = [...this.#types.values()].filter(
+      ({ free, isRefused }) => free > 0 && !isRefused && !this.#stopping.signal.aborted,
+    );
+    // Poll before reporting, because ending a job may unblock its group or a concurrency limit.
+    const idle = open.filter((type) => !type.hasMore && !this.#poll?.types.has(type));
+    if (idle.length > 0 && this.#poll === null) void this.#runPoll(idle);
+    else if (idle.length > 0) this.#endPoll();
+    const types = open.filter(({ hasMore }) => hasMore);
+    const mayOverlap = () => this.#syncs === 1 && types.some(({ free }) => free >= minOverlapJobs);
+    if (this.#unreported.size + types.length === 0 || (this.#syncs > 0 && !mayOverlap())) return;
+    void this.#runSync(this.#takeReports(), types);
+    if (mayOverlap()) this.#connection.scheduler.setTimer(overlapDelayMs, () => this.#wake());
+  }
+
+  async #runSync(attempts: readonly JobAttempt[], types: readonly Slots[]): Promise<void> {
+    this.#syncs++;
+    this.#work.begin();
+    try {
+      await this.#sync("sync", attempts, types);
+    } catch (error) {
+      if (isStoreError(error, "OCTOPII_TOO_LARGE")) this.#shrinkReports(attempts);
+      const { signal } = attempts.length > 0 ? this.#stopped : this.#stopping;
+      await this.#backOff("sync", error, signal);
     }
-    this.#isSyncing = false;
+    for (const attempt of attempts) if (this.#attempts.has(attempt)) this.#unreported.add(attempt);
+    this.#syncs--;
     this.#work.end();
+    this.#wake();
   }
 
   #takeReports(): JobAttempt[] {
@@ -277,6 +293,7 @@ export class JobWorker implements Worker {
       const { result, error, stack } = attempt.ending ?? {};
       bytes += (result?.length ?? 0) + (error?.message.length ?? 0) + (stack?.length ?? 0);
       attempts.push(attempt);
+      this.#unreported.delete(attempt);
     }
     return attempts;
   }
@@ -300,14 +317,19 @@ export class JobWorker implements Worker {
       release: this.#release,
       worker: this.#id,
       reports: attempts.map(({ report }) => report),
-      claims: types.map(({ name, free }) => [name, Math.min(free, maxJobsPerCall)]),
+      claims: types.map(({ name, free, maxClaimJobs }) => [name, Math.min(free, maxClaimJobs)]),
     };
+    const addSlots = (sign: number): void => {
+      for (const [name, count] of request.claims)
+        (this.#types.get(name) as Slots).free += sign * count;
+    };
+    addSlots(-1);
     const sentAt = clock.now();
     const call =
       loop === "poll"
         ? command(pollCommand, request, { signal: this.#stopped.signal })
         : command("$jobs.sync", request);
-    const response = (await call) as SyncResponse | null;
+    const response = (await call.finally(() => addSlots(1))) as SyncResponse | null;
     this.#failingSince.delete(loop);
     if (response === null) return;
     for (const [index, state] of response.states.entries()) {
@@ -335,7 +357,7 @@ export class JobWorker implements Worker {
       this.#stopping.signal,
     );
     for (const type of types) type.isRefused = false;
-    if (!this.#stopping.signal.aborted) this.#wake();
+    this.#wake();
   }
 
   #startAll(type: Slots, claim: Claim, sentAt: number): void {
