@@ -24,7 +24,7 @@ export class Leadership {
   #isExecuting = false;
   /** A leader with damaged rows runs nothing. After the repair, it takes over again. */
   #isDamaged = false;
-  #isClosed = false;
+  readonly #closed = new AbortController();
 
   constructor(parts: StoreParts, schema: SchemaMigrator, features: readonly Feature[]) {
     this.#parts = parts;
@@ -35,6 +35,11 @@ export class Leadership {
   /** Whether this node leads and is ready for commands. */
   get isExecuting(): boolean {
     return this.#isExecuting;
+  }
+
+  /** Aborts when this node has stopped executing permanently. */
+  get closed(): AbortSignal {
+    return this.#closed.signal;
   }
 
   /** Resolves when this new leader is ready for commands, or after a short time. */
@@ -56,7 +61,7 @@ export class Leadership {
   #restart(): void {
     this.#resign();
     const term = this.#term;
-    if (term === null || this.#isDamaged || this.#isClosed) return;
+    if (term === null || this.#isDamaged || this.closed.aborted) return;
     this.#controller = new AbortController();
     this.#takingOver = new AbortController();
     const { signal } = this.#controller;
@@ -83,7 +88,7 @@ export class Leadership {
 
   /** Stops executing permanently. Entries in flight may still be applied. */
   close(): void {
-    this.#isClosed = true;
+    this.#closed.abort();
     this.#resign();
   }
 

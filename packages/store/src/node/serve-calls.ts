@@ -6,7 +6,7 @@ import { boundsMs } from "../execution/executor/call-counter.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
 import { type Handlers, maxGuardedMs } from "../execution/executor/handlers.js";
 import type { Submitter } from "../execution/executor/transaction.js";
-import { type Batch, type BatchResponse, getLane } from "../execution/requests/batch.js";
+import { type Batch, type BatchResponse, getLane, isPoll } from "../execution/requests/batch.js";
 import {
   claimBatch,
   type FindRunAll,
@@ -17,7 +17,7 @@ import {
 } from "../execution/requests/run-batch.js";
 import type { FeedFeature } from "../features/feed/feed-feature.js";
 import { isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
-import { isPoll, type LongPolls } from "../features/jobs/long-polls.js";
+import type { LongPolls } from "../features/jobs/long-polls.js";
 import type { Link } from "../remote/client/connect.js";
 import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
 import {
@@ -146,6 +146,7 @@ export function serveCalls(
     cluster,
     commands,
     maxEntryBytes: executor.maxEntryBytes,
+    closed: leadership.closed,
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
     execute(batch, timeoutMs, context) {

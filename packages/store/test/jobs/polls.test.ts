@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { defaultTiming } from "../../../../tools/suite/simulated-cluster.js";
 import { hang, startShop } from "./shop.js";
 
 async function startIdle(...[settings]: Parameters<typeof startShop>) {
@@ -83,6 +84,51 @@ describe("an idle worker", () => {
     const id = await add("a");
     await world.runFor(100);
     expect(await get(id)).toMatchObject({ state: "waiting", attempts: 0 });
+  });
+
+  it("is given no job after it is killed, if a follower forwards its poll", async () => {
+    const { world, add, get, startWorker, leaderProcess } = await startIdle();
+    const { process } = startWorker("w1");
+    world.network.partition(["w1"], [leaderProcess().name]);
+    await world.runFor(5_200);
+    process.kill({ resetConnections: true });
+    await world.runFor(50);
+    const id = await add("a");
+    await world.runFor(100);
+    expect(await get(id)).toMatchObject({ state: "waiting", attempts: 0 });
+  });
+
+  it.each(["leader", "follower"] as const)("does not delay the close of a %s", async (role) => {
+    const shop = await startShop({}, { worker: false, ...defaultTiming });
+    const { world, run, jobs, add, starts } = shop;
+    const node = shop[role]();
+    shop.startWorker("w1");
+    const others = shop.nodes.filter((one) => one !== node).map(({ cluster }) => `n${cluster.id}`);
+    world.network.partition(["w1"], others);
+    await world.runFor(5_200);
+    world.network.heal();
+    const startedAt = world.now();
+    await run(node.close());
+    expect(world.now() - startedAt).toBeLessThan(100);
+    await run(jobs.wait(await add("a")));
+    expect(starts).toMatchObject([{ attempt: 1 }]);
+  });
+
+  it("recovers a claim whose follower closed before it responded", async () => {
+    const { world, run, jobs, add, starts, startWorker, nodes, follower } = await startIdle();
+    const node = follower();
+    const others = nodes.filter((one) => one !== node).map(({ cluster }) => `n${cluster.id}`);
+    startWorker("w1");
+    world.network.partition(["w1"], others);
+    await world.runFor(5_200);
+    world.network.heal();
+    world.network.isolate(`n${node.cluster.id}`);
+    const id = await add("a");
+    expect([starts, await run(jobs.get(id))]).toMatchObject([[], { state: "active" }]);
+    world.network.heal();
+    await run(node.close());
+    await run(jobs.wait(id));
+    expect(starts).toMatchObject([{ attempt: 1 }]);
   });
 
   it("hands back a job that it was given while it began to close", async () => {

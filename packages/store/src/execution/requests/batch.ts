@@ -81,6 +81,8 @@ export const checkLeaseCommand = "$jobs.checkLease";
 /** The built-in command with which an idle worker waits for jobs. */
 export const pollCommand = "$jobs.poll";
 
+export const isPoll = ({ calls }: Batch): boolean => calls.every(([name]) => name === pollCommand);
+
 export const maxJobIdChars = 64;
 export const maxBatchCalls = 256;
 /** The size limit of a batch. A single call that exceeds it is sent in a batch of its own. */

@@ -1,10 +1,5 @@
 import { onAbort } from "@octopii/common";
-import {
-  type Batch,
-  type BatchResponse,
-  pollCommand,
-  unpack,
-} from "../../execution/requests/batch.js";
+import { type Batch, type BatchResponse, unpack } from "../../execution/requests/batch.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { JobReader } from "./job-rows.js";
 import { aSyncRequest, type SyncRequest } from "./protocol.js";
@@ -19,8 +14,6 @@ interface HeldBatch {
 }
 
 const ignore = (): void => undefined;
-
-export const isPoll = ({ calls }: Batch): boolean => calls.every(([name]) => name === pollCommand);
 
 /**
  * Holds the claims of idle workers on the leader. A transaction that makes a job claimable queues

@@ -1,8 +1,8 @@
-import { TimeShare } from "@octopii/common";
+import { onAbort, TimeShare } from "@octopii/common";
 import { type Consistency, CoreError } from "@octopii/core";
 import { toRpcError } from "@octopii/core/client";
 import type { EmbeddedNode } from "@octopii/core/embedding";
-import type { Clock, Scheduler } from "@octopii/interfaces";
+import type { Clock, Outcome, Scheduler } from "@octopii/interfaces";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
 import type { ModuleDefinition } from "../../definition/definition.js";
 import { isStoreError } from "../../definition/errors.js";
@@ -11,6 +11,7 @@ import {
   type BatchResponse,
   type Call,
   getSize,
+  isPoll,
   largeResponseBytes,
   packResult,
   type Result,
@@ -36,12 +37,20 @@ import {
 /** Runs a query's handler against the committed tables. */
 export type RunQuery = (name: string, input: unknown) => unknown;
 
+interface ForwardOptions {
+  readonly timeoutMs: number;
+  readonly context: RpcContext | undefined;
+  readonly signal?: AbortSignal;
+}
+
 /** The operations that a node runs locally. */
 export interface LocalStore {
   readonly name: string;
   readonly cluster: EmbeddedNode;
   readonly commands: ModuleDefinition["commands"];
   readonly maxEntryBytes: number;
+  /** Aborts when this node closes, before it hands over its leadership. */
+  readonly closed: AbortSignal;
   /** Whether this node leads and is ready for commands. */
   isExecuting(): boolean;
   /** Resolves when this new leader is ready for commands, or after a short time. */
@@ -123,10 +132,12 @@ export class Gateway {
         const batch = { ...request, calls: authorizeCalls(local, request.calls, context) };
         if (local.isExecuting()) return this.#execute(batch, timeoutMs, context);
         // Forward the original request, because the leader's code decides about access.
-        return this.#runOnLeader(commandMethod, request, options, async (leftMs) => {
-          await local.waitUntilExecuting(leftMs);
-          return this.#execute(batch, leftMs, context);
-        });
+        const forward = (limits: ForwardOptions) =>
+          this.#runOnLeader(commandMethod, request, limits, async (leftMs) => {
+            await local.waitUntilExecuting(leftMs);
+            return this.#execute(batch, leftMs, context);
+          });
+        return isPoll(request) ? this.#forwardPoll(options, forward) : forward(options);
       }
     } catch (error) {
       return Promise.reject(error);
@@ -144,10 +155,33 @@ export class Gateway {
       .then((response) => ({ ...response, position: local.getPosition() }));
   }
 
+  /**
+   * Cancels the poll when its worker disconnects, so that it claims no job, and when this node
+   * closes, which would wait for it. A retry gets the jobs that it has already claimed.
+   */
+  async #forwardPoll(
+    options: ForwardOptions,
+    forward: (options: ForwardOptions) => Promise<BatchResponse>,
+  ): Promise<BatchResponse> {
+    const { closed } = this.#local;
+    const createError = (outcome: Outcome) =>
+      new CoreError("OCTOPII_UNAVAILABLE", "The node is closing. Use another one.", { outcome });
+    if (closed.aborted) throw createError("failed");
+    const controller = new AbortController();
+    const listeners = [closed, options.context?.signal].map((signal) =>
+      onAbort(signal, () => controller.abort(createError("unknown"))),
+    );
+    try {
+      return await forward({ ...options, signal: controller.signal });
+    } finally {
+      for (const stopListening of listeners) stopListening();
+    }
+  }
+
   async #runOnLeader(
     method: Method<BatchRequest, BatchReply>,
     request: BatchRequest,
-    options: { timeoutMs: number; context: RpcContext | undefined },
+    options: ForwardOptions,
     run: (timeoutMs: number) => Promise<BatchResponse | null>,
   ): Promise<BatchResponse> {
     const { cluster } = this.#local;
