@@ -6,8 +6,8 @@ import type { EngineName } from "../store/rows-store.js";
 
 export const orderCount = 100_000;
 export const customerCount = 2_000;
-export const pageRows = 20;
-export const scanRows = 10_000;
+const pageRows = 20;
+const scanRows = 10_000;
 const transactionRows = 1_000;
 
 const createOrder = (number: number) => ({

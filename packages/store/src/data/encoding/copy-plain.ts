@@ -1,3 +1,4 @@
+import { types } from "node:util";
 import { decodeValue, encodeValue, valueLimits } from "./values.js";
 
 /** Far below the codec's limit. A cycle reaches it too. */
@@ -46,8 +47,9 @@ function copy(value: unknown, depth: number, left: { bytes: number }): unknown {
     for (let at = 0; at < value.length; at++) items.push(copy(value[at], depth + 1, left));
     return items;
   }
-  if (!(value instanceof Date || value instanceof Uint8Array)) throw notPlain;
-  left.bytes -= value instanceof Date ? headBytes : value.length;
+  if (types.isUint8Array(value)) left.bytes -= value.length;
+  else if (types.isDate(value)) left.bytes -= headBytes;
+  else throw notPlain;
   if (left.bytes < 0) throw notPlain;
   return decodeValue(encodeValue(value));
 }
