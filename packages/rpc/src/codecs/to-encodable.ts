@@ -139,7 +139,9 @@ class Converter {
     );
   }
 
-  #convertRecord(record: Record<string, unknown>, depth: number): unknown {
+  #convertRecord(source: Record<string, unknown>, depth: number): unknown {
+    // Spreading is faster than adding each property to a copy. cbor-x ignores the symbols.
+    const record = { ...source };
     const keys = Object.keys(record);
     if (keys.every(isMapKey)) {
       const structure = this.#select?.(keys) ?? -1;
@@ -147,9 +149,12 @@ class Converter {
         const values = keys.map((key) => this.#convertChild(key, record[key], depth + 1));
         return new StructuredValues(structure, values);
       }
-      const copy: Record<string, unknown> = {};
-      for (const key of keys) copy[key] = this.#convertChild(key, record[key], depth + 1);
-      return copy;
+      for (const key of keys) {
+        const value = record[key];
+        const converted = this.#convertChild(key, value, depth + 1);
+        if (converted !== value) record[key] = converted;
+      }
+      return record;
     }
     const entries = new ObjectEntries();
     for (const key of keys)
