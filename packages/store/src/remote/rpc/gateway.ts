@@ -77,9 +77,10 @@ export interface LocalStore {
 const maxQueryResponseBytes = 1024 * 1024;
 /**
  * A batch of queries ends after this long. The batches of a turn together get as much, or more in a
- * process that is busy with other work.
+ * process that is busy with other work. It is short, so that a client decodes one response while the
+ * node prepares the next.
  */
-const maxQueryRunMs = 20;
+const maxQueryRunMs = 5;
 
 /**
  * Runs a batch on this node or has core forward it to the leader, once. The node or client that
