@@ -22,6 +22,7 @@ const phrases: readonly (readonly [RegExp, string])[] = [
   [/-fixed-rate-p99/, " at half of etcd's maximum rate/p99 latency"],
   [/-p50$/, "/1 in flight/p50 latency"],
   [/-(\d+-in-flight)/, "/$1"],
+  [/^(memory|lmdb)\/row-/, "$1/one row/"],
   [/^commands$/, "commands in memory"],
   [/^commands-lmdb$/, "commands in LMDB"],
   [/^longest-block-(\w+)-(\w+)$/, "longest event loop block in a $1/$2 engine"],

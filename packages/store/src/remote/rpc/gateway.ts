@@ -77,8 +77,8 @@ export interface LocalStore {
 const maxQueryResponseBytes = 1024 * 1024;
 /**
  * A batch of queries ends after this long. The batches of a turn together get as much, or more in a
- * process that is busy with other work. It is short, so that a client decodes one response while the
- * node prepares the next.
+ * process that is busy with other work. It is short, so that a client decodes one response while
+ * the node prepares the next.
  */
 const maxQueryRunMs = 5;
 
