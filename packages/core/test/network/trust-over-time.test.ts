@@ -49,12 +49,15 @@ describe.each([
     const accepted: Connection[] = [];
     const onConnection = (connection: Connection) => accepted.push(connection);
     const { address } = await transport.listen({ address: "127.0.0.1:0", onConnection });
-    const keepAliveAfter = async (elapsedDays: number): Promise<void> => {
-      await vi.waitFor(() => expect(keepAlives.size).toBeGreaterThan(0), { timeout: 20_000 });
+    // The check and the firing are one step, because a packet in between could cancel the timer.
+    const fireKeepAlives = (elapsedDays: number): void => {
+      expect(keepAlives.size).toBeGreaterThan(0);
       days = elapsedDays;
       skippedMs += 1_000;
       for (const callback of [...keepAlives]) if (keepAlives.delete(callback)) callback();
     };
+    const keepAliveAfter = (elapsedDays: number): Promise<void> =>
+      vi.waitFor(() => fireKeepAlives(elapsedDays), { timeout: 20_000 });
     return { transport, address, accepted, keepAliveAfter };
   }
 
