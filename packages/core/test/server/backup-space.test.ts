@@ -9,7 +9,11 @@ const minFreeBytes = 2_000_000;
 async function start(options: Partial<NodeOptions> = {}) {
   const members = [{ id: 1, address: "n1:7000" }];
   const cluster = withWrites(
-    createCluster(keyValueStore, { options: { members, minFreeBytes, ...options } }),
+    createCluster(keyValueStore, {
+      options: { members, minFreeBytes, ...options },
+      // The streams of Node.js need `process.nextTick`, which only a real turn runs.
+      simulation: { microtasks: "portable" },
+    }),
   );
   const { world, run } = cluster;
   await cluster.start(1);

@@ -33,7 +33,8 @@ export interface SimulationOptions {
   /**
    * How microtasks are run between events. `auto` uses V8's microtask checkpoint if available,
    * which is about ten times faster. `portable` uses one turn of the real event loop per event.
-   * Both produce the same run. Default: `auto`.
+   * Both produce the same run, unless the code waits for `process.nextTick`, as streams do. `auto`
+   * runs those callbacks only every few thousand events. Default: `auto`.
    */
   readonly microtasks?: MicrotaskMode;
 }
