@@ -3,7 +3,7 @@ import { copyPlain, notPlain } from "../data/encoding/copy-plain.js";
 import type { Head } from "../data/machine/store-machine.js";
 import { isExpiryBacklog, isStoreError } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
-import { packResult, type StatePosition, unpack } from "../execution/requests/batch.js";
+import { getSize, largeResponseBytes, packResult, type StatePosition, unpack } from "../execution/requests/batch.js";
 import { decodeError, encodeError } from "../execution/requests/wire-error.js";
 import { type DirectReader, notRun } from "../remote/client/caller.js";
 import type { RunQuery } from "../remote/rpc/gateway.js";
@@ -53,7 +53,11 @@ export class DirectQueries implements DirectReader {
       const result = this.#run(name, input);
       // The handler may return an object that it keeps, or one that a client could not receive.
       const copy = copyPlain(result, maxEntryBytes / 2);
-      return copy === notPlain ? unpack(packResult(name, result, maxEntryBytes)) : copy;
+      if (copy !== notPlain) return copy;
+      const packed = packResult(name, result, maxEntryBytes);
+      // The gateway spreads further bulk reads over the next turns.
+      if (getSize(packed) >= largeResponseBytes) this.#turnEndsAt = 0;
+      return unpack(packed);
     } catch (error) {
       if (isStoreError(error, "OCTOPII_UNAVAILABLE") || isExpiryBacklog(error)) return notRun;
       throw isStoreRejection(error) ? decodeError(encodeError(error)) : error;
