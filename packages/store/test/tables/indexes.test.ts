@@ -177,7 +177,7 @@ describe("a new index", () => {
   });
 
   it("waits for space at the quota", async () => {
-    const { run, world, leader, deploy } = await startDirectory(plain, { maxDataBytes: 20_000 });
+    const { run, world, leader, deploy } = await startDirectory(plain, { maxDataBytes: 15_000 });
     await run(leader().commands.put(createPeople(300)));
     await deploy(byCity);
     await world.runFor(3_000);

@@ -177,7 +177,7 @@ it("keeps a table, its indexes and its expiries equal to a model", async () => {
     });
     await Promise.all([...results, log.drain()]);
     const keys = [...log.machine.rows.range("", "\xff", false)].map(([key]) => key);
-    expect(keys.filter((key) => !key.startsWith("$settings"))).toEqual([]);
+    expect(keys.filter((key) => !/^\$(settings|structures)/.test(key))).toEqual([]);
   });
   await fc.assert(property, { numRuns: 200 });
   expect([...states].sort()).toEqual(["building", "failed", "ready"]);
