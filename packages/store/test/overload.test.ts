@@ -59,6 +59,9 @@ describe("three times the calls that the leader can run", { timeout: 60_000 }, (
             refused.push([code, outcome, world.now() - startedAt < 10]),
         );
       await world.runFor(20);
+      // Once the first burst has been served, the backlog stays at about a second of work.
+      const pending = (3 * (ms + 20)) / costMs - served.length - refused.length;
+      if (ms > 4_000) expect(pending * costMs).toBeLessThan(1_500);
     }
     expect(leader().cluster.status().alarms).toEqual([
       { type: "overloaded", message: expect.stringContaining(handler) },

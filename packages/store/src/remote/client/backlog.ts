@@ -15,6 +15,7 @@ export class Backlog {
   /** The start of the measurement. Null while the node is not overloaded. */
   #since: number | null = null;
   #respondedAt = 0;
+  #overloadedAt = -Infinity;
   #finishedCalls = 0;
   /** Up to this many pending calls, the backlog has not grown. 0 once it has. */
   #steadyCalls = 0;
@@ -23,7 +24,10 @@ export class Backlog {
   record(calls: number, pendingCalls: number, isOverloaded: boolean, now: number): void {
     this.#respondedAt = now;
     this.#finishedCalls += calls;
-    if (!isOverloaded || this.#since === null) {
+    if (isOverloaded) this.#overloadedAt = now;
+    // Refusing calls shortens the node's queue, so some responses lack the report. If they ended
+    // the measurement, the whole load would be accepted again until the next report.
+    if (now - this.#overloadedAt > maxBacklogMs || this.#since === null) {
       this.#since = isOverloaded ? now : null;
       this.#finishedCalls = 0;
       this.#steadyCalls = pendingCalls * poolVariation.factor + poolVariation.calls;
