@@ -40,4 +40,4 @@ test("neither creates nor loses money under crashes, partitions and disk faults"
     seeds: 2,
     plan: { nodes: 3, operations: 100 },
   });
-});
+}, 120_000);

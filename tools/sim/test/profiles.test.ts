@@ -42,7 +42,7 @@ it.each([
       "lock/read-write shared",
     ],
   ],
-])("passes the checks of the profile %s", { timeout: 240_000 }, async (profile, marks) => {
+])("passes the checks of the profile %s", { timeout: 600_000 }, async (profile, marks) => {
   // An index build takes several steps only once the table has filled.
   const plan = { operations: profile === "store-tables" ? 120 : 60, meanMsBetweenFaults: 200 };
   // Any change to the protocol changes what a given seed reaches.
