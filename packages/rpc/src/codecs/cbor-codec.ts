@@ -79,7 +79,7 @@ const cbor = new Encoder({ ...decoderOptions, variableMapSize: true, tagUint8Arr
  * Small inputs are copied here. cbor-x needs a DataView of its input, and keeps it in a property of
  * that input. Creating the two costs more than decoding a small object.
  */
-const scratch = Buffer.allocUnsafeSlow(2_048);
+const scratch = Buffer.allocUnsafeSlow(512);
 
 // cbor-x would copy a Uint8Array twice. Its argument is already a copy, with a buffer of its own.
 const decodeUint8Array = (copy: Uint8Array): Uint8Array =>

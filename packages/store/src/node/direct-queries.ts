@@ -3,7 +3,13 @@ import { copyPlain, notPlain } from "../data/encoding/copy-plain.js";
 import type { Head } from "../data/machine/store-machine.js";
 import { isExpiryBacklog, isStoreError } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
-import { getSize, largeResponseBytes, packResult, type StatePosition, unpack } from "../execution/requests/batch.js";
+import {
+  getSize,
+  largeResponseBytes,
+  packResult,
+  type StatePosition,
+  unpack,
+} from "../execution/requests/batch.js";
 import { decodeError, encodeError } from "../execution/requests/wire-error.js";
 import { type DirectReader, notRun } from "../remote/client/caller.js";
 import type { RunQuery } from "../remote/rpc/gateway.js";

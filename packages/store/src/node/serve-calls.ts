@@ -5,7 +5,7 @@ import type { HandlerStats } from "../definition/operations.js";
 import { boundsMs } from "../execution/executor/call-counter.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
 import { type Handlers, maxGuardedMs } from "../execution/executor/handlers.js";
-import type { Submitter } from "../execution/executor/transaction.js";
+import type { Transaction } from "../execution/executor/transaction.js";
 import { type Batch, type BatchResponse, getLane, isPoll } from "../execution/requests/batch.js";
 import {
   claimBatch,
@@ -57,6 +57,18 @@ function guardQueries(run: RunQuery, { handlers, clock }: StoreParts): RunQuery 
   };
 }
 
+/** Like `Executor.submit`, but adds the state after the batch's entry to the response. */
+function submitBatch(
+  { executor, machine }: StoreParts,
+  work: (tx: Transaction) => BatchResponse,
+  lane?: string,
+): Promise<BatchResponse> {
+  return new Promise((resolve, reject) => {
+    const respond = (response: BatchResponse) => resolve({ ...response, position: machine.head });
+    executor.enqueue(work, respond, reject, lane);
+  });
+}
+
 /** Responds to a batch of commands that this node's code must not run, or returns null. */
 function refuseBatch(
   parts: StoreParts,
@@ -64,7 +76,7 @@ function refuseBatch(
   batch: BatchRequest,
   runCommand: RunCommand,
 ): Promise<BatchResponse> | null {
-  const { executor, reads, releaseGate, clock } = parts;
+  const { machine, reads, releaseGate, clock } = parts;
   const { release = {} } = batch;
   const isCurrent = leadership.isExecuting && release.version === releaseGate.release.version;
   const obsolete = isCurrent ? null : releaseGate.findObsoleteError(release);
@@ -78,11 +90,12 @@ function refuseBatch(
       if (!isAttemptCommand(name)) throw error;
       return runWithoutClaims(runCommand)(tx, name, input);
     };
-    return executor.submit((tx) => runBatch(tx, batch, run, clock));
+    return submitBatch(parts, (tx) => runBatch(tx, batch, run, clock));
   }
   // Return the recorded response if an earlier attempt already ran on a leader with newer code.
   const response = reads.read((view) => findResponse(view, batch));
-  return response === undefined ? Promise.reject(newer) : Promise.resolve(response);
+  if (response === undefined) return Promise.reject(newer);
+  return Promise.resolve({ ...response, position: machine.head });
 }
 
 /** Returns the functions that run handlers and log their failures. */
@@ -114,20 +127,23 @@ export function serveCalls(
   const { cluster, executor, handlers, reads, releaseGate, clock, machine } = parts;
   const { name, tables, commands } = parts.definition;
   const { runCommand, runQuery } = createRunners(parts);
-  const submit: Submitter["submit"] = (work, lane) =>
-    leadership.isExecuting
-      ? executor.submit(work, lane)
-      : Promise.reject(schema.explain() ?? createNotLeaderError());
+  const refuse = () => Promise.reject(schema.explain() ?? createNotLeaderError());
   const overload = new OverloadMonitor(parts);
   const execute = (batch: Batch, timeoutMs: number, run: RunCommand, find?: FindRunAll) => {
     const work = overload.watch(batch, timeoutMs, (tx) => runBatch(tx, batch, run, clock, find));
-    return metrics.measure(submit(work, getLane(batch)));
+    return leadership.isExecuting
+      ? metrics.measure(submitBatch(parts, work, getLane(batch)))
+      : refuse();
   };
   const findRunAll: FindRunAll = (command) => handlers.findRunAll(command);
   const processId = parts.random.uint32();
   const runGuarded: RunCommand = (...call) => handlers.guard(() => runCommand(...call));
   const executeSuspect = async (batch: BatchRequest, timeoutMs: number) => {
-    const isClaimed = await submit((tx) => claimBatch(tx, batch, processId, clock), getLane(batch));
+    if (!leadership.isExecuting) return refuse();
+    const isClaimed = await executor.submit(
+      (tx) => claimBatch(tx, batch, processId, clock),
+      getLane(batch),
+    );
     return (
       refuseBatch(parts, leadership, batch, runCommand) ??
       execute(batch, timeoutMs, isClaimed ? runGuarded : refuseCommand)
@@ -153,7 +169,8 @@ export function serveCalls(
       if (!isPoll(batch) || !leadership.isExecuting) return runOrRefuse(batch, timeoutMs);
       // A repeated poll only returns a recorded result. If it claimed jobs, a late response to the
       // first attempt could make the worker miss them.
-      if (batch.isSuspect) return submit((tx) => runBatch(tx, batch, () => null, clock));
+      if (batch.isSuspect)
+        return submitBatch(parts, (tx) => runBatch(tx, batch, () => null, clock));
       return polls.hold(batch, timeoutMs, context?.signal, async () =>
         runOrRefuse(batch, timeoutMs),
       );

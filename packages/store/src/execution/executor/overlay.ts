@@ -19,9 +19,6 @@ export interface RowSource {
   getStructures?(table: string): Structures;
 }
 
-export const getStructures = (source: RowSource, table: string): Structures =>
-  source.getStructures?.(table) ?? readStructures(source.rows, table);
-
 /** The committed rows, with the leader's writes that have not been applied yet on top. */
 export class Overlay implements EngineReader, RowSource {
   skippedRows = 0;
@@ -59,7 +56,8 @@ export class Overlay implements EngineReader, RowSource {
   }
 
   getStructures(table: string): Structures {
-    for (let structures = getStructures(this.#source, table); ; ) {
+    let structures = this.#source.getStructures?.(table) ?? readStructures(this.#engine, table);
+    for (;;) {
       const pending = this.#writes.get(structures.nextKey)?.value;
       if (pending === undefined) return structures;
       structures = structures.append(pending);

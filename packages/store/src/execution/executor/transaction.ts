@@ -1,5 +1,5 @@
 import { measureRow, type Write } from "../../data/encoding/rows.js";
-import type { Structures } from "../../data/encoding/structures.js";
+import { readStructures, type Structures } from "../../data/encoding/structures.js";
 import { encodeValue, readValue } from "../../data/encoding/values.js";
 import { countRows } from "../../data/engine/count-rows.js";
 import type { EngineReader } from "../../data/engine/engine.js";
@@ -17,7 +17,7 @@ import type { StoredDeviations } from "../../data/tables/stored-deviations.js";
 import type { TableDefinition } from "../../definition/define-table.js";
 import { StoreError } from "../../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../../definition/table.js";
-import { getStructures, type Overlay, type RowSource } from "./overlay.js";
+import type { Overlay, RowSource } from "./overlay.js";
 
 /** A consistent view of all tables. It and its tables are valid only until the work returns. */
 export interface ReadTransaction extends RowAccess {
@@ -135,13 +135,11 @@ export class ReadView implements ReadTransaction {
   }
 
   get timeOffsetMs(): number {
-    const { reader } = this;
-    return this.#source.timeOffsetMs ?? readValue<number>(reader, timeOffsetKey) ?? 0;
+    return this.#source.timeOffsetMs ?? readValue<number>(this.reader, timeOffsetKey) ?? 0;
   }
 
   getStructures(table: string): Structures {
-    this.checkOpen();
-    return getStructures(this.#source, table);
+    return this.#source.getStructures?.(table) ?? readStructures(this.#source.rows, table);
   }
 
   table<Value, K extends Key = string>(

@@ -60,7 +60,7 @@ export interface BatchResponse {
   readonly results: readonly Result[] | null;
   /** Set if the batch had to wait long behind other calls. */
   readonly isOverloaded?: boolean;
-  /** A state that includes all that the calls have read and written. The gateway adds it. */
+  /** A state that includes all that the calls have read and written. */
   readonly position?: StatePosition;
 }
 

@@ -77,10 +77,9 @@ export interface LocalStore {
 const maxQueryResponseBytes = 1024 * 1024;
 /**
  * A batch of queries ends after this long. The batches of a turn together get as much, or more in a
- * process that is busy with other work. It is short, so that a client decodes one response while
- * the node prepares the next.
+ * process that is busy with other work.
  */
-const maxQueryRunMs = 5;
+const maxQueryRunMs = 20;
 
 /**
  * Runs a batch on this node or has core forward it to the leader, once. The node or client that
@@ -131,12 +130,12 @@ export class Gateway {
       checkStoreName(request.store, local.name);
       if (consistency === undefined) {
         const batch = { ...request, calls: authorizeCalls(local, request.calls, context) };
-        if (local.isExecuting()) return this.#execute(batch, timeoutMs, context);
+        if (local.isExecuting()) return local.execute(batch, timeoutMs, context);
         // Forward the original request, because the leader's code decides about access.
         const forward = (limits: ForwardOptions) =>
           this.#runOnLeader(commandMethod, request, limits, async (leftMs) => {
             await local.waitUntilExecuting(leftMs);
-            return this.#execute(batch, leftMs, context);
+            return local.execute(batch, leftMs, context);
           });
         return isPoll(request) ? this.#forwardPoll(options, forward) : forward(options);
       }
@@ -147,13 +146,6 @@ export class Gateway {
     return query(timeoutMs).then(
       (response) => response ?? this.#runOnLeader(queryMethod, request, options, query),
     );
-  }
-
-  #execute(batch: BatchRequest, timeoutMs: number, context?: RpcContext): Promise<BatchResponse> {
-    const local = this.#local;
-    return local
-      .execute(batch, timeoutMs, context)
-      .then((response) => ({ ...response, position: local.getPosition() }));
   }
 
   /**
