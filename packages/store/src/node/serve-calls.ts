@@ -119,16 +119,15 @@ function createRunners({ handlers, reads, machine, logFailure }: StoreParts) {
   return { runCommand, runQuery };
 }
 
-/** Serves the calls of clients and other members, and returns the link for this node's own. */
-export function serveCalls(
+/** Returns the function that runs a batch of commands on this node. */
+function createExecute(
   parts: StoreParts,
-  { leadership, schema, feed, metrics, polls }: Services,
-): Omit<Link, "open"> {
-  const { cluster, executor, handlers, reads, releaseGate, clock, machine } = parts;
-  const { name, tables, commands } = parts.definition;
-  const { runCommand, runQuery } = createRunners(parts);
+  { leadership, schema, metrics, polls }: Services,
+  runCommand: RunCommand,
+  overload: OverloadMonitor,
+): LocalStore["execute"] {
+  const { executor, handlers, clock } = parts;
   const refuse = () => Promise.reject(schema.explain() ?? createNotLeaderError());
-  const overload = new OverloadMonitor(parts);
   const execute = (batch: Batch, timeoutMs: number, run: RunCommand, find?: FindRunAll) => {
     const work = overload.watch(batch, timeoutMs, (tx) => runBatch(tx, batch, run, clock, find));
     return leadership.isExecuting
@@ -154,6 +153,22 @@ export function serveCalls(
     (batch.isSuspect
       ? executeSuspect(batch, timeoutMs)
       : execute(batch, timeoutMs, runCommand, findRunAll));
+  return (batch, timeoutMs, context) => {
+    if (!isPoll(batch) || !leadership.isExecuting) return runOrRefuse(batch, timeoutMs);
+    // A repeated poll only returns a recorded result. If it claimed jobs, a late response to the
+    // first attempt could make the worker miss them.
+    if (batch.isSuspect) return submitBatch(parts, (tx) => runBatch(tx, batch, () => null, clock));
+    return polls.hold(batch, timeoutMs, context?.signal, async () => runOrRefuse(batch, timeoutMs));
+  };
+}
+
+/** Serves the calls of clients and other members, and returns the link for this node's own. */
+export function serveCalls(parts: StoreParts, services: Services): Omit<Link, "open"> {
+  const { leadership, schema, feed } = services;
+  const { cluster, executor, handlers, reads, releaseGate, machine } = parts;
+  const { name, tables, commands } = parts.definition;
+  const { runCommand, runQuery } = createRunners(parts);
+  const overload = new OverloadMonitor(parts);
   // The code of a deploy may declare an index that the leader has not added, or has removed.
   const canQuery = (caller: CallerRelease): boolean =>
     releaseGate.canQuery(caller) && hasIndexes(machine.catalog, tables);
@@ -165,16 +180,7 @@ export function serveCalls(
     closed: leadership.closed,
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
-    execute(batch, timeoutMs, context) {
-      if (!isPoll(batch) || !leadership.isExecuting) return runOrRefuse(batch, timeoutMs);
-      // A repeated poll only returns a recorded result. If it claimed jobs, a late response to the
-      // first attempt could make the worker miss them.
-      if (batch.isSuspect)
-        return submitBatch(parts, (tx) => runBatch(tx, batch, () => null, clock));
-      return polls.hold(batch, timeoutMs, context?.signal, async () =>
-        runOrRefuse(batch, timeoutMs),
-      );
-    },
+    execute: createExecute(parts, services, runCommand, overload),
     getPosition: () => machine.head,
     isLate: (queuedAt, slices) => overload.check(queuedAt, slices),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
