@@ -1,11 +1,11 @@
-import { context, createTraceState, SpanStatusCode, trace } from "@opentelemetry/api";
+import { context, createTraceState, propagation, SpanStatusCode, trace } from "@opentelemetry/api";
 import {
   InMemorySpanExporter,
   NodeTracerProvider,
   type ReadableSpan,
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-node";
-import { beforeEach, expect, it } from "vitest";
+import { afterAll, beforeEach, expect, it } from "vitest";
 import {
   asClient,
   getSystem,
@@ -20,6 +20,10 @@ new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).
 const tracer = trace.getTracer("test");
 const mark = (name: string) => tracer.startSpan(name).end();
 beforeEach(() => exporter.reset());
+// Test files share processes, and OpenTelemetry ignores a second registration.
+afterAll(() => {
+  for (const api of [trace, context, propagation]) api.disable();
+});
 
 const shop = defineStore({
   name: "shop",
