@@ -85,6 +85,27 @@ it("agrees with a sorted map while pages split, merge and move", () => {
   fc.assert(property, { numRuns: 60 });
 });
 
+it("never reads a row from the place where it used to be", async () => {
+  const engine = memoryEngine();
+  const keys = Array.from({ length: 3_000 }, (_, i) => String(i).padStart(6, "0"));
+  const toRow = (key: string): [string, Uint8Array] => [key, Buffer.from(key.repeat(20))];
+  const expectRows = (isKept: (i: number) => boolean) =>
+    expect(keys.map((key) => engine.get(key)?.join())).toEqual(
+      keys.map((key, i) => (isKept(i) ? toRow(key)[1].join() : undefined)),
+    );
+  for (const key of keys.filter((_, i) => i % 2 === 0)) engine.put(...toRow(key));
+  expectRows((i) => i % 2 === 0);
+  for (const key of keys) engine.put(...toRow(key));
+  expectRows(() => true);
+  // Deleting from the end leaves the slots and records of the deleted rows in their pages.
+  for (const key of keys.slice(1_001).reverse()) engine.delete(key);
+  expectRows((i) => i <= 1_000);
+  for (const key of keys.filter((_, i) => i % 10 !== 0)) engine.delete(key);
+  expectRows((i) => i <= 1_000 && i % 10 === 0);
+  await engine.restore(Readable.from([keys.slice(0, 1).map(toRow)]));
+  expectRows((i) => i === 0);
+});
+
 it.each([1_000, 10_000])(
   "drops most buffers once 9 of 10 rows of %d bytes are deleted",
   (bytes) => {

@@ -1,6 +1,7 @@
 import type { Engine } from "./engine.js";
 import { LargeValues } from "./large-values.js";
 import { maxInlineBytes, Page, pageBytes } from "./page.js";
+import { RowHints } from "./row-hints.js";
 import { SlabPool } from "./slab-pool.js";
 import { createTree } from "./tree.js";
 
@@ -12,16 +13,29 @@ class Rows {
   readonly #pool = new SlabPool(pageBytes);
   /** All pages, keyed by the lower bound of their key range. */
   readonly #pages = createTree<Page>();
+  readonly #hints = new RowHints(this.#pool);
   readonly #overflow = new LargeValues();
   /** Caches the last page lookup, because a write usually follows a read of the same row. */
   #lastPage = this.#createPage("", "\u0100");
 
   get(key: string, borrow?: boolean): Uint8Array | undefined {
-    const page = this.#findPage(key);
-    const index = page.find(key);
-    if (index < 0) return undefined;
+    let page = this.#hints.findPage(key);
+    let { index } = this.#hints;
+    if (page === null) {
+      page = this.#findPage(key);
+      index = page.find(key);
+      if (index < 0) return undefined;
+      this.#hints.add(page, index);
+    } else this.#lastPage = page;
     const value = page.getValue(index) ?? this.#overflow.get(key);
     return borrow ? value : copy(value);
+  }
+
+  /** Reads a row that is about to be written. It uses no hint, because the row is often new. */
+  peek(key: string): Uint8Array | undefined {
+    const page = this.#findPage(key);
+    const index = page.find(key);
+    return index < 0 ? undefined : (page.getValue(index) ?? this.#overflow.get(key));
   }
 
   *range(
@@ -131,7 +145,7 @@ export function memoryEngine(): Engine {
   const rows = new Rows();
   return {
     get: (key, borrow) => rows.get(key, borrow),
-    peek: (key) => rows.get(key, true),
+    peek: (key) => rows.peek(key),
     range: (from, to, reverse, borrow) => rows.range(from, to, reverse, borrow),
     count: (from, to, limit) => rows.count(from, to, limit),
     put: (key, value) => rows.put(key, value),

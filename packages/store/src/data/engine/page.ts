@@ -74,6 +74,17 @@ export class Page extends Block {
     return ~low;
   }
 
+  hasKeyAt(index: number, key: string): boolean {
+    if (index >= this.count) return false;
+    const { bytes } = this;
+    const record = this.#words[index] as number;
+    if (this.#words[record >> 1] !== key.length) return false;
+    // The keys of a page mostly differ at the end.
+    for (let at = key.length - 1; at >= 0; at--)
+      if (bytes[record + headerBytes + at] !== key.charCodeAt(at)) return false;
+    return true;
+  }
+
   getKey(index: number): string {
     const record = this.#words[index] as number;
     const start = record + headerBytes;

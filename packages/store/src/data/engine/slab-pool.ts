@@ -41,6 +41,11 @@ export class SlabPool {
     this.#slotBytes = slotBytes;
   }
 
+  /** The allocated blocks, by slot. */
+  get blocks(): readonly Block[] {
+    return this.#blocks;
+  }
+
   /** @param Kind - Is constructed with memory that is not initialized. */
   allocate<Kind extends Block>(Kind: new (bytes: Buffer) => Kind): Kind {
     if (this.#free.length === 0) this.#addSlab();
