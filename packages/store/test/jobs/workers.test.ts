@@ -125,7 +125,7 @@ describe("workers", () => {
   });
 });
 
-it("a worker with many slots claims them in two calls, and never exceeds them", async () => {
+it("a worker with many slots fills them with one call, and never exceeds them", async () => {
   const { world, run, jobs, starts, handler, sleep, startWorker } = await startWithoutWorkers();
   let [running, peak] = [0, 0];
   handler.run = async () => {
@@ -137,5 +137,5 @@ it("a worker with many slots claims them in two calls, and never exceeds them", 
   startWorker("w1", { concurrency: 64 });
   await world.runFor(1_000);
   const firstCall = starts.filter(({ at }) => at === starts[0]?.at);
-  expect([firstCall.length, peak, starts.length]).toEqual([32, 64, 250]);
+  expect([firstCall.length, peak, starts.length]).toEqual([64, 64, 250]);
 });

@@ -49,7 +49,6 @@ interface Slots {
   readonly name: string;
   /** The slots that neither run a job nor wait for a claim. */
   free: number;
-  readonly maxClaimJobs: number;
   /** Whether the last claim has left jobs. If not, the worker polls for the type. */
   hasMore: boolean;
   /** Set for a while after the leader has refused a claim because of a deploy. */
@@ -65,10 +64,6 @@ const maxReleaseMs = 1_000;
 /** How long a closing worker whose jobs have ended retries their reports. Covers an election. */
 const maxReportMs = 5_000;
 const maxReportBytes = 32 * 1024;
-/** From this many jobs per call on, the leader runs one call while another one commits. */
-const minOverlapJobs = 32;
-/** Keeps those two calls out of the same log entry. */
-const overlapDelayMs = 2;
 const renewalsPerLease = 4;
 const progressDelayMs = 100;
 const minRetryDelayMs = 100;
@@ -83,8 +78,8 @@ const optionRules = {
 };
 
 /**
- * Runs jobs on a node or a client. Each call reports the attempts that have ended, and claims
- * jobs of the types that have a backlog. A long poll claims those of the other types.
+ * Runs jobs on a node or a client. One call at a time reports the attempts that have ended, and
+ * claims jobs of the types that have a backlog. A long poll claims those of the other types.
  */
 export class JobWorker implements Worker {
   readonly #connection: JobConnection;
@@ -108,7 +103,7 @@ export class JobWorker implements Worker {
   #poll: { readonly types: ReadonlySet<Slots>; isEnding: boolean } | null = null;
   readonly #polling = new PendingWork();
   #isAwake = false;
-  #syncs = 0;
+  #isSyncing = false;
   #maxReports = maxJobsPerCall;
   #renewal: { readonly timer: Timer; readonly at: number } | null = null;
   /**
@@ -133,9 +128,7 @@ export class JobWorker implements Worker {
       const { concurrency } = getPolicy(jobs[name] as JobDefinition);
       const byDefault = concurrency === Infinity ? defaultConcurrency : concurrency;
       const free = options.concurrency ?? Math.min(byDefault, maxConcurrency);
-      const share = free < 2 * minOverlapJobs ? free : Math.ceil(free / 2);
-      const maxClaimJobs = Math.min(share, maxJobsPerCall);
-      this.#types.set(name, { name, free, maxClaimJobs, hasMore: false, isRefused: false });
+      this.#types.set(name, { name, free, hasMore: false, isRefused: false });
     }
     this.#connection = connection;
     this.#starter = new JobStarter(connection);
@@ -263,14 +256,12 @@ export class JobWorker implements Worker {
     if (idle.length > 0 && this.#poll === null) void this.#runPoll(idle);
     else if (idle.length > 0) this.#endPoll();
     const types = open.filter(({ hasMore }) => hasMore);
-    const mayOverlap = () => this.#syncs === 1 && types.some(({ free }) => free >= minOverlapJobs);
-    if (this.#unreported.size + types.length === 0 || (this.#syncs > 0 && !mayOverlap())) return;
+    if (this.#isSyncing || this.#unreported.size + types.length === 0) return;
     void this.#runSync(this.#takeReports(), types);
-    if (mayOverlap()) this.#connection.scheduler.setTimer(overlapDelayMs, () => this.#wake());
   }
 
   async #runSync(attempts: readonly JobAttempt[], types: readonly Slots[]): Promise<void> {
-    this.#syncs++;
+    this.#isSyncing = true;
     this.#work.begin();
     try {
       await this.#sync("sync", attempts, types);
@@ -280,7 +271,7 @@ export class JobWorker implements Worker {
       await this.#backOff("sync", error, signal);
     }
     for (const attempt of attempts) if (this.#attempts.has(attempt)) this.#unreported.add(attempt);
-    this.#syncs--;
+    this.#isSyncing = false;
     this.#work.end();
     this.#wake();
   }
@@ -317,7 +308,7 @@ export class JobWorker implements Worker {
       release: this.#release,
       worker: this.#id,
       reports: attempts.map(({ report }) => report),
-      claims: types.map(({ name, free, maxClaimJobs }) => [name, Math.min(free, maxClaimJobs)]),
+      claims: types.map(({ name, free }) => [name, Math.min(free, maxJobsPerCall)]),
     };
     const addSlots = (sign: number): void => {
       for (const [name, count] of request.claims)
