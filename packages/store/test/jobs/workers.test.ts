@@ -139,3 +139,16 @@ it("a worker with many slots fills them with one call, and never exceeds them", 
   const firstCall = starts.filter(({ at }) => at === starts[0]?.at);
   expect([firstCall.length, peak, starts.length]).toEqual([64, 64, 250]);
 });
+
+it("a distant worker hands back all its jobs, although that takes over a second", async () => {
+  const { world, run, jobs, starts, handler, startWorker } = await startWithoutWorkers();
+  handler.run = hang;
+  await run(Promise.all(Array.from({ length: 600 }, () => jobs.enqueue("work", "a"))));
+  const { worker } = startWorker("w1", { concurrency: 600, closeTimeoutMs: 100 });
+  await world.runUntil(() => starts.length === 600);
+  world.network.configure({ minDelayMs: 50 });
+  await run(worker.close());
+  await world.runFor(500);
+  const status = await run(jobs.status());
+  expect(status.find(({ name }) => name === "work")?.counts).toMatchObject({ waiting: 600 });
+});

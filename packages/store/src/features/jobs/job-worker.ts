@@ -59,7 +59,7 @@ type Loop = "poll" | "sync" | "claim";
 
 const defaultConcurrency = 16;
 const maxConcurrency = 10_000;
-/** How long `close()` tries to release aborted jobs, which is impossible without a quorum. */
+/** How long `close()` waits for the next release of aborted jobs, which needs a quorum. */
 const maxReleaseMs = 1_000;
 /** How long a closing worker whose jobs have ended retries their reports. Covers an election. */
 const maxReportMs = 5_000;
@@ -192,7 +192,12 @@ export class JobWorker implements Worker {
     await waitFor(this.#work, Math.min(deadline - clock.now(), maxReportMs));
     this.releaseAll();
     await polled;
-    await waitFor(this.#work, maxReleaseMs);
+    // Releasing many jobs takes many calls, so keep waiting while those succeed.
+    const releaseDeadline = clock.now() + maxReportMs;
+    for (let left = Infinity; this.#attempts.size < left && clock.now() < releaseDeadline; ) {
+      left = this.#attempts.size;
+      await waitFor(this.#work, maxReleaseMs);
+    }
     this.abandon();
   }
 
