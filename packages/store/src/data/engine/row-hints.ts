@@ -6,6 +6,7 @@ import type { SlabPool } from "./slab-pool.js";
 const indexBits = 12;
 /** At four bytes each, and rounded up to a power of two, hints add up to an eighth to a page. */
 const hintsPerPage = 256;
+/** The table never shrinks, so it is limited to 4 MiB. */
 const maxHints = 1 << 20;
 
 /**
