@@ -49,6 +49,14 @@ describe("the documentation", { timeout }, () => {
     await expectOutput(example, "6");
   });
 
+  it("runs the README's state machine a second time", async () => {
+    const example = loadExample("README.md", "defineStateMachine", {
+      "7301": String(await reservePort()),
+    });
+    await expectOutput(example, "2");
+    await expectOutput(example, "2");
+  });
+
   it("creates the node with custom RPC methods", async () => {
     const options = JSON.stringify({
       id: 1,
