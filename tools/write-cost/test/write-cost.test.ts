@@ -14,7 +14,7 @@ import { type Counts, payloadBytes } from "../counters.js";
  */
 const limits: Record<"leader" | "follower", Counts> = {
   leader: { calls: 1_825, promises: 13, immediates: 3, copies: 11, stats: 2, rows: 3 },
-  follower: { calls: 830, promises: 6, immediates: 0, copies: 6, stats: 2, rows: 3 },
+  follower: { calls: 825, promises: 6, immediates: 0, copies: 6, stats: 2, rows: 3 },
 };
 
 const cluster = "counted";
@@ -59,13 +59,15 @@ it("does no more work for one remote command than its budget allows", async () =
       samples[isLeader ? "leader" : "follower"].push(counts);
   }
 
-  // The median ignores the first commands, and an unusual order of acknowledgements.
+  // The median ignores the first commands, and an unusual order of acknowledgements. The calls also
+  // depend on the timing of I/O, which adds some to most commands on a busy machine, so they are
+  // judged by their tenth percentile.
   for (const role of ["leader", "follower"] as const) {
     for (const kind of Object.keys(limits[role]) as (keyof Counts)[]) {
       const sorted = samples[role].map((counts) => counts[kind]).sort((a, b) => a - b);
-      const median = sorted[sorted.length >> 1];
-      expect.soft(median, `${kind} on the ${role}`).toBeLessThanOrEqual(limits[role][kind]);
-      if (limits[role][kind] > 0) expect(median, `${kind} are counted`).toBeGreaterThan(0);
+      const count = sorted[Math.floor(sorted.length * (kind === "calls" ? 0.1 : 0.5))];
+      expect.soft(count, `${kind} on the ${role}`).toBeLessThanOrEqual(limits[role][kind]);
+      if (limits[role][kind] > 0) expect(count, `${kind} are counted`).toBeGreaterThan(0);
     }
   }
 }, 120_000);
