@@ -36,7 +36,8 @@ Three nodes and their client on QUIC, with mutual TLS, the memory engine, and an
 before a write is acknowledged. Times are medians. **Bold** marks the rows that Octopii loses.`;
 
 const method = `All processes share [one small machine](../bench/RESULTS.md#runs) and use loopback,
-so expect other absolute figures on your hardware. Each alternative also has three servers and waits
+so expect other absolute figures on your hardware. Even the
+[ratios vary](../bench/README.md#how-much-the-ratios-vary). Each alternative also has three servers and waits
 for two to fsync. Redis and PostgreSQL run without TLS or automatic failover. The outages and the
 etcd API were measured with \`transport: "auto"\`, and the other rows with \`"quic"\`. By default,
 only the members use QUIC, and clients use TCP.`;

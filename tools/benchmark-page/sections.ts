@@ -50,7 +50,8 @@ were any.`,
     benchmarks: /^etcd$/,
     method: `etcd's \`benchmark\` tool drives three nodes of \`octopii node --etcd\` or of etcd, with
 mutual TLS and fsync. Its 1,000 clients share 100 connections to each node. The warm-up writes
-100,000 keys, and a round overwrites 25,000 of them or makes 50,000 linearizable reads of one key.
+100,000 keys. By default, a round overwrites 25,000 of them or makes 50,000 linearizable reads of
+one key.
 Each round opens new connections, so its time and its p99 latency include TLS handshakes.
 Outages are measured as in [Failover](#failover), with etcd's Go client for both systems.
 Event-loop blocks are those of a single node.`,
@@ -125,9 +126,9 @@ the leader can run, and a job computes for 400 ms. After a firewall has changed,
 time until a write succeeds.`,
   },
   {
-    title: "A gigabyte",
+    title: "Large data",
     benchmarks: /^large$/,
-    method: `Three node processes on one machine hold 1,000,000 rows of 1,000 bytes, and 1,000 random
+    method: `Three node processes hold rows of 1,000 bytes, 1,000,000 by default, and 1,000 random
 rows are updated each second. The peaks cover loading, snapshots, a backup, a restart, and the
 catch-up of a new and a lagging node. A catch-up lasts from the start of the process until it serves
 a linearizable read, whereas rsync only copies the snapshot.`,
