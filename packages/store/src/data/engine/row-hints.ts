@@ -2,9 +2,9 @@ import { hashText } from "@octopii/common";
 import type { Page } from "./page.js";
 import type { SlabPool } from "./slab-pool.js";
 
-/** A page has fewer rows than this many bits can count. */
+/** The low bits of a hint hold the index of a row. A page has fewer than 4,096 rows. */
 const indexBits = 12;
-/** At four bytes each, and rounded up to a power of two, hints add up to an eighth to a page. */
+/** The table doubles until it has this many hints for each page, which take 1 to 2 KiB. */
 const hintsPerPage = 256;
 /** The table never shrinks, so it is limited to 4 MiB. */
 const maxHints = 1 << 20;

@@ -61,7 +61,7 @@ const defaultConcurrency = 16;
 const maxConcurrency = 10_000;
 /** How long `close()` waits for the next release of aborted jobs, which needs a quorum. */
 const maxReleaseMs = 1_000;
-/** How long a closing worker whose jobs have ended retries their reports. Covers an election. */
+/** How long a closing worker reports ended jobs, and then aborted ones. Covers an election. */
 const maxReportMs = 5_000;
 const maxReportBytes = 32 * 1024;
 const renewalsPerLease = 4;
