@@ -209,7 +209,22 @@ async function corrupt(context: FaultContext): Promise<void> {
     writeFileSync(join(node.data, file), bytes);
     node.isDamaged = true;
     node.start();
+    if (node.config.usesLmdb && !file.startsWith("state")) await exposeDamage(context, node);
   }
+}
+
+/**
+ * A node that resumes from LMDB does not read its older entries or its snapshot. It would find
+ * their damage in a later round, stop, and exceed the number of damaged nodes that a quorum allows.
+ * So once it has started, it starts again without its state, and reads them all.
+ */
+async function exposeDamage({ cluster }: FaultContext, node: ChaosNode): Promise<void> {
+  await retry(`start node ${node.id}`, async () => {
+    if (node.isRunning) await cluster.admin.status(node.address, { timeoutMs: 2_000 });
+  });
+  await node.stop("SIGKILL");
+  rmSync(join(node.data, "state"), { recursive: true, force: true });
+  node.start();
 }
 
 async function wipe(context: FaultContext): Promise<void> {
