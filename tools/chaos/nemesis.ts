@@ -78,7 +78,10 @@ export class Nemesis {
     const leader = await waitFor(this.#history, async () => {
       for (const node of this.#cluster.nodes) {
         if (node.isRunning) continue;
-        if (!node.isDamaged) throw new Error(`crash: node ${node.id} exited\n${node.readLog()}`);
+        if (!node.isDamaged)
+          throw new Error(
+            `crash: node ${node.id} exited with ${node.exitStatus}\n${node.readLog()}`,
+          );
         // A supervisor would restart a node that has stopped after a disk error.
         this.#history.record({ kind: "restart", node: node.id });
         node.start();

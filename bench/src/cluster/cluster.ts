@@ -59,6 +59,11 @@ export class Member {
     return this.#child !== null && running.has(this.#child);
   }
 
+  /** The signal or the code with which the latest process exited, or null. */
+  get exitStatus(): NodeJS.Signals | number | null {
+    return this.#child?.signalCode ?? this.#child?.exitCode ?? null;
+  }
+
   /** Spawns the process, without waiting for it to listen. */
   start(): void {
     const [program = "", ...args] = this.#command;
@@ -82,9 +87,14 @@ export class Member {
     await exited;
   }
 
-  /** Returns the end of the process's output. */
+  /** Returns the last lines of the process's output, without the audit records of its clients. */
   readLog(): string {
-    return this.#child === null ? "" : readFileSync(this.#logFile, "utf8").slice(-1_000);
+    if (this.#child === null) return "";
+    const lines = readFileSync(this.#logFile, "utf8").trimEnd().split("\n");
+    return lines
+      .filter((line) => !line.includes(" audit=true "))
+      .slice(-25)
+      .join("\n");
   }
 }
 

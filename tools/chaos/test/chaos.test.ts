@@ -34,7 +34,8 @@ it("passes under each fault and exports the history", {
 }, async (context) => {
   const options = { minutes: 0.4, seed: "1", hasStaleReads: false };
   const { code, output, history } = await runChaos(options, context);
-  expect(code, output).toBe(0);
+  // The verdict is the last line. It comes first here, because a CI log may show only the start.
+  expect(code, `${output.match(/^FAILED .*/m)}\n${output}`).toBe(0);
   expect(output).toMatch(/^PASSED after .* with seed 1: /m);
   for (const line of output.match(/^Skipped .*/gm) ?? []) process.stderr.write(`${line}\n`);
   const events = readFileSync(history, "utf8")
