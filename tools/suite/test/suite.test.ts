@@ -111,7 +111,13 @@ it.for([
   ],
   ["echo 5 passed, 0 failed", "echo 7 passed, 0 failed; exit 1", "13 passed, 1 failed", 1],
   ["echo 5 passed, 0 failed", "true", "6 passed, 1 failed", 1],
-] as const)(".ci/run sums up the tiers `%s` and `%s`", ([fast, full, last, code], { skip }) => {
+  [
+    "echo FAILED slow >&2; echo 5 passed, 1 failed; exit 1",
+    "echo 7 passed, 0 failed",
+    "FAILED slow\n5 passed, 1 failed\n13 passed, 1 failed",
+    1,
+  ],
+] as const)(".ci/run sums up the tiers `%s` and `%s`", ([fast, full, end, code], { skip }) => {
   skip(process.platform === "win32", "It needs bash.");
   const writeScript = (name: string, text: string) =>
     writeFileSync(join(directory, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
@@ -121,5 +127,6 @@ it.for([
   writeScript("npx", `case $3 in test) ${fast};; test:full) ${full};; esac`);
   const env = { PATH: `${directory}:${process.env.PATH}` };
   const { stdout, status } = spawnSync(join(directory, ".ci/run"), { encoding: "utf8", env });
-  expect([stdout.trimEnd().split("\n").at(-1), status]).toEqual([last, code]);
+  const lines = end.split("\n");
+  expect([stdout.trimEnd().split("\n").slice(-lines.length), status]).toEqual([lines, code]);
 });
