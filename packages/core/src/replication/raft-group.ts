@@ -118,7 +118,15 @@ export class RaftGroup {
     const loader = new StateLoader(deps, groupId, checkpointer);
     const storage: WalLogStorage = new WalLogStorage(deps.wal, {
       findPrefix: (log) => loader.findCheckpoint(log),
-      onCorrupt: () => checkpointer?.reportCorruptLog(),
+      onCorrupt() {
+        checkpointer?.reportCorruptLog();
+        // The WAL's own error advises a backup, because it knows of no other copy.
+        if (raft !== null)
+          logger.error(
+            {},
+            "The log is corrupt; the next start quarantines it, and the other voters repair this node if they have a quorum",
+          );
+      },
       onEntry: (entry) => loader.read(entry),
       onLoaded: (stored) => loader.load(stored, replicated),
     });

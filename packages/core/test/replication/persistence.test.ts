@@ -152,6 +152,7 @@ it("skips the applied entries at a restart, until a read finds one corrupt", asy
   expect(cluster.logs.join()).not.toContain("quarantined");
   const node = cluster.node(follower);
   await expect(world.runUntilSettled(node.logEntries(1))).rejects.toThrow(/corrupt/i);
+  expect(cluster.logs.join()).toContain("The log is corrupt; the next start quarantines it");
   await world.runUntilSettled(node.close());
   cluster.crash(follower);
   await cluster.start(follower);

@@ -342,8 +342,9 @@ export class Bootstrapper {
     this.#record({ hasHistory: true });
     this.#context.dependencies.logger.error(
       { ...fields, directory: this.#context.config.directory },
+      // The only peer that has reported so far may have been wiped too.
       this.#wasNeverAdded
-        ? "The cluster was created without this node; use the join option to add it"
+        ? "The cluster exists, but this peer does not know this node; a member recovers from the leader, and a new node needs the join option"
         : "The data directory is empty, but this node was a member before; recovering from the leader",
     );
   }
