@@ -97,25 +97,3 @@ it("finishes the first handshakes of a burst before it has started the last", as
   expect(finished).toBeGreaterThanOrEqual(40);
   clock.mockRestore();
 });
-
-it.each([
-  { turnMs: 0, sliceMs: 10 },
-  { turnMs: 25, sliceMs: 25 },
-  { turnMs: 500, sliceMs: 40 },
-])("runs for $sliceMs ms after other work took $turnMs ms", async ({ turnMs, sliceMs }) => {
-  vi.useFakeTimers({ toFake: ["setTimeout"] });
-  let nowMs = 0;
-  const clock = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
-  const queue = new HandshakeQueue();
-  const advance = (): void => void nowMs++;
-  for (let count = 0; count < 100; count++)
-    queue.add({ tcp: { bytesRead: 300 }, advance } as QueuedSocket);
-  await new Promise(setImmediate);
-  expect(nowMs).toBe(10);
-  const resumedAtMs = nowMs + Math.max(10, turnMs);
-  nowMs = resumedAtMs;
-  vi.advanceTimersByTime(10);
-  await new Promise(setImmediate);
-  expect(nowMs - resumedAtMs).toBe(sliceMs);
-  clock.mockRestore();
-});

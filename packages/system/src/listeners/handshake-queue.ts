@@ -6,13 +6,11 @@
  */
 import type { InputQueue, QueuedSocket } from "./queued-socket.js";
 
-/** After handshakes have run for this long, they pause for as long as they ran. */
-const sliceMs = 10;
 /**
- * If other work prolongs a pause, the next slice is longer by as much, up to this length. With one
- * short slice per long turn, a busy process would take seconds to accept a burst of clients.
+ * After handshakes have run for this long, they pause for as long as they ran. Longer slices would
+ * lengthen the turns of a loaded leader until it hands over, which strangers must not cause.
  */
-const maxSliceMs = 40;
+const sliceMs = 10;
 /**
  * A handshake keeps its place in the queue for this many reads. In a burst, every client would
  * otherwise wait for the first messages of all others, and all could time out. After that it goes
@@ -34,7 +32,6 @@ export class HandshakeQueue implements InputQueue {
   #isRunning = false;
   /** How much longer handshakes have run out of order than those that they overtook. */
   #overtakenMs = 0;
-  #sliceMs = sliceMs;
 
   add(socket: QueuedSocket): void {
     if (this.#waiting.has(socket)) return;
@@ -43,25 +40,18 @@ export class HandshakeQueue implements InputQueue {
     this.#waiting.set(socket, ++place.reads > readsPerPlace ? this.#nextRank++ : place.rank);
     if (this.#isRunning) return;
     this.#isRunning = true;
-    setImmediate(() => this.#startSlice(Infinity));
+    setImmediate(() => this.#run(performance.now()));
   }
 
   delete(socket: QueuedSocket): void {
     this.#waiting.delete(socket);
   }
 
-  /** @param dueAtMs - When the pause before this slice should have ended. Infinity for no pause. */
-  #startSlice(dueAtMs: number): void {
-    const nowMs = performance.now();
-    this.#sliceMs = Math.min(sliceMs + Math.max(0, nowMs - dueAtMs), maxSliceMs);
-    this.#run(nowMs);
-  }
-
   #run(startedAtMs: number): void {
     this.current = null;
     const spentMs = performance.now() - startedAtMs;
-    if (spentMs >= this.#sliceMs) {
-      setTimeout(() => this.#startSlice(startedAtMs + 2 * spentMs), spentMs).unref();
+    if (spentMs >= sliceMs) {
+      setTimeout(() => this.#run(performance.now()), spentMs).unref();
       return;
     }
     const [first] = this.#waiting;
