@@ -344,7 +344,7 @@ export class Bootstrapper {
       { ...fields, directory: this.#context.config.directory },
       // The only peer that has reported so far may have been wiped too.
       this.#wasNeverAdded
-        ? "The cluster exists, but this peer does not know this node; a member recovers from the leader, and a new node needs the join option"
+        ? "The cluster exists, but this peer does not know this node; if it was never a member, use the join option to add it"
         : "The data directory is empty, but this node was a member before; recovering from the leader",
     );
   }
