@@ -7,8 +7,8 @@
 import type { InputQueue, QueuedSocket } from "./queued-socket.js";
 
 /**
- * After handshakes have run for this long, they pause for as long as they ran. Longer slices would
- * lengthen the turns of a loaded leader until it hands over, which strangers must not cause.
+ * After handshakes have run for this long, they pause for as long as they ran. With longer slices,
+ * unauthenticated peers could delay a loaded leader's event loop until it transfers its leadership.
  */
 const sliceMs = 10;
 /**
