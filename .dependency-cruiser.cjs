@@ -220,7 +220,7 @@ const rules = [
   {
     name: "rpc-optional-peers",
     comment: "Only load-transport.ts may load the components that serve() and connect() use.",
-    from: { path: "^packages/rpc/src/", pathNot: "/service/adapters/load-transport\\.ts$" },
+    from: { path: "^packages/rpc/src/", pathNot: "/service/io/load-transport\\.ts$" },
     to: { path: matchSources(allowedImports.rpc.lazy) },
   },
   {

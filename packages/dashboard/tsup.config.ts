@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import type { Plugin } from "esbuild";
 import { defineConfig } from "tsup";
 import { base } from "../../tsup.base.ts";
-import * as pages from "./src/adapters/pages.ts";
+import * as pages from "./src/io/pages.ts";
 
 /**
  * Replaces each function of pages.ts with one that returns its result. The source map lists the
@@ -12,7 +12,7 @@ import * as pages from "./src/adapters/pages.ts";
 const embedPages: Plugin = {
   name: "embed-pages",
   setup(build) {
-    build.onLoad({ filter: /adapters[\\/]pages\.ts$/ }, ({ path }) => {
+    build.onLoad({ filter: /io[\\/]pages\.ts$/ }, ({ path }) => {
       const files = readdirSync("browser", { recursive: true, encoding: "utf8" })
         .filter((file) => /\.(tsx?|css|html)$/.test(file))
         .map((file) => resolve("browser", file));

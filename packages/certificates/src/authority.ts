@@ -2,9 +2,9 @@ import { createPrivateKey } from "node:crypto";
 import { checkArgument, checkDependencies, resolveOptions, rule } from "@octopii/common";
 import type { Clock, Random } from "@octopii/interfaces";
 import { systemClock, systemRandom } from "@octopii/system";
-import { type CertificateRequest, type IssuedCertificate, issue } from "./adapters/issue.js";
 import { type CertificateInfo, parseCertificate, readCertificate } from "./certificate-info.js";
 import { CertificatesError } from "./errors.js";
+import { type CertificateRequest, type IssuedCertificate, issue } from "./io/issue.js";
 import type { CertificateSubject } from "./names.js";
 import {
   type AuthorityOptions,

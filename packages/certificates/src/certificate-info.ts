@@ -1,8 +1,8 @@
 import { X509Certificate } from "node:crypto";
 import { findPemCertificates } from "@octopii/common";
 import type { ClientRole, NodeId } from "@octopii/interfaces";
-import { parseValidity } from "./adapters/issue.js";
 import { CertificatesError } from "./errors.js";
+import { parseValidity } from "./io/issue.js";
 import { type CertificateSubject, isName, parseSubject } from "./names.js";
 
 /** The parsed fields of a certificate. */

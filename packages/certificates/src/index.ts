@@ -4,8 +4,7 @@
  *
  * @packageDocumentation
  */
-export { loadDevCertificates } from "./adapters/certificate-files.js";
-export type { IssuedCertificate } from "./adapters/issue.js";
+
 export {
   type CertificateDependencies,
   createAuthority,
@@ -27,6 +26,8 @@ export {
   identifyByName,
   identifyForCluster,
 } from "./identify.js";
+export { loadDevCertificates } from "./io/certificate-files.js";
+export type { IssuedCertificate } from "./io/issue.js";
 export { nodeServerName } from "./names.js";
 export type {
   AuthorityOptions,

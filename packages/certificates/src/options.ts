@@ -1,6 +1,6 @@
 import { integer, positive, rule } from "@octopii/common";
 import type { ClientRole, OptionTable } from "@octopii/interfaces";
-import { isHost } from "./adapters/issue.js";
+import { isHost } from "./io/issue.js";
 import { isClientRole, isClusterName, isName } from "./names.js";
 
 /** Options of {@link createAuthority}. */

@@ -1,8 +1,8 @@
 import { defineStore, table } from "@octopii/store";
 import { expect, expectTypeOf, it } from "vitest";
 import { startCluster } from "../../../tools/suite/simulated-cluster.js";
-import { Schedule } from "../src/adapters/schedule.js";
 import { type CronJob, type CronRun, withCron } from "../src/index.js";
+import { Schedule } from "../src/io/schedule.js";
 
 const epoch = Date.UTC(2030, 0, 1);
 const notified = new Set<string>();

@@ -44,8 +44,6 @@ export type { ClusterAdmin } from "./protocol/cluster-admin.js";
 export { isRetryable } from "./protocol/error-mapping.js";
 export type { Session, SessionCallOptions } from "./protocol/session.js";
 export type { LogEntry } from "./replication/log-entries.js";
-export { closeOnSignal } from "./server/adapters/close-on-signal.js";
-export { type EnvironmentOptions, readEnvironment } from "./server/adapters/read-environment.js";
 export { listBackups } from "./server/backup/list-backups.js";
 export type { SalvageInfo } from "./server/backup/node-salvage.js";
 export {
@@ -61,6 +59,8 @@ export {
 } from "./server/backup/replay-backup.js";
 export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
 export { createNode } from "./server/create-node.js";
+export { closeOnSignal } from "./server/io/close-on-signal.js";
+export { type EnvironmentOptions, readEnvironment } from "./server/io/read-environment.js";
 export type { NodeEventMap, NodeEvents } from "./server/monitoring/node-event-emitter.js";
 export type { Node } from "./server/node.js";
 export type {

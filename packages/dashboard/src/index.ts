@@ -1,3 +1,3 @@
-export { getClusterPage, getDataPage } from "./adapters/pages.js";
 export type * from "./cluster-state.js";
 export type * from "./data-api.js";
+export { getClusterPage, getDataPage } from "./io/pages.js";

@@ -1,4 +1,3 @@
-export { type HttpServer, type ServeHttpOptions, serveHttp } from "./adapters/serve-http.js";
 export {
   createHttpHandler,
   type HttpHandlerDependencies,
@@ -11,6 +10,7 @@ export {
 } from "./dashboard/create-dashboard-handler.js";
 export type { MemberReport } from "./dashboard/member-report.js";
 export { HttpError, isHttpError } from "./errors.js";
+export { type HttpServer, type ServeHttpOptions, serveHttp } from "./io/serve-http.js";
 export {
   type CollectMetricsOptions,
   collectMetrics,

@@ -26,7 +26,7 @@ it.each([
 
 it("lets a store that started after the first stream close before the exit", async () => {
   vi.resetModules();
-  const { onShutdown } = await import("../src/server/adapters/shutdown.js");
+  const { onShutdown } = await import("../src/server/io/shutdown.js");
   const directory = mkdtempSync(join(tmpdir(), "live-"));
   const store = openStore(defineStore({ name: "a", queries: { one: () => 1 } }), { directory });
   onTestFinished(async () => {

@@ -58,7 +58,6 @@ export {
   type StreamRoute,
 } from "./router.js";
 export { createRpc, type Rpc, type RpcCloseOptions, type RpcDependencies } from "./rpc.js";
-export type { TransportOptions } from "./service/adapters/load-transport.js";
 export { type ConnectedClient, type ConnectOptions, connect } from "./service/connect.js";
 export {
   bidiStream,
@@ -77,6 +76,7 @@ export {
   unary,
 } from "./service/define-service.js";
 export type { InterceptedCall, Interceptor } from "./service/interceptor.js";
+export type { TransportOptions } from "./service/io/load-transport.js";
 export {
   type MethodHandler,
   registerService,

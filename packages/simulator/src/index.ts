@@ -4,8 +4,8 @@
  * @packageDocumentation
  */
 
-export { sometimes } from "./adapters/current-run.js";
 export { type Explanation, explain } from "./explain.js";
+export { sometimes } from "./io/current-run.js";
 export * from "./linearizability/index.js";
 export type { StateMachineTestOptions } from "./machine-test/test-replica.js";
 export { testStateMachine } from "./machine-test/test-state-machine.js";

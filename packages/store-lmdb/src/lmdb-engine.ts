@@ -1,7 +1,7 @@
 import { getErrorMessage } from "@octopii/common";
 import { type Engine, type EngineReader, StoreError } from "@octopii/store";
-import { RowFile } from "./adapters/row-file.js";
-import { StateFolder } from "./adapters/state-folder.js";
+import { RowFile } from "./io/row-file.js";
+import { StateFolder } from "./io/state-folder.js";
 import { createWriteBuffer, overlay } from "./write-buffer.js";
 
 type Persistence = NonNullable<Engine["persistence"]>;

@@ -54,4 +54,4 @@ export {
   type OwnerFile,
   type OwnerTransportOptions,
   readOwnerFile,
-} from "./remote/client/adapters/owner-file.js";
+} from "./remote/client/io/owner-file.js";

@@ -1,7 +1,6 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { findPemCertificates, findPemPrivateKey, TransportError } from "@octopii/common";
 import type { TlsCredentials } from "@octopii/interfaces";
-import { getExpiry, getStart } from "./adapters/validity.js";
 import {
   findAlgorithmProblem,
   findChainProblem,
@@ -9,6 +8,7 @@ import {
   isSelfSigned,
   quoteSubject,
 } from "./certificate-policy.js";
+import { getExpiry, getStart } from "./io/validity.js";
 
 /**
  * Checks that the credentials parse, that the key matches the certificate, and that peers can

@@ -1,5 +1,5 @@
 // The interfaces that the session logic depends on: a QUIC engine, which converts between packets
-// and streams without doing I/O, and UDP sockets. `adapters/` implements them with the native
+// and streams without doing I/O, and UDP sockets. `io/` implements them with the native
 // quiche binding and `node:dgram`.
 
 /** Returned by {@link EngineConnection.streamReceive} when no data is available. */

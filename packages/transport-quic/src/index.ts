@@ -3,7 +3,7 @@
  *
  * @packageDocumentation
  */
-export { loadNativeEngine } from "./adapters/engine.js";
+
 // For custom sockets or engines, for example in a simulation.
 export type {
   EngineConnection,
@@ -16,6 +16,7 @@ export type {
   UdpSocketOptions,
   UdpSockets,
 } from "./dependencies.js";
+export { loadNativeEngine } from "./io/engine.js";
 export {
   type QuicTransportConfig,
   type QuicTransportOptions,

@@ -9,9 +9,9 @@ import type {
   TransportDependencies,
 } from "@octopii/interfaces";
 import { BaseTransport, type Dial, validateCredentials } from "@octopii/transport-common";
-import { loadNativeEngine } from "./adapters/engine.js";
-import { backgroundUdpSockets, nodeUdpSockets } from "./adapters/udp-socket.js";
 import type { EngineContext, QuicEngine, UdpSockets } from "./dependencies.js";
+import { loadNativeEngine } from "./io/engine.js";
+import { backgroundUdpSockets, nodeUdpSockets } from "./io/udp-socket.js";
 import {
   type QuicTransportConfig,
   type QuicTransportOptions,

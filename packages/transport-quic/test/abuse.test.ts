@@ -6,12 +6,12 @@ import { noopLogger } from "@octopii/common";
 import type { Connection, Stream } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
 import { afterEach, describe, expect, it } from "vitest";
-import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import {
   createQuicTransport,
   type QuicTransportDependencies,
   type QuicTransportOptions,
 } from "../src/index.js";
+import { nodeUdpSockets } from "../src/io/udp-socket.js";
 import { getPort } from "./plain-socket.js";
 import { RawClient } from "./raw-client.js";
 import {

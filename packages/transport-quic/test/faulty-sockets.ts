@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import type { UdpSocket, UdpSockets } from "../src/index.js";
+import { nodeUdpSockets } from "../src/io/udp-socket.js";
 
 /** The faults to inject into outgoing datagrams. */
 export interface Faults {

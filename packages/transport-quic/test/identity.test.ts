@@ -10,8 +10,8 @@ import {
 import type { Connection } from "@octopii/interfaces";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import { createQuicTransport } from "../src/index.js";
+import { nodeUdpSockets } from "../src/io/udp-socket.js";
 import {
   collectingLogger,
   createCluster,

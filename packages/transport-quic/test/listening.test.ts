@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { transportCodes } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
+import { nodeUdpSockets } from "../src/io/udp-socket.js";
 import { faultySockets } from "./faulty-sockets.js";
 import { getPort, plainSocket } from "./plain-socket.js";
 import {

@@ -1,8 +1,8 @@
 import type { Connection, Listener, Stream, Transport } from "@octopii/interfaces";
 import { transportCodes } from "@octopii/transport-common";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import { createQuicTransport, type UdpSocket, type UdpSocketOptions } from "../src/index.js";
+import { nodeUdpSockets } from "../src/io/udp-socket.js";
 import { RawClient } from "./raw-client.js";
 import {
   type Cluster,

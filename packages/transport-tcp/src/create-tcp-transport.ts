@@ -1,7 +1,7 @@
 import { aDuplexTransport, anything, checkDependencies } from "@octopii/common";
 import type { ResolveHost, RotatingTransport } from "@octopii/interfaces";
-import { NodeTlsSockets } from "./adapters/tls-sockets.js";
 import type { TcpTransportDependencies } from "./dependencies.js";
+import { NodeTlsSockets } from "./io/tls-sockets.js";
 import { resolveTcpTransportOptions, type TcpTransportOptions } from "./options.js";
 import { TcpTransport } from "./tcp-transport.js";
 

@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
-import { openFallback, openXxhash, type Xxhash } from "../src/adapters/xxhash.js";
 import { FrameKind, RecordType } from "../src/format/format.js";
 import { Hasher, hasherBytes, openHasher, scratchBytes } from "../src/format/hasher.js";
 import { RecordHasher } from "../src/format/record-hasher.js";
+import { openFallback, openXxhash, type Xxhash } from "../src/io/xxhash.js";
 import { FrameBuilder, minVectoredBytes } from "../src/write/frame-builder.js";
 import { checksummedRecord } from "./support/checksummed-record.js";
 

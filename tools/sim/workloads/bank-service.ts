@@ -1,5 +1,5 @@
-import { sometimes } from "../../../packages/simulator/src/adapters/current-run.js";
 import { isDefiniteFailure } from "../../../packages/simulator/src/cluster/calls.js";
+import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
 import {
   type StoreInput,
   type StoreOutput,

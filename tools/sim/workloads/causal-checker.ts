@@ -1,5 +1,5 @@
 import type { Clock } from "../../../packages/interfaces/src/index.js";
-import { sometimes } from "../../../packages/simulator/src/adapters/current-run.js";
+import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
 import { toCoreError } from "../../../packages/simulator/src/store/store-service.js";
 import {

@@ -1,4 +1,4 @@
-import { sometimes } from "../../../packages/simulator/src/adapters/current-run.js";
+import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
 import { isSameIndex, readRows } from "../../../packages/simulator/src/store/stored-rows.js";
 import { decodeRow } from "../../../packages/store/src/admin.js";

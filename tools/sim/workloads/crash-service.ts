@@ -1,4 +1,4 @@
-import { sometimes } from "../../../packages/simulator/src/adapters/current-run.js";
+import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
 import type { SimulatedService } from "../../../packages/simulator/src/service/service.js";
 import { createStoreService } from "../../../packages/simulator/src/store/store-service.js";

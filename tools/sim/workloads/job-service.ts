@@ -1,6 +1,6 @@
 import { topic } from "../../../packages/coordination/src/index.js";
 import type { Scheduler } from "../../../packages/interfaces/src/index.js";
-import { sometimes } from "../../../packages/simulator/src/adapters/current-run.js";
+import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
 import type { SimulatedService } from "../../../packages/simulator/src/service/service.js";
 import {

@@ -6,7 +6,7 @@ import {
   withCron,
 } from "../../../packages/coordination/src/index.js";
 import { isCoreError } from "../../../packages/core/src/index.js";
-import { sometimes } from "../../../packages/simulator/src/adapters/current-run.js";
+import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
 import { OracleViolation, toViolation } from "../../../packages/simulator/src/oracles/violation.js";
 import type { SimulatedService } from "../../../packages/simulator/src/service/service.js";
 import {

@@ -17,7 +17,7 @@ import {
   type TypesOf,
   table,
 } from "@octopii/store";
-import { Schedule } from "../adapters/schedule.js";
+import { Schedule } from "../io/schedule.js";
 import { toSchema } from "../module/inputs.js";
 
 /** When a command runs, or a job is enqueued. */

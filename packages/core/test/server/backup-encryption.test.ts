@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from "vitest";
 import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueStore } from "../../src/index.js";
-import { type BackupKeys, withEncryption } from "../../src/server/backup/adapters/encryption.js";
+import { type BackupKeys, withEncryption } from "../../src/server/backup/io/encryption.js";
 
 const [privateKey, otherKey] = [await generateIdentity(), await generateIdentity()];
 const publicKey = await identityToRecipient(privateKey);

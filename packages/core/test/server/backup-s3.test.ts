@@ -21,7 +21,7 @@ import {
   listBackups,
   replayBackup,
 } from "../../src/index.js";
-import { openS3Destination } from "../../src/server/backup/adapters/s3-destination.js";
+import { openS3Destination } from "../../src/server/backup/io/s3-destination.js";
 import type { NodeReport } from "../support/backed-up-node.js";
 
 const minio = findProgram("minio");

@@ -1,8 +1,8 @@
 import type { Clock } from "@octopii/interfaces";
-import type { Client, HttpRequest } from "./adapters/listener.js";
 import { createEtcdError, createUnimplementedError, toGrpcError } from "./errors.js";
 import { GatewayWire } from "./gateway.js";
 import { GrpcWire } from "./grpc.js";
+import type { Client, HttpRequest } from "./io/listener.js";
 import { readPage } from "./read-page.js";
 import { type CallHost, ServerCall } from "./server-call.js";
 import type { Method, ServiceContext } from "./service.js";

@@ -32,11 +32,11 @@ import type { Clock, Logger, Scheduler, TlsCredentials } from "@octopii/interfac
 import type { StoreNode } from "@octopii/store";
 import { printToStderr, systemClock, systemScheduler } from "@octopii/system";
 import { Backend } from "../module/backend.js";
-import { Listener, type TlsSettings, validateCredentials } from "./adapters/listener.js";
 import { createConcurrencyServices } from "./concurrency-services.js";
 import { createEtcdError } from "./errors.js";
 import { EventFeed } from "./event-feed.js";
 import { getClientUrl } from "./get-client-url.js";
+import { Listener, type TlsSettings, validateCredentials } from "./io/listener.js";
 import { createKvService } from "./kv-service.js";
 import { createLeaseService } from "./lease-service.js";
 import { Router } from "./router.js";

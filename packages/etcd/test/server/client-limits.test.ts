@@ -4,7 +4,7 @@ import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octo
 import { noopLogger, RejectionLog, TimeShare } from "@octopii/common";
 import { systemClock as clock, systemScheduler as scheduler } from "@octopii/system";
 import { expect, it, onTestFinished } from "vitest";
-import { Listener } from "../../src/server/adapters/listener.js";
+import { Listener } from "../../src/server/io/listener.js";
 
 const [cluster, host] = ["test", "127.0.0.1"];
 const authority = await createAuthority({ cluster });

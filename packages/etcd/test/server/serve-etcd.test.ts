@@ -19,7 +19,7 @@ import { systemScheduler } from "@octopii/system";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { type EtcdServer, etcd, type KeyValue, serveEtcd } from "../../src/index.js";
 import { Backend } from "../../src/module/backend.js";
-import { Listener } from "../../src/server/adapters/listener.js";
+import { Listener } from "../../src/server/io/listener.js";
 import { Router } from "../../src/server/router.js";
 import { ServerCall } from "../../src/server/server-call.js";
 import { addPrefix, call, encode, open, openKeepAlive } from "./client.js";

@@ -1,8 +1,8 @@
 import type { MetricSample } from "@octopii/core";
 import type { MetricLabels } from "@octopii/interfaces";
 import { Counter, Gauge, Histogram, type Registry, type RegistryContentType } from "prom-client";
-import { watchEventLoopDelay } from "./adapters/event-loop-delay.js";
 import { buckets, descriptions, sampledHistograms } from "./descriptions.js";
+import { watchEventLoopDelay } from "./io/event-loop-delay.js";
 import type { ObservedNode } from "./node-series.js";
 import { NodeSeries } from "./node-series.js";
 

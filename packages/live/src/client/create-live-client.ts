@@ -6,7 +6,7 @@ import type {
   inferSubscriptionOutput,
 } from "@trpc/server";
 import { encodeInput, type Query } from "../protocol.js";
-import { resolveUrl } from "./adapters/resolve-url.js";
+import { resolveUrl } from "./io/resolve-url.js";
 import type { LiveState } from "./live-state.js";
 import { createQueryOptions, type LiveQueryOptions } from "./query-options.js";
 import { Subscriptions } from "./subscriptions.js";

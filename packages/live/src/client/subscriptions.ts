@@ -1,7 +1,7 @@
 import { decodeValue, maxInputLength, type Query, type Update } from "../protocol.js";
-import type { Endpoint } from "./adapters/connection.js";
-import { Tab } from "./adapters/tab.js";
-import { watchVisibility } from "./adapters/visibility.js";
+import type { Endpoint } from "./io/connection.js";
+import { Tab } from "./io/tab.js";
+import { watchVisibility } from "./io/visibility.js";
 import { LiveError, type LiveState } from "./live-state.js";
 
 interface Subscription {

@@ -10,8 +10,8 @@ import {
 } from "@octopii/common";
 import { type AnyTRPCRouter, callTRPCProcedure, type inferRouterContext } from "@trpc/server";
 import { encodeValue, type Failure } from "../protocol.js";
-import { EventStream } from "./adapters/event-stream.js";
-import { printError } from "./adapters/print-error.js";
+import { EventStream } from "./io/event-stream.js";
+import { printError } from "./io/print-error.js";
 import { type Call, readQueries } from "./read-queries.js";
 import { toFailure } from "./to-failure.js";
 

@@ -2,9 +2,9 @@ import { arrayOf, aString, checkArgument } from "@octopii/common";
 import { createChannel } from "../channel/channel.js";
 import type { CloseOptions } from "../connection/client.js";
 import type { RpcOptions } from "../options.js";
-import { errorLogger, loadTransport, type TransportOptions } from "./adapters/load-transport.js";
 import type { Service } from "./define-service.js";
 import { checkEndpointOptions } from "./endpoint-rules.js";
+import { errorLogger, loadTransport, type TransportOptions } from "./io/load-transport.js";
 import type { ServiceOptions } from "./register-service.js";
 import { createServiceClient, type ServiceClient } from "./service-client.js";
 

@@ -13,7 +13,7 @@ import {
   systemRules,
   withMethods,
 } from "@octopii/common";
-import type { TransportOptions } from "./adapters/load-transport.js";
+import type { TransportOptions } from "./io/load-transport.js";
 
 const aTransport = withMethods("a transport", "listen", "connect");
 const sharedRules = {

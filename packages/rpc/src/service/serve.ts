@@ -5,9 +5,9 @@ import type { RpcOptions } from "../options.js";
 import type { RpcRouter } from "../router.js";
 import { createRpc } from "../rpc.js";
 import type { RpcStats } from "../stats.js";
-import { errorLogger, loadTransport, type TransportOptions } from "./adapters/load-transport.js";
 import type { Service } from "./define-service.js";
 import { checkEndpointOptions } from "./endpoint-rules.js";
+import { errorLogger, loadTransport, type TransportOptions } from "./io/load-transport.js";
 import { registerService, type ServiceHandlers, type ServiceOptions } from "./register-service.js";
 
 /** Options of {@link serve}. */

@@ -8,7 +8,7 @@ import {
   readFiles,
   watchFiles,
   withScratchDirectory,
-} from "../adapters/scratch-directory.js";
+} from "../io/scratch-directory.js";
 import { type Recording, type StateMachineTestOptions, TestReplica } from "./test-replica.js";
 
 /**

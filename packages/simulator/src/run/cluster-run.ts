@@ -2,7 +2,6 @@ import { isCoreError } from "@octopii/core";
 import type { Configuration } from "@octopii/raft";
 import { createSimulation, isTestingError, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
-import { type RunListener, runWithListener, setCurrentRun } from "../adapters/current-run.js";
 import { Clients } from "../cluster/clients.js";
 import type { RunContext } from "../cluster/fleet.js";
 import { Fleet } from "../cluster/fleet.js";
@@ -16,6 +15,7 @@ import {
   type MemberObserver,
   type SimulatedMember,
 } from "../cluster/simulated-member.js";
+import { type RunListener, runWithListener, setCurrentRun } from "../io/current-run.js";
 import { checkEvents } from "../linearizability/index.js";
 import { Nemesis } from "../nemesis/nemesis.js";
 import { show } from "../oracles/configuration-history.js";

@@ -1,7 +1,7 @@
 import { getErrorCode } from "@octopii/common";
 import type { File, FileSystem, OpenOptions } from "@octopii/interfaces";
 import { type Engine, memoryEngine } from "@octopii/store";
-import { sometimes } from "../adapters/current-run.js";
+import { sometimes } from "../io/current-run.js";
 import { hashBytes } from "../oracles/entry-hash.js";
 
 interface Commit {

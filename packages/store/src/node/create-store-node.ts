@@ -19,8 +19,8 @@ import { bindAll } from "../definition/bind-all.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { isStoreError } from "../definition/errors.js";
 import { aTracing } from "../definition/tracing-rules.js";
-import { runContained as runInVm } from "../execution/executor/adapters/run-contained.js";
 import { Executor } from "../execution/executor/executor.js";
+import { runContained as runInVm } from "../execution/executor/io/run-contained.js";
 import { Reads } from "../execution/executor/reads.js";
 import { StoreClock } from "../execution/executor/store-clock.js";
 import { createExpiryFeature } from "../features/expiry-feature.js";
@@ -30,9 +30,9 @@ import { JobService } from "../features/jobs/job-client.js";
 import { createJobFeature } from "../features/jobs/job-feature.js";
 import { LongPolls } from "../features/jobs/long-polls.js";
 import { createTimerFeature, resolveTimerOptions } from "../features/timers/timer-feature.js";
-import { checkRuntime } from "../remote/client/adapters/check-runtime.js";
 import { Caller, defaultRequestTimeoutMs } from "../remote/client/caller.js";
 import { startCausalSession } from "../remote/client/causal-session.js";
+import { checkRuntime } from "../remote/client/io/check-runtime.js";
 import {
   commandMethod,
   handlerStatsMethod,

@@ -3,7 +3,7 @@ import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
 import type { Link } from "../remote/client/connect.js";
 import { getRelease, type Release } from "../schema/release.js";
 import type { StoreParts } from "../schema/store-parts.js";
-import { isRunByFramework } from "./adapters/process-kind.js";
+import { isRunByFramework } from "./io/process-kind.js";
 
 /** How a process that could run a data directory's node describes itself to the one that does. */
 export interface Claim extends Release {

@@ -8,7 +8,7 @@ import {
   verifyBackup,
 } from "@octopii/core";
 import type { StoreDefinition } from "../definition/definition.js";
-import { completeOptions } from "./adapters/environment.js";
+import { completeOptions } from "./io/environment.js";
 import type { StartOptions } from "./start-node.js";
 
 /**

@@ -12,22 +12,19 @@ import { isCoreError } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { printToStderr } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
-import { checkRuntime } from "../remote/client/adapters/check-runtime.js";
-import {
-  type CertificateOptions,
-  loadCredentials,
-} from "../remote/client/adapters/load-credentials.js";
-import { writeOwnerFile } from "../remote/client/adapters/owner-file.js";
-import { allowDebugging } from "./adapters/allow-debugging.js";
+import { checkRuntime } from "../remote/client/io/check-runtime.js";
+import { type CertificateOptions, loadCredentials } from "../remote/client/io/load-credentials.js";
+import { writeOwnerFile } from "../remote/client/io/owner-file.js";
+import { createStoreNode } from "./create-store-node.js";
+import { allowDebugging } from "./io/allow-debugging.js";
 import {
   completeOptions,
   fallBackToFreePort,
   isDevelopmentNode,
   isSingleNode,
   reportDirectory,
-} from "./adapters/environment.js";
-import { closeReloadedNode, recordDevelopmentNode } from "./adapters/reloaded-nodes.js";
-import { createStoreNode } from "./create-store-node.js";
+} from "./io/environment.js";
+import { closeReloadedNode, recordDevelopmentNode } from "./io/reloaded-nodes.js";
 import { issueRunCredentials } from "./issue-run-credentials.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 

@@ -2,7 +2,7 @@ import { onAbort, settlesWithin } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import type { JobDefinition } from "../definition/jobs.js";
 import type { JobContext } from "../definition/store.js";
-import { realScheduler } from "./adapters/real-scheduler.js";
+import { realScheduler } from "./io/real-scheduler.js";
 
 type JobHandler = (input: never, context: JobContext) => unknown;
 

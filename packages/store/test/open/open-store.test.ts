@@ -71,7 +71,7 @@ it("runs an edit and its undo at once, and keeps pending calls and live queries"
 it("follows an undo that reloads no bundle, and then stops restarting", async () => {
   const page = openStore;
   // A query string makes Vite load a second copy of the module.
-  const path = "../../src/node/open/adapters/open-store.js?route";
+  const path = "../../src/node/open/io/open-store.js?route";
   const route: typeof openStore = (await import(path)).openStore;
   const wrapStateMachine = vi.fn((machine) => machine);
   const load = (open: typeof openStore, word: string) =>
@@ -88,7 +88,7 @@ it("follows an undo that reloads no bundle, and then stops restarting", async ()
 });
 
 it("takes the node back from a stale bundle through a method that was kept", async () => {
-  const path = "../../src/node/open/adapters/open-store.js?timer";
+  const path = "../../src/node/open/io/open-store.js?timer";
   const timer: typeof openStore = (await import(path)).openStore;
   await using stale = timer(define("old"), { directory });
   openStore(define("old"), { directory });

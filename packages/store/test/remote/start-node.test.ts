@@ -10,7 +10,7 @@ import {
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { connect, startNode } from "../../src/index.js";
-import { completeOptions } from "../../src/node/adapters/environment.js";
+import { completeOptions } from "../../src/node/io/environment.js";
 import { type Counter, defineCounter } from "./support.js";
 
 let root: string;

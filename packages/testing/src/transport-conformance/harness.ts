@@ -10,7 +10,7 @@ import type {
   Transport,
   TransportErrorCode,
 } from "@octopii/interfaces";
-import { watchUnhandledRejections } from "../adapters/unhandled-rejections.js";
+import { watchUnhandledRejections } from "../io/unhandled-rejections.js";
 import type { PeerRequest, TransportFixture, TransportSuiteConfig } from "./options.js";
 import { StreamProbe } from "./stream-probe.js";
 

@@ -1,5 +1,5 @@
-import { getMicrotaskDrain, runInMacrotask } from "../adapters/microtask-drain.js";
 import { TestingError } from "../errors.js";
+import { getMicrotaskDrain, runInMacrotask } from "../io/microtask-drain.js";
 import type { EventLoop } from "./event-loop.js";
 
 /** How microtasks are run between events. */

@@ -1,4 +1,4 @@
-import { sometimes } from "../../../../packages/simulator/src/adapters/current-run.js";
+import { sometimes } from "../../../../packages/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../../packages/simulator/src/oracles/violation.js";
 import {
   describeIndex,

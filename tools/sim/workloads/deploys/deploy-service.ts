@@ -4,8 +4,8 @@ import {
   isCoordinationError,
 } from "../../../../packages/coordination/src/index.js";
 import type { Scheduler } from "../../../../packages/interfaces/src/index.js";
-import { sometimes } from "../../../../packages/simulator/src/adapters/current-run.js";
 import { Rollout, type Stage } from "../../../../packages/simulator/src/cluster/rollout.js";
+import { sometimes } from "../../../../packages/simulator/src/io/current-run.js";
 import { OracleViolation } from "../../../../packages/simulator/src/oracles/violation.js";
 import { isMembershipChange } from "../../../../packages/simulator/src/plan/kinds.js";
 import type { ClusterPlan } from "../../../../packages/simulator/src/plan/plan.js";

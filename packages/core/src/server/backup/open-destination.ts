@@ -2,8 +2,8 @@ import { getParentDirectory, ifMissing } from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
 import { writeFile } from "../../client/write-backup.js";
 import type { BackupDestination, BackupSource } from "../../types/backup.js";
-import { type BackupKeys, withEncryption } from "./adapters/encryption.js";
-import { openS3Destination } from "./adapters/s3-destination.js";
+import { type BackupKeys, withEncryption } from "./io/encryption.js";
+import { openS3Destination } from "./io/s3-destination.js";
 
 interface DestinationDependencies {
   readonly fileSystem: FileSystem;

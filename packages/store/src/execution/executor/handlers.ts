@@ -17,8 +17,8 @@ import type { HandlerTotals } from "../../definition/operations.js";
 import { isStoreRejection } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
 import { expectSynchronous, isThenable, shorten, validate } from "../../definition/validate.js";
-import { onPromiseCreated } from "./adapters/on-promise-created.js";
 import { CallCounter } from "./call-counter.js";
+import { onPromiseCreated } from "./io/on-promise-created.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";
 
 /** Supplies the parts of a handler's context that belong to jobs and timers, such as `enqueue`. */

@@ -61,9 +61,6 @@ import {
   queryMethod,
 } from "../rpc/protocol.js";
 import { readFeedReplies, type WatchRequest, watchMethod } from "../rpc/serve-feed.js";
-import { checkRuntime } from "./adapters/check-runtime.js";
-import { type CertificateOptions, loadCredentials } from "./adapters/load-credentials.js";
-import { createOwnerTransport } from "./adapters/owner-file.js";
 import {
   Caller,
   createInputTooLargeError,
@@ -72,6 +69,9 @@ import {
 } from "./caller.js";
 import { startCausalSession } from "./causal-session.js";
 import { createCallers } from "./create-callers.js";
+import { checkRuntime } from "./io/check-runtime.js";
+import { type CertificateOptions, loadCredentials } from "./io/load-credentials.js";
+import { createOwnerTransport } from "./io/owner-file.js";
 
 /**
  * Options of {@link connect}. Either `directory` or `addresses` is required. With `addresses`, so

@@ -15,8 +15,8 @@ import { readSnapshot } from "../../../data/machine/snapshot.js";
 import { updateCatalog } from "../../../data/tables/row-access.js";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import type { SchemaCheck, SchemaFinding } from "../../../definition/schema-check.js";
-import { runContained } from "../../../execution/executor/adapters/run-contained.js";
 import type { Handlers } from "../../../execution/executor/handlers.js";
+import { runContained } from "../../../execution/executor/io/run-contained.js";
 import { buildIndexes, hasIndexWork } from "../../../schema/build-indexes.js";
 import { applyIndexes, applyTtls, deriveSchema } from "../../../schema/derive-schema.js";
 import {

@@ -11,7 +11,7 @@ import { Caller, defaultRequestTimeoutMs } from "../../../remote/client/caller.j
 import { startCausalSession } from "../../../remote/client/causal-session.js";
 import type { Link } from "../../../remote/client/connect.js";
 import { createCallers } from "../../../remote/client/create-callers.js";
-import { isServing } from "../../adapters/process-kind.js";
+import { isServing } from "../../io/process-kind.js";
 import { type Application, Candidate, holdProcess } from "./candidate.js";
 
 /** The registry of a process's stores. */

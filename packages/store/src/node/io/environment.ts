@@ -2,7 +2,7 @@ import { isAbsolute, join as joinPath, resolve } from "node:path";
 import { mergeOptions } from "@octopii/common";
 import { CoreError, type NodeOptions, readEnvironment } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
-import type { CertificateOptions } from "../../remote/client/adapters/load-credentials.js";
+import type { CertificateOptions } from "../../remote/client/io/load-credentials.js";
 
 type Options = Partial<NodeOptions> & Pick<CertificateOptions, "dev">;
 

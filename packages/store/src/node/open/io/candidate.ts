@@ -6,7 +6,7 @@ import type { StoreDefinition } from "../../../definition/definition.js";
 import { StoreError } from "../../../definition/errors.js";
 import { type Link, openLink, type RemoteLink } from "../../../remote/client/connect.js";
 import { getRelease } from "../../../schema/release.js";
-import { completeOptions, isSingleNode } from "../../adapters/environment.js";
+import { completeOptions, isSingleNode } from "../../io/environment.js";
 import { type Claim, claimMethod, getNodeLink, type NodeLink } from "../../node-link.js";
 import { type StartOptions, startNode } from "../../start-node.js";
 import type { StoreNode, StoreNodeDependencies } from "../../store-node.js";

@@ -2,7 +2,7 @@ import { constants } from "node:os";
 import { anObject, checkArgument } from "@octopii/common";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import type { Store } from "../../../definition/store.js";
-import { checkRuntime } from "../../../remote/client/adapters/check-runtime.js";
+import { checkRuntime } from "../../../remote/client/io/check-runtime.js";
 import { aDefinition } from "../../argument-rules.js";
 import type { StartOptions } from "../../start-node.js";
 import type { StoreNodeDependencies } from "../../store-node.js";
