@@ -2,6 +2,9 @@
  * The dependency rules, which `pnpm check:imports` enforces. docs/architecture.md explains them.
  */
 
+const { existsSync } = require("node:fs");
+const { join } = require("node:path");
+
 /**
  * What each package may import, in addition to `common` and the types of `interfaces`:
  *
@@ -59,20 +62,38 @@ const allowedImports = {
   dashboard: { packages: ["core", "store"], npm: ["esbuild"] },
   http: { packages: ["core", "dashboard"], inTests: ["store", "walrus"], npm: ["prom-client"] },
   live: { system: false, inTests: ["store"], npm: ["@trpc/server", "devalue"] },
-  cli: { packages: ["[^/]+"], npm: ["commander", "csv-parse", "csv-stringify"] },
-  simulator: { packages: ["[^/]+"] },
+  cli: {
+    packages: [
+      "certificates",
+      "coordination",
+      "core",
+      "dashboard",
+      "etcd",
+      "http",
+      "shipping-lane",
+      "store",
+      "store-lmdb",
+      "walrus",
+    ],
+    npm: ["commander", "csv-parse", "csv-stringify"],
+  },
+  simulator: {
+    packages: ["core", "raft", "shipping-lane", "store", "testing", "walrus"],
+    inTests: ["coordination"],
+  },
 };
 
 /** Additional packages that the tests of any package may import. */
 const allowedInTests = ["testing", "certificates", "transport-quic", "transport-tcp", "system"];
 
 /** Test helpers that the tests of core and both transports import by path. */
-const transportTestSupport = "^packages/transport-common/test/support/";
+const transportTestSupport = "^packages/internal/transport-common/test/support/";
 
-/** Packages that are bundled into the published ones, so users cannot import them. */
-const privatePackages = Object.keys(allowedImports).filter(
-  (name) => require(`./packages/${name}/package.json`).private === true,
-);
+/** Returns a package's folder. `internal/` has those that are bundled into the published ones. */
+const locate = (name) =>
+  ["packages", "packages/extensions", "packages/testkit", "packages/internal"]
+    .map((group) => `${group}/${name}`)
+    .find((path) => existsSync(join(__dirname, path, "package.json")));
 
 /** The folders of packages/core/src, top layer first. A folder may import only lower layers. */
 const coreLayers = [
@@ -91,14 +112,14 @@ const coreLayers = [
 const typeImports = ["type-only", "type-import"];
 
 const anyOf = (names) => `(${names.join("|")})`;
-const matchSources = (names) => `^packages/${anyOf(names)}/(src|dist)/`;
+const matchSources = (names) => `^${anyOf(names.map(locate))}/(src|dist)/`;
 
 function createPackageRules(name) {
   const { packages = [], lazy = [], npm = [], inTests = [], system = true } = allowedImports[name];
   const shared = name === "interfaces" ? [] : ["interfaces", "common"];
   const others = [...shared, ...packages, ...lazy, ...(system ? ["system"] : [])];
   const allowed = [name, ...others];
-  const from = { path: `^packages/${name}/src/` };
+  const from = { path: `^${locate(name)}/src/` };
   const rules = [
     {
       name: `packages-${name}`,
@@ -118,12 +139,12 @@ function createPackageRules(name) {
     {
       name: `tests-${name}`,
       comment: `Tests of ${name} may import its dependencies and ${allowedInTests.join(", ")}.`,
-      from: { path: `^packages/${name}/test/` },
+      from: { path: `^${locate(name)}/test/` },
       to: {
         path: "^packages/",
         pathNot: [
           matchSources([...allowed, ...inTests, ...allowedInTests]),
-          `^packages/${name}/`,
+          `^${locate(name)}/`,
           ...(name === "core" || name === "store" || packages.includes("transport-common")
             ? [transportTestSupport]
             : []),
@@ -173,7 +194,7 @@ const coreRules = [
   },
 ];
 
-/** The folders of packages/store/src, lowest first. A folder may import only those before it. */
+/** The folders of the store's src, lowest first. A folder may import only those before it. */
 const storeLayers = [
   "definition",
   "data/encoding",
@@ -194,14 +215,22 @@ const storeLayers = [
 const storeRules = storeLayers.map((folder, index) => ({
   name: `store-layer-${folder}`,
   comment: `Folders of store that ${folder}/ may import: ${storeLayers.slice(0, index).join(", ") || "none"}.`,
-  from: { path: `^packages/store/src/${folder}/` },
+  from: { path: `^packages/extensions/store/src/${folder}/` },
   to: {
-    path: "^packages/store/src/",
-    pathNot: `^packages/store/src/${anyOf(storeLayers.slice(0, index + 1))}/`,
+    path: "^packages/extensions/store/src/",
+    pathNot: `^packages/extensions/store/src/${anyOf(storeLayers.slice(0, index + 1))}/`,
   },
 }));
 
+const packageFolders = Object.keys(allowedImports).map(locate);
+
 const rules = [
+  {
+    name: "no-extension-at-the-top",
+    comment: "The packages at the top of packages/ must work without any extension.",
+    from: { path: "^packages/[^/]+/(src|test)/" },
+    to: { path: "^packages/extensions/" },
+  },
   ...Object.keys(allowedImports).flatMap(createPackageRules),
   ...coreRules,
   ...storeRules,
@@ -209,13 +238,16 @@ const rules = [
     name: "store-known-folder",
     comment: "Move the file into a layer of store, or add its folder to .dependency-cruiser.cjs.",
     from: {},
-    to: { path: "^packages/store/src/.+/", pathNot: `^packages/store/src/${anyOf(storeLayers)}/` },
+    to: {
+      path: "^packages/extensions/store/src/.+/",
+      pathNot: `^packages/extensions/store/src/${anyOf(storeLayers)}/`,
+    },
   },
   {
     name: "store-testing",
     comment: "Only the testing entry point of store may load test code.",
-    from: { path: "^packages/store/src/", pathNot: "/src/(test-store/|testing\\.ts$)" },
-    to: { path: "^packages/(testing/|store/src/test-store/)" },
+    from: { path: "^packages/extensions/store/src/", pathNot: "/src/(test-store/|testing\\.ts$)" },
+    to: { path: "^packages/(testkit/|extensions/store/src/test-store/)" },
   },
   {
     name: "rpc-optional-peers",
@@ -226,22 +258,22 @@ const rules = [
   {
     name: "opentelemetry",
     comment: "Only the opentelemetry entry points may depend on OpenTelemetry.",
-    from: { path: "^packages/(rpc|store)/src/", pathNot: "/src/opentelemetry/" },
-    to: { path: "(node_modules/@|^packages/[^/]+/src/)opentelemetry/" },
+    from: { path: "^packages/(rpc|extensions/store)/src/", pathNot: "/src/opentelemetry/" },
+    to: { path: "(node_modules/@|^packages/.+/src/)opentelemetry/" },
   },
   {
     name: "live-client",
     comment: "The client of live runs in a browser, so it may load only the protocol and devalue.",
-    from: { path: "^packages/live/src/(client/|protocol\\.ts$)" },
+    from: { path: "^packages/extensions/live/src/(client/|protocol\\.ts$)" },
     to: {
-      pathNot: ["^packages/live/src/(client/|protocol\\.ts$)", "node_modules/devalue/"],
+      pathNot: ["^packages/extensions/live/src/(client/|protocol\\.ts$)", "node_modules/devalue/"],
       dependencyTypesNot: typeImports,
     },
   },
   {
     name: "known-package",
     comment: "Add the new package to allowedImports in .dependency-cruiser.cjs.",
-    from: { path: "^packages/", pathNot: `^packages/${anyOf(Object.keys(allowedImports))}/` },
+    from: { path: "^packages/", pathNot: `^${anyOf(packageFolders)}/` },
     to: {},
   },
   {
@@ -259,10 +291,10 @@ const rules = [
   {
     name: "no-deep-import",
     comment: "Import another package by its name, not by a file path.",
-    from: { path: "^packages/([^/]+)/" },
+    from: { path: `^${anyOf(packageFolders)}/` },
     to: {
       path: "^packages/",
-      pathNot: ["^packages/$1/", transportTestSupport],
+      pathNot: ["^$1/", transportTestSupport],
       dependencyTypesNot: ["aliased"],
     },
   },
@@ -271,7 +303,7 @@ const rules = [
     comment: "An example may import only published packages, as a user would.",
     from: { path: "^examples/([^/]+)/" },
     to: {
-      path: `^(packages/${anyOf(privatePackages)}|tools|bench|examples)/`,
+      path: "^(packages/internal|tools|bench|examples)/",
       // Its test gets ports from these helpers, because parallel tests must not share any.
       pathNot: ["^examples/$1/", "^tools/suite/(reserve-ports|real-cluster)\\.ts$"],
     },
@@ -285,8 +317,8 @@ const rules = [
   {
     name: "source-without-tests",
     comment: "Published code must not import tests, tools, examples or benchmarks.",
-    from: { path: "^packages/[^/]+/src/" },
-    to: { path: "^(packages/[^/]+/test|tools|examples|bench)/" },
+    from: { path: matchSources(Object.keys(allowedImports)) },
+    to: { path: "^(packages/.+/test|tools|examples|bench)/" },
   },
   {
     name: "no-cycle",

@@ -355,13 +355,13 @@ importers:
         version: link:../packages/certificates
       '@octopii/coordination':
         specifier: workspace:^
-        version: link:../packages/coordination
+        version: link:../packages/extensions/coordination
       '@octopii/core':
         specifier: workspace:^
         version: link:../packages/core
       '@octopii/etcd':
         specifier: workspace:^
-        version: link:../packages/etcd
+        version: link:../packages/extensions/etcd
       '@octopii/interfaces':
         specifier: workspace:^
         version: link:../packages/interfaces
@@ -376,10 +376,10 @@ importers:
         version: link:../packages/shipping-lane
       '@octopii/store':
         specifier: workspace:^
-        version: link:../packages/store
+        version: link:../packages/extensions/store
       '@octopii/store-lmdb':
         specifier: workspace:^
-        version: link:../packages/store-lmdb
+        version: link:../packages/extensions/store-lmdb
       '@octopii/transport-quic':
         specifier: workspace:^
         version: link:../packages/transport-quic
@@ -413,31 +413,31 @@ importers:
         version: 2.1.13(hono@4.13.28)
       '@octopii/adapters':
         specifier: workspace:*
-        version: link:../packages/adapters
+        version: link:../packages/extensions/adapters
       '@octopii/certificates':
         specifier: workspace:*
         version: link:../packages/certificates
       '@octopii/cli':
         specifier: workspace:*
-        version: link:../packages/cli
+        version: link:../packages/extensions/cli
       '@octopii/coordination':
         specifier: workspace:*
-        version: link:../packages/coordination
+        version: link:../packages/extensions/coordination
       '@octopii/core':
         specifier: workspace:*
         version: link:../packages/core
       '@octopii/etcd':
         specifier: workspace:*
-        version: link:../packages/etcd
+        version: link:../packages/extensions/etcd
       '@octopii/http':
         specifier: workspace:*
-        version: link:../packages/http
+        version: link:../packages/extensions/http
       '@octopii/interfaces':
         specifier: workspace:*
         version: link:../packages/interfaces
       '@octopii/live':
         specifier: workspace:*
-        version: link:../packages/live
+        version: link:../packages/extensions/live
       '@octopii/raft':
         specifier: workspace:*
         version: link:../packages/raft
@@ -449,16 +449,16 @@ importers:
         version: link:../packages/shipping-lane
       '@octopii/simulator':
         specifier: workspace:*
-        version: link:../packages/simulator
+        version: link:../packages/testkit/simulator
       '@octopii/store':
         specifier: workspace:*
-        version: link:../packages/store
+        version: link:../packages/extensions/store
       '@octopii/store-lmdb':
         specifier: workspace:*
-        version: link:../packages/store-lmdb
+        version: link:../packages/extensions/store-lmdb
       '@octopii/testing':
         specifier: workspace:*
-        version: link:../packages/testing
+        version: link:../packages/testkit/testing
       '@octopii/transport-quic':
         specifier: workspace:*
         version: link:../packages/transport-quic
@@ -521,10 +521,10 @@ importers:
     dependencies:
       '@octopii/coordination':
         specifier: workspace:^
-        version: link:../../packages/coordination
+        version: link:../../packages/extensions/coordination
       '@octopii/store':
         specifier: workspace:^
-        version: link:../../packages/store
+        version: link:../../packages/extensions/store
     devDependencies:
       tsx:
         specifier: 'catalog:'
@@ -541,7 +541,7 @@ importers:
     devDependencies:
       '@octopii/simulator':
         specifier: workspace:^
-        version: link:../../packages/simulator
+        version: link:../../packages/testkit/simulator
       tsx:
         specifier: 'catalog:'
         version: 4.23.15
@@ -563,7 +563,7 @@ importers:
     devDependencies:
       '@octopii/testing':
         specifier: workspace:^
-        version: link:../../packages/testing
+        version: link:../../packages/testkit/testing
       '@types/ws':
         specifier: 'catalog:'
         version: 8.18.2
@@ -680,16 +680,16 @@ importers:
         version: 2.1.13(hono@4.13.28)
       '@octopii/coordination':
         specifier: workspace:^
-        version: link:../../packages/coordination
+        version: link:../../packages/extensions/coordination
       '@octopii/http':
         specifier: workspace:^
-        version: link:../../packages/http
+        version: link:../../packages/extensions/http
       '@octopii/live':
         specifier: workspace:^
-        version: link:../../packages/live
+        version: link:../../packages/extensions/live
       '@octopii/store':
         specifier: workspace:^
-        version: link:../../packages/store
+        version: link:../../packages/extensions/store
       '@trpc/server':
         specifier: 'catalog:'
         version: 11.37.2(@types/express@5.0.6)(@types/ws@8.18.2)(typescript@6.0.3)
@@ -705,10 +705,10 @@ importers:
     devDependencies:
       '@octopii/cli':
         specifier: workspace:^
-        version: link:../../packages/cli
+        version: link:../../packages/extensions/cli
       '@octopii/simulator':
         specifier: workspace:^
-        version: link:../../packages/simulator
+        version: link:../../packages/testkit/simulator
       playwright-core:
         specifier: 'catalog:'
         version: 1.64.1
@@ -723,7 +723,7 @@ importers:
         version: link:../../packages/core
       '@octopii/simulator':
         specifier: workspace:^
-        version: link:../../packages/simulator
+        version: link:../../packages/testkit/simulator
     devDependencies:
       vitest:
         specifier: 'catalog:'
@@ -736,10 +736,10 @@ importers:
         version: 2.1.13(hono@4.13.28)
       '@octopii/http':
         specifier: workspace:^
-        version: link:../../packages/http
+        version: link:../../packages/extensions/http
       '@octopii/store':
         specifier: workspace:^
-        version: link:../../packages/store
+        version: link:../../packages/extensions/store
       hono:
         specifier: 'catalog:'
         version: 4.13.28
@@ -752,10 +752,10 @@ importers:
     devDependencies:
       '@octopii/cli':
         specifier: workspace:^
-        version: link:../../packages/cli
+        version: link:../../packages/extensions/cli
       '@octopii/simulator':
         specifier: workspace:^
-        version: link:../../packages/simulator
+        version: link:../../packages/testkit/simulator
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43
@@ -776,7 +776,7 @@ importers:
         specifier: 'catalog:'
         version: 4.23.15
 
-  packages/adapters:
+  packages/extensions/adapters:
     dependencies:
       '@octopii/coordination':
         specifier: workspace:^
@@ -790,7 +790,7 @@ importers:
         version: 2.1.2(@opentelemetry/api@1.9.1)(@types/node@20.19.43)(keyv@5.6.0)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(tsx@4.23.15)(yaml@2.9.1))
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../../internal/common
       '@types/express':
         specifier: 'catalog:'
         version: 5.0.6
@@ -829,10 +829,10 @@ importers:
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../internal/common
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../internal/system
       '@peculiar/x509':
         specifier: 'catalog:'
         version: 2.2.0
@@ -842,35 +842,35 @@ importers:
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/cli:
+  packages/extensions/cli:
     dependencies:
       '@aws-sdk/client-s3':
         specifier: 'catalog:'
         version: 3.1178.0
       '@octopii/certificates':
         specifier: workspace:^
-        version: link:../certificates
+        version: link:../../certificates
       '@octopii/coordination':
         specifier: workspace:^
         version: link:../coordination
       '@octopii/core':
         specifier: workspace:^
-        version: link:../core
+        version: link:../../core
       '@octopii/http':
         specifier: workspace:^
         version: link:../http
       '@octopii/interfaces':
         specifier: workspace:^
-        version: link:../interfaces
+        version: link:../../interfaces
       '@octopii/shipping-lane':
         specifier: workspace:^
-        version: link:../shipping-lane
+        version: link:../../shipping-lane
       '@octopii/store':
         specifier: workspace:^
         version: link:../store
       '@octopii/walrus':
         specifier: workspace:^
-        version: link:../walrus
+        version: link:../../walrus
       age-encryption:
         specifier: 'catalog:'
         version: 0.3.1
@@ -886,10 +886,10 @@ importers:
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../../internal/common
       '@octopii/dashboard':
         specifier: workspace:*
-        version: link:../dashboard
+        version: link:../../internal/dashboard
       '@octopii/etcd':
         specifier: workspace:*
         version: link:../etcd
@@ -898,30 +898,30 @@ importers:
         version: link:../store-lmdb
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../../internal/system
       '@octopii/transport-quic':
         specifier: workspace:*
-        version: link:../transport-quic
+        version: link:../../transport-quic
       '@octopii/transport-tcp':
         specifier: workspace:*
-        version: link:../transport-tcp
+        version: link:../../transport-tcp
       playwright-core:
         specifier: 'catalog:'
         version: 1.64.1
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/common:
+  packages/internal/common:
     dependencies:
       '@octopii/interfaces':
         specifier: workspace:^
-        version: link:../interfaces
+        version: link:../../interfaces
 
-  packages/coordination:
+  packages/extensions/coordination:
     dependencies:
       '@octopii/interfaces':
         specifier: workspace:^
-        version: link:../interfaces
+        version: link:../../interfaces
       '@octopii/store':
         specifier: workspace:^
         version: link:../store
@@ -931,13 +931,13 @@ importers:
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../../internal/common
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../../internal/system
       '@octopii/testing':
         specifier: workspace:*
-        version: link:../testing
+        version: link:../../testkit/testing
     linkDirectory: false
     publishDirectory: .cache/package
 
@@ -976,13 +976,13 @@ importers:
         version: 3.1178.0
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../internal/common
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../internal/system
       '@octopii/testing':
         specifier: workspace:*
-        version: link:../testing
+        version: link:../testkit/testing
       age-encryption:
         specifier: 'catalog:'
         version: 0.3.1
@@ -992,14 +992,14 @@ importers:
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/dashboard:
+  packages/internal/dashboard:
     devDependencies:
       '@octopii/core':
         specifier: workspace:*
-        version: link:../core
+        version: link:../../core
       '@octopii/store':
         specifier: workspace:*
-        version: link:../store
+        version: link:../../extensions/store
       esbuild:
         specifier: 'catalog:'
         version: 0.27.7
@@ -1010,14 +1010,14 @@ importers:
         specifier: 'catalog:'
         version: 1.6.32
 
-  packages/etcd:
+  packages/extensions/etcd:
     dependencies:
       '@octopii/certificates':
         specifier: workspace:^
-        version: link:../certificates
+        version: link:../../certificates
       '@octopii/interfaces':
         specifier: workspace:^
-        version: link:../interfaces
+        version: link:../../interfaces
       '@octopii/store':
         specifier: workspace:^
         version: link:../store
@@ -1027,30 +1027,30 @@ importers:
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../../internal/common
       '@octopii/simulator':
         specifier: workspace:*
-        version: link:../simulator
+        version: link:../../testkit/simulator
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../../internal/system
       '@octopii/testing':
         specifier: workspace:*
-        version: link:../testing
+        version: link:../../testkit/testing
       '@octopii/walrus':
         specifier: workspace:*
-        version: link:../walrus
+        version: link:../../walrus
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/http:
+  packages/extensions/http:
     dependencies:
       '@octopii/core':
         specifier: workspace:^
-        version: link:../core
+        version: link:../../core
       '@octopii/interfaces':
         specifier: workspace:^
-        version: link:../interfaces
+        version: link:../../interfaces
       prom-client:
         specifier: 'catalog:'
         version: 15.1.3
@@ -1060,19 +1060,19 @@ importers:
         version: 2.1.13(hono@4.13.28)
       '@octopii/certificates':
         specifier: workspace:*
-        version: link:../certificates
+        version: link:../../certificates
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../../internal/common
       '@octopii/dashboard':
         specifier: workspace:*
-        version: link:../dashboard
+        version: link:../../internal/dashboard
       '@octopii/store':
         specifier: workspace:*
         version: link:../store
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../../internal/system
       '@types/express':
         specifier: 'catalog:'
         version: 5.0.6
@@ -1089,7 +1089,7 @@ importers:
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/live:
+  packages/extensions/live:
     dependencies:
       devalue:
         specifier: 'catalog:'
@@ -1097,7 +1097,7 @@ importers:
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../../internal/common
       '@octopii/store':
         specifier: workspace:*
         version: link:../store
@@ -1124,13 +1124,13 @@ importers:
         version: link:../certificates
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../internal/common
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../internal/system
       '@octopii/testing':
         specifier: workspace:*
-        version: link:../testing
+        version: link:../testkit/testing
       '@octopii/transport-quic':
         specifier: workspace:*
         version: link:../transport-quic
@@ -1154,13 +1154,13 @@ importers:
         version: link:../certificates
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../internal/common
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../internal/system
       '@octopii/testing':
         specifier: workspace:*
-        version: link:../testing
+        version: link:../testkit/testing
       '@octopii/transport-quic':
         specifier: workspace:*
         version: link:../transport-quic
@@ -1196,13 +1196,13 @@ importers:
         version: link:../certificates
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../internal/common
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../internal/system
       '@octopii/testing':
         specifier: workspace:*
-        version: link:../testing
+        version: link:../testkit/testing
       '@octopii/transport-quic':
         specifier: workspace:*
         version: link:../transport-quic
@@ -1212,56 +1212,56 @@ importers:
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/simulator:
+  packages/testkit/simulator:
     dependencies:
       '@octopii/core':
         specifier: workspace:^
-        version: link:../core
+        version: link:../../core
       '@octopii/interfaces':
         specifier: workspace:^
-        version: link:../interfaces
+        version: link:../../interfaces
       '@octopii/raft':
         specifier: workspace:^
-        version: link:../raft
+        version: link:../../raft
       '@octopii/shipping-lane':
         specifier: workspace:^
-        version: link:../shipping-lane
+        version: link:../../shipping-lane
       '@octopii/store':
         specifier: workspace:^
-        version: link:../store
+        version: link:../../extensions/store
       '@octopii/testing':
         specifier: workspace:^
         version: link:../testing
       '@octopii/walrus':
         specifier: workspace:^
-        version: link:../walrus
+        version: link:../../walrus
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../../internal/common
       '@octopii/coordination':
         specifier: workspace:*
-        version: link:../coordination
+        version: link:../../extensions/coordination
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/store:
+  packages/extensions/store:
     dependencies:
       '@octopii/certificates':
         specifier: workspace:^
-        version: link:../certificates
+        version: link:../../certificates
       '@octopii/core':
         specifier: workspace:^
-        version: link:../core
+        version: link:../../core
       '@octopii/interfaces':
         specifier: workspace:^
-        version: link:../interfaces
+        version: link:../../interfaces
       '@octopii/rpc':
         specifier: workspace:^
-        version: link:../rpc
+        version: link:../../rpc
       '@octopii/testing':
         specifier: workspace:^
-        version: link:../testing
+        version: link:../../testkit/testing
       sorted-btree:
         specifier: 'catalog:'
         version: 2.1.0
@@ -1271,13 +1271,13 @@ importers:
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../../internal/common
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../../internal/system
       '@octopii/walrus':
         specifier: workspace:*
-        version: link:../walrus
+        version: link:../../walrus
       '@opentelemetry/api':
         specifier: 'catalog:'
         version: 1.9.1
@@ -1299,7 +1299,7 @@ importers:
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/store-lmdb:
+  packages/extensions/store-lmdb:
     dependencies:
       '@octopii/store':
         specifier: workspace:^
@@ -1316,40 +1316,40 @@ importers:
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../../internal/common
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/system:
+  packages/internal/system:
     dependencies:
       '@octopii/interfaces':
         specifier: workspace:^
-        version: link:../interfaces
+        version: link:../../interfaces
 
-  packages/testing:
+  packages/testkit/testing:
     dependencies:
       '@octopii/interfaces':
         specifier: workspace:^
-        version: link:../interfaces
+        version: link:../../interfaces
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../../internal/common
       '@octopii/transport-common':
         specifier: workspace:*
-        version: link:../transport-common
+        version: link:../../internal/transport-common
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/transport-common:
+  packages/internal/transport-common:
     dependencies:
       '@octopii/interfaces':
         specifier: workspace:^
-        version: link:../interfaces
+        version: link:../../interfaces
     devDependencies:
       '@octopii/certificates':
         specifier: workspace:*
-        version: link:../certificates
+        version: link:../../certificates
       '@octopii/common':
         specifier: workspace:*
         version: link:../common
@@ -1374,16 +1374,16 @@ importers:
         version: link:../certificates
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../internal/common
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../internal/system
       '@octopii/testing':
         specifier: workspace:*
-        version: link:../testing
+        version: link:../testkit/testing
       '@octopii/transport-common':
         specifier: workspace:*
-        version: link:../transport-common
+        version: link:../internal/transport-common
     linkDirectory: false
     publishDirectory: .cache/package
 
@@ -1398,16 +1398,16 @@ importers:
         version: link:../certificates
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../internal/common
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../internal/system
       '@octopii/testing':
         specifier: workspace:*
-        version: link:../testing
+        version: link:../testkit/testing
       '@octopii/transport-common':
         specifier: workspace:*
-        version: link:../transport-common
+        version: link:../internal/transport-common
     linkDirectory: false
     publishDirectory: .cache/package
 
@@ -1422,13 +1422,13 @@ importers:
     devDependencies:
       '@octopii/common':
         specifier: workspace:*
-        version: link:../common
+        version: link:../internal/common
       '@octopii/system':
         specifier: workspace:*
-        version: link:../system
+        version: link:../internal/system
       '@octopii/testing':
         specifier: workspace:*
-        version: link:../testing
+        version: link:../testkit/testing
     linkDirectory: false
     publishDirectory: .cache/package
 

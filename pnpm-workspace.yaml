@@ -1,5 +1,8 @@
 packages:
   - packages/*
+  - packages/extensions/*
+  - packages/testkit/*
+  - packages/internal/*
   - examples/*
   # Next.js is large, so only the projects that `pnpm create-app` makes from it install it.
   - "!examples/nextjs"

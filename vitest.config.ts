@@ -1,29 +1,25 @@
-import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
+import { listPackages } from "./tools/shared/workspace.js";
 import { checkQuic, titleWithoutQuic } from "./tools/suite/check-quic.js";
 import { slowTests } from "./tools/suite/slow-tests.js";
 
 /** Package names resolve to their `src` folders, so tests need no build. */
-const packages = readdirSync(new URL("./packages", import.meta.url)).join("|");
-const source = (path: string) => join(import.meta.dirname, "packages", path);
-
 const resolve = {
-  alias: [
-    { find: new RegExp(`^@octopii/(${packages})$`), replacement: source("$1/src/index.ts") },
-    {
-      find: new RegExp(`^@octopii/(${packages})/(.+)$`),
-      replacement: source("$1/src/$2"),
-    },
-  ],
+  alias: listPackages(import.meta.dirname).flatMap(({ manifest: { name }, directory }) => [
+    { find: new RegExp(`^${name}$`), replacement: join(directory, "src/index.ts") },
+    { find: new RegExp(`^${name}/(.+)$`), replacement: join(directory, "src/$1") },
+  ]),
 };
 
 /** `pnpm test` sets this to `fast` and `pnpm test:full` to `slow`. Without it, all files run. */
 const tier = process.env.OCTOPII_TEST_TIER;
 const toGlob = (path: string) => (path.endsWith("/") ? `${path}**/*.test.ts` : `${path}.test.ts`);
 const include =
-  tier === "slow" ? slowTests.map(toGlob) : ["{packages,tools,examples}/*/test/**/*.test.ts"];
+  tier === "slow"
+    ? slowTests.map(toGlob)
+    : ["{packages,packages/*,tools,examples}/*/test/**/*.test.ts"];
 // The tests of examples/nextjs need its dependencies, so tools/install/test runs them in a copy.
 const exclude = [
   "**/node_modules/**",

@@ -40,7 +40,7 @@ jobs:
       # npm accepts provenance only if the manifest names the repository that built the package.
       - name: Add this repository to the manifests
         run: |
-          for directory in packages/*; do
+          for directory in $(git ls-files 'packages/*/package.json' | xargs dirname); do
             npm --prefix "$directory" pkg set repository.type=git \
               "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git" \
               "repository.directory=$directory"

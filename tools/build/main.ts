@@ -31,5 +31,5 @@ async function buildDeclarations(): Promise<void> {
 await Promise.all([buildJavaScript(), values.js === true || buildDeclarations()]);
 for (const pkg of packages)
   for (const path of prune(pkg))
-    console.error(`Removed ${join("packages", pkg.folder, path)}: stale build output`);
+    console.error(`Removed ${join(pkg.path, path)}: stale build output`);
 console.error("The build is up to date");

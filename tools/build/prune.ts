@@ -8,7 +8,10 @@ import { listEntries, toSourcePath, type WorkspacePackage } from "../shared/work
  * source was deleted. tsup and tsc leave them behind, so they would be published.
  * @returns the removed paths, relative to the package.
  */
-export function prune({ directory, manifest }: WorkspacePackage): string[] {
+export function prune({
+  directory,
+  manifest,
+}: Pick<WorkspacePackage, "directory" | "manifest">): string[] {
   const dist = join(directory, "dist");
   if (!existsSync(dist)) return [];
   const reached = findReachable(

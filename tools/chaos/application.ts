@@ -4,8 +4,12 @@ import {
   coordination,
   topic,
   withCron,
-} from "../../packages/coordination/src/index.js";
-import { type CommandContext, defineStore, table } from "../../packages/store/src/index.js";
+} from "../../packages/extensions/coordination/src/index.js";
+import {
+  type CommandContext,
+  defineStore,
+  table,
+} from "../../packages/extensions/store/src/index.js";
 
 /** The number of rows that each migration converts. */
 export const migratedRows = 200;

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { SeededRandom } from "../../packages/testing/src/random/seeded-random.js";
+import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
 import { type ChaosCluster, type ChaosNode, diskSize } from "./cluster.js";
 import { findProblem } from "./command.js";
 import { describeError } from "./history.js";

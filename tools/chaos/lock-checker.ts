@@ -1,4 +1,4 @@
-import type { Lock } from "../../packages/coordination/src/index.js";
+import type { Lock } from "../../packages/extensions/coordination/src/index.js";
 import type { Recorder } from "./history.js";
 
 type Claim = Pick<Lock, "token" | "assertHeld">;

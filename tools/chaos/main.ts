@@ -1,7 +1,7 @@
 /** One chaos run. Start it with `createChaosCommand`, which passes the options as JSON. */
 import { cpSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { createRandom } from "../../packages/testing/src/random/seeded-random.js";
+import { createRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
 import { findHealthyLeader, startCluster } from "./cluster.js";
 import type { RunOptions } from "./command.js";
 import { faults } from "./faults.js";

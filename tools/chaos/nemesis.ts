@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { SeededRandom } from "../../packages/testing/src/random/seeded-random.js";
+import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
 import { type ChaosCluster, type ChaosNode, findHealthyLeader } from "./cluster.js";
 import type { Fault } from "./faults.js";
 import type { History } from "./history.js";

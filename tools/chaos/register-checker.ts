@@ -1,10 +1,10 @@
-import { checkEvents } from "../../packages/simulator/src/linearizability/check.js";
+import { checkEvents } from "../../packages/testkit/simulator/src/linearizability/check.js";
 import {
   type RegisterInput,
   type RegisterOutput,
   registerModel,
-} from "../../packages/simulator/src/linearizability/models/register.js";
-import { createHistoryRecorder } from "../../packages/simulator/src/linearizability/recorder.js";
+} from "../../packages/testkit/simulator/src/linearizability/models/register.js";
+import { createHistoryRecorder } from "../../packages/testkit/simulator/src/linearizability/recorder.js";
 import type { Recorder } from "./history.js";
 
 /** The end of an operation, in Jepsen's terms: `fail` had no effect, and `info` may have. */

@@ -4,13 +4,13 @@ import {
   createCoordinator,
   type KeyValue,
   type KeyValueEntry,
-} from "../../packages/coordination/src/index.js";
+} from "../../packages/extensions/coordination/src/index.js";
+import { connect } from "../../packages/extensions/store/src/index.js";
 import type {
   RegisterInput,
   RegisterOutput,
-} from "../../packages/simulator/src/linearizability/models/register.js";
-import { connect } from "../../packages/store/src/index.js";
-import type { SeededRandom } from "../../packages/testing/src/random/seeded-random.js";
+} from "../../packages/testkit/simulator/src/linearizability/models/register.js";
+import type { SeededRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
 import { type Application, messages } from "./application.js";
 import { ApplicationChecker } from "./application-checker.js";
 import type { ChaosCluster } from "./cluster.js";

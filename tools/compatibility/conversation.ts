@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import type { Stream, Transport } from "../../packages/interfaces/src/index.js";
-import type { World } from "../../packages/testing/src/index.js";
+import type { World } from "../../packages/testkit/testing/src/index.js";
 import { type Format, packMessages, unpackMessages } from "./fixture.js";
 import { simulate } from "./simulation.js";
 

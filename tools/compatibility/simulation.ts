@@ -2,7 +2,7 @@ import {
   createSimulation,
   type SimulatedProcess,
   type World,
-} from "../../packages/testing/src/index.js";
+} from "../../packages/testkit/testing/src/index.js";
 import { prepareWalrus } from "../../packages/walrus/src/index.js";
 import type { Files } from "./fixture.js";
 

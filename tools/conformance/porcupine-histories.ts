@@ -1,13 +1,13 @@
-import type { HistoryEvent } from "../../packages/simulator/src/linearizability/history.js";
+import type { HistoryEvent } from "../../packages/testkit/simulator/src/linearizability/history.js";
 import type {
   AppendMapInput,
   AppendMapOutput,
-} from "../../packages/simulator/src/linearizability/models/append-map.js";
-import type { Scalar } from "../../packages/simulator/src/linearizability/models/cell.js";
+} from "../../packages/testkit/simulator/src/linearizability/models/append-map.js";
+import type { Scalar } from "../../packages/testkit/simulator/src/linearizability/models/cell.js";
 import type {
   RegisterInput,
   RegisterOutput,
-} from "../../packages/simulator/src/linearizability/models/register.js";
+} from "../../packages/testkit/simulator/src/linearizability/models/register.js";
 import { type Edn, isKeyword, parseEdn } from "./porcupine-edn.js";
 
 type RegisterEvent = HistoryEvent<RegisterInput, RegisterOutput>;

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import {
   checkEvents,
   type LinearizabilityResult,
-} from "../../packages/simulator/src/linearizability/check.js";
-import { appendMapModel } from "../../packages/simulator/src/linearizability/models/append-map.js";
-import { registerModel } from "../../packages/simulator/src/linearizability/models/register.js";
+} from "../../packages/testkit/simulator/src/linearizability/check.js";
+import { appendMapModel } from "../../packages/testkit/simulator/src/linearizability/models/append-map.js";
+import { registerModel } from "../../packages/testkit/simulator/src/linearizability/models/register.js";
 import { parseEtcdLog, parseKeyValueLog } from "./porcupine-histories.js";
 import type { Report } from "./report.js";
 

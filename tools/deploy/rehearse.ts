@@ -7,7 +7,7 @@ import { chownSync, cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
-import { run } from "../../packages/cli/src/index.js";
+import { run } from "../../packages/extensions/cli/src/index.js";
 import { deployDirectory, statefulSet } from "./manifest.js";
 import { Replicas, waitFor } from "./replicas.js";
 

@@ -8,5 +8,5 @@ process.chdir(callerDirectory);
 // pnpm forwards the `--` in `pnpm octopii -- --option`.
 if (process.argv[2] === "--") process.argv.splice(2, 1);
 const stopWatching = watchLaunchers(() => process.kill(process.pid, "SIGTERM"));
-await import(new URL("../../packages/cli/dist/main.js", import.meta.url).href);
+await import(new URL("../../packages/extensions/cli/dist/main.js", import.meta.url).href);
 stopWatching();

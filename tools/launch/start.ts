@@ -4,7 +4,7 @@ import { watchLaunchers } from "./launchers.js";
 
 await buildJavaScript("@octopii/cli", "@octopii/live");
 // Run in this process, so that only one process handles the terminal and its signals.
-const { run } = await import("../../packages/cli/dist/index.js");
+const { run } = await import("../../packages/extensions/cli/dist/index.js");
 const { stdin, stdout, stderr } = process;
 const env = { ...process.env, OCTOPII_COMMAND: "npx -y pnpm octopii" };
 // pnpm forwards the `--` in `pnpm start -- --option`.

@@ -49,13 +49,13 @@ function configure(directory: string, name: string, declarations: string): Extra
 
 /** Returns the text of each report, by its path in the repository. */
 function createReports(): Map<string, string> {
-  const entries = listPublicPackages(repositoryRoot).flatMap(({ folder, directory, manifest }) =>
+  const entries = listPublicPackages(repositoryRoot).flatMap(({ path, directory, manifest }) =>
     listEntries(manifest)
       .filter(({ importable }) => importable)
       .map(({ specifier, file }) => {
         const name = specifier.replace("@octopii/", "").replaceAll("/", "-");
         const config = configure(directory, name, join(directory, file.replace(/\.js$/, ".d.ts")));
-        return { name, path: `packages/${folder}/api/${name}.api.md`, config };
+        return { name, path: `${path}/api/${name}.api.md`, config };
       }),
   );
   rmSync(scratch, { recursive: true, force: true });

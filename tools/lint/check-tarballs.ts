@@ -66,7 +66,7 @@ const problems: string[] = [];
 const worker = async (): Promise<void> => {
   for (let pkg = queue.shift(); pkg !== undefined; pkg = queue.shift())
     for (const problem of await checkPackage(pkg, scratch))
-      problems.push(`packages/${pkg.folder}: ${problem}`);
+      problems.push(`${pkg.path}: ${problem}`);
 };
 await Promise.all([worker(), worker()]);
 if (totalBytes > maxTotalBytes)

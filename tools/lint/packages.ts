@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { stagingFolder } from "../release/stage-package.js";
 import { isTypeScript, listFiles } from "../shared/files.js";
@@ -9,13 +9,13 @@ import { listPackages, readJson, type WorkspacePackage } from "../shared/workspa
 export function inspectPackages(root: string): string[] {
   return listPackages(root).flatMap((pkg) =>
     [...inspectManifest(root, pkg), ...inspectReferences(root, pkg)].map(
-      (problem) => `packages/${pkg.folder}: ${problem}`,
+      (problem) => `${pkg.path}: ${problem}`,
     ),
   );
 }
 
 function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
-  const { folder, directory, manifest } = pkg;
+  const { folder, path, directory, manifest } = pkg;
   const { license, type, engines } = readJson<Record<string, object>>(join(root, "package.json"));
   const expected = {
     name: `@octopii/${folder}`,
@@ -30,7 +30,7 @@ function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
       publishConfig: { access: "public", directory: stagingFolder, linkDirectory: false },
       scripts: {
         ...(manifest.scripts as object),
-        prepack: "node --import tsx ../../tools/release/prepack.ts",
+        prepack: `node --import tsx ${posix.relative(path, "tools/release/prepack.ts")}`,
       },
     }),
   };
@@ -46,8 +46,8 @@ function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
 }
 
 /** Without a project reference, `tsc -b` could read stale declarations from an earlier build. */
-function inspectReferences(root: string, { folder }: WorkspacePackage): string[] {
-  const imported = listFiles(root, `packages/${folder}/src`, isTypeScript).flatMap(
+function inspectReferences(root: string, pkg: WorkspacePackage): string[] {
+  const imported: string[] = listFiles(root, `${pkg.path}/src`, isTypeScript).flatMap(
     (path) =>
       readFileSync(join(root, path), "utf8").match(
         /(?<=^(?:import|export|}).* from "@octopii\/)[^/"]+/gm,
@@ -58,10 +58,12 @@ function inspectReferences(root: string, { folder }: WorkspacePackage): string[]
       ? []
       : [`add { "path": "${path}" } to the references of ${config}`];
   return [
-    ...findMissing("tsconfig.json", `packages/${folder}`),
-    ...findMissing("tsconfig.workspace.json", `packages/${folder}`),
-    ...[...new Set(imported)]
-      .filter((other) => other !== folder)
-      .flatMap((other) => findMissing(`packages/${folder}/tsconfig.json`, `../${other}`)),
+    ...findMissing("tsconfig.json", pkg.path),
+    ...findMissing("tsconfig.workspace.json", pkg.path),
+    ...listPackages(root)
+      .filter(({ folder }) => folder !== pkg.folder && imported.includes(folder))
+      .flatMap(({ path }) =>
+        findMissing(`${pkg.path}/tsconfig.json`, posix.relative(pkg.path, path)),
+      ),
   ];
 }

@@ -26,12 +26,12 @@ export interface Mutant {
 
 /** Returns the folder name of the mutated package. */
 export function getPackage({ file }: Mutant): string {
-  return file.split("/")[1] ?? "";
+  return /([^/]+)\/src\//.exec(file)?.[1] ?? "";
 }
 
 /** Returns the test folder of the mutated package, relative to the repository. */
-export function getTestFolder(mutant: Mutant): string {
-  return `packages/${getPackage(mutant)}/test/`;
+export function getTestFolder({ file }: Mutant): string {
+  return file.replace(/\/src\/.*/, "/test/");
 }
 
 /** Returns the reasons why a mutant does not match the repository at `root`, if any. */

@@ -15,13 +15,14 @@ export function createSandbox(sandbox: string): void {
     "tools",
     "package.json",
     "tsconfig.base.json",
+    "tsconfig.sources.json",
     "vitest.config.ts",
   ])
     cpSync(join(repositoryRoot, path), join(sandbox, path), {
       recursive: true,
       filter: (source) => !generatedFolders.has(basename(source)),
     });
-  const folders = listPackages(repositoryRoot).map(({ folder }) => join("packages", folder));
+  const folders = listPackages(repositoryRoot).map(({ path }) => path);
   for (const folder of [".", ...folders]) {
     const modules = join(repositoryRoot, folder, "node_modules");
     if (existsSync(modules)) symlinkSync(modules, join(sandbox, folder, "node_modules"));

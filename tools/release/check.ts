@@ -26,7 +26,7 @@ each package into empty projects with npm and with pnpm, without install scripts
 Prints the installed size of each package with its dependencies. Needs Linux or macOS, and reads
 third-party packages from your npm registry. Publishes nothing there.
 
-  PACKAGE  a folder in packages/, such as walrus. Default: every published package
+  PACKAGE  a package's folder name, such as walrus. Default: every published package
   --keep   keep the temporary directory with the projects
 
 The exit code is 0 if every package passed.`,

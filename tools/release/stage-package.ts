@@ -15,7 +15,7 @@ const codeOrLink = /(`+)[\s\S]*?\1|!?\[([^\]]*)\]\((?![a-z]+:)([^)#\s]+)(#[^)]*)
  * declarations, the README, and the pages that the README links to.
  */
 export function stagePackage(
-  { directory, folder }: Pick<WorkspacePackage, "directory" | "folder">,
+  { directory, path: packagePath }: Pick<WorkspacePackage, "directory" | "path">,
   target: string,
   manifest: Manifest,
 ): void {
@@ -34,7 +34,7 @@ export function stagePackage(
     const text = readFileSync(source, "utf8").replace(/^\/\/# sourceMappingURL=.*\n?/gm, "");
     write(path, text, statSync(source).mode);
   }
-  const pages = selectPages(`packages/${folder}/README.md`);
+  const pages = selectPages(`${packagePath}/README.md`);
   for (const [source, path] of pages) write(path, rewriteLinks(source, path, pages));
   const fields = {
     files: ["dist", "docs"],

@@ -17,8 +17,10 @@ export interface Manifest {
 
 /** A package of this workspace. */
 export interface WorkspacePackage {
-  /** The folder under `packages/`, which is also the package name without the scope. */
+  /** The name of the package's folder, which is also the package name without the scope. */
   readonly folder: string;
+  /** The folder relative to the repository, such as `packages/extensions/store`. */
+  readonly path: string;
   readonly directory: string;
   readonly manifest: Manifest;
 }
@@ -30,15 +32,25 @@ export function readJson<T>(path: string): T {
 
 /** Lists the packages of the repository at `root`, sorted by folder. */
 export function listPackages(root: string): WorkspacePackage[] {
-  return readdirSync(join(root, "packages"))
-    .sort()
-    .map((folder) => ({ folder, directory: join(root, "packages", folder) }))
-    .filter(({ directory }) => existsSync(join(directory, "package.json")))
-    .map(({ folder, directory }) => ({
+  return ["packages", "packages/extensions", "packages/testkit", "packages/internal"]
+    .flatMap((group) =>
+      readdirSync(join(root, group)).map((folder) => ({ folder, path: `${group}/${folder}` })),
+    )
+    .filter(({ path }) => existsSync(join(root, path, "package.json")))
+    .map(({ folder, path }) => ({
       folder,
-      directory,
-      manifest: readJson<Manifest>(join(directory, "package.json")),
-    }));
+      path,
+      directory: join(root, path),
+      manifest: readJson<Manifest>(join(root, path, "package.json")),
+    }))
+    .sort((a, b) => (a.folder < b.folder ? -1 : 1));
+}
+
+/** Returns the directory of the package `@octopii/<folder>` in the repository at `root`. */
+export function locatePackage(root: string, folder: string): string {
+  const found = listPackages(root).find((pkg) => pkg.folder === folder);
+  if (found === undefined) throw new Error(`The workspace has no package "${folder}".`);
+  return found.directory;
 }
 
 /** Lists the packages that are published. The private ones are bundled into them. */

@@ -2,7 +2,7 @@ import { accessSync, closeSync, constants, existsSync, openSync, rmSync, statSyn
 import { availableParallelism } from "node:os";
 import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import type { ClusterPlan } from "../../packages/simulator/src/plan/plan.js";
+import type { ClusterPlan } from "../../packages/testkit/simulator/src/plan/plan.js";
 import { deriveFirstSeed, getCommit } from "./commit.js";
 import { chooseProfile, hasHistory, mixes, profiles } from "./profiles.js";
 import { createPlan } from "./run-cluster.js";

@@ -6,7 +6,6 @@ import { build } from "tsup";
  * @param root - the repository, or a copy of it that contains a mutant.
  */
 export async function buildSimulator(root: string, name: string): Promise<string> {
-  const packages = join(root, "packages");
   const outDir = join(root, ".cache", "sim");
   await build({
     config: false,
@@ -15,24 +14,13 @@ export async function buildSimulator(root: string, name: string): Promise<string
     format: "esm",
     target: "node20",
     outExtension: () => ({ js: ".mjs" }),
-    tsconfig: join(packages, "simulator/tsconfig.json"),
+    tsconfig: join(root, "tsconfig.sources.json"),
     // Real nodes load these lazily, and simulated ones never do.
     noExternal: [/^(?!@matrixai\/quic|@aws-sdk|age-encryption|piscina)/],
     external: [/^@matrixai\/quic/, /^@aws-sdk/, "age-encryption", "piscina"],
     splitting: false,
     dts: false,
     silent: true,
-    esbuildPlugins: [
-      {
-        name: "sources",
-        setup: (pluginBuild) =>
-          pluginBuild.onResolve({ filter: /^@octopii\// }, ({ path, kind }) => {
-            const [, folder = "", entry = "index"] = path.split("/");
-            const resolveDir = join(packages, folder, "src");
-            return pluginBuild.resolve(`./${entry}`, { resolveDir, kind });
-          }),
-      },
-    ],
   });
   return join(outDir, `${name}.mjs`);
 }

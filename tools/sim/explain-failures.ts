@@ -1,9 +1,13 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterPlan } from "../../packages/simulator/src/plan/plan.js";
-import { type Attempt, differences, shrink } from "../../packages/simulator/src/plan/shrink.js";
-import type { ClusterRunResult } from "../../packages/simulator/src/run/options.js";
-import { describeSize } from "../../packages/simulator/src/run/options.js";
+import type { ClusterPlan } from "../../packages/testkit/simulator/src/plan/plan.js";
+import {
+  type Attempt,
+  differences,
+  shrink,
+} from "../../packages/testkit/simulator/src/plan/shrink.js";
+import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.js";
+import { describeSize } from "../../packages/testkit/simulator/src/run/options.js";
 import type { Arguments } from "./arguments.js";
 import { getCommit } from "./commit.js";
 import { chooseProfile, hasHistory } from "./profiles.js";

@@ -1,5 +1,5 @@
 import type { NodeEvent } from "../../packages/core/src/index.js";
-import { changeKinds, faultKinds } from "../../packages/simulator/src/plan/kinds.js";
+import { changeKinds, faultKinds } from "../../packages/testkit/simulator/src/plan/kinds.js";
 
 type EventOfType<Type> = Extract<NodeEvent, { readonly type: Type }>;
 

@@ -7,15 +7,15 @@ import {
   repairableFaults,
   storeFaults,
   targetedFaults,
-} from "../../packages/simulator/src/plan/kinds.js";
-import { noBackgroundFaults } from "../../packages/simulator/src/plan/plan.js";
+} from "../../packages/testkit/simulator/src/plan/kinds.js";
+import { noBackgroundFaults } from "../../packages/testkit/simulator/src/plan/plan.js";
 import {
   deployProfile,
   type Profile,
   storeProfile,
   swarmProfile,
-} from "../../packages/simulator/src/plan/profile.js";
-import { createRandom } from "../../packages/testing/src/index.js";
+} from "../../packages/testkit/simulator/src/plan/profile.js";
+import { createRandom } from "../../packages/testkit/testing/src/index.js";
 
 /** A profile that `--profile` can select, with the service that it runs. */
 interface ServiceProfile extends Profile {

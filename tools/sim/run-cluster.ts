@@ -1,12 +1,12 @@
-import { drawPlan } from "../../packages/simulator/src/plan/draw.js";
-import type { ClusterPlan } from "../../packages/simulator/src/plan/plan.js";
-import { runService } from "../../packages/simulator/src/run/cluster-run.js";
+import { drawPlan } from "../../packages/testkit/simulator/src/plan/draw.js";
+import type { ClusterPlan } from "../../packages/testkit/simulator/src/plan/plan.js";
+import { runService } from "../../packages/testkit/simulator/src/run/cluster-run.js";
 import type {
   ClusterRunOptions,
   ClusterRunResult,
-} from "../../packages/simulator/src/run/options.js";
-import type { SimulatedService } from "../../packages/simulator/src/service/service.js";
-import { createRandom, type SeededRandom } from "../../packages/testing/src/index.js";
+} from "../../packages/testkit/simulator/src/run/options.js";
+import type { SimulatedService } from "../../packages/testkit/simulator/src/service/service.js";
+import { createRandom, type SeededRandom } from "../../packages/testkit/testing/src/index.js";
 import { getProfile } from "./profiles.js";
 import { createAsyncMachine } from "./workloads/async-machine.js";
 import { bankService } from "./workloads/bank-service.js";

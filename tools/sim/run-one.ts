@@ -7,13 +7,13 @@ import {
   type StoreOutput,
   storeJepsen,
   toJepsen,
-} from "../../packages/simulator/src/linearizability/index.js";
+} from "../../packages/testkit/simulator/src/linearizability/index.js";
 import type {
   ClusterRunOptions,
   ClusterRunResult,
-} from "../../packages/simulator/src/run/options.js";
-import { renderPage } from "../../packages/simulator/src/viewer/page.js";
-import type { TraceRecord } from "../../packages/testing/src/index.js";
+} from "../../packages/testkit/simulator/src/run/options.js";
+import { renderPage } from "../../packages/testkit/simulator/src/viewer/page.js";
+import type { TraceRecord } from "../../packages/testkit/testing/src/index.js";
 import type { Arguments } from "./arguments.js";
 import { runCluster } from "./run-cluster.js";
 

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import { Worker } from "node:worker_threads";
-import { getStack } from "../../packages/simulator/src/oracles/violation.js";
-import type { ClusterRunResult } from "../../packages/simulator/src/run/options.js";
+import { getStack } from "../../packages/testkit/simulator/src/oracles/violation.js";
+import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.js";
 import type { SingleRun } from "./run-one.js";
 
 /**

@@ -1,4 +1,4 @@
-import type { ClusterRunResult } from "../../packages/simulator/src/run/options.js";
+import type { ClusterRunResult } from "../../packages/testkit/simulator/src/run/options.js";
 import { missingMarks } from "./missing-marks.js";
 
 /** A failed seed. `oracle` is the name of the failed check. */

@@ -35,11 +35,11 @@ const etcdApiParts = ["differential", "kubernetes", "node"];
 /** The tests that generate many more cases if `OCTOPII_TEST_LONG` is set. */
 const longTests = [
   "packages/core/test/storage/disk-errors.test.ts",
-  "packages/etcd/test/simulation",
+  "packages/extensions/etcd/test/simulation",
   "packages/raft/test/fuzz",
   "packages/raft/test/property",
-  "packages/simulator/test/nemesis",
-  "packages/simulator/test/octopii",
+  "packages/testkit/simulator/test/nemesis",
+  "packages/testkit/simulator/test/octopii",
   "packages/transport-quic/test/abuse.test.ts",
   "packages/transport-quic/test/streams.test.ts",
   "packages/transport-tcp/test/simulation",

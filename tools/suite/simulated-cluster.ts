@@ -1,5 +1,5 @@
 /** The simulated cluster that the tests of all packages share. Node N runs on the host `nN`. */
-import { noopLogger } from "../../packages/common/src/index.js";
+
 import type { EmbeddedNodeDependencies } from "../../packages/core/src/embedding/index.js";
 import {
   createNode,
@@ -9,7 +9,6 @@ import {
   type NodeOptions,
   type StateMachine,
 } from "../../packages/core/src/index.js";
-import type { Logger, PeerIdentity } from "../../packages/interfaces/src/index.js";
 import {
   createStoreNode,
   restoreNode,
@@ -17,14 +16,16 @@ import {
   type StoreNode,
   type StoreNodeDependencies,
   type StoreNodeOptions,
-} from "../../packages/store/src/index.js";
+} from "../../packages/extensions/store/src/index.js";
+import type { Logger, PeerIdentity } from "../../packages/interfaces/src/index.js";
+import { noopLogger } from "../../packages/internal/common/src/index.js";
 import {
   createSimulation,
   type DiskImage,
   type SimulatedProcess,
   type SimulationOptions,
   type World,
-} from "../../packages/testing/src/index.js";
+} from "../../packages/testkit/testing/src/index.js";
 import { prepareWalrus } from "../../packages/walrus/src/index.js";
 
 // The WAL compiles WebAssembly on first use, and a simulation cannot wait for real work.

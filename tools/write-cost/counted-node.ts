@@ -12,13 +12,13 @@ export interface Report {
 }
 
 const takeCounts = await startCounting();
-const built = new URL("../../packages/store/dist/index.js", import.meta.url).href;
+const built = new URL("../../packages/extensions/store/dist/index.js", import.meta.url).href;
 const {
   defineStore,
   memoryEngine,
   startNode,
   table,
-}: typeof import("../../packages/store/src/index.js") = await import(built);
+}: typeof import("../../packages/extensions/store/src/index.js") = await import(built);
 
 const definition = defineStore({
   name: "counted",

@@ -40,7 +40,10 @@ export interface OctopiiCluster extends Cluster {
 }
 
 const cluster = "bench";
-export const cli: string = join(import.meta.dirname, "../../../packages/cli/dist/main.js");
+export const cli: string = join(
+  import.meta.dirname,
+  "../../../packages/extensions/cli/dist/main.js",
+);
 
 /** Starts `octopii node` processes from the built CLI, with default options. Waits for a leader. */
 export async function startOctopiiCluster(options: OctopiiOptions): Promise<OctopiiCluster> {

@@ -5,7 +5,7 @@ import {
   testTransportArguments,
 } from "@octopii/testing/transport-conformance";
 import { describe, it } from "vitest";
-import { preparePeers } from "../../transport-common/test/support/peer-factory.js";
+import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.js";
 import { createQuicTransport } from "../src/index.js";
 import { type Faults, faultySockets } from "./faulty-sockets.js";
 import { createCluster, getNodeOptions, repeatIfStalled } from "./support.js";

@@ -6,7 +6,7 @@ import {
   testTransportArguments,
 } from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { preparePeers } from "../../transport-common/test/support/peer-factory.js";
+import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.js";
 import { createTcpTransport } from "../src/index.js";
 import { createCluster, getNodeOptions, steadyTime } from "./support.js";
 

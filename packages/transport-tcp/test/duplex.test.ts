@@ -7,11 +7,11 @@ import {
   testTransport,
 } from "@octopii/testing/transport-conformance";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { preparePeers } from "../../transport-common/test/support/peer-factory.js";
+import { preparePeers } from "../../internal/transport-common/test/support/peer-factory.js";
 import {
   createDuplexPair,
   PlainDuplexTransport,
-} from "../../transport-common/test/support/plain-duplex.js";
+} from "../../internal/transport-common/test/support/plain-duplex.js";
 import { createNodes, steadyTime } from "./support.js";
 
 const nodes = createNodes();

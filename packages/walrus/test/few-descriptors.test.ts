@@ -17,7 +17,7 @@ test("reports EMFILE, keeps acknowledged entries and recovers once descriptors a
       // After a cache miss, tsx writes to and scans its cache in the background. That frees
       // descriptors after the script has taken all the others.
       TSX_DISABLE_CACHE: "1",
-      TSX_TSCONFIG_PATH: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)),
+      TSX_TSCONFIG_PATH: fileURLToPath(new URL("../../../tsconfig.sources.json", import.meta.url)),
     };
     const limited = 'ulimit -n 256 && exec "$0" --import tsx "$1" "$2"';
     const { stdout } = await promisify(execFile)(

@@ -16,7 +16,7 @@ test("writes, recovers and reads a 1 GiB payload without an extra copy", {
     const script = fileURLToPath(new URL("./support/child/large-payload.ts", import.meta.url));
     const env = {
       ...process.env,
-      TSX_TSCONFIG_PATH: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)),
+      TSX_TSCONFIG_PATH: fileURLToPath(new URL("../../../tsconfig.sources.json", import.meta.url)),
     };
     const { stdout } = await promisify(execFile)(
       process.execPath,

@@ -24,7 +24,7 @@ beforeAll(async () => {
   await build({
     config: false,
     entry: [fileURLToPath(new URL("./support/child/writer.ts", import.meta.url))],
-    tsconfig: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)),
+    tsconfig: fileURLToPath(new URL("../../../tsconfig.sources.json", import.meta.url)),
     outDir: programs,
     outExtension: () => ({ js: ".mjs" }),
     format: "esm",

@@ -84,8 +84,8 @@ describe("prune", () => {
       mkdirSync(dirname(join(directory, path)), { recursive: true });
       writeFileSync(join(directory, path), text);
     }
-    expect(prune({ folder: "sample", directory, manifest }).sort()).toEqual([...stale].sort());
+    expect(prune({ directory, manifest }).sort()).toEqual([...stale].sort());
     expect(Object.keys(kept).filter((path) => !existsSync(join(directory, path)))).toEqual([]);
-    expect(prune({ folder: "sample", directory, manifest })).toEqual([]);
+    expect(prune({ directory, manifest })).toEqual([]);
   });
 });

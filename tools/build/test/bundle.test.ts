@@ -2,15 +2,14 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "tsup";
 import { expect, it, onTestFinished } from "vitest";
+import { repositoryRoot } from "../../shared/root.js";
+import { locatePackage } from "../../shared/workspace.js";
 
 const locate = (name: string): string =>
-  JSON.stringify(
-    fileURLToPath(new URL(`../../../packages/${name}/dist/index.js`, import.meta.url)),
-  );
+  JSON.stringify(join(locatePackage(repositoryRoot, name), "dist/index.js"));
 
 const program = `
 import { createTransport } from ${locate("core")};

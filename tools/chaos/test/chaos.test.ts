@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, type TestContext } from "vitest";
-import { checkBuild } from "../../../packages/cli/test/support/program.js";
+import { checkBuild } from "../../../packages/extensions/cli/test/support/program.js";
 import { type ChaosOptions, createChaosCommand } from "../command.js";
 import { faults } from "../faults.js";
 

@@ -1,7 +1,6 @@
 /** What clients and servers send to each other. Append new calls; do not change recorded ones. */
 
 import assert from "node:assert/strict";
-import { createCoordinator } from "../../../packages/coordination/src/index.js";
 import {
   createClient,
   createNode,
@@ -9,6 +8,8 @@ import {
   keyValueStore,
   verifyBackup,
 } from "../../../packages/core/src/index.js";
+import { createCoordinator } from "../../../packages/extensions/coordination/src/index.js";
+import { connect, createStoreNode } from "../../../packages/extensions/store/src/index.js";
 import {
   bidiStream,
   bytesCodec,
@@ -20,7 +21,6 @@ import {
   registerService,
   unary,
 } from "../../../packages/rpc/src/index.js";
-import { connect, createStoreNode } from "../../../packages/store/src/index.js";
 import { defineConversation } from "../conversation.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import { defineLedger, richValue } from "../ledger.js";

@@ -10,7 +10,7 @@ import {
 import { encodeKeyValueRequest } from "../../../packages/core/src/machines/key-value/key-value-codec.js";
 import { encodeSessionCommand } from "../../../packages/core/src/protocol/envelope.js";
 import { proposeMethod } from "../../../packages/core/src/protocol/methods.js";
-import type { SimulatedProcess, World } from "../../../packages/testing/src/index.js";
+import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import {
   copyDisk,

@@ -1,6 +1,5 @@
 /** What members send to each other apart from Raft messages. */
 
-import { hashBytes, hashText, hashWord } from "../../../packages/common/src/hash.js";
 import {
   revokedCode,
   revokedWhileOpenCode,
@@ -17,7 +16,17 @@ import {
   encodeForwarded,
   getForwardedCaller,
 } from "../../../packages/core/src/server/rpc/forwarder.js";
+import {
+  handlerTotalsMethod,
+  inputLimitMethod,
+  queryMethod,
+} from "../../../packages/extensions/store/src/remote/rpc/protocol.js";
+import {
+  announceMethod,
+  reportMethod,
+} from "../../../packages/extensions/store/src/schema/schema-migrator.js";
 import type { Connection, Stream } from "../../../packages/interfaces/src/index.js";
+import { hashBytes, hashText, hashWord } from "../../../packages/internal/common/src/hash.js";
 import {
   acceptHandshake,
   type Handshake,
@@ -28,15 +37,6 @@ import { snapshotProtocol } from "../../../packages/raft/src/network/snapshot-tr
 import { raftProtocol } from "../../../packages/raft/src/network/transport-peer-network.js";
 import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.js";
 import { rpcStreamCodes } from "../../../packages/rpc/src/index.js";
-import {
-  handlerTotalsMethod,
-  inputLimitMethod,
-  queryMethod,
-} from "../../../packages/store/src/remote/rpc/protocol.js";
-import {
-  announceMethod,
-  reportMethod,
-} from "../../../packages/store/src/schema/schema-migrator.js";
 import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples } from "../samples.js";
 

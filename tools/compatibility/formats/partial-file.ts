@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { Transport } from "../../../packages/interfaces/src/index.js";
 import { createShippingLane } from "../../../packages/shipping-lane/src/index.js";
-import type { SimulatedProcess, World } from "../../../packages/testing/src/index.js";
+import type { SimulatedProcess, World } from "../../../packages/testkit/testing/src/index.js";
 import type { Files, Format } from "../fixture.js";
 import { copyDisk, getSystem, simulate, sleep, spawn } from "../simulation.js";
 

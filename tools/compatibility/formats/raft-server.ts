@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
 import { type StateMachine, startRaftServer } from "../../../packages/raft/src/index.js";
-import type { SimulatedProcess } from "../../../packages/testing/src/index.js";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
 import { openWalrus } from "../../../packages/walrus/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import { copyDisk, getSystem, simulate, spawn } from "../simulation.js";

@@ -3,17 +3,21 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { noopLogger } from "../../../packages/common/src/index.js";
-import { createCoordinator } from "../../../packages/coordination/src/index.js";
-import { createStoreNode, restoreNode, type StoreNode } from "../../../packages/store/src/index.js";
-import { lmdbEngine } from "../../../packages/store-lmdb/src/index.js";
-import { systemClock, systemScheduler } from "../../../packages/system/src/index.js";
+import { createCoordinator } from "../../../packages/extensions/coordination/src/index.js";
+import {
+  createStoreNode,
+  restoreNode,
+  type StoreNode,
+} from "../../../packages/extensions/store/src/index.js";
+import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.js";
+import { noopLogger } from "../../../packages/internal/common/src/index.js";
+import { systemClock, systemScheduler } from "../../../packages/internal/system/src/index.js";
 import {
   createMemoryNetwork,
   createMemoryTransport,
   type SimulatedProcess,
   type World,
-} from "../../../packages/testing/src/index.js";
+} from "../../../packages/testkit/testing/src/index.js";
 import { type Files, type Format, readFiles, writeFiles } from "../fixture.js";
 import { defineLedger, richValue, rowKeys } from "../ledger.js";
 import {

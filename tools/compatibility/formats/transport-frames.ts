@@ -1,5 +1,5 @@
 /** The framing that the transports add to TLS and QUIC. */
-import { transportCodes } from "../../../packages/transport-common/src/index.js";
+import { transportCodes } from "../../../packages/internal/transport-common/src/index.js";
 import { applicationProtocol as quicProtocol } from "../../../packages/transport-quic/src/quic-transport.js";
 import {
   ControlDecoder,

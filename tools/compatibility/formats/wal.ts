@@ -1,6 +1,6 @@
 /** A write-ahead log on its own. */
 import assert from "node:assert/strict";
-import type { SimulatedProcess } from "../../../packages/testing/src/index.js";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
 import { openWalrus } from "../../../packages/walrus/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import { copyDisk, getSystem, simulate, spawn } from "../simulation.js";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import {
   createRandom,
   type SeededRandom,
-} from "../../../packages/testing/src/random/seeded-random.js";
+} from "../../../packages/testkit/testing/src/random/seeded-random.js";
 import { findProgram } from "../../shared/find-program.js";
 import type { Message } from "./client.js";
 import { Comparison } from "./comparison.js";

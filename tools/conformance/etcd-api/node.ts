@@ -1,9 +1,9 @@
 /** One node that serves the etcd API. The argument is its {@link NodeConfig} as JSON. */
 import { createServer } from "node:http";
 import type * as Core from "../../../packages/core/src/index.js";
-import type * as Etcd from "../../../packages/etcd/src/index.js";
-import type * as Store from "../../../packages/store/src/index.js";
-import type * as Lmdb from "../../../packages/store-lmdb/src/index.js";
+import type * as Etcd from "../../../packages/extensions/etcd/src/index.js";
+import type * as Store from "../../../packages/extensions/store/src/index.js";
+import type * as Lmdb from "../../../packages/extensions/store-lmdb/src/index.js";
 import { loadPackage } from "./load-package.js";
 import { recordWrites } from "./record-writes.js";
 

@@ -1,5 +1,5 @@
-import type * as Etcd from "../../../packages/etcd/src/index.js";
-import type * as Store from "../../../packages/store/src/index.js";
+import type * as Etcd from "../../../packages/extensions/etcd/src/index.js";
+import type * as Store from "../../../packages/extensions/store/src/index.js";
 import { loadPackage } from "./load-package.js";
 
 const { table } = await loadPackage<typeof Store>("store");

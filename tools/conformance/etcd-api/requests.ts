@@ -1,4 +1,4 @@
-import type { SeededRandom } from "../../../packages/testing/src/random/seeded-random.js";
+import type { SeededRandom } from "../../../packages/testkit/testing/src/random/seeded-random.js";
 import type { Message } from "./client.js";
 
 export type Call = readonly [method: string, request: Message];

@@ -11,8 +11,8 @@ import {
 } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { join } from "node:path";
-import type * as Etcd from "../../../packages/etcd/src/index.js";
-import type * as Store from "../../../packages/store/src/index.js";
+import type * as Etcd from "../../../packages/extensions/etcd/src/index.js";
+import type * as Store from "../../../packages/extensions/store/src/index.js";
 import { run } from "../../shared/run.js";
 import { downloadModules, goCache, goModule, runGo } from "./go-module.js";
 import { loadPackage } from "./load-package.js";

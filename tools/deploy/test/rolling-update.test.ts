@@ -9,8 +9,8 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "../../../packages/certificates/src/index.js";
-import { connect } from "../../../packages/store/src/index.js";
-import type { ShopName, shops } from "../../../packages/store/test/schema/shop.js";
+import { connect } from "../../../packages/extensions/store/src/index.js";
+import type { ShopName, shops } from "../../../packages/extensions/store/test/schema/shop.js";
 import { reservePorts } from "../../suite/reserve-ports.js";
 import type { ShopReport } from "./shop-node.js";
 

@@ -14,7 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
-import { checkBuild, program } from "../../../packages/cli/test/support/program.js";
+import { checkBuild, program } from "../../../packages/extensions/cli/test/support/program.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { reservePorts } from "../../suite/reserve-ports.js";
 

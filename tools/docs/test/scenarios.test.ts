@@ -35,8 +35,8 @@ const expectOutput = async (example: Example, expectedOutput: string) =>
 describe("the documentation", { timeout }, () => {
   it.each([
     ["packages/rpc/README.md", "import", 10],
-    ["packages/store/README.md", "import", 15],
-    ["packages/simulator/README.md", "await simulateStore", 15],
+    ["packages/extensions/store/README.md", "import", 15],
+    ["packages/testkit/simulator/README.md", "await simulateStore", 15],
   ])("keeps the first example of %s short", (page, start, maxLines) => {
     const { code } = loadExample(page, start).block;
     const lines = code.slice(code.indexOf(start)).split("\n");

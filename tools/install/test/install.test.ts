@@ -24,7 +24,7 @@ import { copyStarter } from "../copy-starter.js";
 import { resolveProject } from "../install-packages.js";
 import { selectPackages, vendorPackages } from "../vendor-packages.js";
 
-const cli = join(repositoryRoot, "packages/cli/dist/main.js");
+const cli = join(repositoryRoot, "packages/extensions/cli/dist/main.js");
 
 function createDirectory(files: Record<string, string> = {}): string {
   const directory = mkdtempSync(join(tmpdir(), "octopii-install-"));

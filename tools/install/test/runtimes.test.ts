@@ -8,7 +8,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { findProgram } from "../../shared/find-program.js";
 import { repositoryRoot } from "../../shared/root.js";
 
-const entry = pathToFileURL(join(repositoryRoot, "packages/store/dist/index.js")).href;
+const entry = pathToFileURL(join(repositoryRoot, "packages/extensions/store/dist/index.js")).href;
 
 /** Runs a script that uses the built store, and returns the lines that it prints. */
 async function runScript(program: string, args: string[], source: string): Promise<string[]> {
@@ -92,7 +92,7 @@ it("runs an edit and its undo under Vite's SSR", { timeout: 120_000 }, async () 
     import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
     import { createViteServer } from "${import.meta.resolve("vitest/node")}";
     mkdirSync("node_modules/@octopii", { recursive: true });
-    symlinkSync(${JSON.stringify(join(repositoryRoot, "packages/store"))}, "node_modules/@octopii/store");
+    symlinkSync(${JSON.stringify(join(repositoryRoot, "packages/extensions/store"))}, "node_modules/@octopii/store");
     const server = { middlewareMode: true, ws: false, watch: null };
     // Vite treats an installed package like this by default, but not a linked one.
     const ssr = { external: ["@octopii/store"] };

@@ -49,7 +49,7 @@ export const shippingLaneMutants: readonly Mutant[] = [
   {
     name: "never hand a free slot to a waiting transfer",
     // The lane limits concurrent transfers with this semaphore.
-    file: "packages/common/src/semaphore.ts",
+    file: "packages/internal/common/src/semaphore.ts",
     patches: [{ find: "return grant();", replace: "return;" }],
     profile: "swarm",
   },

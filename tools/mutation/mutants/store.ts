@@ -4,13 +4,13 @@ import type { Mutant } from "../mutant.js";
 export const storeMutants: readonly Mutant[] = [
   {
     name: "apply an entry without the predecessor check",
-    file: "packages/store/src/data/machine/store-machine.ts",
+    file: "packages/extensions/store/src/data/machine/store-machine.ts",
     patches: [{ find: "entry.predecessor !== head.id", replace: "false" }],
     profile: "store-leaders",
   },
   {
     name: "release a command's result before its entry commits",
-    file: "packages/store/src/execution/executor/executor.ts",
+    file: "packages/extensions/store/src/execution/executor/executor.ts",
     patches: [
       {
         find: "queued.hasThrown = false;",
@@ -21,13 +21,13 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "run a retried batch of commands again",
-    file: "packages/store/src/execution/requests/run-batch.ts",
+    file: "packages/extensions/store/src/execution/requests/run-batch.ts",
     patches: [{ find: "if (recorded !== undefined)", replace: "if (false)" }],
     profile: "store-leaders",
   },
   {
     name: "fire a timer that is no longer queued",
-    file: "packages/store/src/features/timers/timer-runner.ts",
+    file: "packages/extensions/store/src/features/timers/timer-runner.ts",
     patches: [
       { find: "(isQueued(tx, timer) ? work(tx) : undefined)", replace: "work(tx)" },
       {
@@ -39,37 +39,37 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "forget the attempts of a timer that ended its process",
-    file: "packages/store/src/features/timers/timer-runner.ts",
+    file: "packages/extensions/store/src/features/timers/timer-runner.ts",
     patches: [{ find: "isSuspect ? { ...counted, isSuspect } : counted", replace: "timer.row" }],
     profile: "store-crashes",
   },
   {
     name: "run a command that ended a process again without the guard",
-    file: "packages/store/src/node/serve-calls.ts",
+    file: "packages/extensions/store/src/node/serve-calls.ts",
     patches: [{ find: "isClaimed ? runGuarded :", replace: "isClaimed ? runCommand :" }],
     profile: "store-crashes",
   },
   {
     name: "run a command that ended two processes on a third",
-    file: "packages/store/src/execution/requests/run-batch.ts",
+    file: "packages/extensions/store/src/execution/requests/run-batch.ts",
     patches: [{ find: "results?.[0] === processId", replace: "results !== null" }],
     profile: "store-crashes",
   },
   {
     name: "remove a failed job from its queue",
-    file: "packages/store/src/features/jobs/claims.ts",
+    file: "packages/extensions/store/src/features/jobs/claims.ts",
     patches: [{ find: "else fail(writer,", replace: "else complete(writer," }],
     profile: "store",
   },
   {
     name: "let a former attempt end a job",
-    file: "packages/store/src/features/jobs/claims.ts",
+    file: "packages/extensions/store/src/features/jobs/claims.ts",
     patches: [{ find: " && job.token === token ? job", replace: " ? job" }],
     profile: "store-jobs",
   },
   {
     name: "complete a job without its lease",
-    file: "packages/store/src/features/jobs/job-feature.ts",
+    file: "packages/extensions/store/src/features/jobs/job-feature.ts",
     patches: [
       {
         find: "if (job === undefined || job.isCancelled) throw",
@@ -80,79 +80,79 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "make a dead letter of a job that lost its worker",
-    file: "packages/store/src/features/jobs/claims.ts",
+    file: "packages/extensions/store/src/features/jobs/claims.ts",
     patches: [{ find: "else if (isFinal) writer", replace: "else if (interruptions > 0) writer" }],
     profile: "store-jobs",
   },
   {
     name: "start a job beside an earlier one of its group",
-    file: "packages/store/src/features/jobs/job-rows.ts",
+    file: "packages/extensions/store/src/features/jobs/job-rows.ts",
     patches: [{ find: 'if (this.#isHeld(id, row)) row.state = "blocked";', replace: "" }],
     profile: "store-jobs",
   },
   {
     name: "apply the concurrency of a job type to each claim",
-    file: "packages/store/src/features/jobs/job-rows.ts",
+    file: "packages/extensions/store/src/features/jobs/job-rows.ts",
     patches: [{ find: ' - getCount(type, "active");', replace: ";" }],
     profile: "store-jobs",
   },
   {
     name: "halve the period of a job type's rate limit",
-    file: "packages/store/src/features/jobs/rate-limit.ts",
+    file: "packages/extensions/store/src/features/jobs/rate-limit.ts",
     patches: [{ find: "if (at + durationMs > now)", replace: "if (at + durationMs / 2 > now)" }],
     profile: "store-jobs",
   },
   {
     name: "run a job's command without its lease",
-    file: "packages/store/src/execution/requests/run-batch.ts",
+    file: "packages/extensions/store/src/execution/requests/run-batch.ts",
     patches: [{ find: "if (lease !== undefined) run(", replace: "if (lease === null) run(" }],
     profile: "store-jobs",
   },
   {
     name: "ignore the rate limit of a group",
-    file: "packages/store/src/features/jobs/job-groups.ts",
+    file: "packages/extensions/store/src/features/jobs/job-groups.ts",
     patches: [{ find: "recordStarts(this.edit(id), rateLimit, now, 1)", replace: "this.edit(id)" }],
     profile: "store-jobs",
   },
   {
     name: "resume a feed at its first position after a failure",
-    file: "packages/store/src/features/feed/feed-client.ts",
+    file: "packages/extensions/store/src/features/feed/feed-client.ts",
     patches: [{ find: "request, after, pages }", replace: "request, request: { after }, pages }" }],
     profile: "store",
   },
   {
     name: "report a watch's progress one revision early",
-    file: "packages/store/src/features/feed/feed-session.ts",
+    file: "packages/extensions/store/src/features/feed/feed-session.ts",
     patches: [{ find: "this.#feed.revision,", replace: "this.#feed.revision + 1," }],
     profile: "store",
   },
   {
     name: "report progress to a watch with unsent changes",
-    file: "packages/store/src/features/feed/feed-client.ts",
+    file: "packages/extensions/store/src/features/feed/feed-client.ts",
     patches: [{ find: " || skipped.has(watch.id)", replace: "" }],
     tests: ["feed/progress"],
   },
   {
     name: "skip the rest of a revision when a watch's buffer is full",
-    file: "packages/store/src/features/feed/feed.ts",
+    file: "packages/extensions/store/src/features/feed/feed.ts",
     patches: [{ find: "{ revision, rowKey: lastKey }", replace: "{ revision }" }],
     tests: ["feed/progress"],
   },
   {
     name: "miss a range that ends after those to its right",
-    file: "packages/common/src/range-index.ts",
+    file: "packages/internal/common/src/range-index.ts",
     patches: [{ find: "left !== null && left.maxTo > node.maxTo", replace: "false" }],
     tests: ["range-index"],
   },
   {
     name: "send keep-alives behind the application's commands",
-    file: "packages/coordination/src/client/lease-keeper.ts",
+    file: "packages/extensions/coordination/src/client/lease-keeper.ts",
     patches: [{ find: "this.#ttlMs, reserved: true", replace: "this.#ttlMs" }],
     tests: ["overload"],
   },
   {
     name: "serve the executor's lanes without charging them",
-    file: "packages/store/src/execution/executor/executor.ts",
+    file: "packages/extensions/store/src/execution/executor/executor.ts",
     patches: [{ find: "this.#queue.charge(queued, cost);", replace: "" }],
     tests: ["executor"],
   },
@@ -167,7 +167,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "subtract the time without a leader from a lease",
-    file: "packages/coordination/src/module/lease-clock.ts",
+    file: "packages/extensions/coordination/src/module/lease-clock.ts",
     patches: [
       {
         find: "downtimeMs + context.now - checkpointAt",
@@ -178,7 +178,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "run a command on older code than its caller's",
-    file: "packages/store/src/schema/release-gate.ts",
+    file: "packages/extensions/store/src/schema/release-gate.ts",
     patches: [
       {
         find: "if (!this.#isNewer(caller)) return null;",
@@ -189,7 +189,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "treat a damaged row as missing",
-    file: "packages/store/src/data/machine/checked-rows.ts",
+    file: "packages/extensions/store/src/data/machine/checked-rows.ts",
     patches: [
       {
         find: "if (this.isOpen) this.#report(describeReadError(error));",
@@ -201,14 +201,14 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "publish a snapshot whose rows do not match their sum",
-    file: "packages/store/src/data/machine/checked-rows.ts",
+    file: "packages/extensions/store/src/data/machine/checked-rows.ts",
     patches: [{ find: "unreadSum !== 0", replace: "false" }],
     tests: ["damaged-rows"],
     profile: "store-rows",
   },
   {
     name: "ignore the sum at the end of a scrub",
-    file: "packages/store/src/data/machine/checked-rows.ts",
+    file: "packages/extensions/store/src/data/machine/checked-rows.ts",
     patches: [{ find: "this.#scrubbedSum !== this.#sum", replace: "false" }],
     tests: ["damaged-rows"],
   },
@@ -228,13 +228,13 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "apply the shortest TTL that a member declares",
-    file: "packages/store/src/schema/derive-schema.ts",
+    file: "packages/extensions/store/src/schema/derive-schema.ts",
     patches: [{ find: "Math.max(table.ttlMs, ttlMs)", replace: "Math.min(table.ttlMs, ttlMs)" }],
     profile: "deploys",
   },
   {
     name: "drop the stored fields that a write leaves out",
-    file: "packages/store/src/data/tables/validate-row.ts",
+    file: "packages/extensions/store/src/data/tables/validate-row.ts",
     patches: [
       { find: "if (omitted.length > 0) keepFields", replace: "if (omitted.length < 0) keepFields" },
     ],
@@ -242,7 +242,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "leave the jobs of an undeclared type in their queue",
-    file: "packages/store/src/features/jobs/job-scheduler.ts",
+    file: "packages/extensions/store/src/features/jobs/job-scheduler.ts",
     patches: [
       { find: "this.#isUndeclared(name) ? queuedStates : []", replace: "queuedStates.slice(3)" },
     ],
@@ -250,13 +250,13 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "keep a row's old index entry",
-    file: "packages/store/src/data/tables/write-row.ts",
+    file: "packages/extensions/store/src/data/tables/write-row.ts",
     patches: [{ find: "access.write(old.key, undefined);", replace: "void 0;" }],
     profile: "store-tables",
   },
   {
     name: "commit a duplicate in a unique index",
-    file: "packages/store/src/data/tables/write-row.ts",
+    file: "packages/extensions/store/src/data/tables/write-row.ts",
     patches: [
       {
         find: "if (next === null || owner === null) return null;",
@@ -267,7 +267,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "maintain only the indexes that are ready",
-    file: "packages/store/src/data/tables/write-row.ts",
+    file: "packages/extensions/store/src/data/tables/write-row.ts",
     patches: [
       {
         find: "of storedTable.indexes)",
@@ -278,19 +278,19 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "skip a row between two steps of an index build",
-    file: "packages/store/src/schema/build-indexes.ts",
+    file: "packages/extensions/store/src/schema/build-indexes.ts",
     patches: [{ find: "isAtEnd = false;", replace: "isAtEnd = false; from = rowKey + '\\0';" }],
     profile: "store-tables",
   },
   {
     name: "keep the rows of a removed index",
-    file: "packages/store/src/schema/build-indexes.ts",
+    file: "packages/extensions/store/src/schema/build-indexes.ts",
     patches: [{ find: "if (tx.isLarge) return;", replace: "if (tx.isLarge) break;" }],
     profile: "store-tables",
   },
   {
     name: "let an expired row hold its unique values",
-    file: "packages/store/src/data/tables/write-row.ts",
+    file: "packages/extensions/store/src/data/tables/write-row.ts",
     patches: [
       { find: "if (isPresent(access, owner)) return owner;", replace: "if (owner) return owner;" },
     ],
@@ -298,13 +298,13 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "show an expired row until it is deleted",
-    file: "packages/store/src/data/tables/row-range.ts",
+    file: "packages/extensions/store/src/data/tables/row-range.ts",
     patches: [{ find: " && expiresAt > access.now;", replace: ";" }],
     profile: "store-tables",
   },
   {
     name: "ignore the absent keys that a live query has read",
-    file: "packages/store/src/features/feed/read-set.ts",
+    file: "packages/extensions/store/src/features/feed/read-set.ts",
     patches: [
       {
         find: "this.recorded.keys.add(key)",
@@ -315,27 +315,27 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "ignore the ranges that a live query has scanned",
-    file: "packages/store/src/features/feed/read-set.ts",
+    file: "packages/extensions/store/src/features/feed/read-set.ts",
     patches: [{ find: "} finally {", replace: "} finally { if (false)" }],
     profile: "store-tables",
   },
   {
     name: "serve a causal session from a node that is behind it",
-    file: "packages/store/src/remote/client/causal-session.ts",
+    file: "packages/extensions/store/src/remote/client/causal-session.ts",
     patches: [{ find: "if (isBefore(position, this.required)) return false;", replace: "" }],
     tests: ["remote/causal-sessions"],
     profile: "store-leaders",
   },
   {
     name: "compare only the revision in a causal session",
-    file: "packages/store/src/remote/client/causal-session.ts",
+    file: "packages/extensions/store/src/remote/client/causal-session.ts",
     patches: [{ find: " || (a.revision === b.revision && a.entries < b.entries)", replace: "" }],
     tests: ["remote/causal-sessions"],
     profile: "store-leaders",
   },
   {
     name: "hand a lock over without a new fencing token",
-    file: "packages/coordination/src/module/locks.ts",
+    file: "packages/extensions/coordination/src/module/locks.ts",
     patches: [
       {
         find: "grantWaiters(context, name);",
@@ -347,13 +347,13 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "grant a semaphore one permit too many",
-    file: "packages/coordination/src/module/locks.ts",
+    file: "packages/extensions/coordination/src/module/locks.ts",
     patches: [{ find: "group.count < mode", replace: "group.count <= mode" }],
     profile: "store-locks",
   },
   {
     name: "let a reader join a writer",
-    file: "packages/coordination/src/module/locks.ts",
+    file: "packages/extensions/coordination/src/module/locks.ts",
     patches: [{ find: ' && holder.group.mode === "read"', replace: "" }],
     profile: "store-locks",
   },

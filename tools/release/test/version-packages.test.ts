@@ -9,7 +9,7 @@ import { versionPackages } from "../version-packages.js";
 it("raises all packages by one minor version and extends the changelog", async () => {
   const root = mkdtempSync(join(tmpdir(), "octopii-version-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const manifests = listPackages(repositoryRoot).map((p) => `packages/${p.folder}/package.json`);
+  const manifests = listPackages(repositoryRoot).map((p) => `${p.path}/package.json`);
   for (const path of [
     "package.json",
     "pnpm-workspace.yaml",

@@ -1,5 +1,9 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { systemClock, systemRandom, systemScheduler } from "../../../packages/system/src/index.js";
+import {
+  systemClock,
+  systemRandom,
+  systemScheduler,
+} from "../../../packages/internal/system/src/index.js";
 import { runCluster } from "../run-cluster.js";
 
 // A dependency that is not injected falls back to the system implementation. Trace hashes rarely

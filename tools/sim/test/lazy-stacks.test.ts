@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { getStack } from "../../../packages/simulator/src/oracles/violation.js";
+import { getStack } from "../../../packages/testkit/simulator/src/oracles/violation.js";
 import { runWithLazyStacks } from "../lazy-stacks.js";
 
 const failed = (oracle: string) =>

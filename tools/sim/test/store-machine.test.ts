@@ -1,11 +1,14 @@
 import { expect, it } from "vitest";
-import { testStateMachine } from "../../../packages/simulator/src/machine-test/test-state-machine.js";
-import { encodeKey } from "../../../packages/store/src/data/encoding/keys.js";
-import { memoryEngine } from "../../../packages/store/src/data/engine/memory-engine.js";
-import { encodeEntry } from "../../../packages/store/src/data/machine/entry.js";
-import { headKey, StoreMachine } from "../../../packages/store/src/data/machine/store-machine.js";
-import { lmdbEngine } from "../../../packages/store-lmdb/src/index.js";
-import { systemClock, systemScheduler } from "../../../packages/system/src/index.js";
+import { encodeKey } from "../../../packages/extensions/store/src/data/encoding/keys.js";
+import { memoryEngine } from "../../../packages/extensions/store/src/data/engine/memory-engine.js";
+import { encodeEntry } from "../../../packages/extensions/store/src/data/machine/entry.js";
+import {
+  headKey,
+  StoreMachine,
+} from "../../../packages/extensions/store/src/data/machine/store-machine.js";
+import { lmdbEngine } from "../../../packages/extensions/store-lmdb/src/index.js";
+import { systemClock, systemScheduler } from "../../../packages/internal/system/src/index.js";
+import { testStateMachine } from "../../../packages/testkit/simulator/src/machine-test/test-state-machine.js";
 
 it.each([
   ["memory", memoryEngine],

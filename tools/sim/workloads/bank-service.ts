@@ -1,19 +1,3 @@
-import { isDefiniteFailure } from "../../../packages/simulator/src/cluster/calls.js";
-import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
-import {
-  type StoreInput,
-  type StoreOutput,
-  storeModel,
-} from "../../../packages/simulator/src/linearizability/index.js";
-import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
-import { isMembershipChange } from "../../../packages/simulator/src/plan/kinds.js";
-import type { ClusterPlan } from "../../../packages/simulator/src/plan/plan.js";
-import type { SimulatedService } from "../../../packages/simulator/src/service/service.js";
-import {
-  createStoreService,
-  type TablesOf,
-} from "../../../packages/simulator/src/store/store-service.js";
-import { readRows } from "../../../packages/simulator/src/store/stored-rows.js";
 import {
   defineStore,
   isStoreRejection,
@@ -21,8 +5,24 @@ import {
   type Store,
   type Table,
   table,
-} from "../../../packages/store/src/index.js";
-import type { SeededRandom } from "../../../packages/testing/src/index.js";
+} from "../../../packages/extensions/store/src/index.js";
+import { isDefiniteFailure } from "../../../packages/testkit/simulator/src/cluster/calls.js";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
+import {
+  type StoreInput,
+  type StoreOutput,
+  storeModel,
+} from "../../../packages/testkit/simulator/src/linearizability/index.js";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
+import { isMembershipChange } from "../../../packages/testkit/simulator/src/plan/kinds.js";
+import type { ClusterPlan } from "../../../packages/testkit/simulator/src/plan/plan.js";
+import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
+import {
+  createStoreService,
+  type TablesOf,
+} from "../../../packages/testkit/simulator/src/store/store-service.js";
+import { readRows } from "../../../packages/testkit/simulator/src/store/stored-rows.js";
+import type { SeededRandom } from "../../../packages/testkit/testing/src/index.js";
 import { CausalChecker, drawSessionRequest, type SessionRequest } from "./causal-checker.js";
 import { FeedChecker } from "./feed-checker.js";
 import type { KeyValueSizes } from "./key-value-service.js";

@@ -1,7 +1,3 @@
-import type { Clock } from "../../../packages/interfaces/src/index.js";
-import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
-import { toCoreError } from "../../../packages/simulator/src/store/store-service.js";
 import {
   type CausalSession,
   defineModule,
@@ -10,8 +6,12 @@ import {
   type Store,
   type StoreNode,
   table,
-} from "../../../packages/store/src/index.js";
-import type { SeededRandom } from "../../../packages/testing/src/index.js";
+} from "../../../packages/extensions/store/src/index.js";
+import type { Clock } from "../../../packages/interfaces/src/index.js";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
+import { toCoreError } from "../../../packages/testkit/simulator/src/store/store-service.js";
+import type { SeededRandom } from "../../../packages/testkit/testing/src/index.js";
 
 const userCount = 2;
 const timeoutMs = 1_000;

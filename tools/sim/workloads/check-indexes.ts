@@ -1,8 +1,14 @@
-import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
-import { isSameIndex, readRows } from "../../../packages/simulator/src/store/stored-rows.js";
-import { decodeRow } from "../../../packages/store/src/admin.js";
-import type { EngineReader, IndexDefinition } from "../../../packages/store/src/index.js";
+import { decodeRow } from "../../../packages/extensions/store/src/admin.js";
+import type {
+  EngineReader,
+  IndexDefinition,
+} from "../../../packages/extensions/store/src/index.js";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
+import {
+  isSameIndex,
+  readRows,
+} from "../../../packages/testkit/simulator/src/store/stored-rows.js";
 
 // These checks read the stored rows, because an index's own methods skip the entries of missing
 // rows. They do not share the store's encoder: each indexed value must be null or a `<word>`.

@@ -1,9 +1,9 @@
-import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
-import type { SimulatedService } from "../../../packages/simulator/src/service/service.js";
-import { createStoreService } from "../../../packages/simulator/src/store/store-service.js";
-import { defineStore, isStoreError } from "../../../packages/store/src/index.js";
-import type { SeededRandom } from "../../../packages/testing/src/index.js";
+import { defineStore, isStoreError } from "../../../packages/extensions/store/src/index.js";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
+import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
+import { createStoreService } from "../../../packages/testkit/simulator/src/store/store-service.js";
+import type { SeededRandom } from "../../../packages/testkit/testing/src/index.js";
 
 const retries = { maxAttempts: 3, retryDelayMs: 20 };
 

@@ -1,5 +1,5 @@
 import type { Scheduler } from "../../../packages/interfaces/src/index.js";
-import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
 
 /** A watcher reopens its feed after this many changes, to test resuming. It must be even. */
 const changesPerWatch = 40;

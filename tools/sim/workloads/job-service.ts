@@ -1,13 +1,5 @@
-import { topic } from "../../../packages/coordination/src/index.js";
-import type { Scheduler } from "../../../packages/interfaces/src/index.js";
-import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
-import type { SimulatedService } from "../../../packages/simulator/src/service/service.js";
-import {
-  createStoreService,
-  type TablesOf,
-} from "../../../packages/simulator/src/store/store-service.js";
-import { decodeRow } from "../../../packages/store/src/admin.js";
+import { topic } from "../../../packages/extensions/coordination/src/index.js";
+import { decodeRow } from "../../../packages/extensions/store/src/admin.js";
 import {
   type CommandContext,
   defineStore,
@@ -19,7 +11,15 @@ import {
   RetryAfterError,
   type Store,
   table,
-} from "../../../packages/store/src/index.js";
+} from "../../../packages/extensions/store/src/index.js";
+import type { Scheduler } from "../../../packages/interfaces/src/index.js";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
+import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
+import {
+  createStoreService,
+  type TablesOf,
+} from "../../../packages/testkit/simulator/src/store/store-service.js";
 
 const concurrency = 2;
 const rateLimit = { max: 2, durationMs: 250 };

@@ -10,12 +10,12 @@ import {
   type StoreInput,
   type StoreOutput,
   storeModel,
-} from "../../../packages/simulator/src/linearizability/index.js";
-import { hashBytes } from "../../../packages/simulator/src/oracles/entry-hash.js";
+} from "../../../packages/testkit/simulator/src/linearizability/index.js";
+import { hashBytes } from "../../../packages/testkit/simulator/src/oracles/entry-hash.js";
 import type {
   SimulatedService,
   Workload,
-} from "../../../packages/simulator/src/service/service.js";
+} from "../../../packages/testkit/simulator/src/service/service.js";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

@@ -1,9 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
+import type {
+  LiveResult,
+  Store,
+  StoreDefinition,
+} from "../../../packages/extensions/store/src/index.js";
 import type { Scheduler } from "../../../packages/interfaces/src/index.js";
-import { formatValue } from "../../../packages/simulator/src/linearizability/format-value.js";
-import { OracleViolation } from "../../../packages/simulator/src/oracles/violation.js";
-import { toCoreError } from "../../../packages/simulator/src/store/store-service.js";
-import type { LiveResult, Store, StoreDefinition } from "../../../packages/store/src/index.js";
+import { formatValue } from "../../../packages/testkit/simulator/src/linearizability/format-value.js";
+import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
+import { toCoreError } from "../../../packages/testkit/simulator/src/store/store-service.js";
 
 const retryMs = 100;
 

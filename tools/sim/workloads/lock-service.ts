@@ -1,25 +1,28 @@
+import { isCoreError } from "../../../packages/core/src/index.js";
 import {
   type CronRun,
   coordination,
   createCoordinator,
   isCoordinationError,
   withCron,
-} from "../../../packages/coordination/src/index.js";
-import { isCoreError } from "../../../packages/core/src/index.js";
-import { sometimes } from "../../../packages/simulator/src/io/current-run.js";
-import { OracleViolation, toViolation } from "../../../packages/simulator/src/oracles/violation.js";
-import type { SimulatedService } from "../../../packages/simulator/src/service/service.js";
-import {
-  createStoreService,
-  type ProcessTime,
-  toCoreError,
-} from "../../../packages/simulator/src/store/store-service.js";
+} from "../../../packages/extensions/coordination/src/index.js";
 import {
   defineStore,
   isStoreRejection,
   type Store,
   table,
-} from "../../../packages/store/src/index.js";
+} from "../../../packages/extensions/store/src/index.js";
+import { sometimes } from "../../../packages/testkit/simulator/src/io/current-run.js";
+import {
+  OracleViolation,
+  toViolation,
+} from "../../../packages/testkit/simulator/src/oracles/violation.js";
+import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
+import {
+  createStoreService,
+  type ProcessTime,
+  toCoreError,
+} from "../../../packages/testkit/simulator/src/store/store-service.js";
 
 const names = ["a", "b", "c"];
 const semaphoreSize = 2;

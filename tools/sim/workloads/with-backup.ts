@@ -1,4 +1,3 @@
-import { noopLogger, sleep } from "../../../packages/common/src/index.js";
 import {
   createClient,
   isCoreError,
@@ -7,18 +6,22 @@ import {
   type StateMachine,
 } from "../../../packages/core/src/index.js";
 import type { EmbeddedStateMachine } from "../../../packages/core/src/types/state-machine.js";
-import type { RunContext } from "../../../packages/simulator/src/cluster/fleet.js";
-import type { MemberSetup } from "../../../packages/simulator/src/cluster/simulated-member.js";
-import { describeDifference } from "../../../packages/simulator/src/oracles/describe-difference.js";
-import { getStack } from "../../../packages/simulator/src/oracles/violation.js";
+import { connectAdmin, createStoreMachine } from "../../../packages/extensions/store/src/admin.js";
+import { isStoreError, memoryEngine } from "../../../packages/extensions/store/src/index.js";
+import { noopLogger, sleep } from "../../../packages/internal/common/src/index.js";
+import type { RunContext } from "../../../packages/testkit/simulator/src/cluster/fleet.js";
+import type { MemberSetup } from "../../../packages/testkit/simulator/src/cluster/simulated-member.js";
+import { describeDifference } from "../../../packages/testkit/simulator/src/oracles/describe-difference.js";
+import { getStack } from "../../../packages/testkit/simulator/src/oracles/violation.js";
 import type {
   SideTask,
   SimulatedService,
-} from "../../../packages/simulator/src/service/service.js";
-import { StoreReplica } from "../../../packages/simulator/src/store/store-replica.js";
-import { connectAdmin, createStoreMachine } from "../../../packages/store/src/admin.js";
-import { isStoreError, memoryEngine } from "../../../packages/store/src/index.js";
-import type { SeededRandom, SimulatedProcess } from "../../../packages/testing/src/index.js";
+} from "../../../packages/testkit/simulator/src/service/service.js";
+import { StoreReplica } from "../../../packages/testkit/simulator/src/store/store-replica.js";
+import type {
+  SeededRandom,
+  SimulatedProcess,
+} from "../../../packages/testkit/testing/src/index.js";
 import { MemoryDestination } from "../../suite/memory-destination.js";
 
 const meanStepMs = 700;

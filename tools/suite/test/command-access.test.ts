@@ -1,15 +1,15 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { adapters } from "../../../packages/adapters/src/index.js";
+import { adapters } from "../../../packages/extensions/adapters/src/index.js";
 import {
   coordination,
   rateLimiter,
   topic,
   withCron,
-} from "../../../packages/coordination/src/index.js";
-import { etcd } from "../../../packages/etcd/src/index.js";
-import { Handlers } from "../../../packages/store/src/execution/executor/handlers.js";
-import { defineStore } from "../../../packages/store/src/index.js";
-import { getAccess } from "../../../packages/store/src/remote/rpc/authorize-calls.js";
+} from "../../../packages/extensions/coordination/src/index.js";
+import { etcd } from "../../../packages/extensions/etcd/src/index.js";
+import { Handlers } from "../../../packages/extensions/store/src/execution/executor/handlers.js";
+import { defineStore } from "../../../packages/extensions/store/src/index.js";
+import { getAccess } from "../../../packages/extensions/store/src/remote/rpc/authorize-calls.js";
 import { createCluster } from "../simulated-cluster.js";
 
 /** Add a new command only after deciding who may call it. `audited` needs `read-write`. */

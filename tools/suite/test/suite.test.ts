@@ -81,7 +81,7 @@ it("counts load errors, unhandled rejections and unexplained skips as failures",
 it("leaves fast tests in every package that has tests", () => {
   const tests = listFiles(repositoryRoot, "packages", (path) => path.endsWith(".test.ts"));
   const fast = tests.filter((path) => !slowTests.some((slow) => path.startsWith(slow)));
-  const listFolders = (paths: string[]) => new Set(paths.map((path) => path.split("/")[1]));
+  const listFolders = (paths: string[]) => new Set(paths.map((path) => path.split("/test/")[0]));
   expect(listFolders(fast)).toEqual(listFolders(tests));
 });
 

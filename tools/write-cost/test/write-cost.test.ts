@@ -2,7 +2,7 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { connect } from "../../../packages/store/src/index.js";
+import { connect } from "../../../packages/extensions/store/src/index.js";
 import { createRealCluster } from "../../suite/real-cluster.js";
 import type { CountedStore, Report } from "../counted-node.js";
 import { type Counts, payloadBytes } from "../counters.js";

@@ -9,8 +9,8 @@ import {
   testTransportArguments,
 } from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
-import { preparePeers } from "../../../transport-common/test/support/peer-factory.js";
-import { steadyTime } from "../../../transport-common/test/support/stalls.js";
+import { preparePeers } from "../../../internal/transport-common/test/support/peer-factory.js";
+import { steadyTime } from "../../../internal/transport-common/test/support/stalls.js";
 import { createTransport } from "../../src/index.js";
 import { authority, createDual, issue, loadMissingEngine } from "../support/dual.js";
 

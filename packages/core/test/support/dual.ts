@@ -10,7 +10,7 @@ import type { TlsCredentials, TlsTransportOptions } from "@octopii/interfaces";
 import { createQuicTransport, loadNativeEngine } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { onTestFinished } from "vitest";
-import { steadyTime } from "../../../transport-common/test/support/stalls.js";
+import { steadyTime } from "../../../internal/transport-common/test/support/stalls.js";
 import {
   DualTransport,
   type DualTransportDependencies,

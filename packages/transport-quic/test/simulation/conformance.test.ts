@@ -7,7 +7,7 @@ import {
   testTransport,
 } from "@octopii/testing/transport-conformance";
 import { describe, expect, it } from "vitest";
-import { preparePeers } from "../../../transport-common/test/support/peer-factory.js";
+import { preparePeers } from "../../../internal/transport-common/test/support/peer-factory.js";
 import { createQuicTransport, type QuicTransportOptions } from "../../src/index.js";
 import { createCluster, getNodeOptions } from "../support.js";
 import { fakeEngine } from "./fake-engine.js";

@@ -6,7 +6,7 @@ import {
   testTransport,
 } from "@octopii/testing/transport-conformance";
 import { describe, expect, it } from "vitest";
-import { preparePeers } from "../../../transport-common/test/support/peer-factory.js";
+import { preparePeers } from "../../../internal/transport-common/test/support/peer-factory.js";
 import { resolveTcpTransportOptions, type TcpTransportOptions } from "../../src/options.js";
 import { TcpTransport } from "../../src/tcp-transport.js";
 import { createCluster, getNodeOptions } from "../support.js";

@@ -1,5 +1,5 @@
-import { readRows } from "../../../../packages/simulator/src/store/stored-rows.js";
-import type { EngineReader } from "../../../../packages/store/src/index.js";
+import type { EngineReader } from "../../../../packages/extensions/store/src/index.js";
+import { readRows } from "../../../../packages/testkit/simulator/src/store/stored-rows.js";
 import { type Code, getMarker } from "./define-build.js";
 
 /** Allows for a leader that applies a manifest a little later than the first replica. */

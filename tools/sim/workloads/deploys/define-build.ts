@@ -1,4 +1,4 @@
-import { coordination } from "../../../../packages/coordination/src/index.js";
+import { coordination } from "../../../../packages/extensions/coordination/src/index.js";
 import {
   type CommandContext,
   defineStore,
@@ -8,7 +8,7 @@ import {
   type StoreDefinition,
   type Table,
   table,
-} from "../../../../packages/store/src/index.js";
+} from "../../../../packages/extensions/store/src/index.js";
 import type { Build, InputKind, TableName } from "./generate-deploys.js";
 import { getTtl, type Input, type ModelRow, type Order } from "./model.js";
 import {

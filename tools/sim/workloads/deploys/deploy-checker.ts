@@ -1,16 +1,16 @@
-import { sometimes } from "../../../../packages/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../../packages/simulator/src/oracles/violation.js";
+import type { EngineReader } from "../../../../packages/extensions/store/src/index.js";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
 import {
   describeIndex,
   IndexChecker,
   isDeclared,
-} from "../../../../packages/simulator/src/store/deploy-checks.js";
+} from "../../../../packages/testkit/simulator/src/store/deploy-checks.js";
 import {
   readIndexes,
   readJobs,
   readRows,
-} from "../../../../packages/simulator/src/store/stored-rows.js";
-import type { EngineReader } from "../../../../packages/store/src/index.js";
+} from "../../../../packages/testkit/simulator/src/store/stored-rows.js";
 import { checkIndexes } from "../check-indexes.js";
 import { Declarations } from "./declarations.js";
 import type { Code } from "./define-build.js";

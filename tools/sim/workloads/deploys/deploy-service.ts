@@ -1,26 +1,26 @@
-import { sleep } from "../../../../packages/common/src/index.js";
 import {
   createCoordinator,
   isCoordinationError,
-} from "../../../../packages/coordination/src/index.js";
+} from "../../../../packages/extensions/coordination/src/index.js";
+import type { Store } from "../../../../packages/extensions/store/src/index.js";
 import type { Scheduler } from "../../../../packages/interfaces/src/index.js";
-import { Rollout, type Stage } from "../../../../packages/simulator/src/cluster/rollout.js";
-import { sometimes } from "../../../../packages/simulator/src/io/current-run.js";
-import { OracleViolation } from "../../../../packages/simulator/src/oracles/violation.js";
-import { isMembershipChange } from "../../../../packages/simulator/src/plan/kinds.js";
-import type { ClusterPlan } from "../../../../packages/simulator/src/plan/plan.js";
+import { sleep } from "../../../../packages/internal/common/src/index.js";
+import { Rollout, type Stage } from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
+import { sometimes } from "../../../../packages/testkit/simulator/src/io/current-run.js";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
+import { isMembershipChange } from "../../../../packages/testkit/simulator/src/plan/kinds.js";
+import type { ClusterPlan } from "../../../../packages/testkit/simulator/src/plan/plan.js";
 import type {
   GeneratorContext,
   SimulatedService,
-} from "../../../../packages/simulator/src/service/service.js";
-import { findDeployWork } from "../../../../packages/simulator/src/store/deploy-checks.js";
+} from "../../../../packages/testkit/simulator/src/service/service.js";
+import { findDeployWork } from "../../../../packages/testkit/simulator/src/store/deploy-checks.js";
 import {
   createStoreService,
   type ProcessTime,
-} from "../../../../packages/simulator/src/store/store-service.js";
-import { readRows } from "../../../../packages/simulator/src/store/stored-rows.js";
-import type { Store } from "../../../../packages/store/src/index.js";
-import { createRandom } from "../../../../packages/testing/src/index.js";
+} from "../../../../packages/testkit/simulator/src/store/store-service.js";
+import { readRows } from "../../../../packages/testkit/simulator/src/store/stored-rows.js";
+import { createRandom } from "../../../../packages/testkit/testing/src/index.js";
 import { type Code, defineBuild, type Request, type Write } from "./define-build.js";
 import { DeployChecker, findPendingOrder } from "./deploy-checker.js";
 import { generateDeploys } from "./generate-deploys.js";

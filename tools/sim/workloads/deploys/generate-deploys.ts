@@ -2,8 +2,8 @@ import {
   listStages,
   listStrategies,
   type Stage,
-} from "../../../../packages/simulator/src/cluster/rollout.js";
-import type { SeededRandom } from "../../../../packages/testing/src/index.js";
+} from "../../../../packages/testkit/simulator/src/cluster/rollout.js";
+import type { SeededRandom } from "../../../../packages/testkit/testing/src/index.js";
 
 /** A field's values are strings, unless its kind is `number`. */
 export type FieldKind = "optional" | "default" | "required" | "number";

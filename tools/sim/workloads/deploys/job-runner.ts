@@ -1,7 +1,7 @@
-import { sleep } from "../../../../packages/common/src/index.js";
+import { RetryAfterError } from "../../../../packages/extensions/store/src/index.js";
 import type { Scheduler } from "../../../../packages/interfaces/src/index.js";
-import { OracleViolation } from "../../../../packages/simulator/src/oracles/violation.js";
-import { RetryAfterError } from "../../../../packages/store/src/index.js";
+import { sleep } from "../../../../packages/internal/common/src/index.js";
+import { OracleViolation } from "../../../../packages/testkit/simulator/src/oracles/violation.js";
 import type { JobHandler } from "./define-build.js";
 
 /** Creates the job handlers of all workers, and checks that a deploy repeats no finished work. */

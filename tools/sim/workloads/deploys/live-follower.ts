@@ -1,5 +1,5 @@
+import type { LiveResult, Store } from "../../../../packages/extensions/store/src/index.js";
 import type { Scheduler } from "../../../../packages/interfaces/src/index.js";
-import type { LiveResult, Store } from "../../../../packages/store/src/index.js";
 
 const retryMs = 200;
 

@@ -1,0 +1,123 @@
+// Saves a screenshot of each stage, in both themes, to `.cache/screenshots`.
+
+import { join } from "node:path";
+import { createDashboardHandler, serveHttp } from "@octopii/http";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { reservePort, reservePorts } from "../../../../../tools/suite/reserve-ports.js";
+import { connectStore, readClientConfig } from "../../src/config/client-config.js";
+import {
+  closeBrowser,
+  executablePath,
+  open,
+  saveScreenshots,
+  waitFor,
+} from "../support/browser.js";
+import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
+import { checkBuild, start } from "../support/program.js";
+
+vi.setConfig({ testTimeout: 180_000, hookTimeout: 60_000 });
+const root = temporaryDirectory();
+
+beforeAll(checkBuild);
+afterAll(closeBrowser);
+
+/** Writes continuously until the test ends. */
+function startWriting(directory: string): void {
+  const client = connectStore(readClientConfig(join(directory, "client.json")));
+  const value = new TextEncoder().encode("hunter2");
+  const put = () => void client.commands.kvPut({ key: "hunter2", value }).catch(() => undefined);
+  const timer = setInterval(put, 25);
+  onTestFinished(async () => {
+    clearInterval(timer);
+    await client.close();
+  });
+}
+
+describe("the dashboard in Chromium", () => {
+  it("follows octopii dev through the kill of its leader and then of all nodes", async ({
+    skip,
+  }) => {
+    skip(executablePath === undefined, "chromium is not on PATH");
+    const directory = createDevDirectory(join(root, "dev"));
+    const [basePort] = await reservePorts(3);
+    const run = start(["dev", "--directory", directory, `--base-port=${basePort}`]);
+    onTestFinished(async () => {
+      run.child.kill("SIGTERM");
+      await run.ended;
+    });
+    await run.seen(/^ node +role .*\n(.*\n){3}/m);
+    const rows = run.output.stdout.matchAll(/ (\d+) +(?:up|unresponsive)$/gm);
+    const pids = [...rows].slice(0, 3).map(([, pid]) => Number(pid));
+    const url = /dashboard is at (http:\S+)/.exec(run.output.stdout)?.[1] ?? "";
+    startWriting(directory);
+    const page = await open(url);
+    await waitFor(page, "#health", "Healthy");
+    await waitFor(page, "#throughput .figure", /[1-9]/);
+    await waitFor(page, "#latency .figure", /[1-9]/);
+    await waitFor(page, "#members", /iB.* free/);
+
+    const leader = Number((await page.locator("tr.leader td").first().textContent())?.at(-1));
+    process.kill(pids.splice(leader - 1, 1)[0] as number, "SIGKILL");
+    await waitFor(page, "tr.down", `Node ${leader}`);
+    await waitFor(page, "#summary", new RegExp(`Node [^${leader}] is the leader.*2 of 3 up`));
+    await waitFor(page, "#events", `Node ${leader} is not responding`);
+    await waitFor(page, "#lag .figure", new RegExp(`\\d{3}node ${leader}|Knode ${leader}`));
+    expect(await page.locator("#events .accent").count()).toBeGreaterThanOrEqual(2);
+    expect(await page.content()).not.toContain("hunter2");
+    await saveScreenshots(page, "leader-killed");
+    await page.getByRole("link", { name: "Tables" }).click();
+    await waitFor(page, "#rows", "hunter2");
+    await page.getByRole("link", { name: "Cluster" }).click();
+
+    for (const pid of pids) process.kill(pid, "SIGKILL");
+    await page.reload();
+    await waitFor(page, "#summary", "0 of 3 up");
+    await waitFor(page, "#health", "No leader");
+  });
+
+  it("escapes all text, works below a prefix, and outlives its server", async ({ skip }) => {
+    skip(executablePath === undefined, "chromium is not on PATH");
+    const markup = "<img src=x onerror=alert(1)>";
+    const status = {
+      ...{ id: 1, cluster: markup, role: "leader", term: 3, leaderId: 1 },
+      ...{ commitIndex: 9, appliedIndex: 9, halted: null, waitingFor: [] },
+      commitLatency: { count: 0, totalMs: 0 },
+      disk: {
+        directoryBytes: 3e9,
+        freeBytes: 1e8,
+        totalBytes: 4e9,
+        freeInodes: null,
+        dataBytes: 1e9,
+        maxDataBytes: 2e9,
+      },
+      alarms: [{ type: "logDiverged", message: markup }],
+      members: [{ id: 1 }, { id: 2, connectionError: markup }],
+    };
+    const handler = createDashboardHandler(() => [
+      { id: 1, address: markup, status: status as never },
+      { id: 2, address: "db-2.example:7001", status: null },
+    ]);
+    const listen = (port: number | string) =>
+      serveHttp((request, response) => {
+        request.url = request.url?.replace(/^\/ops/, "") ?? "";
+        handler(request, response);
+      }, port);
+    let server = await listen(await reservePort());
+    onTestFinished(() => server.close());
+    const { port } = new URL(server.url);
+    const page = await open(`${server.url}/ops`);
+    for (const selector of ["#cluster", "#alarms", "tr.leader", "tr.down", "#events"])
+      await waitFor(page, selector, markup);
+    expect(await page.locator("img").count()).toBe(0);
+    await saveScreenshots(page, "alarm");
+
+    await server.close();
+    await waitFor(page, "#offline", "Showing the state at");
+    expect(await page.locator("#members tr").count()).toBe(2);
+    const link = page.getByRole("link", { name: "Try node 2" });
+    expect(await link.getAttribute("href")).toBe(`http://db-2.example:${port}/ops`);
+    await saveScreenshots(page, "disconnected");
+    server = await listen(port);
+    await waitFor(page, "#health", "Degraded");
+  });
+});

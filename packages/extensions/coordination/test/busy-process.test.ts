@@ -1,0 +1,90 @@
+import { defineStore, table } from "@octopii/store";
+import { describe, expect, it } from "vitest";
+import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { coordination, createCoordinator } from "../src/index.js";
+import { connectCoordinator } from "./connect-coordinator.js";
+
+const app = defineStore({ name: "app", include: [coordination()] });
+
+async function start() {
+  const cluster = await startCluster(app, { options: { tickMs: 100 } });
+  const { world, run, getProcess } = cluster;
+  const client = connectCoordinator(world, "client");
+  const lock = await run(client.lock("x"));
+  await world.runFor(3_000);
+  return {
+    ...cluster,
+    lock,
+    load: (id: number) => getProcess(id).slowDown(500),
+    /** Makes a write and a read four times a second, and returns the errors. */
+    async callFor(durationMs: number) {
+      const calls: Promise<unknown>[] = [];
+      for (let ms = 0; ms < durationMs; ms += 250) {
+        const { commands, queries } = client.store;
+        calls.push(Promise.allSettled([commands.leaseGrant(1_000), queries.lockClaim(["x", 1])]));
+        await world.runFor(250);
+      }
+      const results = (await run(Promise.all(calls))).flat() as PromiseSettledResult<unknown>[];
+      return results.flatMap((one) => (one.status === "rejected" ? [String(one.reason)] : []));
+    },
+  };
+}
+
+describe("a busy leader", { timeout: 60_000 }, () => {
+  it("hands over to an idle voter within 5 s, and no call fails", async () => {
+    const { world, leader, load, callFor, lock } = await start();
+    const busy = leader();
+    load(busy.cluster.id);
+    let idleLeads = false;
+    world.scheduler().setTimer(5_000, () => {
+      idleLeads = members.some(({ id }) => id !== busy.cluster.id && leader().cluster.id === id);
+    });
+    expect(await callFor(8_000)).toEqual([]);
+    expect([idleLeads, lock.signal.aborted]).toEqual([true, false]);
+  });
+
+  it("keeps the leadership and a lock, and serves every call, if all nodes are busy", async () => {
+    const { leader, load, callFor, lock } = await start();
+    const { term } = leader().cluster.status();
+    for (const { id } of members) load(id);
+    expect(await callFor(25_000)).toEqual([]);
+    expect([leader().cluster.status().term, lock.signal.aborted]).toEqual([term, false]);
+  });
+
+  it("keeps the locks of the busy nodes themselves", async () => {
+    const { world, run, nodes, load, getProcess } = await start();
+    const lock = async (node: (typeof nodes)[number]) =>
+      createCoordinator(node, getProcess(node.cluster.id)).lock(`n${node.cluster.id}`);
+    const locks = await run(Promise.all(nodes.map(lock)));
+    await world.runFor(2_000);
+    for (const { id } of members) load(id);
+    await world.runFor(30_000);
+    expect(locks.map(({ signal }) => signal.aborted)).toEqual([false, false, false]);
+  });
+
+  it("keeps the leadership if the load has followed it", async () => {
+    const { world, leader, load } = await start();
+    const first = leader();
+    const stop = load(first.cluster.id);
+    await world.runFor(6_000);
+    stop();
+    const second = leader();
+    expect(second).not.toBe(first);
+    load(second.cluster.id);
+    await world.runFor(60_000);
+    expect(leader()).toBe(second);
+  });
+
+  it("does not hand over to older code, which would hand back", async () => {
+    const { world, leader, load, restart } = await start();
+    const canary = await restart(
+      1,
+      defineStore({ name: "app", include: [app], tables: { added: table() } }),
+    );
+    await world.runFor(4_000);
+    const { term } = canary.cluster.status();
+    load(1);
+    await world.runFor(15_000);
+    expect([leader(), canary.cluster.status().term]).toEqual([canary, term]);
+  });
+});

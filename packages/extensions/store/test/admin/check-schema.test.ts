@@ -1,0 +1,251 @@
+import { describe, expect, it, vi } from "vitest";
+import { z } from "zod";
+import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { checkSchema, type SchemaCheck, type SchemaCheckOptions } from "../../src/admin.js";
+import { type CommandContext, defineStore, type StoreDefinition, table } from "../../src/index.js";
+
+const hourMs = 3_600_000;
+const user = z.object({ email: z.string(), team: z.string(), tags: z.array(z.string()) });
+const runHandler = vi.fn();
+const mail = { input: z.object({ to: z.string() }), run: async () => runHandler() };
+const remind = { input: z.string(), run: () => runHandler() };
+const tables = {
+  users: table(user).index("team", ["team"]),
+  sessions: table<number>({ ttlMs: hourMs }),
+};
+
+function seed({ db, enqueue, schedule }: CommandContext): void {
+  for (let id = 0; id < 700; id++)
+    db.users?.set(`u${id}`, { email: `${id % 690}@a`, team: "t", tags: [] });
+  db.sessions?.set("default", 1);
+  db.sessions?.set("permanent", 1, { ttlMs: Infinity });
+  db.sessions?.set("expired", 1, { ttlMs: 1 });
+  for (const to of ["ann", "bob"]) enqueue("mail", { to }, { delayMs: hourMs });
+  schedule({ key: "soon", afterMs: hourMs }, "remind", "text");
+}
+
+const base = { name: "app", tables, commands: { seed, remind }, jobs: { mail } };
+const define = (changes: object = {}): StoreDefinition =>
+  defineStore({ ...base, ...changes } as never);
+const withTables = (changes: object, rest: object = {}) =>
+  define({ tables: { ...tables, ...changes }, ...rest });
+const withMigration = (step: (context: CommandContext, cursor: never) => unknown, rest = {}) =>
+  define({ version: 2, migrations: { 2: step }, ...rest });
+
+/** Starts a cluster with data, and returns a function that checks a definition against it. */
+async function start(running = define()) {
+  const cluster = await startCluster(running);
+  const { seed: runSeed } = cluster.leader().commands as Record<string, () => Promise<void>>;
+  await cluster.run(runSeed?.() as Promise<void>);
+  await cluster.world.runFor(10);
+  async function check(definition: StoreDefinition, options?: SchemaCheckOptions) {
+    await cluster.run(cluster.leader().backup("/a.backup"));
+    const { fileSystem, scheduler } = cluster.leaderProcess();
+    return cluster.run(checkSchema(definition, "/a.backup", options, { fileSystem, scheduler }));
+  }
+  return { cluster, check };
+}
+
+const listHarm = ({ findings }: SchemaCheck) => findings.filter(({ isHarmful }) => isHarmful);
+const finding = (kind: string, text: string, rest: object = {}) =>
+  expect.objectContaining({ kind, message: expect.stringContaining(text), ...rest });
+
+describe("checkSchema", () => {
+  it("finds nothing but a possible rollback in the running definition", async () => {
+    const { check } = await start();
+    const users = { rows: 700, expiring: 0 };
+    const sessions = { rows: 2, expiring: 1 };
+    expect(await check(define())).toEqual({
+      isSafe: true,
+      canRollBack: true,
+      migration: null,
+      tables: [
+        { name: "sessions", before: sessions, after: sessions },
+        { name: "users", before: users, after: users },
+      ],
+      findings: [finding("rollback", "can be rolled back")],
+    });
+  });
+
+  it("lists the indexes to build and to drop, and the rows that they cannot hold", async () => {
+    const { check } = await start();
+    const users = table(user)
+      .unique("email", ["email"])
+      .index("both", ["team", "email"])
+      .index("tags", ["tags"] as never);
+    const result = await check(withTables({ users }));
+    expect(listHarm(result)).toEqual([
+      finding("index", "users.email", { count: 10, examples: Array(3).fill(expect.any(String)) }),
+      finding("index", "users.tags", { count: 700 }),
+    ]);
+    expect(listHarm(result)[0]?.examples?.[0]).toBe('Row "u690" has the same values as row "u0".');
+    expect(result.findings).toContainEqual(
+      finding("index", "users.both (team, email) will be built"),
+    );
+    expect(result.findings).toContainEqual(finding("index", "users.team (team) will be dropped"));
+    expect(result.isSafe).toBe(false);
+  });
+
+  it("counts rejected rows as harm, and unknown fields and tables as kept", async () => {
+    const { check } = await start();
+    const strict = await check(
+      withTables({ users: table(user.extend({ email: z.string().min(5) })) }),
+    );
+    expect(listHarm(strict)).toEqual([finding("rows", "users", { count: 110 })]);
+    expect(listHarm(strict)[0]?.examples?.[0]).toMatch(/^Row "u0": .*email: Too small/);
+    const smaller = await check(define({ tables: { users: table(user.omit({ tags: true })) } }));
+    expect(listHarm(smaller)).toEqual([]);
+    expect(smaller.findings).toContainEqual(finding("rows", "users", { count: 700 }));
+    expect(smaller.findings).toContainEqual(finding("rows", "sessions is not declared"));
+  });
+
+  it.each([
+    ["a new TTL", { users: table(user, { ttlMs: hourMs }) }, true],
+    ["a shorter TTL", { sessions: table({ ttlMs: 1_000 }) }, true],
+    ["a longer TTL", { sessions: table({ ttlMs: 2 * hourMs }) }, false],
+    ["a removed TTL", { sessions: table() }, false],
+  ])("reports %s", async (_, changes, isHarmful) => {
+    const { findings } = await (await start()).check(withTables(changes));
+    expect(findings.filter(({ kind }) => kind === "expiry")).toMatchObject([{ isHarmful }]);
+  });
+
+  it.each([
+    ["type", { jobs: {}, commands: { seed } }],
+    [
+      "input",
+      {
+        jobs: { mail: { ...mail, input: z.object({ to: z.number() }) } },
+        commands: { seed, remind: { ...remind, input: z.number() } },
+      },
+    ],
+  ])("reports jobs and timers whose %s is no longer accepted", async (_, changes) => {
+    expect(listHarm(await (await start()).check(define(changes)))).toEqual([
+      finding("work", "2 jobs of type mail", { count: 2 }),
+      finding("work", "1 timer of command remind", { count: 1 }),
+    ]);
+  });
+
+  it("reports rows that the schema accepts only by changing them", async () => {
+    const { check } = await start();
+    const changed = user.extend({ age: z.number().default(0) });
+    const notes = await check(withTables({ users: table(changed) }));
+    expect(notes.isSafe).toBe(true);
+    expect(notes.findings).toContainEqual(finding("rows", "adds or changes", { count: 700 }));
+    const converted = await check(withTables({ sessions: table(z.coerce.string()) }));
+    expect(listHarm(converted)).toEqual([finding("rows", "converts a type", { count: 2 })]);
+  });
+
+  it("reports the rows that a shorter TTL deletes at once", async () => {
+    const [brief, longer] = [3_000, hourMs].map((ttlMs) =>
+      withTables({ users: table(user, { ttlMs }) }),
+    ) as [StoreDefinition, StoreDefinition];
+    const { cluster, check } = await start(brief);
+    await cluster.powerCycle([1, 2, 3], 0, longer);
+    await cluster.elect();
+    await cluster.world.runFor(4_000);
+    const result = await check(brief);
+    expect(listHarm(result)).toEqual([finding("expiry", "users changes")]);
+    expect(result.findings).toContainEqual(finding("rows", "deletes 700 rows of users"));
+  });
+
+  it("counts a shorter retention of a module or of dead letters as harm", async () => {
+    const { check } = await start(define({ settings: { log: { maxAgeMs: hourMs } } }));
+    const jobs = { mail: { ...mail, deadLetterRetentionMs: hourMs } };
+    expect(listHarm(await check(define({ jobs, settings: { log: { maxAgeMs: 1 } } })))).toEqual([
+      finding("expiry", "deadLetterRetentionMs of mail"),
+      finding("expiry", "maxAgeMs of log"),
+    ]);
+  });
+
+  it("says what a rollback would cost", async () => {
+    const { check } = await start(withTables({ spare: table(user).unique("email", ["email"]) }));
+    const { findings } = await check(withTables({ spare: table(user), sessions: table() }));
+    expect(findings.at(-1)?.message).toMatch(/rows of sessions .* expire.* index spare\.email/);
+  });
+
+  it("ignores finished jobs, and timers that onElected cancels", async () => {
+    const { cluster, check } = await start();
+    const { jobs } = cluster.leader();
+    for (const { id } of (await cluster.run(jobs.list({ name: "mail", state: "delayed" }))).jobs)
+      await cluster.run(jobs.cancel(id));
+    const onElected = ({ cancel }: CommandContext) => void cancel("soon");
+    expect(listHarm(await check(define({ jobs: {}, commands: { seed }, onElected })))).toEqual([]);
+  });
+
+  it("checks the migrated copy, and neither changes the cluster nor runs its work", async () => {
+    const { cluster, check } = await start();
+    const users = table(user.extend({ age: z.number() })).unique("email", ["email"]);
+    function migrate({ db, enqueue, schedule }: CommandContext, cursor: string | undefined) {
+      const page = db.users?.page({ cursor, limit: 100 });
+      for (const { key, value } of page?.entries ?? [])
+        if (String(key) >= "u690" && String(key) < "u7") db.users?.delete(key);
+        else db.users?.set(key, { ...(value as object), age: 0 });
+      if (cursor !== undefined) return page?.cursor;
+      db.sessions?.delete("default");
+      db.sessions?.set("moved", 1);
+      enqueue("mail", { to: "cy" });
+      schedule({ key: "now", afterMs: 0 }, "remind", "text");
+      return page?.cursor;
+    }
+    const result = await check(withMigration(migrate, { tables: { ...tables, users } }));
+    expect(listHarm(result)).toEqual([]);
+    expect(result).toMatchObject({
+      canRollBack: false,
+      migration: { steps: 7, durationMs: expect.any(Number) },
+      tables: [
+        { before: { rows: 2, expiring: 1 }, after: { rows: 2, expiring: 0 } },
+        { before: { rows: 700 }, after: { rows: 690 } },
+      ],
+    });
+    expect(result.findings).toContainEqual(finding("expiry", "1 more row of sessions"));
+    await cluster.world.runFor(1_000);
+    expect(runHandler).not.toHaveBeenCalled();
+    expect((await check(define())).tables[1]?.before.rows).toBe(700);
+  });
+
+  it.each([
+    ["is missing", define({ version: 3, migrations: { 3: () => undefined } }), "migrations[2]"],
+    ["throws", withMigration(() => JSON.parse("{")), "JSON"],
+    ["makes no progress", withMigration(() => "same"), "does not advance"],
+    ["ends the process", withMigration(() => process.exit(1)), "process.exit()"],
+    [
+      "writes an invalid row",
+      withMigration(({ db }) => db.users?.set("a", {})),
+      "an invalid value",
+    ],
+    [
+      "writes too much in one step",
+      withMigration(({ db }) => db.sessions?.set("a", "x".repeat(5_000))),
+      "a log entry holds",
+    ],
+  ])("reports a migration that %s", async (_, definition, text) => {
+    const result = await (await start()).check(definition, { maxEntryBytes: 4_096 });
+    expect(result).toMatchObject({ isSafe: false, migration: null, tables: [] });
+    expect(result.findings).toEqual([finding("migration", text, { isHarmful: true })]);
+  });
+
+  it.each([
+    ["has endless steps", (_: unknown, cursor = 0) => cursor + 1],
+    [
+      "never returns",
+      () => {
+        for (;;);
+      },
+    ],
+  ])("stops a migration that %s", async (_, step) => {
+    const result = await (await start()).check(withMigration(step), { maxMigrationMs: 20 });
+    expect(result.findings).toEqual([finding("migration", "within 20 ms", { isHarmful: true })]);
+  });
+
+  it("reports another store's name, and code that is older than the data", async () => {
+    const { check } = await start(define({ version: 2 }));
+    const renamed = await check(define({ name: "other", version: 2 }));
+    expect(listHarm(renamed)).toEqual([finding("version", "the store app")]);
+    expect(listHarm(await check(define()))).toEqual([finding("version", "Deploy version 2")]);
+  });
+
+  it("rejects invalid arguments", async () => {
+    await expect(checkSchema({} as never, "/a")).rejects.toThrow("defineStore()");
+    await expect(checkSchema(define(), "/a", { maxMigrationMs: 0 })).rejects.toThrow("maxMigr");
+  });
+});

@@ -1,0 +1,120 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { noopLogger } from "@octopii/common";
+import { createRandom } from "@octopii/testing";
+import { expect, it, vi } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { Overlay } from "../src/execution/executor/overlay.js";
+import { OverlayTransaction } from "../src/execution/executor/transaction.js";
+import { defineStore, type StoreError, table } from "../src/index.js";
+import { createHandlers } from "../src/node/create-handlers.js";
+import { createManifest } from "../src/schema/manifest.js";
+import { ReleaseGate } from "../src/schema/release-gate.js";
+import { createManualLog } from "./support/manual-log.js";
+
+it("rolls back a command that calls reject() without returning it", async () => {
+  const store = defineStore({
+    name: "bank",
+    tables: { balances: table<number>() },
+    commands: {
+      withdraw({ db, reject }) {
+        reject("NO_FUNDS");
+        db.balances.set("ada", -100);
+      },
+    },
+    queries: { balance: ({ db }) => db.balances.get("ada") },
+  });
+  const { run, leader } = await startCluster(store);
+  await expect(run(leader().commands.withdraw())).rejects.toMatchObject({ code: "NO_FUNDS" });
+  expect(await run(leader().queries.balance())).toBeUndefined();
+});
+
+it("shows no caller's async context to a handler or a job", async () => {
+  const tenant = new AsyncLocalStorage<string>();
+  const seen: unknown[] = [];
+  const look = (): void => {
+    seen.push(tenant.getStore());
+    tenant.enterWith("a handler");
+  };
+  const store = defineStore({
+    name: "tenants",
+    commands: {
+      order({ enqueue }) {
+        look();
+        enqueue("mail");
+      },
+    },
+    queries: { look },
+    jobs: { mail: look },
+  });
+  const { world, run, leader } = await startCluster(store);
+  const { commands, queries } = leader();
+  // Simulated time advances in the context of the code that runs the world.
+  await tenant.run("ada", async () => {
+    await run(Promise.all([commands.order(), commands.order(), queries.look()]));
+    await world.runFor(100);
+  });
+  expect(seen).toEqual(Array(5).fill(undefined));
+});
+
+it("gives a handler's stack to the local caller, and logs it once", async () => {
+  function buggyHelper(): never {
+    throw new TypeError("a bug");
+  }
+  const store = defineStore({
+    name: "bugs",
+    commands: { bug: () => buggyHelper() },
+    queries: { bug: () => buggyHelper() },
+  });
+  const warn = vi.fn();
+  const logger = { ...noopLogger, warn };
+  const { run, leader } = await startCluster(store, { dependencies: { logger } });
+  for (const call of [leader().commands.bug, leader().queries.bug]) {
+    for (let i = 0; i < 3; i++) {
+      const { cause } = await run(call().catch((error: StoreError) => error));
+      expect((cause as Error).stack).toContain("buggyHelper");
+    }
+  }
+  const stack = expect.stringContaining("buggyHelper");
+  expect(warn.mock.calls).toMatchObject([
+    [{ handler: "commands.bug", stack }, "Handler failed"],
+    [{ handler: "queries.bug", stack }, "Handler failed"],
+  ]);
+});
+
+it("fails a command that writes in an async callback, and keeps the process", async () => {
+  const store = defineStore({
+    name: "carts",
+    tables: { lines: table<number>() },
+    commands: {
+      fill({ db }, items: string[]) {
+        db.lines.set("count", items.length);
+        void items.map(async (item) => db.lines.set(item, await Promise.resolve(1)));
+      },
+    },
+    queries: { lines: ({ db }) => db.lines.range() },
+  });
+  const { run, leader } = await startCluster(store);
+  await expect(run(leader().commands.fill(["tea"]))).rejects.toThrow(/created a promise/);
+  expect(await run(leader().queries.lines())).toEqual([]);
+});
+
+it("stops a guarded handler that loops over its tables at an access, not inside one", () => {
+  let now = 0;
+  const store = defineStore({
+    name: "loops",
+    tables: { rows: table<number>() },
+    commands: {
+      loop({ db }) {
+        for (; ; now += 100) db.rows.set("now", now);
+      },
+    },
+  });
+  const clock = { now: () => now, wallTime: () => 0 };
+  const { machine } = createManualLog();
+  const releaseGate = new ReleaseGate(createManifest(store), machine.rows);
+  const host = { random: createRandom(1), releaseGate, maxEntryBytes: 2 ** 20 };
+  const { handlers } = createHandlers(store, host, { clock, runContained: (run) => run() });
+  const tx = new OverlayTransaction(new Overlay(machine), 0, 1, 2 ** 24);
+  const run = () => handlers.guard(() => handlers.runCommand(tx, "loop", undefined));
+  expect(run).toThrow(/did not return within 1000 ms/);
+});

@@ -1,0 +1,138 @@
+import { replayBackup } from "@octopii/core";
+import { expect, it } from "vitest";
+import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { createStoreMachine, openBackup } from "../src/admin.js";
+import { defineStore, memoryEngine, table } from "../src/index.js";
+
+const ledger = defineStore({
+  name: "ledger",
+  tables: { rows: table<number, number>() },
+  commands: {
+    /** Each revision overwrites one of five rows with its own number. */
+    write: ({ db, revision }) => {
+      db.rows.set(revision % 5, revision);
+      return revision;
+    },
+  },
+});
+
+it.each([1, 2, 3])(
+  "restores any revision after leader kills, partitions and destination faults (seed %i)",
+  async (seed) => {
+    const destination = new MemoryDestination();
+    const options = { tickMs: 50, trailingEntries: 0, snapshotThreshold: 20 };
+    const backup = { destination, maxLagMs: 400 };
+    const cluster = await startCluster(ledger, { seed, options: { ...options, backup } });
+    const { world, run, sleep, elect } = cluster;
+    const host = world.process("operator");
+    const pick = (count: number): number => host.random.uint32() % count;
+    await world.runUntil(() => destination.find("histories/").length > 0);
+    const changes: number[] = [];
+    destination.before = async () => {
+      await sleep(pick(8) === 0 ? 2_000 : pick(50));
+      if (pick(5) === 0) throw new Error("500 Internal Error");
+    };
+    for (let round = 0; round < 12; round++) {
+      const { commands } = await cluster.agreeOnLeader();
+      // Commands of one turn share a log entry, so most revisions are inside one.
+      for (const _ of [1, 2, 3]) await run(Promise.all([1, 2, 3].map(() => commands.write())));
+      await world.runFor(pick(600));
+      if (round % 3 === 0) await cluster.crashLeader();
+      if (round % 3 !== 1) continue;
+      const fault = cluster.isolateLeader();
+      await world.runFor(2_000);
+      fault.heal();
+    }
+    const watch = (await elect()).watch("rows", { afterRevision: 0 });
+    while (changes.length < 12 * 9) changes.push((await run(watch.next())).value.revision);
+    destination.before = () => undefined;
+    await world.runFor(35_000);
+    for (let attempt = 0; attempt < 6; attempt++) {
+      const revision = changes[pick(changes.length)] as number;
+      const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
+      const info = await run(
+        replayBackup({ destination }, "/past", { createStateMachine, revision }, host),
+      );
+      const past = await run(openBackup("/past", host));
+      const { rows } = await run(past.scan({ table: "rows" }));
+      const expected = changes
+        .filter((one) => one <= revision)
+        .map((one) => [one % 5, one] as const);
+      expect(info.revision).toBe(revision);
+      expect(new Map(rows.map(({ key, value }) => [key, value]))).toEqual(new Map(expected));
+    }
+  },
+);
+
+it("replays the same bytes each time, so that separately restored members bootstrap", async () => {
+  const destination = new MemoryDestination();
+  const { world, run, leader } = await startCluster(ledger, {
+    options: { backup: { destination } },
+  });
+  for (const _ of [1, 2]) {
+    await run(leader().commands.write());
+    await world.runFor(5_000);
+  }
+  const files: unknown[] = [];
+  for (const name of ["first", "second"]) {
+    const host = world.process(name);
+    const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
+    await run(replayBackup({ destination }, "/past", { createStateMachine }, host));
+    files.push(host.disk.durableImage().get("/past"));
+    await world.runFor(1_000);
+  }
+  expect(files[0]).toBeInstanceOf(Uint8Array);
+  expect(files[0]).toEqual(files[1]);
+});
+
+it("refuses a revision that a restore has skipped, and finds it in the old history", async () => {
+  const destination = new MemoryDestination();
+  const cluster = await startCluster(ledger, { size: 1, options: { backup: { destination } } });
+  const { world, run, leader } = cluster;
+  const { clusterId } = leader().cluster;
+  const replay = (options: { revision: number; clusterId?: number }) => {
+    const host = cluster.getProcess(1);
+    const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
+    return run(replayBackup({ destination }, "/past", { createStateMachine, ...options }, host));
+  };
+  for (const _ of [1, 2, 3]) await run(leader().commands.write());
+  await world.runFor(5_000);
+  await replay({ revision: 1 });
+  await cluster.restore("/past", "/restored");
+  await run(leader().commands.write());
+  await world.runFor(5_000);
+  // The new history starts either at the restored revision or after its jump.
+  const found = await replay({ revision: 3 }).then(({ revision }) => revision, String);
+  expect(String(found)).toMatch(/^3$|has no revision 3/);
+  expect(await replay({ revision: 3, clusterId })).toMatchObject({ revision: 3 });
+});
+
+it("does not advise the old history for a write that precedes the new one's snapshot", async () => {
+  const destination = new MemoryDestination();
+  const cluster = await startCluster(ledger, { size: 1, options: { backup: { destination } } });
+  const { world, run, leader } = cluster;
+  const replay = (options: { revision?: number; time?: number }) => {
+    const host = cluster.getProcess(1);
+    const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
+    return run(replayBackup({ destination }, "/past", { createStateMachine, ...options }, host));
+  };
+  await run(leader().commands.write());
+  await world.runFor(5_000);
+  await replay({});
+  destination.before = () => Promise.reject(new Error("500 Internal Error"));
+  await cluster.restore("/past", "/restored");
+  const revision = await run(leader().commands.write());
+  await world.runFor(200);
+  const time = Math.floor(cluster.getProcess(1).clock.wallTime());
+  await world.runFor(200);
+  await run(leader().commands.write());
+  destination.before = () => undefined;
+  await expect(replay({ revision })).rejects.toThrow(/ends before .* may not have arrived yet/);
+
+  await world.runUntil(() => destination.find("histories/").length === 2);
+  const next = `starts with revision ${revision + 1} at`;
+  await expect(replay({ revision })).rejects.toThrow(next);
+  expect((await replay({ time })).problems).toEqual([expect.stringContaining(next)]);
+  expect(await replay({ revision: revision + 1 })).toMatchObject({ problems: [] });
+});

@@ -1,0 +1,71 @@
+import { cp, mkdtemp, readdir, rm, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
+import { connectAdmin } from "../../src/admin.js";
+import { connect, type StartOptions, startNode } from "../../src/index.js";
+import { type Counter, defineCounter } from "./support.js";
+
+let root: string;
+let directory: string;
+beforeEach(async () => {
+  root = await mkdtemp(join(tmpdir(), "octopii-store-"));
+  directory = join(root, "data");
+  vi.stubEnv("HOME", join(root, "home"));
+});
+afterEach(async () => {
+  vi.unstubAllEnvs();
+  await rm(root, { recursive: true, force: true });
+});
+
+const start = (options: StartOptions = {}) => startNode(defineCounter(), { directory, ...options });
+
+async function expectNoNode(directory: string): Promise<void> {
+  await using client = connect<Counter>({ directory });
+  const add = () => client.commands.add({ by: 1 }, { timeoutMs: 1_000 }).catch((error) => error);
+  // A call whose timeout falls within a dial has the outcome `unknown`, so it may need another try.
+  await expect.poll(add, { timeout: 20_000 }).toMatchObject({
+    outcome: "failed",
+    message: expect.stringContaining(`No node is running on ${directory}`),
+  });
+}
+
+it("waits for the node, follows its restart, and needs nothing outside the directory", async () => {
+  await using client = connect<Counter>({ directory, requestTimeoutMs: 60_000 });
+  for (const count of [1, 2]) {
+    const adding = client.commands.add({ by: 1 });
+    await using _ = await start();
+    expect(await adding).toBe(count);
+  }
+  expect(await readdir(root)).toEqual(["data"]);
+});
+
+it("grants admin rights, to the owner of the directory only", async () => {
+  await using node = await start({ listenAddress: "127.0.0.1:0" });
+  const admin = connectAdmin({ directory });
+  onTestFinished(() => admin.close());
+  await admin.edit([{ table: "counts", key: "n", value: 7 }]);
+  expect(await node.queries.count()).toBe(7);
+  expect((await stat(join(directory, "owner.json"))).mode & 0o777).toBe(0o600);
+});
+
+it.each([false, true])("reaches no other node at a stale address (dev: %s)", async (dev) => {
+  const options = { dev, listenAddress: `127.0.0.1:${await reservePort()}` };
+  await (await start(options)).close();
+  const copy = join(root, "copy");
+  await cp(directory, copy, { recursive: true });
+  await using other = await start({ ...options, directory: copy });
+  await expectNoNode(directory);
+  expect(await other.queries.count()).toBe(0);
+});
+
+it("does not reach the original from a copy of its directory", async () => {
+  await using _ = await start();
+  await cp(join(directory, "owner.json"), join(root, "copy", "owner.json"));
+  await expectNoNode(join(root, "copy"));
+});
+
+it("rejects addresses together with a directory", () => {
+  expect(() => connect({ directory, addresses: ["a:1"] })).toThrow("absent if directory is set");
+});

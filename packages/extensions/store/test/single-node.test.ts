@@ -1,0 +1,40 @@
+import { createSimulation } from "@octopii/testing";
+import { prepareWalrus } from "@octopii/walrus";
+import { beforeAll, expect, it } from "vitest";
+import { asNode, getSystem } from "../../../../tools/suite/simulated-cluster.js";
+import { startNode } from "../src/index.js";
+import { defineCounter } from "./remote/support.js";
+
+beforeAll(() => prepareWalrus());
+
+/** Returns the time from `startNode` to the first write, on a new node and after two restarts. */
+async function measureStarts(host: string, cluster: string, port = 7000): Promise<number[]> {
+  const world = createSimulation({ seed: 1 });
+  let process = world.process(host, { identity: { ...asNode(1), cluster } });
+  const members = [{ id: 1, address: `${host}:7000` }];
+  const options = { id: 1, cluster, directory: "/data", members, listenAddress: `${host}:${port}` };
+  const times: number[] = [];
+  for (const count of [1, 2, 3]) {
+    const startedAt = world.now();
+    const dependencies = { ...getSystem(process), fileSystem: process.fileSystem };
+    const node = await world.runUntilSettled(startNode(defineCounter(), options, dependencies));
+    expect(await world.runUntilSettled(node.commands.add({ by: 1 }))).toBe(count);
+    times.push(world.now() - startedAt);
+    if (count === 1) await world.runUntilSettled(node.close());
+    process.crash();
+    process = process.restart();
+  }
+  return times;
+}
+
+it("accepts the first write of a local single node before the first tick", async () => {
+  for (const ms of await measureStarts("localhost", "development")) expect(ms).toBeLessThan(100);
+  for (const ms of await measureStarts("localhost", "test", 0)) expect(ms).toBeLessThan(100);
+});
+
+it("waits for later members only at the first start of a node that others can reach", async () => {
+  const [first, ...restarts] = await measureStarts("n1", "test");
+  expect(first).toBeGreaterThan(2_000);
+  expect(first).toBeLessThan(2_200);
+  for (const ms of restarts) expect(ms).toBeLessThan(100);
+});

@@ -1,0 +1,27 @@
+import { expect, it } from "vitest";
+import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { createPeople, defineDirectory, plain } from "./directory.js";
+
+it("replays a long log in small batches, so that a restarted node stays responsive", async () => {
+  const bytesByEvent = new Map<number, number>();
+  let getEvent = () => 0;
+  const { run, world, leader, follower, restart } = await startCluster(defineDirectory(plain), {
+    dependencies: () => ({
+      wrapStateMachine(machine) {
+        const apply = machine.apply.bind(machine);
+        machine.apply = (command, ...rest) => {
+          bytesByEvent.set(getEvent(), (bytesByEvent.get(getEvent()) ?? 0) + command.length);
+          return apply(command, ...rest);
+        };
+        return machine;
+      },
+    }),
+  });
+  for (let i = 0; i < 30; i++) await run(leader().commands.put(createPeople(1_000)));
+  await world.runFor(500);
+  bytesByEvent.clear();
+  getEvent = () => world.events;
+  await run((await restart(follower().cluster.id)).queries.note());
+  expect(bytesByEvent.size).toBeGreaterThan(5);
+  expect(Math.max(...bytesByEvent.values())).toBeLessThan(300_000);
+});
