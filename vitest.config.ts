@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { listPackages } from "./tools/shared/workspace.js";
 import { checkQuic, titleWithoutQuic } from "./tools/suite/check-quic.js";
-import { slowTests } from "./tools/suite/slow-tests.js";
 
 /** Package names resolve to their `src` folders, so tests need no build. */
 const resolve = {
@@ -15,16 +14,14 @@ const resolve = {
 
 /** `pnpm test` sets this to `fast` and `pnpm test:full` to `slow`. Without it, all files run. */
 const tier = process.env.OCTOPII_TEST_TIER;
-const toGlob = (path: string) => (path.endsWith("/") ? `${path}**/*.test.ts` : `${path}.test.ts`);
-const include =
-  tier === "slow"
-    ? slowTests.map(toGlob)
-    : ["{packages,packages/*,tools,examples}/*/test/**/*.test.ts"];
+const slowFiles = "*.slow?(.mocked).test.ts";
+const files = tier === "slow" ? slowFiles : "*.test.ts";
+const include = [`{packages,packages/*,tools,examples}/*/test/**/${files}`];
 // The tests of examples/nextjs need its dependencies, so tools/install/test runs them in a copy.
 const exclude = [
   "**/node_modules/**",
   "examples/nextjs/**",
-  ...(tier === "fast" ? slowTests.map(toGlob) : []),
+  ...(tier === "fast" ? [`**/${slowFiles}`] : []),
 ];
 
 // A test that needs the QUIC binary has "QUIC" in its title, or is in one of these folders.

@@ -33,7 +33,7 @@ jobs:
       # The conformance parts are skipped here. They run once, in the job below.
       - run: .ci/run
       - name: Rehearse the StatefulSet, which needs root
-        run: sudo env "PATH=$PATH" node_modules/.bin/vitest run tools/deploy/test/rehearsal.test.ts
+        run: sudo env "PATH=$PATH" node_modules/.bin/vitest run tools/deploy/test/rehearsal.slow.test.ts
       - name: Upload the reports of failed simulations
         if: failure()
         uses: actions/upload-artifact@v7

@@ -1,6 +1,6 @@
 /**
  * Rehearses the life of the StatefulSet in deploy/kubernetes, and prints one line per step.
- * test/rehearsal.test.ts runs it in new namespaces, as `rehearse.ts DIRECTORY DNSMASQ`.
+ * test/rehearsal.slow.test.ts runs it in new namespaces, as `rehearse.ts DIRECTORY DNSMASQ`.
  */
 import { deepStrictEqual, strictEqual } from "node:assert";
 import { chownSync, cpSync, renameSync, rmSync } from "node:fs";
@@ -12,7 +12,7 @@ import { deployDirectory, statefulSet } from "./manifest.js";
 import { Replicas, waitFor } from "./replicas.js";
 
 const [directory = "", dnsmasq = ""] = process.argv.slice(2);
-if (process.pid !== 1) throw new Error("Run tools/deploy/test/rehearsal.test.ts instead.");
+if (process.pid !== 1) throw new Error("Run tools/deploy/test/rehearsal.slow.test.ts instead.");
 process.chdir(directory);
 // The pods run as another user.
 process.umask(0o022);

@@ -1,9 +1,8 @@
 /** `pnpm check:conventions`: checks the conventions for which Biome and oxlint have no rule. */
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDocument, isTypeScript, listFiles } from "../shared/files.js";
 import { repositoryRoot as root } from "../shared/root.js";
-import { slowTests } from "../suite/slow-tests.js";
 import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "./documents.js";
 import { inspectPackages } from "./packages.js";
 
@@ -23,9 +22,6 @@ const problems = [
     ...inspectWidth(path, read(path)),
   ]),
   ...inspectPackages(root),
-  ...slowTests
-    .filter((path) => !existsSync(join(root, path.endsWith("/") ? path : `${path}.test.ts`)))
-    .map((path) => `tools/suite/slow-tests.ts: ${path} does not exist`),
   ...inspectDependencies(read("pnpm-workspace.yaml"), read("docs/dependencies.md")),
 ];
 for (const problem of problems) console.error(problem);

@@ -34,18 +34,18 @@ const etcdApiParts = ["differential", "kubernetes", "node"];
 
 /** The tests that generate many more cases if `OCTOPII_TEST_LONG` is set. */
 const longTests = [
-  "packages/core/test/storage/disk-errors.test.ts",
+  "packages/core/test/storage/disk-errors.slow.test.ts",
   "packages/extensions/etcd/test/simulation",
   "packages/raft/test/fuzz",
   "packages/raft/test/property",
   "packages/testkit/simulator/test/nemesis",
   "packages/testkit/simulator/test/octopii",
-  "packages/transport-quic/test/abuse.test.ts",
-  "packages/transport-quic/test/streams.test.ts",
+  "packages/transport-quic/test/abuse.slow.test.ts",
+  "packages/transport-quic/test/streams.slow.test.ts",
   "packages/transport-tcp/test/simulation",
   "packages/walrus/test/fuzz",
-  "packages/walrus/test/octopii-scenarios.test.ts",
-  "packages/walrus/test/real-processes.test.ts",
+  "packages/walrus/test/octopii-scenarios.slow.test.ts",
+  "packages/walrus/test/real-processes.slow.test.ts",
 ];
 
 /** Lists the parts of each tier, in order. They write their counts to `directory`. */

@@ -178,7 +178,7 @@ export const walrusMutants: readonly Mutant[] = [
     name: "open a log during an unfinished repair",
     file: "packages/walrus/src/open-walrus.ts",
     patches: [{ find: "checkNoPendingRepair(files);", replace: "" }],
-    tests: ["repair.test"],
+    tests: ["repair.slow"],
   },
   {
     name: "keep the log ID after a lossy repair",

@@ -9,7 +9,6 @@ import { run } from "../../shared/run.js";
 import { readJson } from "../../shared/workspace.js";
 import { createVitestCommand, tiers } from "../parts.js";
 import { type Counts, runPart } from "../run-part.js";
-import { slowTests } from "../slow-tests.js";
 
 let directory = "";
 
@@ -80,7 +79,7 @@ it("counts load errors, unhandled rejections and unexplained skips as failures",
 
 it("leaves fast tests in every package that has tests", () => {
   const tests = listFiles(repositoryRoot, "packages", (path) => path.endsWith(".test.ts"));
-  const fast = tests.filter((path) => !slowTests.some((slow) => path.startsWith(slow)));
+  const fast = tests.filter((path) => !path.includes(".slow."));
   const listFolders = (paths: string[]) => new Set(paths.map((path) => path.split("/test/")[0]));
   expect(listFolders(fast)).toEqual(listFolders(tests));
 });
