@@ -4,8 +4,9 @@
  *
  * @packageDocumentation
  */
-export type { Io } from "./command.js";
-export type { CoordinationClient } from "./coordination-client.js";
+
+export type { CoordinationClient } from "./client/coordination-client.js";
+export type { Io } from "./command/command.js";
 export { type DevCluster, type DevClusterOptions, openDevCluster } from "./dev/cluster.js";
 export type { ProcessState } from "./dev/node-process.js";
 export type { NodeReport } from "./dev/node-watch.js";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { suggest } from "../src/suggest.js";
+import { suggest } from "../src/command/suggest.js";
 import { octopii } from "./support/in-process.js";
 
 const commands = [

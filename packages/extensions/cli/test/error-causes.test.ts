@@ -2,7 +2,7 @@ import { formatLogLine } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import { expect, test } from "vitest";
 import { describeError } from "../src/errors.js";
-import { jsonLine } from "../src/log.js";
+import { jsonLine } from "../src/terminal/log.js";
 
 const cause = Object.assign(new Error("too many open files"), { code: "EMFILE" });
 const error = new CoreError("OCTOPII_UNAVAILABLE", "The call failed.", { cause });

@@ -8,7 +8,7 @@ import { reservePort } from "../../../../tools/suite/reserve-ports.js";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { openInbox } from "../src/lane/inbox.js";
 import { run } from "../src/program.js";
-import { formatSize } from "../src/text.js";
+import { formatSize } from "../src/terminal/text.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 import { countLeakedTimers } from "./support/timers.js";

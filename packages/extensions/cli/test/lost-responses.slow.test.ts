@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } 
 import { connect, readClientConfig } from "../src/config/client-config.js";
 import type { DevCluster } from "../src/dev/cluster.js";
 import { Shell } from "../src/dev/shell.js";
-import { plain } from "../src/text.js";
+import { plain } from "../src/terminal/text.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 import { type LossyNode, openLossyNode } from "./support/lossy-node.js";

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { PassThrough, Writable } from "node:stream";
 import { describe, expect, it } from "vitest";
-import type { Io } from "../src/command.js";
+import type { Io } from "../src/command/command.js";
 import { run } from "../src/program.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { readBuffered } from "./support/in-process.js";

@@ -1,6 +1,6 @@
 import { CoreError } from "@octopii/core";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { runChange, runQuery, runRead } from "../src/requests.js";
+import { runChange, runQuery, runRead } from "../src/client/requests.js";
 
 // Fake timers that advance by themselves keep the deadlines independent of the machine's speed.
 beforeEach(() => {

@@ -1,7 +1,7 @@
 import { chownSync, mkdirSync, renameSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { giveToDirectoryOwner } from "../src/ownership.js";
+import { giveToDirectoryOwner } from "../src/files/ownership.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Screen } from "../src/dev/screen.js";
-import { escapeOutput } from "../src/output.js";
-import { plain } from "../src/text.js";
+import { escapeOutput } from "../src/terminal/output.js";
+import { plain } from "../src/terminal/text.js";
 import { Keyboard, Terminal } from "./support/terminal.js";
 
 // Readline disables line editing if TERM is "dumb".

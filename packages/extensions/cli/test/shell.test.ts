@@ -6,8 +6,8 @@ import type { NodeReport } from "../src/dev/node-watch.js";
 import { Shell } from "../src/dev/shell.js";
 import { createLiveView } from "../src/dev/view.js";
 import { CliError } from "../src/errors.js";
-import { escapeOutput } from "../src/output.js";
-import { colourful, plain } from "../src/text.js";
+import { escapeOutput } from "../src/terminal/output.js";
+import { colourful, plain } from "../src/terminal/text.js";
 import { Keyboard, Terminal } from "./support/terminal.js";
 
 // Readline disables line editing if TERM is "dumb".

@@ -1,16 +1,16 @@
 import { stripVTControlCharacters } from "node:util";
 import type { NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { isHealthy } from "../src/commands/status.js";
-import { toStatusJson } from "../src/status-json.js";
+import { isHealthy } from "../src/status/status-command.js";
+import { toStatusJson } from "../src/status/status-json.js";
 import {
   getLag,
   getLeaderCommitIndex,
   type NodeRow,
   renderAlarms,
   renderTable,
-} from "../src/status-table.js";
-import { colourful, measureWidth, plain, revealControls } from "../src/text.js";
+} from "../src/status/status-table.js";
+import { colourful, measureWidth, plain, revealControls } from "../src/terminal/text.js";
 
 function status(
   id: number,

@@ -7,7 +7,7 @@ import {
   truncate,
   wantsColour,
   wrap,
-} from "../src/text.js";
+} from "../src/terminal/text.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

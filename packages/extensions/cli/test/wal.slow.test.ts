@@ -4,7 +4,7 @@ import { PassThrough, Writable } from "node:stream";
 import { openWalrus } from "@octopii/walrus";
 import { tailWalrus } from "@octopii/walrus/tools";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Io } from "../src/command.js";
+import type { Io } from "../src/command/command.js";
 import { run } from "../src/program.js";
 import { octopii } from "./support/in-process.js";
 

@@ -25,9 +25,9 @@ import {
   readOwnerFile,
 } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
-import { parseNodeAddress, parsePath } from "../argument-parsers.js";
-import { usageError } from "../command.js";
-import type { CoordinationClient } from "../coordination-client.js";
+import type { CoordinationClient } from "../client/coordination-client.js";
+import { parseNodeAddress, parsePath } from "../command/argument-parsers.js";
+import { usageError } from "../command/command.js";
 import { readCredentials } from "./certificate-config.js";
 import { ConfigFile, describeFileError, formatValue } from "./config-file.js";
 import { findProjectNode } from "./find-project-node.js";

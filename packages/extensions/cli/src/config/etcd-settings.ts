@@ -1,6 +1,6 @@
 import { getErrorMessage } from "@octopii/common";
 import { InvalidArgumentError, Option } from "commander";
-import { integerParser, parseHttpAddress } from "../argument-parsers.js";
+import { integerParser, parseHttpAddress } from "../command/argument-parsers.js";
 import { type ConfigFile, formatValue } from "./config-file.js";
 
 /** The settings of the etcd API that a flag, a configuration field or a variable can give. */

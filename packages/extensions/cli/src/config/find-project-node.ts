@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { isDirectoryLocked } from "@octopii/system";
-import { usageError } from "../command.js";
+import { usageError } from "../command/command.js";
 import { CliError } from "../errors.js";
 
 const root = ".octopii";

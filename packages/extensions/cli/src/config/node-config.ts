@@ -8,8 +8,8 @@ import {
 } from "@octopii/core";
 import { nodeOptionNames } from "@octopii/core/embedding";
 import type { InvalidOption } from "@octopii/interfaces";
-import { usageError } from "../command.js";
-import { suggest } from "../suggest.js";
+import { usageError } from "../command/command.js";
+import { suggest } from "../command/suggest.js";
 import { readCertificatesOption } from "./certificate-config.js";
 import { ConfigFile, createConfigError } from "./config-file.js";
 import { etcdFields } from "./etcd-settings.js";

@@ -5,8 +5,8 @@ import { aDuplexTransport, aTransportChoice, getErrorMessage } from "@octopii/co
 import type { TransportName } from "@octopii/core";
 import type { DuplexTransport } from "@octopii/interfaces";
 import { Option } from "commander";
-import { usageError } from "../command.js";
-import { forceExitAfterCommand } from "../output.js";
+import { usageError } from "../command/command.js";
+import { forceExitAfterCommand } from "../terminal/output.js";
 import { type ConfigFile, formatValue } from "./config-file.js";
 
 export type TransportChoice = TransportName | DuplexTransport;

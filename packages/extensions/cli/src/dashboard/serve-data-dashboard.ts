@@ -5,7 +5,7 @@ import { getDataPage } from "@octopii/dashboard";
 import { type HttpServer, isHttpError, serveHttp } from "@octopii/http";
 import type { AdminClient } from "@octopii/store/admin";
 import { readBody } from "@octopii/system";
-import { usageError } from "../command.js";
+import { usageError } from "../command/command.js";
 import { createReads, createWrites } from "./data-api.js";
 
 const defaultPort = 7700;

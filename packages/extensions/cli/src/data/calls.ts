@@ -1,8 +1,8 @@
 import type { AdminClient, DataReader, Row, StoreDescription } from "@octopii/store/admin";
-import type { ClusterCall } from "../cluster-command.js";
+import type { ClusterCall } from "../client/cluster-command.js";
+import { runQuery } from "../client/requests.js";
+import { suggest } from "../command/suggest.js";
 import { CliError } from "../errors.js";
-import { runQuery } from "../requests.js";
-import { suggest } from "../suggest.js";
 
 /** The client and options of a command that needs a running cluster. */
 export type AdminCall = ClusterCall<AdminClient>;

@@ -1,7 +1,8 @@
 import type { Row } from "@octopii/store/admin";
 import { stringify } from "csv-stringify/sync";
-import { usageError } from "../command.js";
-import { escapeText, isRecord, showValue } from "./json.js";
+import { usageError } from "../command/command.js";
+import { escapeText } from "../terminal/text.js";
+import { isRecord, showValue } from "./json.js";
 import { showTime } from "./row-table.js";
 
 const maxFields = 1_000;

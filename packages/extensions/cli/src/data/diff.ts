@@ -5,8 +5,8 @@ import {
   type RowDifference,
   type TableRange,
 } from "@octopii/store/admin";
-import { writeAndDrain } from "../output.js";
-import { runQuery } from "../requests.js";
+import { runQuery } from "../client/requests.js";
+import { writeAndDrain } from "../terminal/output.js";
 import { type AdminCall, describeStore, validateTables } from "./calls.js";
 import { showKey, showValue } from "./json.js";
 import { showTime } from "./row-table.js";

@@ -6,10 +6,10 @@ import {
   type UniqueViolation,
 } from "@octopii/store";
 import type { RowEdit } from "@octopii/store/admin";
-import { usageError } from "../command.js";
+import { runChange, runQuery } from "../client/requests.js";
+import { usageError } from "../command/command.js";
 import { CliError } from "../errors.js";
-import { runChange, runQuery } from "../requests.js";
-import { truncate } from "../text.js";
+import { truncate } from "../terminal/text.js";
 import type { AdminCall } from "./calls.js";
 import { isRecord, parseValue, showKey, showValue } from "./json.js";
 import { requireRow } from "./read.js";

@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
 import type { BackupProgress } from "@octopii/core";
 import { openBackup, type StoreDescription } from "@octopii/store/admin";
-import { usageError } from "../command.js";
+import { usageError } from "../command/command.js";
+import { Interruption } from "../command/interruption.js";
 import { connect } from "../config/client-config.js";
 import { CliError } from "../errors.js";
-import { Interruption } from "../interruption.js";
 import { ProgressLine } from "../lane/progress.js";
-import { writeAndDrain } from "../output.js";
+import { writeAndDrain } from "../terminal/output.js";
 import {
   type AdminCall,
   describeStore,

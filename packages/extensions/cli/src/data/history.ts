@@ -10,9 +10,9 @@ import {
   type MomentOptions,
   type PastSource,
   withBackupFile,
-} from "../backup-source.js";
-import { usageError } from "../command.js";
-import { writeAndDrain } from "../output.js";
+} from "../backup/backup-source.js";
+import { usageError } from "../command/command.js";
+import { writeAndDrain } from "../terminal/output.js";
 import type { ReadCall } from "./calls.js";
 import { showKey, showValue } from "./json.js";
 import { showTime } from "./row-table.js";

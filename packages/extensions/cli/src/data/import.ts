@@ -4,17 +4,17 @@ import { getErrorMessage } from "@octopii/common";
 import { isStoreError, isStoreRejection } from "@octopii/store";
 import type { ImportRejectionCode, ImportRow, StoreDescription } from "@octopii/store/admin";
 import { systemClock } from "@octopii/system";
-import { usageError } from "../command.js";
+import { defaultTimeoutMs, runQuery } from "../client/requests.js";
+import { usageError } from "../command/command.js";
+import { Interruption } from "../command/interruption.js";
 import { readObject } from "../config/config-file.js";
 import { CliError, getExitCode } from "../errors.js";
-import { Interruption } from "../interruption.js";
 import { ProgressLine } from "../lane/progress.js";
-import { writeAndDrain } from "../output.js";
-import { defaultTimeoutMs, runQuery } from "../requests.js";
+import { writeAndDrain } from "../terminal/output.js";
+import { escapeText } from "../terminal/text.js";
 import { type AdminCall, describeStore, formatRowCount, validateTables } from "./calls.js";
 import { describeRejection } from "./edit-row.js";
 import { getRemedy, ImportReport } from "./import-report.js";
-import { escapeText } from "./json.js";
 import {
   createLineError,
   getUnit,

@@ -1,9 +1,11 @@
 // Converts between stored values and JSON. A value that JSON lacks becomes an object with one key,
 // its tag, such as {"$date": "2030-01-01T00:00:00.000Z"}.
+
 import { types } from "node:util";
 import { describeCause } from "@octopii/common";
 import type { Key } from "@octopii/store";
 import { CliError } from "../errors.js";
+import { escapeText } from "../terminal/text.js";
 
 /** A value that `JSON.stringify` and `JSON.parse` preserve. */
 export type JsonValue = null | boolean | number | string | JsonValue[] | JsonObject;
@@ -206,16 +208,6 @@ export function showKey(key: Key): string {
  */
 export function showValue(value: unknown, indent?: number): string {
   return JSON.stringify(toJson(value), null, indent).split("\n").map(escapeText).join("\n");
-}
-
-/** Replaces control and invisible characters, including line breaks, with JSON escapes. */
-export function escapeText(text: string): string {
-  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (character) =>
-    character.replace(
-      /[\s\S]/g,
-      (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
-    ),
-  );
 }
 
 const isNumeral = (text: string): boolean =>

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import { withAdmin, withCluster } from "../cluster-command.js";
-import type { Io } from "../command.js";
+import { withAdmin, withCluster } from "../client/cluster-command.js";
+import { fetchLeaderStatus } from "../client/leader-status.js";
+import type { Io } from "../command/command.js";
 import { describeError } from "../errors.js";
-import { fetchLeaderStatus } from "../leader-status.js";
 
 /** Each member waits for the backup and writes a snapshot. */
 const purgeTimeoutMs = 60_000;

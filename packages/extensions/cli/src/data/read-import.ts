@@ -2,8 +2,9 @@ import { crc32 } from "node:zlib";
 import { getErrorMessage } from "@octopii/common";
 import type { ImportBatch, ImportRow } from "@octopii/store/admin";
 import { CliError } from "../errors.js";
+import { escapeText } from "../terminal/text.js";
 import type { ExportHeader } from "./export-header.js";
-import { escapeText, isKey, parseValue, showValue } from "./json.js";
+import { isKey, parseValue, showValue } from "./json.js";
 import { decodeText } from "./read-value.js";
 import { parseRecord, type RecordMapping, toRow, validateColumns } from "./records.js";
 import {

@@ -1,6 +1,6 @@
 import { createReadStream } from "node:fs";
 import { defaultMaxEntryBytes } from "@octopii/common";
-import { type Io, usageError } from "../command.js";
+import { type Io, usageError } from "../command/command.js";
 import { describeFileError } from "../config/config-file.js";
 import { CliError } from "../errors.js";
 import { parseValue } from "./json.js";

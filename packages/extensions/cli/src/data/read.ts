@@ -1,12 +1,12 @@
 import type { Key } from "@octopii/store";
 import type { Row, RowSelection, TableDescription, TableSize } from "@octopii/store/admin";
+import { runQuery } from "../client/requests.js";
 import { CliError } from "../errors.js";
-import { writeAndDrain } from "../output.js";
-import { runQuery } from "../requests.js";
-import { formatSize } from "../text.js";
+import { writeAndDrain } from "../terminal/output.js";
+import { escapeText, formatSize } from "../terminal/text.js";
 import { describeStore, type ReadCall } from "./calls.js";
 import { hasData } from "./export-header.js";
-import { escapeText, parseKey, parseValue, showKey, showValue } from "./json.js";
+import { parseKey, parseValue, showKey, showValue } from "./json.js";
 import { formatLine } from "./lines.js";
 import { renderColumns, renderRows, showTime } from "./row-table.js";
 

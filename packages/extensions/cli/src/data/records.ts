@@ -1,7 +1,7 @@
 // Converts the records that other databases write to rows.
 import type { ImportRow } from "@octopii/store/admin";
 import { InvalidArgumentError } from "commander";
-import { truncate } from "../text.js";
+import { truncate } from "../terminal/text.js";
 import { fromJson, isKey, isRecord, mayHaveTags, parseValue, showValue } from "./json.js";
 
 type Fields = Record<string, unknown>;

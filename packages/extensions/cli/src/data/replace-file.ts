@@ -3,10 +3,10 @@ import { rmSync, statSync } from "node:fs";
 import { open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { nodeFileSystem } from "@octopii/system";
-import { usageError } from "../command.js";
+import { usageError } from "../command/command.js";
+import { killProcess } from "../command/interruption.js";
 import { CliError } from "../errors.js";
-import { killProcess } from "../interruption.js";
-import { giveOpenFileToDirectoryOwner } from "../ownership.js";
+import { giveOpenFileToDirectoryOwner } from "../files/ownership.js";
 
 /** The signals that end the process by default, except those that `Interruption` handles. */
 const fatalSignals = ["SIGHUP", "SIGQUIT"] as const;

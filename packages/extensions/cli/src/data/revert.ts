@@ -8,16 +8,17 @@ import {
   type RowEdit,
   type TableRange,
 } from "@octopii/store/admin";
-import { usageError } from "../command.js";
+import { runChange, runQuery } from "../client/requests.js";
+import { usageError } from "../command/command.js";
+import { Interruption } from "../command/interruption.js";
 import { CliError } from "../errors.js";
-import { Interruption } from "../interruption.js";
-import { writeAndDrain } from "../output.js";
-import { runChange, runQuery } from "../requests.js";
+import { writeAndDrain } from "../terminal/output.js";
+import { escapeText } from "../terminal/text.js";
 import { type AdminCall, describeStore, formatRowCount, validateTables } from "./calls.js";
 import { readPastRows } from "./diff.js";
 import { describeRejection } from "./edit-row.js";
 import type { LaterChanges } from "./history.js";
-import { escapeText, showKey, showValue } from "./json.js";
+import { showKey, showValue } from "./json.js";
 
 const maxBatchRows = 200;
 const maxBatchChars = 128 * 1024;

@@ -1,5 +1,5 @@
 import type { Row } from "@octopii/store/admin";
-import { measureWidth, truncate } from "../text.js";
+import { measureWidth, truncate } from "../terminal/text.js";
 import { showKey, showValue } from "./json.js";
 
 const maxFields = 12;

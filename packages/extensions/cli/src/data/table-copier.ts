@@ -2,8 +2,8 @@ import type { FileHandle } from "node:fs/promises";
 import { deserialize, serialize } from "node:v8";
 import { isStoreError } from "@octopii/store";
 import type { ChangePosition, Row, RowChangePage, StoreDescription } from "@octopii/store/admin";
+import { runQuery } from "../client/requests.js";
 import { CliError } from "../errors.js";
-import { runQuery } from "../requests.js";
 import { type AdminCall, describeStore, type TableRow } from "./calls.js";
 import { showValue } from "./json.js";
 

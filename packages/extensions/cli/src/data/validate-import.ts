@@ -5,7 +5,7 @@ import type {
   ImportRejectionCode,
   ImportRow,
 } from "@octopii/store/admin";
-import { runQuery } from "../requests.js";
+import { runQuery } from "../client/requests.js";
 import type { AdminCall } from "./calls.js";
 import { ImportReport } from "./import-report.js";
 import { showKey } from "./json.js";

@@ -1,6 +1,6 @@
 import type { AdminClient, ImportRow } from "@octopii/store/admin";
 import { CliError } from "../errors.js";
-import { escapeText } from "./json.js";
+import { escapeText } from "../terminal/text.js";
 
 /**
  * Rejects a key that would add a row whose key has another type than the table's keys.

@@ -1,7 +1,7 @@
 import type { Change } from "@octopii/store";
-import { usageError } from "../command.js";
-import { Interruption } from "../interruption.js";
-import { writeAndDrain } from "../output.js";
+import { usageError } from "../command/command.js";
+import { Interruption } from "../command/interruption.js";
+import { writeAndDrain } from "../terminal/output.js";
 import { type AdminCall, describeStore, validateTables } from "./calls.js";
 import { parseKey, showKey, showValue } from "./json.js";
 import { parsePrefix } from "./read.js";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { getErrorMessage } from "@octopii/common";
-import { type Io, usageError } from "../command.js";
+import { type Io, usageError } from "../command/command.js";
 import { describeFileError } from "../config/config-file.js";
 import { CliError } from "../errors.js";
 import type { ProgressLine } from "../lane/progress.js";

@@ -4,7 +4,7 @@ import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Member } from "@octopii/core";
 import { CliError } from "../errors.js";
-import { writeFileAtomic } from "../files.js";
+import { writeFileAtomic } from "../files/files.js";
 import type { Layout } from "./layout.js";
 import { type AppLaunch, closeTimeoutMs } from "./node-process.js";
 import { findFreePorts, isFree, portsFrom } from "./ports.js";

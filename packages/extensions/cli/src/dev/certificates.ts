@@ -7,7 +7,7 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { CliError } from "../errors.js";
-import { readIfExists, writeFileAtomic } from "../files.js";
+import { readIfExists, writeFileAtomic } from "../files/files.js";
 import type { KeyPairPaths, Layout } from "./layout.js";
 
 const hosts = ["localhost", "127.0.0.1"];

@@ -19,17 +19,17 @@ import type { Client, Member } from "@octopii/core";
 import type { HttpServer } from "@octopii/http";
 import type { FileLock } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
+import type { CoordinationClient } from "../client/coordination-client.js";
 import {
   type ClientConfig,
   connect,
   connectStore,
   readClientConfig,
 } from "../config/client-config.js";
-import type { CoordinationClient } from "../coordination-client.js";
 import { CliError, oneLine } from "../errors.js";
-import { makePrivateDirectory } from "../files.js";
-import { validateDirectoryOwner } from "../ownership.js";
-import { findLeader } from "../status-table.js";
+import { makePrivateDirectory } from "../files/files.js";
+import { validateDirectoryOwner } from "../files/ownership.js";
+import { findLeader } from "../status/status-table.js";
 import { prepareApp, resolveAppArguments } from "./app.js";
 import { serveAppProxy } from "./app-proxy.js";
 import { createLayout } from "./layout.js";

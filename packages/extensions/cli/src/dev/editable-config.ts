@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { readObject } from "../config/config-file.js";
-import { writeFileAtomic } from "../files.js";
+import { writeFileAtomic } from "../files/files.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -3,7 +3,7 @@ import { closeSync, fstatSync, openSync, readSync, renameSync, statSync } from "
 import { dirname } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { CliError } from "../errors.js";
-import { makePrivateDirectory } from "../files.js";
+import { makePrivateDirectory } from "../files/files.js";
 import type { NodePaths } from "./layout.js";
 
 /** How to run an application's script as one node. */

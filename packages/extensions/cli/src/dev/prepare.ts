@@ -1,7 +1,7 @@
 import { dirname, relative } from "node:path";
 import type { Member } from "@octopii/core";
 import { CliError } from "../errors.js";
-import { readIfExists, writeFileAtomic } from "../files.js";
+import { readIfExists, writeFileAtomic } from "../files/files.js";
 import { prepareCertificates } from "./certificates.js";
 import { describeUpdates, EditableConfig } from "./editable-config.js";
 import type { KeyPairPaths, Layout } from "./layout.js";

@@ -1,7 +1,7 @@
 import type { Interface } from "node:readline";
 import { isDeepStrictEqual } from "node:util";
-import { createLineEditor } from "../output.js";
-import { csi, measureWidth, type Paint } from "../text.js";
+import { createLineEditor } from "../terminal/output.js";
+import { csi, measureWidth, type Paint } from "../terminal/text.js";
 
 const hideCursor = `${csi}?25l`;
 const showCursor = `${csi}?25h`;

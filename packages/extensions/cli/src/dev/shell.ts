@@ -1,12 +1,12 @@
 import type { CallOptions } from "@octopii/store";
-import { toBytes } from "../coordination-client.js";
-import { escapeText } from "../data/json.js";
+import { toBytes } from "../client/coordination-client.js";
+import { runChange, runQuery } from "../client/requests.js";
+import { suggest } from "../command/suggest.js";
 import { describeError, isCliError } from "../errors.js";
-import { runChange, runQuery } from "../requests.js";
 import { formatCheck } from "../schema/format-check.js";
 import { runCheck } from "../schema/run-check.js";
-import { suggest } from "../suggest.js";
 import {
+  escapeText,
   formatDuration,
   formatSize,
   measureWidth,
@@ -14,7 +14,7 @@ import {
   showBytes,
   type Tone,
   wrap,
-} from "../text.js";
+} from "../terminal/text.js";
 import type { DevCluster } from "./cluster.js";
 import { deploy } from "./deploy.js";
 

@@ -1,5 +1,5 @@
-import { findLeader } from "../status-table.js";
-import { formatDuration, type Tone } from "../text.js";
+import { findLeader } from "../status/status-table.js";
+import { formatDuration, type Tone } from "../terminal/text.js";
 import type { NodeReport } from "./node-watch.js";
 
 /** A change in the cluster, described for the user. */

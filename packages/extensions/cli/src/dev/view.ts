@@ -1,6 +1,6 @@
 import { relative } from "node:path";
-import { renderTable } from "../status-table.js";
-import { formatClockTime, measureWidth, type Paint, truncate, wrap } from "../text.js";
+import { renderTable } from "../status/status-table.js";
+import { formatClockTime, measureWidth, type Paint, truncate, wrap } from "../terminal/text.js";
 import type { DevCluster } from "./cluster.js";
 import type { ScreenHandlers } from "./screen.js";
 import { Screen } from "./screen.js";

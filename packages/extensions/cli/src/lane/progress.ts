@@ -1,8 +1,7 @@
 import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import { admitLogLine } from "@octopii/system";
-import type { Io } from "../command.js";
-import { escapeText } from "../data/json.js";
-import { csi, formatSize } from "../text.js";
+import type { Io } from "../command/command.js";
+import { csi, escapeText, formatSize } from "../terminal/text.js";
 
 /** The minimum time between progress updates on a terminal, and on other streams. */
 const terminalIntervalMs = 100;

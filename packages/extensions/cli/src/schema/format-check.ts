@@ -1,6 +1,6 @@
 import type { SchemaCheck } from "@octopii/store/admin";
-import { escapeText } from "../data/json.js";
 import { renderColumns } from "../data/row-table.js";
+import { escapeText } from "../terminal/text.js";
 
 /** A check in which the user has accepted some kinds of harm. `isSafe` ignores those. */
 export type AcceptedCheck = SchemaCheck & { readonly accepted?: readonly string[] };

@@ -6,7 +6,7 @@ import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
 import { connectStore, readClientConfig } from "../../src/config/client-config.js";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
 import { createLayout } from "../../src/dev/layout.js";
-import type { ClusterJson } from "../../src/status-json.js";
+import type { ClusterJson } from "../../src/status/status-json.js";
 import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { octopii, statusOfRunningNodes } from "../support/in-process.js";
 import { checkBuild, type Ended, eventually, program, start } from "../support/program.js";

@@ -1,0 +1,125 @@
+import { type BackupInfo, type BackupMoment, listBackups, verifyBackup } from "@octopii/core";
+import { systemClock } from "@octopii/system";
+import type { Command } from "commander";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
+import { fetchLeaderStatus } from "../client/leader-status.js";
+import { type CommandContext, type Io, usageError } from "../command/command.js";
+import { Interruption } from "../command/interruption.js";
+import { CliError } from "../errors.js";
+import { giveToDirectoryOwner } from "../files/ownership.js";
+import { ProgressLine } from "../lane/progress.js";
+import { formatSize } from "../terminal/text.js";
+import {
+  addMomentOptions,
+  type MomentOptions,
+  toBackupSource,
+  withBackupFile,
+} from "./backup-source.js";
+
+const help = `
+The backup contains every write that was acknowledged before the command began.
+Reads and writes continue while it runs. It needs the admin role.
+
+Examples:
+  octopii backup today.backup
+  octopii backup - | gzip > today.backup.gz
+  octopii backup verify today.backup
+  octopii backup list /mnt/backups
+
+Exit codes: 0 success; 1 failure or a corrupt backup; 2 invalid input.`;
+
+const listHelp = `
+Every moment of a listed period can be restored. A restored or recovered cluster
+starts a new history.
+
+Examples:
+  octopii backup list /mnt/backups
+
+Exit codes: 0 success; 1 unreadable or empty; 2 invalid input.`;
+
+const verifyHelp = `
+A continuous backup is restored to a file in TMPDIR. A store that does not fit
+in memory needs the package @octopii/store-lmdb.
+
+Examples:
+  octopii backup verify today.backup
+  octopii backup verify /mnt/backups --at 2030-01-31T12:00Z
+
+Exit codes: 0 intact; 1 unreadable, truncated or corrupt; 2 invalid input.`;
+
+export function addBackupCommand(program: Command, { io }: CommandContext): void {
+  const command = addClusterOptions(program.command("backup"), 10_000)
+    .description("Write a backup of a running cluster, or list or verify one")
+    .enablePositionalOptions(false)
+    .argument("<file>", "file to create or replace, or - for stdout")
+    .addHelpText("after", help);
+  command.action((file: string) => withCluster(command, io, (call) => takeBackup(file, call)));
+  command
+    .command("list")
+    .description("List what a continuous backup can restore, without a cluster")
+    .argument("<destination>", "its directory or bucket")
+    .addHelpText("after", listHelp)
+    .action((destination: string) => printHistories(destination, command.opts().json, io));
+  addMomentOptions(command.command("verify"))
+    .description("Prove that a backup can be restored, without a cluster")
+    .argument("<backup>", "a file, or the directory or bucket of a continuous backup")
+    .addHelpText("after", verifyHelp)
+    .action((location: string, moment: MomentOptions) =>
+      withBackupFile(location, moment, io, async (path, replayed) => {
+        const info = { ...replayed, ...(await verifyBackup(path)) };
+        if (replayed?.problems.length)
+          throw new CliError(
+            "OCTOPII_CLI_FAILED",
+            `${location} can be restored, but only with the warnings above.`,
+          );
+        const text = `${location} is an intact ${describeBackup(info)}.`;
+        io.stdout.write(`${command.opts().json ? JSON.stringify(info) : text}\n`);
+      }),
+    );
+}
+
+async function printHistories(destination: string, json: boolean, io: Io): Promise<void> {
+  const histories = await listBackups(toBackupSource(destination));
+  if (histories.length === 0)
+    throw new CliError(
+      "OCTOPII_CLI_FAILED",
+      `${destination} has no continuous backup. Check the name, and the nodes' backup option.`,
+    );
+  if (json) return void io.stdout.write(`${JSON.stringify(histories)}\n`);
+  const describe = ({ time, revision }: BackupMoment): string =>
+    `${new Date(time).toISOString()} (revision ${revision})`;
+  for (const { cluster, clusterId, ranges } of histories) {
+    io.stdout.write(`History ${clusterId} of cluster ${cluster}\n`);
+    for (const { from, to } of ranges) io.stdout.write(`  ${describe(from)} to ${describe(to)}\n`);
+  }
+}
+
+async function takeBackup(file: string, call: ClusterCall): Promise<void> {
+  const { client, config, timeoutMs, json, io } = call;
+  const isStdout = file === "-";
+  if (isStdout && io.stdout.isTTY === true)
+    throw usageError("A backup is binary, so redirect stdout or name a file");
+  await fetchLeaderStatus(client, config, timeoutMs);
+  const startedAt = systemClock.wallTime();
+  const progress = new ProgressLine(io);
+  const interruption = new Interruption("The backup was interrupted.");
+  try {
+    const info = await client.backup(isStdout ? io.stdout : file, {
+      signal: interruption.signal,
+      onProgress: (done) => progress.update(isStdout ? "stdout" : file, done),
+    });
+    progress.clear();
+    if (!isStdout) giveToDirectoryOwner(file, startedAt);
+    const text = `Wrote a ${describeBackup(info)} to ${isStdout ? "stdout" : file}.`;
+    (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify(info) : text}\n`);
+  } finally {
+    progress.clear();
+    interruption.release();
+  }
+}
+
+/** Describes a backup for use inside a sentence: "backup of cluster NAME from TIME (…)". */
+export function describeBackup({ cluster, createdAt, index, bytes }: BackupInfo): string {
+  const time = new Date(createdAt).toISOString();
+  return `backup of cluster ${cluster} from ${time} (entry ${index}, ${formatSize(bytes)})`;
+}

@@ -1,0 +1,194 @@
+import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import {
+  type BackupSource,
+  listBackups,
+  type ReplayInfo,
+  type ReplayOptions,
+  replayBackup,
+  type StateMachine,
+} from "@octopii/core";
+import { downloadHistory } from "@octopii/core/embedding";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { withCluster } from "../client/cluster-command.js";
+import { integerParser } from "../command/argument-parsers.js";
+import { type Io, usageError } from "../command/command.js";
+import { Interruption } from "../command/interruption.js";
+import { withTemporaryPath } from "../data/replace-file.js";
+import { createReplayMachine } from "./create-replay-machine.js";
+
+/** The options of {@link addMomentOptions}. */
+export interface MomentOptions {
+  readonly at?: number;
+  readonly atRevision?: number;
+  readonly history?: number;
+}
+
+/** What {@link withBackupFile} reads. */
+interface ReadOptions extends MomentOptions {
+  readonly start?: ReplayOptions["start"];
+  /** Receives the state machine of a store before the replay. */
+  readonly observe?: (machine: StateMachine) => void;
+  readonly isFromNode?: true;
+}
+
+/** A continuous backup, or a temporary copy of a node's snapshot and log. */
+export interface PastSource {
+  readonly location: string;
+  readonly options: ReadOptions;
+}
+
+export const hasMoment = ({ at, atRevision }: MomentOptions): boolean =>
+  (at ?? atRevision) !== undefined;
+
+export const parseMoment = (text: string): MomentOptions =>
+  /^\d+$/.test(text) ? { atRevision: parseRevision(text) } : { at: parseTime(text) };
+
+/** Adds the options that select a past moment. */
+export function addMomentOptions(command: Command): Command {
+  return command
+    .option("--at <time>", "a past time, such as 2030-01-31T12:00Z", parseTime)
+    .addOption(
+      new Option("--at-revision <revision>", "a past revision")
+        .argParser(parseRevision)
+        .conflicts("at"),
+    )
+    .option("--history <id>", 'a history from "octopii backup list"', integerParser(1));
+}
+
+/** Requires a zone, because a time in the wrong one would restore the wrong state in silence. */
+function parseTime(text: string): number {
+  const [, day] = /^\d{4}-\d\d-(\d\d)T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
+  // `Date.parse` moves February 30 to March.
+  const isRealDay = new Date(text.slice(0, 10)).getUTCDate() === Number(day);
+  if (isRealDay && Date.parse(text) >= 0) return Date.parse(text);
+  throw new InvalidArgumentError("Expected a time with its zone, such as 2030-01-31T12:00:00Z.");
+}
+
+/** A revision has 16 digits after a restore. */
+function parseRevision(text: string): number {
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new InvalidArgumentError("Expected an integer of at least 0.");
+}
+
+/** Whether a location is the destination of a continuous backup, as opposed to a backup file. */
+export const isDestination = (location: string): boolean =>
+  location.includes("://") || statSync(location, { throwIfNoEntry: false })?.isDirectory() === true;
+
+/** The private key comes from a variable, because other users can read a process's arguments. */
+export const toBackupSource = (destination: string): BackupSource => ({
+  destination,
+  privateKey: process.env.OCTOPII_BACKUP_PRIVATE_KEY?.trim() || undefined,
+});
+
+/** Throws if a moment is selected, for a command that does not read a continuous backup. */
+function rejectMoment({ at, atRevision, history }: MomentOptions, remedy: string): void {
+  if ((at ?? atRevision ?? history) !== undefined)
+    throw usageError(`--at, --at-revision and --history need a continuous backup. ${remedy}`);
+}
+
+/**
+ * Calls `run` with a backup file: `location` itself, or a temporary one with the selected moment of
+ * a continuous backup, which `replayed` then describes.
+ */
+export async function withBackupFile<Result>(
+  location: string,
+  moment: ReadOptions,
+  io: Io,
+  run: (path: string, replayed?: ReplayInfo) => Promise<Result>,
+): Promise<Result> {
+  if (!isDestination(location)) {
+    rejectMoment(moment, `${location} is not one, so name its directory or bucket`);
+    return run(location);
+  }
+  const directory = mkdtempSync(join(tmpdir(), "octopii-replay-"));
+  const interruption = new Interruption("Reading the backup was interrupted.");
+  const { signal } = interruption;
+  try {
+    return await withTemporaryPath(directory, signal, async () => {
+      const path = join(directory, "backup");
+      const stateDirectory = join(directory, "state");
+      const { at: time, atRevision: revision, history: clusterId, start, observe } = moment;
+      const createStateMachine = (name: string | null, snapshotBytes: number) =>
+        createReplayMachine({ name, snapshotBytes, observe }, io);
+      const options = {
+        createStateMachine,
+        time,
+        revision,
+        clusterId,
+        start,
+        stateDirectory,
+        signal,
+      };
+      // The copy of a node's log is never encrypted, and its temporary path means nothing to users.
+      const source = moment.isFromNode ? { destination: location } : toBackupSource(location);
+      const info = await replayBackup(source, path, options).catch((error: Error) => {
+        if (moment.isFromNode) error.message = error.message.replaceAll(location, "the node's log");
+        throw error;
+      });
+      rmSync(stateDirectory, { recursive: true, force: true });
+      for (const problem of info.problems) io.stderr.write(`Warning: ${problem}\n`);
+      const lastWrite = new Date(info.createdAt).toISOString();
+      io.stderr.write(`Read revision ${info.revision}, from ${lastWrite}.\n`);
+      return run(path, info);
+    });
+  } finally {
+    interruption.release();
+  }
+}
+
+/**
+ * Calls `run` with the continuous backup that `data` names, or else with a copy from the cluster.
+ */
+export async function withPastSource<Result>(
+  data: Command,
+  io: Io,
+  run: (source: PastSource) => Promise<Result>,
+): Promise<Result> {
+  const { backup, history } = data.opts<MomentOptions & { backup?: string }>();
+  if (backup !== undefined && isDestination(backup))
+    return run({ location: backup, options: history === undefined ? {} : { history } });
+  if (history !== undefined) throw usageError("--history needs a continuous backup in --backup");
+  if (backup !== undefined)
+    io.stderr.write(
+      `${backup} is not a continuous backup, so the cluster's log is read instead.\n`,
+    );
+  const location = mkdtempSync(join(tmpdir(), "octopii-log-"));
+  const interruption = new Interruption("Reading the log was interrupted.");
+  const { signal } = interruption;
+  try {
+    return await withTemporaryPath(location, signal, async () => {
+      await withCluster(data, io, ({ client }) => downloadHistory(client, location, { signal }));
+      return run({ location, options: { isFromNode: true } });
+    });
+  } finally {
+    interruption.release();
+  }
+}
+
+/** Calls `run` with a backup file of the past state that the options of `data` select. */
+export function withPastFile<Result>(
+  data: Command,
+  io: Io,
+  run: (path: string) => Promise<Result>,
+): Promise<Result> {
+  const moment = data.opts<MomentOptions & { backup?: string }>();
+  if (moment.backup !== undefined && !hasMoment(moment))
+    return withBackupFile(moment.backup, moment, io, run);
+  return withPastSource(data, io, ({ location, options }) =>
+    withBackupFile(location, { ...moment, ...options }, io, run),
+  );
+}
+
+/** Returns the other histories of the cluster that wrote `clusterId`, oldest first. */
+export async function listOtherHistories(
+  { location, options }: PastSource,
+  clusterId: number | undefined,
+): Promise<{ earlier: number[]; later: number[] }> {
+  const all = options.isFromNode ? [] : await listBackups(toBackupSource(location));
+  const own = all.find((one) => one.clusterId === clusterId);
+  const ids = all.filter((one) => one.cluster === own?.cluster).map((one) => one.clusterId);
+  const at = ids.indexOf(clusterId ?? 0);
+  return { earlier: ids.slice(0, at), later: ids.slice(at + 1) };
+}

@@ -1,0 +1,44 @@
+import { restoreBackup } from "@octopii/core";
+import { type Command, Option } from "commander";
+import type { CommandContext } from "../command/command.js";
+import { readNodeConfig } from "../config/node-config.js";
+import { validateDirectoryOwner } from "../files/ownership.js";
+import { describeBackup } from "./backup-command.js";
+import { addMomentOptions, type MomentOptions, withBackupFile } from "./backup-source.js";
+
+const help = `
+Run this command for every initial member of the new cluster, with the same
+backup and an empty data directory, then start the nodes. Their names, IDs and
+addresses may differ from the old ones. The new cluster rejects the old nodes.
+The whole backup is verified before anything is written.
+
+Examples:
+  octopii restore today.backup --config node-1.json
+  octopii restore /mnt/backups --at 2030-01-31T12:00Z --config node-1.json
+
+Exit codes: 0 success; 1 failure or a corrupt backup; 2 invalid input.`;
+
+const revocationWarning =
+  'Warning: certificates that were revoked after this backup are valid again. Before you let clients reach the new cluster, list the restored revocations with "octopii certs revoked", and repeat the missing ones with "octopii certs revoke". If you do not know which are missing, move to a new CA.\n';
+
+export function addRestoreCommand(program: Command, { io }: CommandContext): void {
+  addMomentOptions(program.command("restore"))
+    .description("Create a member of a new cluster from a backup")
+    .argument("<backup>", "a file, or the directory or bucket of a continuous backup")
+    .addOption(
+      new Option("--config <file>", "the new node (default: the OCTOPII_* variables)").env(
+        "OCTOPII_CONFIG",
+      ),
+    )
+    .option("--json", "print the result as JSON")
+    .addHelpText("after", help)
+    .action(async (file: string, options: MomentOptions & { config?: string; json?: true }) => {
+      // This command opens no connection, so it does not load a custom transport.
+      const node = readNodeConfig(options.config, "auto");
+      validateDirectoryOwner(node.directory);
+      const info = await withBackupFile(file, options, io, (path) => restoreBackup(path, node));
+      const text = `Restored the ${describeBackup(info)} into ${node.directory}. Restore the other initial members with the same backup and moment, then start all of them.`;
+      io.stdout.write(`${options.json ? JSON.stringify(info) : text}\n`);
+      io.stderr.write(revocationWarning);
+    });
+}

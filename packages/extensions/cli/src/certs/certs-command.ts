@@ -1,0 +1,383 @@
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import {
+  type CertificateInfo,
+  checkValidity,
+  createAuthority,
+  type IssuedCertificate,
+  issueClientCertificate,
+  issueNodeCertificate,
+  readCertificate,
+} from "@octopii/certificates";
+import { findPemCertificates } from "@octopii/common";
+import type { ClientRole } from "@octopii/interfaces";
+import { systemClock } from "@octopii/system";
+import { type Command, Option } from "commander";
+import { integerParser, parseNodeAddress, parseNodeId } from "../command/argument-parsers.js";
+import { type CommandContext, type Io, usageError } from "../command/command.js";
+import { findCertificateFiles } from "../config/certificate-config.js";
+import { ConfigFile } from "../config/config-file.js";
+import { nodeConfigFields } from "../config/node-config.js";
+import type { KeyPairPaths } from "../dev/layout.js";
+import { CliError } from "../errors.js";
+import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files/files.js";
+import { giveToDirectoryOwner, isRoot } from "../files/ownership.js";
+import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
+import { addRevokeCommands } from "./revoke-command.js";
+import { validateKeyHolder } from "./rotation-proof.js";
+
+const help = `
+Examples:
+  octopii certs init --cluster shop
+  octopii certs issue --node 1 --out node-1
+  octopii certs issue --nodes 5 --out tls
+  octopii certs issue --client ada --role admin
+
+Anyone who has authority.key can join the cluster, so keep it off the nodes.
+Only rotate overwrites files, and keeps their owner and mode. When root runs a
+command, new files except authority.key belong to the owner of their directory.
+
+Exit codes: 0 success; 1 (show) a certificate has expired, is not yet valid, or
+is in the last quarter of its lifetime (at most 30 days), (revoke) the change
+failed, or (rotate) the certificate is revoked or the cluster did not respond;
+2 invalid input.`;
+
+const dayMs = 24 * 60 * 60 * 1000;
+const maxDays = 36_500;
+
+/** The options shared by the subcommands that write a certificate. */
+interface IssueOptions {
+  readonly authority: string;
+  readonly days?: number;
+  readonly host?: readonly string[];
+  readonly json?: true;
+}
+
+const createHostOption = (byDefault: string): Option =>
+  new Option(
+    "--host <hosts...>",
+    `a node's DNS names and IP addresses, for etcd clients (default: ${byDefault})`,
+  );
+
+export function addCertsCommand(program: Command, context: CommandContext): void {
+  const { io } = context;
+  const certs = program
+    .command("certs")
+    .description("Create, rotate, revoke and inspect certificates")
+    .enablePositionalOptions(false)
+    .option("--json", "print the result as JSON")
+    .addHelpText("after", help);
+  const addSubcommand = (name: string, defaultDays: number | string): Command =>
+    certs
+      .command(name)
+      .option("--authority <dir>", "directory of the certificate authority", "authority")
+      .option(
+        "--days <n>",
+        `days of validity (default: ${defaultDays})`,
+        integerParser(1, maxDays),
+      );
+  addSubcommand("init", 3650)
+    .description("Create a cluster's certificate authority: authority.pem and authority.key")
+    .requiredOption("--cluster <name>", "name of the cluster")
+    .action((_options, command: Command) => init(command.optsWithGlobals(), io));
+  addSubcommand("issue", 365)
+    .description("Issue node-ID.pem and .key, or NAME.pem and .key, and copy authority.pem")
+    .addOption(
+      new Option("--node <id>", "issue for a node").argParser(parseNodeId).conflicts("client"),
+    )
+    .addOption(
+      new Option("--nodes <count>", "issue for the nodes 1 to COUNT")
+        .argParser(integerParser(1, 100))
+        .conflicts(["node", "client", "role"]),
+    )
+    .option("--client <name>", "issue for a client")
+    .addOption(
+      new Option("--role <role>", "role of the client (default: read-write)")
+        .choices(["admin", "read-write", "read-only"])
+        .conflicts("node"),
+    )
+    .addOption(createHostOption("none").conflicts("client"))
+    .option("--out <dir>", "output directory", ".")
+    .action((options: { nodes?: number }, command: Command) =>
+      (options.nodes === undefined ? issue : issueForNodes)(command.optsWithGlobals(), io),
+    );
+  addSubcommand("rotate", "as many as before")
+    .description("Replace a certificate in place; a running node loads it within seconds")
+    .requiredOption("--config <file>", "node or client configuration that names the certificate")
+    .addOption(createHostOption("the same as before"))
+    .option("--addresses <list>", "the nodes (default: those in --config)", (list) =>
+      list.split(",").map(parseNodeAddress),
+    )
+    .option(
+      "--timeout <seconds>",
+      "how long to wait for them (default: 10)",
+      integerParser(1, 86_400),
+    )
+    .option("--offline", "do not check with the cluster that it is not revoked")
+    .action((_options, command: Command) => rotate(command.optsWithGlobals(), io));
+  addRevokeCommands(certs, io);
+  certs
+    .command("show <files...>")
+    .description("Print the identity and validity period of certificates")
+    .action((files: string[]) => {
+      context.exitCode = printCertificates(files, certs.opts().json === true, io);
+    });
+}
+
+async function init(options: IssueOptions & { readonly cluster: string }, io: Io): Promise<void> {
+  const { cluster } = options;
+  const paths = getAuthorityPaths(options);
+  rejectExisting(Object.values(paths));
+  const authority = await withUsageErrors(() =>
+    createAuthority({ cluster, ...toValidity(options) }),
+  );
+  // If root runs this command, root keeps the authority's key, because no node needs to read it.
+  writeNew(paths, authority, "caller");
+  printPaths(options, io, paths);
+}
+
+async function issue(
+  options: IssueOptions & {
+    readonly node?: number;
+    readonly client?: string;
+    readonly role?: ClientRole;
+    readonly out: string;
+  },
+  io: Io,
+): Promise<void> {
+  const { node: nodeId = null, client, role = null, out } = options;
+  if (nodeId === null && client === undefined)
+    throw usageError("either --node <id> or --client <name> is required");
+  const authority = readAuthority(options);
+  const cluster = readCertificate(authority.certificate).cluster ?? "";
+  const name = client ?? `node-${nodeId}`;
+  const issued = await issueCertificate(authority, { cluster, name, nodeId, role }, options);
+  const paths = { certificate: join(out, `${name}.pem`), privateKey: join(out, `${name}.key`) };
+  rejectExisting(Object.values(paths));
+  writeNew(paths, issued);
+  copyAuthority(authority, out);
+  printPaths(options, io, paths);
+}
+
+/** Issues the certificates of nodes 1 to `nodes` into one directory, which all of them can use. */
+async function issueForNodes(
+  options: IssueOptions & { readonly nodes: number; readonly out: string },
+  io: Io,
+): Promise<void> {
+  const { nodes, out } = options;
+  const authority = readAuthority(options);
+  const cluster = readCertificate(authority.certificate).cluster ?? "";
+  const all = Array.from({ length: nodes }, (_, i) => ({
+    certificate: join(out, `node-${i + 1}.pem`),
+    privateKey: join(out, `node-${i + 1}.key`),
+  }));
+  rejectExisting(all.flatMap((paths) => Object.values(paths)));
+  for (const [i, paths] of all.entries()) {
+    const subject = { cluster, name: `node-${i + 1}`, nodeId: i + 1, role: null };
+    writeNew(paths, await issueCertificate(authority, subject, options));
+    printPaths(options, io, paths);
+  }
+  copyAuthority(authority, out);
+}
+
+/**
+ * Copies authority.pem to `out`, so that the directory can be used as the option `certificates`. An
+ * existing file is kept, because it may list several authorities.
+ */
+function copyAuthority({ certificate }: IssuedCertificate, out: string): void {
+  const copy = join(out, "authority.pem");
+  if (!existsSync(copy)) writeFileAtomic(copy, certificate, 0o644, "directory");
+}
+
+async function rotate(
+  options: IssueOptions & RevocationFlags & { readonly config: string; readonly offline?: true },
+  io: Io,
+): Promise<void> {
+  const file = new ConfigFile(options.config, [
+    ...nodeConfigFields,
+    "addresses",
+    "connectTimeoutMs",
+  ]);
+  const { authorities, ...paths } = findCertificateFiles(file);
+  if (paths.certificate !== "" && paths.certificate === paths.privateKey)
+    file.problems.push("certificate and privateKey must be separate files to be rotated");
+  file.check();
+  const oldText = readText(paths.certificate);
+  const old = readCertificate(oldText);
+  const authority = readAuthority(options);
+  assertTrusted(authority, authorities);
+  const { cluster, name, nodeId, role, serialNumber } = old;
+  if (cluster === null || name === null) {
+    throw new CliError(
+      "OCTOPII_CLI_INVALID_INPUT",
+      `${paths.certificate} is not a node or client certificate.`,
+    );
+  }
+  const keyOwner = isRoot()
+    ? validateKeyHolder({ ...paths, authorities }, oldText, authority.certificate)
+    : "previous";
+  if (!options.offline) {
+    const trust = { authority, authorities: readText(authorities) };
+    await checkRevocation(file, { cluster, serialNumber }, trust, options);
+  }
+  const oldDays = Math.round((old.notAfterMs - old.notBeforeMs) / dayMs);
+  const { days = Math.min(maxDays, Math.max(1, oldDays)) } = options;
+  const issued = await issueCertificate(
+    authority,
+    { cluster, name, nodeId, role },
+    { host: [...old.dnsNames, ...old.ipAddresses], ...options, days },
+  );
+  writeFileAtomic(paths.privateKey, issued.privateKey, 0o600, keyOwner);
+  writeFileAtomic(paths.certificate, issued.certificate, 0o644);
+  printPaths(options, io, paths, describe(paths.certificate, readCertificate(issued.certificate)));
+}
+
+/** Issues a node certificate, or a client certificate if `nodeId` is null. */
+function issueCertificate(
+  authority: IssuedCertificate,
+  {
+    nodeId,
+    role,
+    ...names
+  }: { cluster: string; name: string } & Pick<CertificateInfo, "nodeId" | "role">,
+  options: IssueOptions,
+): Promise<IssuedCertificate> {
+  const request = { ...names, ...toValidity(options) };
+  return withUsageErrors(() =>
+    nodeId === null
+      ? issueClientCertificate(authority, { ...request, ...(role !== null && { role }) })
+      : issueNodeCertificate(authority, { ...request, nodeId, hosts: options.host ?? [] }),
+  );
+}
+
+/**
+ * Throws unless the file `authorities` lists the signing authority. Otherwise a rotation would
+ * replace a working certificate with one that the node rejects at its next start.
+ */
+function assertTrusted({ certificate }: IssuedCertificate, authorities: string): void {
+  const { fingerprint } = readCertificate(certificate);
+  if (readAll(authorities).some((trusted) => trusted.fingerprint === fingerprint)) return;
+  const message = `The authority is not listed in ${authorities}, so nothing was changed. Pass another --authority, or first add this one to that file on every node.`;
+  throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+}
+
+function printPaths(
+  { json }: IssueOptions,
+  { stdout }: Io,
+  paths: KeyPairPaths,
+  text = `${paths.certificate}\n${paths.privateKey}`,
+): void {
+  stdout.write(`${json ? JSON.stringify(paths) : text}\n`);
+}
+
+/** @returns The exit code. */
+function printCertificates(files: readonly string[], json: boolean, io: Io): number {
+  const found = files.flatMap((file) => readAll(file).map((info) => ({ file, info })));
+  const states = found.map(({ info }) => checkValidity(info).state);
+  if (json)
+    io.stdout.write(
+      `${JSON.stringify(found.map(({ file, info }, i) => ({ file, state: states[i], ...info })))}\n`,
+    );
+  else for (const { file, info } of found) io.stdout.write(`${describe(file, info)}\n`);
+  return states.every((state) => state === "valid") ? 0 : 1;
+}
+
+function describe(file: string, info: CertificateInfo): string {
+  const { kind, cluster, nodeId, name, role, fingerprint } = info;
+  const subject =
+    kind === "node"
+      ? `node ${String(nodeId)} (${String(name)})`
+      : kind === "client"
+        ? `${String(role)} client ${String(name)}`
+        : kind;
+  const date = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
+  const period = `${date(info.notBeforeMs)} to ${date(info.notAfterMs)}`;
+  return `${file}: ${subject} of cluster ${String(cluster)}, ${period}. ${checkValidity(info).message}\n  SHA-256 ${fingerprint}\n  Serial number ${info.serialNumber}`;
+}
+
+/** Reads all certificates in a PEM file. It has several while a cluster changes its authority. */
+function readAll(path: string): CertificateInfo[] {
+  const blocks = findPemCertificates(readText(path));
+  if (blocks.length > 0) return blocks.map((block) => readCertificate(block));
+  throw new CliError(
+    "OCTOPII_CLI_INVALID_INPUT",
+    `${path} contains no PEM certificate. Pass the .pem file that was issued.`,
+  );
+}
+
+function readText(path: string): string {
+  const text = readIfExists(path);
+  if (text === null)
+    throw new CliError(
+      "OCTOPII_CLI_INVALID_INPUT",
+      `${path} does not exist. Pass the path of a certificate.`,
+    );
+  return text;
+}
+
+function getAuthorityPaths({ authority: directory }: IssueOptions): KeyPairPaths {
+  return {
+    certificate: join(directory, "authority.pem"),
+    privateKey: join(directory, "authority.key"),
+  };
+}
+
+function readAuthority(options: IssueOptions): IssuedCertificate {
+  const paths = getAuthorityPaths(options);
+  for (const path of Object.values(paths)) {
+    if (existsSync(path)) continue;
+    const message = `No certificate authority in ${dirname(path)}: ${path} is missing. Run "octopii certs init", or pass --authority.`;
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+  }
+  return {
+    certificate: readFileSync(paths.certificate, "utf8"),
+    privateKey: readFileSync(paths.privateKey, "utf8"),
+  };
+}
+
+function toValidity({ days }: IssueOptions): { readonly validityDays?: number } {
+  return days === undefined ? {} : { validityDays: days };
+}
+
+function rejectExisting(paths: readonly string[]): void {
+  const existing = paths.find((path) => existsSync(path));
+  if (existing === undefined) return;
+  throw new CliError(
+    "OCTOPII_CLI_INVALID_INPUT",
+    `${existing} already exists and will not be overwritten. Remove it, or choose another directory.`,
+  );
+}
+
+/**
+ * Writes a key pair, with a clear error if the user named a file instead of a directory.
+ * @param keyOwner - Who gets the key if root runs the command.
+ */
+function writeNew(
+  paths: KeyPairPaths,
+  issued: IssuedCertificate,
+  keyOwner: "directory" | "caller" = "directory",
+): void {
+  try {
+    const startedAt = systemClock.wallTime();
+    makePrivateDirectory(dirname(paths.certificate), (path) =>
+      giveToDirectoryOwner(path, startedAt),
+    );
+    writeFileAtomic(paths.privateKey, issued.privateKey, 0o600, keyOwner);
+    writeFileAtomic(paths.certificate, issued.certificate, 0o644, "directory");
+  } catch (error) {
+    const { code = "" } = error as NodeJS.ErrnoException;
+    if (!["EEXIST", "ENOTDIR"].includes(code)) throw error;
+    const message = `${dirname(paths.certificate)} is not a directory. Pass the path of a directory.`;
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
+  }
+}
+
+/** Converts the `RangeError` for an invalid cluster or client name into a usage error. */
+async function withUsageErrors<T>(create: () => Promise<T>): Promise<T> {
+  try {
+    return await create();
+  } catch (error) {
+    if (error instanceof RangeError) throw usageError(error.message);
+    throw error;
+  }
+}

@@ -1,0 +1,63 @@
+import { type IssuedCertificate, issueClientCertificate } from "@octopii/certificates";
+import { getErrorMessage } from "@octopii/common";
+import { runRead } from "../client/requests.js";
+import { usageError } from "../command/command.js";
+import { connect } from "../config/client-config.js";
+import type { ConfigFile } from "../config/config-file.js";
+import { readTransportConfig } from "../config/transport-config.js";
+import { CliError } from "../errors.js";
+
+/** The flags of `certs rotate` that select the cluster. */
+export interface RevocationFlags {
+  readonly addresses?: readonly string[];
+  readonly timeout?: number;
+}
+
+/**
+ * Throws unless the cluster confirms that a certificate is not revoked. Connects with a temporary
+ * certificate, because the old one may have expired or belong to a node that has not joined yet.
+ */
+export async function checkRevocation(
+  file: ConfigFile,
+  { cluster, serialNumber }: { readonly cluster: string; readonly serialNumber: string },
+  {
+    authority,
+    authorities,
+  }: { readonly authority: IssuedCertificate; readonly authorities: string },
+  { addresses = findAddresses(file), timeout }: RevocationFlags,
+): Promise<void> {
+  const transport = readTransportConfig(file);
+  file.check();
+  if (addresses.length === 0)
+    throw usageError(
+      `${file.path} names no node to check for a revocation. Pass --addresses, or --offline`,
+    );
+  const subject = { cluster, name: "certs-rotate", role: "read-only", validityDays: 1 } as const;
+  const credentials = { ...(await issueClientCertificate(authority, subject)), authorities };
+  const client = connect({ cluster, addresses, credentials, ...transport });
+  try {
+    const revoked = await runRead((timeoutMs) => client.listRevokedCertificates({ timeoutMs }), {
+      timeoutMs: timeout && timeout * 1_000,
+    });
+    if (!revoked.includes(serialNumber)) return;
+  } catch (cause) {
+    const message = `Cannot check whether the certificate is revoked, so nothing was changed. ${getErrorMessage(cause)} To rotate without the check, pass --offline.`;
+    throw new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause });
+  } finally {
+    await client.close();
+  }
+  const message = `Certificate ${serialNumber} is revoked, so it was not renewed. If its holder is trusted again, use "octopii certs issue".`;
+  throw new CliError("OCTOPII_CLI_FAILED", message);
+}
+
+/** Returns the addresses of the nodes in a client's or a node's configuration. */
+function findAddresses(file: ConfigFile): string[] {
+  const members = [file.get("members")].flat().map((member) => Object(member).address);
+  const all = [
+    file.get("addresses"),
+    file.get("join"),
+    Object(file.get("discovery")).name,
+    members,
+  ];
+  return all.flat().filter((address) => typeof address === "string");
+}

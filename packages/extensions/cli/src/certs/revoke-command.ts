@@ -1,0 +1,82 @@
+import { readCertificate } from "@octopii/certificates";
+import type { Command } from "commander";
+import { addClusterOptions, withCluster } from "../client/cluster-command.js";
+import { defaultTimeoutMs, runChange, runRead } from "../client/requests.js";
+import { type Io, usageError } from "../command/command.js";
+import { readIfExists } from "../files/files.js";
+
+const help = `
+Examples:
+  octopii certs revoke ada.pem
+  octopii certs revoke --serial 5F3A09C2D4E1B7788A6C0D9E2F413B55
+
+A revocation is permanent, and needs a certificate with the admin role. The
+cluster rejects one for the caller's own certificate, or one that would leave it
+without a quorum. "octopii certs show" and the audit log print serial numbers.
+Prefer the file: the cluster has no list of issued certificates, so it cannot
+detect a mistyped serial number.
+
+Exit codes: 0 success; 1 rejected, no quorum, or unknown outcome; 2 invalid
+input.`;
+
+const unverifiedWarning =
+  "Warning: the cluster cannot check that a certificate has this serial number. If it is mistyped, the certificate is still valid. Compare it with the audit log.\n";
+
+/** Adds `revoke` and `revoked` to `octopii certs`. */
+export function addRevokeCommands(certs: Command, io: Io): void {
+  const revoke = addClusterOptions(certs.command("revoke"), defaultTimeoutMs)
+    .description("Revoke a certificate on all nodes, and close its connections")
+    .argument("[file]", "the certificate, as a PEM file")
+    .option("--serial <hex>", "the serial number, if the file is not available")
+    .addHelpText("after", help);
+  revoke.action((file: string | undefined, options: { serial?: string }) => {
+    const { serialNumber, cluster, holder } = identify(file, options.serial);
+    return withCluster(revoke, io, async ({ client, config, timeoutMs, json }) => {
+      if (cluster !== null && cluster !== config.cluster)
+        throw usageError(`${file} is for cluster ${cluster}, not ${config.cluster}`);
+      await runChange((limit) => client.revokeCertificate(serialNumber, { timeoutMs: limit }), {
+        what: `certificate ${serialNumber} was revoked`,
+        check: "octopii certs revoked",
+        timeoutMs,
+      });
+      if (holder === null) io.stderr.write(unverifiedWarning);
+      const text =
+        holder === null
+          ? `Serial number ${serialNumber} was revoked.`
+          : `Certificate ${serialNumber} of ${holder} was revoked.`;
+      io.stdout.write(`${json ? JSON.stringify({ revoked: serialNumber }) : text}\n`);
+    });
+  });
+  const list = addClusterOptions(certs.command("revoked"), defaultTimeoutMs);
+  list.description("List the serial numbers of the revoked certificates").action(() =>
+    withCluster(list, io, async ({ client, timeoutMs, json }) => {
+      const fetch = (limit: number) => client.listRevokedCertificates({ timeoutMs: limit });
+      const all = await runRead(fetch, { timeoutMs });
+      io.stdout.write(json ? `${JSON.stringify(all)}\n` : all.map((one) => `${one}\n`).join(""));
+    }),
+  );
+}
+
+/** The certificate to revoke. `cluster` and `holder` are null if only its number is known. */
+interface Target {
+  readonly serialNumber: string;
+  readonly cluster: string | null;
+  readonly holder: string | null;
+}
+
+function identify(file: string | undefined, serialNumber: string | undefined): Target {
+  if (file === undefined && serialNumber !== undefined) {
+    if (!/^-?[0-9a-f]{2}(:?[0-9a-f]{2})*$/i.test(serialNumber))
+      throw usageError(`--serial must be pairs of hexadecimal digits, not ${serialNumber}`);
+    return { serialNumber, cluster: null, holder: null };
+  }
+  if (file === undefined || serialNumber !== undefined)
+    throw usageError("pass either a certificate file or --serial");
+  const pem = readIfExists(file);
+  if (pem === null)
+    throw usageError(`${file} does not exist. To revoke by serial number, use --serial`);
+  const info = pem.includes("BEGIN CERTIFICATE") ? readCertificate(pem) : null;
+  if (info?.kind !== "node" && info?.kind !== "client")
+    throw usageError(`${file} is not a node or client certificate`);
+  return { ...info, holder: info.kind === "node" ? `node ${info.nodeId}` : `client ${info.name}` };
+}

@@ -1,0 +1,89 @@
+import type { Client } from "@octopii/core";
+import { isStoreError } from "@octopii/store";
+import type { AdminClient } from "@octopii/store/admin";
+import type { Command } from "commander";
+import { integerParser } from "../command/argument-parsers.js";
+import type { Io } from "../command/command.js";
+import {
+  addClientOptions,
+  type ClientConfig,
+  connect,
+  connectAdminClient,
+  connectStore,
+  loadClientConfig,
+} from "../config/client-config.js";
+import { CliError } from "../errors.js";
+import type { CoordinationClient } from "./coordination-client.js";
+
+/** A cluster client and the options shared by all commands that use one. */
+export interface ClusterCall<Connection = Client> {
+  readonly client: Connection;
+  readonly config: ClientConfig;
+  /** The value of `--timeout` in milliseconds, or undefined if the option was omitted. */
+  readonly timeoutMs: number | undefined;
+  readonly json: boolean;
+  readonly io: Io;
+}
+
+export type StoreCall = ClusterCall<CoordinationClient>;
+
+/** Adds `--config` and its alternatives, `--timeout` and `--json`, for {@link withCluster}. */
+export function addClusterOptions(command: Command, defaultTimeoutMs: number): Command {
+  return addClientOptions(command)
+    .option(
+      "--timeout <seconds>",
+      `how long to wait for the cluster (default: ${defaultTimeoutMs / 1_000})`,
+      integerParser(1, 86_400),
+    )
+    .option("--json", "print the result as JSON");
+}
+
+/** Creates a client from the options of `command`, calls `run`, and closes the client. */
+export function withCluster<Result>(
+  command: Command,
+  io: Io,
+  run: (call: ClusterCall) => Promise<Result>,
+): Promise<Result> {
+  return withClient(connect, command, io, run);
+}
+
+/** Like {@link withCluster}, with a client for the store. */
+export function withStore<Result>(
+  command: Command,
+  io: Io,
+  run: (call: StoreCall) => Promise<Result>,
+): Promise<Result> {
+  return withClient(connectStore, command, io, run).catch((cause: unknown) => {
+    const isMismatch = isStoreError(cause, "OCTOPII_STATE_MACHINE_MISMATCH");
+    const store = isMismatch && /this node runs ("[^"]+")/.exec(cause.message)?.[1];
+    if (!store) throw cause;
+    const message = `This cluster runs the application ${store}, not the key-value store of "octopii node". Use "octopii data" to read and change its tables.`;
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause });
+  });
+}
+
+/** Like {@link withCluster}, with a client for any store. */
+export function withAdmin<Result>(
+  command: Command,
+  io: Io,
+  run: (call: ClusterCall<AdminClient>) => Promise<Result>,
+): Promise<Result> {
+  return withClient(connectAdminClient, command, io, run);
+}
+
+async function withClient<Connection extends { close(): Promise<void> }, Result>(
+  open: (config: ClientConfig, timeoutMs: number | undefined) => Connection,
+  command: Command,
+  io: Io,
+  run: (call: ClusterCall<Connection>) => Promise<Result>,
+): Promise<Result> {
+  const options = command.optsWithGlobals<{ timeout?: number; json?: true }>();
+  const timeoutMs = options.timeout === undefined ? undefined : options.timeout * 1_000;
+  const config = await loadClientConfig(command);
+  const client = open(config, timeoutMs);
+  try {
+    return await run({ client, config, timeoutMs, json: options.json === true, io });
+  } finally {
+    await client.close();
+  }
+}

@@ -1,0 +1,230 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type Client,
+  CoreError,
+  isCoreError,
+  type MemberStatus,
+  type NodeStatus,
+} from "@octopii/core";
+import type { Command } from "commander";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
+import { fetchLeaderStatus } from "../client/leader-status.js";
+import { defaultTimeoutMs, runChange } from "../client/requests.js";
+import { parseNodeAddress, parseNodeId } from "../command/argument-parsers.js";
+import { type CommandContext, setDefaultAction } from "../command/command.js";
+
+const help = `
+Examples:
+  octopii members add 4 10.0.0.4:7000    then start node 4 with "join": true
+  octopii members promote 4
+  octopii members remove 2
+
+The cluster makes one change at a time, and rejects a change that would leave it
+without a quorum. Changes need a certificate with the admin role. A removed node
+has no rights until it is added again.
+
+Exit codes: 0 success; 1 change rejected, no quorum, or unknown outcome; 2
+invalid input.`;
+
+interface MembershipChange {
+  /** The completed change as a clause, such as "node 4 was removed". */
+  readonly what: string;
+  /** Returns why the change makes no sense for the current membership, or null if it does. */
+  readonly findProblem: (status: NodeStatus) => string | null;
+  readonly apply: (client: Client, options: { readonly timeoutMs: number }) => Promise<void>;
+  /**
+   * Completes the change after an unknown outcome. Only removals are sent again, because a delayed
+   * first attempt of another change could undo the operator's next command.
+   */
+  readonly resume: (call: ClusterCall, options: { readonly timeoutMs: number }) => Promise<void>;
+  readonly waitsForCatchUp?: true;
+}
+
+const requireMember =
+  (id: number) =>
+  ({ members }: NodeStatus): string | null =>
+    members.some((member) => member.id === id)
+      ? null
+      : `Node ${id} is not a member. Run "octopii members" to list the members.`;
+
+const isVoter = ({ members }: NodeStatus, id: number): boolean =>
+  members.some((member) => member.id === id && member.membership === "voter");
+
+const pollIntervalMs = 100;
+
+/**
+ * Creates a `resume` that does not repeat the change. It polls the leader until member `id`
+ * satisfies `isChanged`, which shows that the request was applied although its response was lost.
+ */
+const awaitMember =
+  (id: number, isChanged: (member: MemberStatus) => boolean): MembershipChange["resume"] =>
+  async ({ client, config }, { timeoutMs }) => {
+    // Wait at most the default timeout. A longer `--timeout` gives a learner time to catch up, but
+    // the leader stopped waiting for that when the connection broke.
+    const deadline = performance.now() + Math.min(timeoutMs, defaultTimeoutMs) - pollIntervalMs;
+    let barrierIndex: number | undefined;
+    do {
+      const status = await fetchLeaderStatus(client, config, deadline - performance.now());
+      const member = status.members.find((one) => one.id === id);
+      if (status.id === status.leaderId && member !== undefined && isChanged(member)) {
+        // Also wait until the leader's current last entry commits. The operator may stop a demoted
+        // node next, but the cluster needs it until a quorum has stored the entry after the change.
+        barrierIndex ??= status.lastIndex;
+        if (status.commitIndex >= barrierIndex) return;
+      }
+      await sleep(pollIntervalMs);
+    } while (performance.now() < deadline);
+    throw new Error("No leader has confirmed the change.");
+  };
+
+const add = (id: number, address: string): MembershipChange => ({
+  what: `node ${id} was added at ${address}`,
+  // Adding an existing voter would only change its address, so the ID is probably a typo.
+  findProblem: (status) =>
+    isVoter(status, id)
+      ? `Node ${id} is already a voter. Use "move" to change its address, or "demote" to make it a learner.`
+      : null,
+  apply: (client, options) => client.addLearner(id, address, options),
+  resume: awaitMember(id, (member) => member.address === address),
+});
+
+const promote = (id: number): MembershipChange => ({
+  what: `node ${id} was promoted to voter`,
+  findProblem: requireMember(id),
+  apply: (client, options) => client.promote(id, options),
+  resume: awaitMember(id, ({ membership }) => membership === "voter"),
+  waitsForCatchUp: true,
+});
+
+const demote = (id: number): MembershipChange => ({
+  what: `node ${id} was demoted to learner`,
+  findProblem: requireMember(id),
+  apply: (client, options) => client.demote(id, options),
+  resume: awaitMember(id, ({ membership }) => membership === "learner"),
+});
+
+const replace = (oldId: number, id: number, address: string): MembershipChange => ({
+  what: `node ${id} replaced node ${oldId}`,
+  findProblem: (status) =>
+    requireMember(oldId)(status) ??
+    (isVoter(status, id)
+      ? `Node ${id} is already a voter. Use another ID, or run "octopii members remove ${oldId}".`
+      : null),
+  apply: (client, options) => client.replaceMember(oldId, id, address, options),
+  resume: ({ client, config }, options) =>
+    client.replaceMember(oldId, id, address, options).catch(async (error: unknown) => {
+      if (!isCoreError(error, "OCTOPII_CORE_CHANGE_REJECTED")) throw error;
+      // The retry is also rejected if the first attempt succeeded, so check the membership. If the
+      // status is unavailable, report the rejection.
+      const status = await fetchLeaderStatus(client, config, options.timeoutMs).catch(() => null);
+      if (status === null || !isVoter(status, id)) throw error;
+      // The first attempt was applied. Removing the old node again changes nothing, but waits until
+      // a quorum has confirmed the change.
+      await client.remove(oldId, options);
+    }),
+  waitsForCatchUp: true,
+});
+
+const remove = (id: number): MembershipChange => ({
+  what: `node ${id} was removed`,
+  findProblem: requireMember(id),
+  apply: (client, options) => client.remove(id, options),
+  resume: ({ client }, options) => client.remove(id, options),
+});
+
+const move = (id: number, address: string): MembershipChange => ({
+  what: `node ${id} was moved to ${address}`,
+  findProblem: requireMember(id),
+  apply: (client, options) => client.updateAddress(id, address, options),
+  resume: awaitMember(id, (member) => member.address === address),
+});
+
+export function addMembersCommand(program: Command, { io }: CommandContext): void {
+  const members = addClusterOptions(program.command("members"), defaultTimeoutMs)
+    .description("List and change the members of a cluster")
+    .enablePositionalOptions(false)
+    .addHelpText("after", help);
+  members
+    .command("list")
+    .description("List the members, as the leader sees them (default)")
+    .action(() => withCluster(members, io, list));
+  const addChange = <Args extends unknown[]>(
+    usage: string,
+    description: string,
+    createChange: (...args: Args) => MembershipChange,
+  ): void => {
+    const command = members.command(usage).description(description);
+    for (const argument of command.registeredArguments)
+      argument.argParser<unknown>(argument.name() === "address" ? parseNodeAddress : parseNodeId);
+    command.action(() =>
+      withCluster(members, io, (call) =>
+        applyChange(createChange(...(command.processedArgs as Args)), call),
+      ),
+    );
+  };
+  addChange("add <id> <address>", "Add a learner, which receives the log but has no vote", add);
+  addChange("promote <id>", "Make a learner a voter once it has caught up", promote);
+  addChange("demote <id>", "Make a voter a learner", demote);
+  addChange("replace <old-id> <id> <address>", "Replace a member with a new node", replace);
+  addChange("remove <id>", "Remove a member", remove);
+  addChange("move <id> <address>", "Change the address of a member", move);
+  setDefaultAction(members, () => withCluster(members, io, list));
+}
+
+async function applyChange(
+  { what, findProblem, apply, resume, waitsForCatchUp }: MembershipChange,
+  call: ClusterCall,
+): Promise<void> {
+  const { client, config, timeoutMs, json, io } = call;
+  const problem = findProblem(await fetchLeaderStatus(client, config, timeoutMs));
+  if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
+  await runChange((limit) => apply(client, { timeoutMs: limit }), {
+    what,
+    check: "octopii members",
+    resume: (limit) => resume(call, { timeoutMs: limit }),
+    waitsForCatchUp,
+    timeoutMs,
+  });
+  io.stdout.write(
+    json ? `${JSON.stringify({ done: what })}\n` : `${what[0]?.toUpperCase()}${what.slice(1)}.\n`,
+  );
+}
+
+async function list({ client, config, timeoutMs, json, io }: ClusterCall): Promise<void> {
+  const status = await fetchLeaderStatus(client, config, timeoutMs);
+  io.stdout.write(json ? `${JSON.stringify(asJson(status))}\n` : asTable(status));
+}
+
+function asJson({ cluster, leaderId, lastIndex, members }: NodeStatus) {
+  const withLag = members.map((member) => ({
+    ...member,
+    lag: getLag(member.matchIndex, lastIndex),
+  }));
+  return { cluster, leader: leaderId === 0 ? null : leaderId, members: withLag };
+}
+
+function asTable({ leaderId, lastIndex, members }: NodeStatus): string {
+  const rows = members.map(({ id: node, membership, address, matchIndex }) => [
+    String(node),
+    node === leaderId ? "leader" : membership,
+    String(getLag(matchIndex, lastIndex) ?? "-"),
+    address ?? "-",
+  ]);
+  const all = [["node", "role", "lag", "address"], ...rows];
+  const widths = [0, 1, 2].map((column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
+  return all
+    .map(([node = "", role = "", lag = "", address = ""]) =>
+      [
+        node.padStart(widths[0] ?? 0),
+        role.padEnd(widths[1] ?? 0),
+        lag.padStart(widths[2] ?? 0),
+        address,
+      ].join("  "),
+    )
+    .map((row) => `${row}\n`)
+    .join("");
+}
+
+/** How many entries a member is missing, or null if its match index is unknown. */
+const getLag = (matchIndex: number | null, lastIndex: number): number | null =>
+  matchIndex === null ? null : lastIndex - matchIndex;

@@ -1,0 +1,35 @@
+import type { Command } from "commander";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
+import { runChange } from "../client/requests.js";
+import type { CommandContext } from "../command/command.js";
+
+const help = `
+Use it when "octopii status" shows the alarm timeAhead. Correct the clocks of
+the nodes first. Timers set to a date wait for that date. Other timers, leases
+and idempotency keys keep their remaining time. Times that the application has
+stored in its own rows do not change.
+
+Example:
+  octopii reset-time
+
+Exit codes: 0 success; 1 request rejected, no quorum, or unknown outcome; 2
+invalid input.`;
+
+const resetTimeoutMs = 10_000;
+
+export function addResetTimeCommand(program: Command, { io }: CommandContext): void {
+  const command = addClusterOptions(program.command("reset-time"), resetTimeoutMs)
+    .description("Set the store's time back to the clocks of the voters")
+    .addHelpText("after", help);
+  command.action(() => withCluster(command, io, resetTime));
+}
+
+async function resetTime(call: ClusterCall): Promise<void> {
+  const { client, timeoutMs = resetTimeoutMs, json, io } = call;
+  await runChange((limit) => client.resetTime({ timeoutMs: limit }), {
+    what: "the time was reset",
+    check: "octopii status",
+    timeoutMs,
+  });
+  io.stdout.write(json ? `${JSON.stringify({ reset: true })}\n` : "The store's time was reset.\n");
+}

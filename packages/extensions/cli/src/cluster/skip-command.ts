@@ -1,0 +1,50 @@
+import type { Command } from "commander";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
+import { fetchLeaderStatus } from "../client/leader-status.js";
+import { runChange } from "../client/requests.js";
+import { integerParser } from "../command/argument-parsers.js";
+import type { CommandContext } from "../command/command.js";
+
+const help = `
+The skipped command never takes effect on any node, including nodes that restart
+or join later. If you can fix the state machine so that it applies the entry, do
+that instead and lose nothing. The cluster does not skip an entry that any
+reachable node has applied.
+
+A state machine that cannot roll back to its last snapshot resumes only after
+its node restarts. The output says when this is needed.
+
+Example:
+  octopii skip 1729
+
+Exit codes: 0 success; 1 request rejected, no quorum, or unknown outcome; 2
+invalid input.`;
+
+/** Skipping rebuilds the state from the last snapshot, which can take a while. */
+const skipTimeoutMs = 60_000;
+
+export function addSkipCommand(program: Command, { io }: CommandContext): void {
+  const command = addClusterOptions(program.command("skip"), skipTimeoutMs)
+    .description("Skip a log entry at which all state machines have halted")
+    .argument("<index>", 'index of the entry, as shown by "octopii status"', integerParser(1))
+    .addHelpText("after", help);
+  command.action((index: number) => withCluster(command, io, (call) => skip(index, call)));
+}
+
+async function skip(index: number, call: ClusterCall): Promise<void> {
+  const { client, config, timeoutMs = skipTimeoutMs, json, io } = call;
+  await runChange((limit) => client.skipEntry(index, { timeoutMs: limit }), {
+    what: `entry ${index} was skipped`,
+    check: "octopii status",
+    timeoutMs,
+  });
+  const needsRestart = (await fetchLeaderStatus(client, config)).halted?.needsRestart === true;
+  const remedy = needsRestart
+    ? " Restart all nodes, one at a time, because their state machine cannot roll back."
+    : "";
+  io.stdout.write(
+    json
+      ? `${JSON.stringify({ skipped: index, needsRestart })}\n`
+      : `Entry ${index} was skipped.${remedy}\n`,
+  );
+}

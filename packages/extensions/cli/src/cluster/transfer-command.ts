@@ -1,0 +1,50 @@
+import { CoreError, type NodeStatus } from "@octopii/core";
+import type { Command } from "commander";
+import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
+import { fetchLeaderStatus } from "../client/leader-status.js";
+import { defaultTimeoutMs, runChange } from "../client/requests.js";
+import { parseNodeId } from "../command/argument-parsers.js";
+import type { CommandContext } from "../command/command.js";
+
+const help = `
+The leader first brings the target up to date, so no data is lost and the
+cluster is only briefly without a leader.
+
+Example:
+  octopii transfer 2    before shutting down the current leader's machine
+
+Exit codes: 0 the target is the leader; 1 leadership did not move, moved to
+another node, or the outcome is unknown; 2 invalid input.`;
+
+export function addTransferCommand(program: Command, { io }: CommandContext): void {
+  const command = addClusterOptions(program.command("transfer"), defaultTimeoutMs)
+    .description("Transfer leadership to another node")
+    .argument("<id>", "the new leader, which must be a voter", parseNodeId)
+    .addHelpText("after", help);
+  command.action((id: number) => withCluster(command, io, (call) => transfer(id, call)));
+}
+
+async function transfer(id: number, call: ClusterCall): Promise<void> {
+  const { client, config, timeoutMs, json, io } = call;
+  const status = await fetchLeaderStatus(client, config, timeoutMs);
+  const problem = findTargetProblem(status, id);
+  if (problem !== null) throw new CoreError("OCTOPII_CORE_TRANSFER_FAILED", problem);
+  const what = `node ${id} is the leader`;
+  if (status.leaderId !== id)
+    await runChange((limit) => client.transferLeadership(id, { timeoutMs: limit }), {
+      what,
+      check: "octopii status",
+      timeoutMs,
+    });
+  io.stdout.write(json ? `${JSON.stringify({ leader: id })}\n` : `Node ${id} is the leader.\n`);
+}
+
+/** Returns why the node cannot become leader, or null if it can. */
+function findTargetProblem({ members }: NodeStatus, id: number): string | null {
+  const member = members.find((candidate) => candidate.id === id);
+  if (member === undefined)
+    return `Node ${id} is not a member. Run "octopii members" to list the members.`;
+  return member.membership === "learner"
+    ? `Node ${id} is a learner and cannot become leader. Run "octopii members promote ${id}" first.`
+    : null;
+}

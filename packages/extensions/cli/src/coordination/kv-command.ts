@@ -1,0 +1,291 @@
+import { type Comparison, createCoordinator, type KeyValueEvent } from "@octopii/coordination";
+import { isStoreRejection } from "@octopii/store";
+import type { Command } from "commander";
+import { addClusterOptions, type StoreCall, withStore } from "../client/cluster-command.js";
+import { toBytes } from "../client/coordination-client.js";
+import { defaultTimeoutMs, hasUnknownOutcome, runChange, runQuery } from "../client/requests.js";
+import { integerParser } from "../command/argument-parsers.js";
+import { type CommandContext, usageError } from "../command/command.js";
+import { Interruption } from "../command/interruption.js";
+import { readInput } from "../data/read-value.js";
+import { CliError } from "../errors.js";
+import { writeAndDrain } from "../terminal/output.js";
+import { escapeText } from "../terminal/text.js";
+
+const help = `
+Examples:
+  octopii kv put colour green
+  octopii kv put colour red --if-value green    compare-and-swap
+  octopii kv put owner ada --if-revision 0      only if the key does not exist
+  octopii kv put session 42 --ttl 60            removed after a minute
+  octopii kv put logo --file logo.png
+  octopii kv get logo > copy.png
+  octopii kv watch col
+  octopii kv put -- flags -x       use -- before arguments that start with -
+
+put and del are retried until the cluster responds, and are applied at most
+once. After a timeout the outcome may be unknown: the write may have been
+applied, or may be applied later. stderr reports this, and with --json stdout
+has "outcome": "unknown". With --json, a value is in base64, or null if missing,
+and "revision" is the value for --if-revision and --after-revision.
+
+One revision can change several keys. To resume a watch without a gap, pass the
+last line's revision to --after-revision and its key to --after-key.
+
+keys reads one page at a time, and --timeout applies to each page. With --json
+and --limit, "next" is the value for --after if more keys follow.
+
+Exit codes: 0 success; 1 key not found, condition not met, no quorum, or unknown
+outcome; 2 invalid input.`;
+
+const maxPageKeys = 1_000;
+
+export function addKvCommand(program: Command, { io }: CommandContext): void {
+  const kv = addClusterOptions(program.command("kv"), defaultTimeoutMs)
+    .description("Read and write the key-value store of a cluster")
+    .enablePositionalOptions(false)
+    .addHelpText("after", help);
+  addConditionOptions(kv.command("put <key> [value]"))
+    .description("Store a value durably on a majority of the nodes")
+    .option("--file <file>", 'read the value from a file ("-" for stdin)')
+    .option("--ttl <seconds>", "remove the key after this time", integerParser(1, 2_000_000))
+    .action((key: string, text: string | undefined, options: PutOptions) => {
+      const { file } = options;
+      if ((text === undefined) === (file === undefined))
+        throw usageError("kv put requires either a value or --file, but not both");
+      return withStore(kv, io, async (call) => {
+        const value =
+          file === undefined ? new TextEncoder().encode(text) : await readInput(file, io);
+        await put(key, value, options, call);
+      });
+    });
+  kv.command("get <key>")
+    .description("Print the bytes of a value (a linearizable read)")
+    .action((key: string) => withStore(kv, io, (call) => get(key, call)));
+  addConditionOptions(kv.command("del <key>"))
+    .description("Remove a key")
+    .action((key: string, options: ConditionOptions) =>
+      withStore(kv, io, (call) => del(key, toCondition(options), call)),
+    );
+  kv.command("keys [prefix]")
+    .description("List the keys in order, one per line")
+    .option("--after <key>", "start after this key")
+    .option("--limit <count>", "list at most this many keys", integerParser(1))
+    .action((prefix: string | undefined, range: KeyRange) =>
+      withStore(kv, io, (call) => listKeys(prefix ?? "", range, call)),
+    );
+  kv.command("watch [prefix]")
+    .description("Print each change of the keys, until Ctrl-C")
+    .option("--after-revision <revision>", "resume after this revision", integerParser(0))
+    .option("--after-key <key>", "resume within that revision, after this key")
+    .option("--count <count>", "exit after this many changes", integerParser(1))
+    .action((prefix: string | undefined, range: WatchOptions) =>
+      withStore(kv, io, (call) => watchKeys(prefix ?? "", range, call)),
+    );
+}
+
+interface KeyRange {
+  readonly after?: string;
+  readonly limit?: number;
+}
+
+/** The condition that the key's current entry must meet for a write. */
+type Condition = Pick<Comparison, "value" | "modRevision">;
+
+interface ConditionOptions {
+  readonly ifValue?: string;
+  readonly ifRevision?: number;
+}
+
+interface PutOptions extends ConditionOptions {
+  readonly file?: string;
+  readonly ttl?: number;
+}
+
+function addConditionOptions(command: Command): Command {
+  return command
+    .option("--if-value <value>", "only if the key has this value")
+    .option(
+      "--if-revision <revision>",
+      "only if the key last changed at this revision (0: it does not exist)",
+      integerParser(0),
+    );
+}
+
+function toCondition({
+  ifValue: value,
+  ifRevision: modRevision,
+}: ConditionOptions): Condition | undefined {
+  return value === undefined && modRevision === undefined ? undefined : { value, modRevision };
+}
+
+async function put(
+  key: string,
+  value: Uint8Array,
+  options: PutOptions,
+  call: StoreCall,
+): Promise<void> {
+  const { client, timeoutMs, json, io } = call;
+  const { ttl } = options;
+  // The TTL is implemented with a lease. Its grant uses `runQuery`, which does not report unknown
+  // outcomes, because a lease that was granted unnoticed has no keys and simply expires.
+  const lease =
+    ttl &&
+    (await runQuery((ms) => client.commands.leaseGrant(ttl * 1_000, { timeoutMs: ms }), {
+      timeoutMs,
+    }));
+  const condition = toCondition(options);
+  const revision = await write(key, call, "stored", async (timeoutMs) => {
+    if (condition === undefined) return client.commands.kvPut({ key, value, lease }, { timeoutMs });
+    const transaction = { compare: [{ key, ...condition }], success: [{ put: key, value, lease }] };
+    const result = await client.commands.kvTransaction(transaction, { timeoutMs });
+    return result.succeeded ? result.revision : null;
+  }).catch((cause: unknown) => {
+    if (!isStoreRejection(cause)) throw cause;
+    const message = `The TTL of ${ttl} s passed before the cluster stored the key, so nothing was changed. Retry, or use a longer --ttl.`;
+    throw new CliError("OCTOPII_CLI_UNAVAILABLE", message, { cause });
+  });
+  if (revision === null) {
+    // The condition failed, so revoke the unused lease. Otherwise a script that retries with a long
+    // TTL would accumulate leases.
+    if (lease)
+      await client.commands
+        .leaseRevoke(lease, { timeoutMs: timeoutMs ?? defaultTimeoutMs })
+        .catch(() => undefined);
+    throw createCompareError(key);
+  }
+  if (json) io.stdout.write(`${JSON.stringify({ key, bytes: value.length, revision })}\n`);
+}
+
+async function get(key: string, { client, timeoutMs, json, io }: StoreCall): Promise<void> {
+  const entry = await runQuery((ms) => client.queries.kvGet(key, { timeoutMs: ms }), { timeoutMs });
+  if (json) {
+    const value = entry ? toBytes(entry).toString("base64") : null;
+    io.stdout.write(`${JSON.stringify({ key, value, revision: entry?.modRevision ?? 0 })}\n`);
+  }
+  if (entry === undefined) throw createNoSuchKeyError(key);
+  if (json) return;
+  io.stdout.write(toBytes(entry));
+  if (io.stdout.isTTY === true) io.stdout.write("\n");
+}
+
+async function del(key: string, condition: Condition | undefined, call: StoreCall): Promise<void> {
+  const { client, json, io } = call;
+  const existed = await write(key, call, "removed", async (timeoutMs) => {
+    if (condition === undefined) return client.commands.kvDelete(key, { timeoutMs });
+    const transaction = { compare: [{ key, ...condition }], success: [{ delete: key }] };
+    const { succeeded } = await client.commands.kvTransaction(transaction, { timeoutMs });
+    if (!succeeded) throw createCompareError(key);
+    return condition.modRevision !== 0;
+  });
+  if (json) io.stdout.write(`${JSON.stringify({ key, existed })}\n`);
+  if (!existed) throw createNoSuchKeyError(key);
+}
+
+async function listKeys(
+  prefix: string,
+  { after, limit = Number.MAX_SAFE_INTEGER }: KeyRange,
+  { client, timeoutMs, json, io }: StoreCall,
+): Promise<void> {
+  // JSON is printed at the end, so that a failure leaves no partial document.
+  const all: string[] = [];
+  // On a terminal, a key with a line break must not look like two keys.
+  const toLine = (key: string): string => `${io.stdout.isTTY === true ? escapeText(key) : key}\n`;
+  let next = after;
+  let remaining = limit;
+  do {
+    const range = {
+      prefix,
+      ...(next !== undefined && { gt: next }),
+      limit: Math.min(remaining, maxPageKeys),
+    };
+    const page = await runQuery((ms) => client.queries.kvKeys(range, { timeoutMs: ms }), {
+      timeoutMs,
+    });
+    const { keys } = page;
+    if (json) all.push(...keys);
+    else if (!(await writeAndDrain(io.stdout, keys.map(toLine).join("")))) return;
+    remaining -= keys.length;
+    next = page.cursor === undefined ? undefined : keys.at(-1);
+  } while (next !== undefined && remaining > 0);
+  if (json) io.stdout.write(`${JSON.stringify({ keys: all, next })}\n`);
+}
+
+async function write<Result>(
+  key: string,
+  { timeoutMs, json, io }: StoreCall,
+  verb: "stored" | "removed",
+  change: (timeoutMs: number) => Promise<Result>,
+): Promise<Result> {
+  // Users paste the suggested command into a shell, so include the key only if it needs no quotes.
+  const check = `octopii kv get ${/^[\w./:@][\w./:@-]*$/.test(key) ? key : "KEY"}`;
+  try {
+    return await runChange(change, {
+      what: `${JSON.stringify(key)} was ${verb}`,
+      check,
+      timeoutMs,
+    });
+  } catch (error) {
+    if (json && hasUnknownOutcome(error))
+      io.stdout.write(`${JSON.stringify({ key, outcome: "unknown" })}\n`);
+    throw error;
+  }
+}
+
+function createCompareError(key: string): CliError {
+  const message = `Key ${JSON.stringify(key)} does not meet the condition, so nothing was changed. "octopii kv get --json" shows its value and revision.`;
+  return new CliError("OCTOPII_CLI_FAILED", message);
+}
+
+function createNoSuchKeyError(key: string): CliError {
+  return new CliError("OCTOPII_CLI_FAILED", `Key ${JSON.stringify(key)} not found.`);
+}
+
+/** The options of `octopii kv watch`. */
+interface WatchOptions {
+  readonly afterRevision?: number;
+  readonly afterKey?: string;
+  readonly count?: number;
+}
+
+/** Prints changes until `count` is reached, the reader closes the pipe, or a signal arrives. */
+async function watchKeys(
+  prefix: string,
+  { afterRevision, afterKey, count }: WatchOptions,
+  { client, timeoutMs, json, io }: StoreCall,
+): Promise<void> {
+  if (afterKey !== undefined && afterRevision === undefined)
+    throw usageError("--after-key requires --after-revision");
+  const { kv } = createCoordinator(client);
+  const interruption = new Interruption("Interrupted.");
+  const { signal } = interruption;
+  try {
+    // Read the current revision even if `--after-revision` is given. The read fails if the cluster
+    // is unreachable, whereas the watch would retry silently forever.
+    const { revision } = await runQuery(
+      (ms) => kv.range({ lt: "", limit: 1 }, { timeoutMs: ms, signal }),
+      { timeoutMs },
+    );
+    const start = afterRevision ?? revision;
+    if (!json) io.stderr.write(`Watching after revision ${start}.\n`);
+    let printed = 0;
+    for await (const event of kv.watch({ prefix, afterRevision: start, afterKey, signal })) {
+      const line = json ? formatEventJson(event) : formatEventText(event);
+      if (!(await writeAndDrain(io.stdout, `${line}\n`)) || ++printed === count) return;
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    interruption.release();
+  }
+}
+
+function formatEventJson({ revision, key, entry }: KeyValueEvent): string {
+  return JSON.stringify({ revision, key, value: entry ? toBytes(entry).toString("base64") : null });
+}
+
+function formatEventText({ revision, key, entry }: KeyValueEvent): string {
+  return entry === undefined
+    ? `${revision} del ${JSON.stringify(key)}`
+    : `${revision} put ${JSON.stringify(key)} ${JSON.stringify(toBytes(entry).toString())}`;
+}

@@ -1,0 +1,241 @@
+import { openBackup } from "@octopii/store/admin";
+import { type Command, Option } from "commander";
+import { addMomentOptions, hasMoment, withPastFile } from "../backup/backup-source.js";
+import { addClusterOptions, withAdmin } from "../client/cluster-command.js";
+import { defaultTimeoutMs } from "../client/requests.js";
+import { integerParser, parsePath } from "../command/argument-parsers.js";
+import { type CommandContext, type Io, setDefaultAction, usageError } from "../command/command.js";
+import type { AdminCall, ReadCall } from "../data/calls.js";
+import { deleteRow, type EditOptions, setRow } from "../data/edit-row.js";
+import { type ExportFormat, exportBackup, exportCluster } from "../data/export.js";
+import { type ImportOptions, importRows } from "../data/import.js";
+import { parseKey } from "../data/json.js";
+import { purgeData } from "../data/purge.js";
+import { getRow, listTables, type ScanOptions, scanRows } from "../data/read.js";
+import { readValue } from "../data/read-value.js";
+import { parseFieldNames, parseFieldTypes } from "../data/records.js";
+import { type WatchOptions, watchTable } from "../data/watch.js";
+import { addBoundOptions, addUndoCommands } from "./data-undo-command.js";
+
+const help = `
+Examples:
+  octopii data                            list the tables
+  octopii data get users ada
+  octopii data scan orders --index byStatus --prefix open
+  octopii data set stock tea 12 --if-value 10
+  octopii data set users ada '{"age":37}' --merge
+  octopii data export all.jsonl --backup today.backup
+  octopii data scan orders --at 2030-01-31T12:00Z
+  octopii data revert orders --from 1042
+
+A key is text, a number, or JSON: ada, 42, '"42"', '["acme",7]'. A value is
+JSON, with tags for other types: {"$date":"2030-01-31T12:00:00Z"},
+{"$bigint":"1"}, {"$bytes":"BASE64"}, {"$set":[]}, {"$map":[[KEY,VALUE]]}.
+
+Reading the past needs the admin role, unless --backup names a backup.
+set, delete and import need it too. The leader validates each row with
+its table's schema, maintains the indexes, and logs the caller and the keys.
+
+Exit codes: 0 success; 1 row not found, condition not met, duplicate in a unique
+index, no quorum, or unknown outcome; 2 invalid input.`;
+
+const scanHelp = `
+With --index, a prefix or a bound has the values of the leading fields: open, or
+'["acme",{"$date":"2030-01-31"}]'. For tuple keys, a prefix is an array too.
+null matches no row. For the rows that lack a field, use '{"$missing":true}'.
+The table shortens long values. --json prints whole rows, as import reads them.`;
+
+const exportHelp = `
+The first line names the store, its version, the revision and the tables that
+are left out. Each other line is {"table":…,"key":…,"value":…,"expiresAt":…}.
+CSV has a column for the key and for each field, and does not preserve types.
+
+All rows are of that revision, also while the store changes. The file appears
+only when it is complete. A temporary copy needs room in TMPDIR: of the whole
+store with the admin role, and of the exported tables with any other.`;
+
+const importHelp = `
+Without --table, reads what export writes, for the same store and version.
+"expiresAt" is in epoch milliseconds, or null for never. Without it, the table's
+TTL applies. Rows that have expired or are unchanged are skipped, and nothing is
+deleted. The tables of modules cannot be imported: use "octopii restore".
+
+With --table and --key, reads CSV with a header, a JSON array or JSON Lines:
+  psql --csv -c 'table users' | octopii data import - --table users --key id \\
+    --types id=number,admin=boolean,joined=date
+
+A CSV field is a string, or null if it is empty and has no quotes. --types takes
+string, number, bigint, boolean, json, and date, which keeps milliseconds and
+assumes UTC if there is no time zone.
+
+The whole input is validated first, and nothing is written if a line is bad. The
+rows are then written in several transactions. If that fails, run the command
+again with --resume, which writes no row twice. A pipe is copied to TMPDIR.`;
+
+const purgeHelp = `
+Drops the change history of every table. Then each member takes a snapshot and
+drops its log, once a continuous backup has it. Watches that are behind fail.
+Existing backups keep the values. Needs the admin role, and exits with 1 if a
+member failed: run it again when that member is back.`;
+
+export function addDataCommand(program: Command, context: CommandContext): void {
+  const { io } = context;
+  const data = addMomentOptions(addClusterOptions(program.command("data"), defaultTimeoutMs))
+    .description("Read, change, export and import the tables of any store")
+    .option("--backup <backup>", "read a backup file or a continuous backup", parsePath)
+    .enablePositionalOptions(false)
+    .addHelpText("after", help);
+  addReadCommands(data, io);
+  addEditCommands(data, io);
+  addFileCommands(data, io);
+  data
+    .command("purge")
+    .description("Remove deleted values from the history, the logs and the snapshots")
+    .addHelpText("after", purgeHelp)
+    .action(async () => {
+      if (readsPast(data)) throw usageError("data purge cannot change a backup or a past moment");
+      context.exitCode = await purgeData(data, io);
+    });
+  addUndoCommands(data, io);
+  setDefaultAction(data, () => withReader(data, io, (call) => listTables(false, call)));
+}
+
+function addReadCommands(data: Command, io: Io): void {
+  data
+    .command("tables")
+    .description("List the tables and indexes with their sizes (default)")
+    .option("--system", "include the tables that the store keeps for itself")
+    .action(({ system }: { system?: true }) =>
+      withReader(data, io, (call) => listTables(system === true, call)),
+    );
+  data
+    .command("get <table> <key>")
+    .description("Print the value of a row")
+    .action((table: string, key: string) =>
+      withReader(data, io, (call) => getRow(table, parseKey(key), call)),
+    );
+  addBoundOptions(data.command("scan <table>"))
+    .description("List rows in the order of their keys, or of an index")
+    .option("--index <name>", "select and order by this index")
+    .option("--reverse", "start with the highest")
+    .option("--limit <count>", "list at most this many rows", integerParser(1), 100)
+    .option("--cursor <cursor>", "continue an earlier scan")
+    .addHelpText("after", scanHelp)
+    .action((table: string, options: ScanOptions) =>
+      withReader(data, io, (call) => scanRows(table, options, call)),
+    );
+  data
+    .command("watch <table>")
+    .description("Print each change of a table, until Ctrl-C")
+    .option("--prefix <key>", "only keys that start with this")
+    .option("--after-revision <revision>", "resume after this revision", integerParser(0))
+    .option("--after-key <key>", "resume within that revision, after this key")
+    .option("--count <count>", "exit after this many changes", integerParser(1))
+    .action((table: string, options: WatchOptions) =>
+      withLiveStore(data, io, (call) => watchTable(table, options, call)),
+    );
+}
+
+function addEditCommands(data: Command, io: Io): void {
+  data
+    .command("set <table> <key> [value]")
+    .description("Create or replace a row")
+    .option("--file <file>", 'read the value from a file ("-" for stdin)', parsePath)
+    .option("--ttl <seconds>", 'expire after this time, or "never"', (text) =>
+      text === "never" ? Number.POSITIVE_INFINITY : integerParser(1, 1e10)(text),
+    )
+    .option("--any-key-type", "allow a new key of another type than the table's keys")
+    .option("--if-value <value>", "only if the row has this value")
+    .addOption(new Option("--if-absent", "only if the row does not exist").conflicts("ifValue"))
+    .addOption(
+      new Option("--merge", "replace only these top-level fields").conflicts([
+        "ifValue",
+        "ifAbsent",
+      ]),
+    )
+    .action(async (table: string, key: string, text: string | undefined, options: SetOptions) => {
+      const value = await readValue(text, options.file, io);
+      if (value === undefined) throw usageError("data set requires a value or --file");
+      await withLiveStore(data, io, (call) => setRow(table, parseKey(key), value, options, call));
+    });
+  data
+    .command("delete <table> <key>")
+    .description("Delete a row")
+    .option("--if-value <value>", "only if the row has this value")
+    .action((table: string, key: string, options: EditOptions) =>
+      withLiveStore(data, io, (call) => deleteRow(table, parseKey(key), options, call)),
+    );
+}
+
+type SetOptions = EditOptions & { readonly file?: string };
+
+function addFileCommands(data: Command, io: Io): void {
+  data
+    .command("export")
+    .description("Write rows as JSON Lines, or one table as CSV")
+    .argument("<file>", "file to create or replace, or - for stdout", parsePath)
+    .argument("[tables...]", "default: all but system tables and those of modules")
+    .addOption(
+      new Option("--format <format>", "default: csv for a .csv file, otherwise jsonl").choices([
+        "jsonl",
+        "csv",
+      ]),
+    )
+    .addHelpText("after", exportHelp)
+    .action((file: string, tables: string[], { format }: { format?: ExportFormat }) => {
+      const { json } = data.opts<{ json?: true }>();
+      return !readsPast(data)
+        ? withAdmin(data, io, (call) => exportCluster(file, tables, call, format))
+        : withPastFile(data, io, (path) =>
+            exportBackup(file, tables, path, { io, json: json === true }, format),
+          );
+    });
+  data
+    .command("import")
+    .description("Validate an export, CSV or JSON, and write its rows")
+    .argument("<file>", "the file, or - for stdin", parsePath)
+    .option("--dry-run", "only validate and count")
+    .option("--replace", "replace stored rows that differ")
+    .addOption(new Option("--if-absent", "keep stored rows that differ").conflicts("replace"))
+    .option("--table <name>", "the table for plain records")
+    .option("--key <fields>", "their key field, or several for a tuple", parseFieldNames)
+    .option("--types <list>", "convert fields, as in age=number,born=date", parseFieldTypes)
+    .option("--omit <fields>", "leave these fields out of the values", parseFieldNames)
+    .option("--omit-nulls", "leave out the fields that are null")
+    .option("--any-key-type", "accept keys of another type than those of the table")
+    .option("--coerce", "let a schema convert values and add defaults")
+    .addOption(new Option("--skip-schema", "accept any value of an export").conflicts("coerce"))
+    .addOption(new Option("--resume", "continue an import that failed").conflicts("dryRun"))
+    .option("--checkpoint <file>", "where to record progress (default: FILE.checkpoint)", parsePath)
+    .addHelpText("after", importHelp)
+    .action((file: string, options: ImportOptions) =>
+      withLiveStore(data, io, (call) => importRows(file, options, call)),
+    );
+}
+
+const readsPast = (data: Command): boolean =>
+  hasMoment(data.opts()) || (data.opts().backup ?? data.opts().history) !== undefined;
+
+async function withReader(
+  data: Command,
+  io: Io,
+  run: (call: ReadCall) => Promise<void>,
+): Promise<void> {
+  const { json } = data.opts<{ json?: true }>();
+  if (!readsPast(data)) return withAdmin(data, io, run);
+  return withPastFile(data, io, async (path) =>
+    run({ client: await openBackup(path), timeoutMs: undefined, json: json === true, io }),
+  );
+}
+
+function withLiveStore(
+  data: Command,
+  io: Io,
+  run: (call: AdminCall) => Promise<void>,
+): Promise<void> {
+  if (readsPast(data))
+    throw usageError(
+      "--backup works only with tables, get, scan, export, diff, history and revert, and --at and --at-revision with the first five",
+    );
+  return withAdmin(data, io, run);
+}

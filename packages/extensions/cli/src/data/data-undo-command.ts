@@ -1,0 +1,145 @@
+import type { ReplayInfo } from "@octopii/core";
+import { openBackup, type TableRange } from "@octopii/store/admin";
+import type { Command } from "commander";
+import {
+  hasMoment,
+  isDestination,
+  type MomentOptions,
+  parseMoment,
+  withBackupFile,
+  withPastFile,
+  withPastSource,
+} from "../backup/backup-source.js";
+import { withAdmin } from "../client/cluster-command.js";
+import { runQuery } from "../client/requests.js";
+import { integerParser } from "../command/argument-parsers.js";
+import { type Io, usageError } from "../command/command.js";
+import { type AdminCall, describeStore } from "../data/calls.js";
+import { diffRows } from "../data/diff.js";
+import {
+  findLaterChanges,
+  getMomentBefore,
+  type HistoryOptions,
+  listChanges,
+} from "../data/history.js";
+import { parseKey } from "../data/json.js";
+import { type BoundOptions, toSelection } from "../data/read.js";
+import { revertRows } from "../data/revert.js";
+
+const revertHelp = `
+A moment is a revision from "octopii data history", or a time with its zone.
+Each row that the window changed gets its earlier value and expiry back, if it
+is still as the window left it. Any other row is a conflict: it stays as it is,
+and the exit code is 1. A dry run does not check unique indexes.
+
+The rows are written in several transactions. It is safe to run it again.`;
+
+interface RevertOptions extends BoundOptions {
+  readonly from: MomentOptions;
+  readonly to?: MomentOptions;
+  readonly dryRun?: true;
+}
+
+export const addBoundOptions = (command: Command): Command =>
+  command
+    .option("--prefix <key>", "only rows that start with this")
+    .option("--gt <key>", "only rows above this")
+    .option("--gte <key>", "only rows at or above this")
+    .option("--lt <key>", "only rows below this")
+    .option("--lte <key>", "only rows at or below this");
+
+const toRange = (table: string, options: BoundOptions) => toSelection(table, options) as TableRange;
+
+/** Adds the commands that find, show and undo past changes. */
+export function addUndoCommands(data: Command, io: Io): void {
+  addBoundOptions(data.command("history <table> [key]"))
+    .description("List when rows changed, from the log of a node or a backup")
+    .option("--from <moment>", "the first revision or time", parseMoment)
+    .option("--to <moment>", "the last revision or time", parseMoment)
+    .option("--deletes", "only deletes")
+    .option("--limit <count>", "list the last this many changes", integerParser(1), 100)
+    .action((table: string, text: string | undefined, options: HistoryOptions & BoundOptions) => {
+      validateWindow(data, options);
+      const key = text === undefined ? undefined : parseKey(text);
+      const range = {
+        ...toRange(table, options),
+        ...(key !== undefined && { gte: key, lte: key }),
+      };
+      const output = { io, json: data.opts().json === true };
+      return withPastSource(data, io, (source) => listChanges(range, options, source, output));
+    });
+  addBoundOptions(data.command("diff <table>"))
+    .description("List the rows that differ between a past moment and now")
+    .action((table: string, options: BoundOptions) => {
+      if (data.opts().backup === undefined && !hasMoment(data.opts()))
+        throw usageError("data diff requires --at, --at-revision or --backup");
+      return withPastFile(data, io, async (path) => {
+        const past = await openBackup(path);
+        await withAdmin(data, io, (call) => diffRows(toRange(table, options), past, call));
+      });
+    });
+  addBoundOptions(data.command("revert <table>"))
+    .description("Undo the changes of some revisions, and keep later ones")
+    .requiredOption("--from <moment>", "the first revision or time to undo", parseMoment)
+    .option("--to <moment>", "the last one (default: the revision of --from)", parseMoment)
+    .option("--dry-run", "only list the rows")
+    .addHelpText("after", revertHelp)
+    .action((table: string, options: RevertOptions) => revert(table, options, data, io));
+}
+
+function revert(table: string, options: RevertOptions, data: Command, io: Io): Promise<void> {
+  const { from, to = from, dryRun = false } = options;
+  validateWindow(data, options);
+  if (from.at !== undefined && options.to === undefined)
+    throw usageError("--from with a time requires --to");
+  const range = toRange(table, options);
+  return withPastSource(data, io, ({ location, options: shared }) =>
+    withBackupFile(location, { ...shared, ...getMomentBefore(from) }, io, (startPath, start) =>
+      withBackupFile(location, { ...shared, ...to }, io, async (endPath, end) => {
+        if (start?.clusterId !== end?.clusterId)
+          throw usageError("The window spans a restore. Select one history with --history");
+        if (Number(start?.revision) > Number(end?.revision))
+          throw usageError("--to is before --from");
+        const { clusterId, revision } = end as ReplayInfo;
+        const source = {
+          location,
+          options: { ...shared, ...(!shared.isFromNode && { history: clusterId }) },
+        };
+        const states = { start: await openBackup(startPath), end: await openBackup(endPath) };
+        const { later, lastRevision } = await findLaterChanges(range, revision, source, io);
+        await withAdmin(data, io, async (call) => {
+          if (!shared.isFromNode && shared.history === undefined)
+            await expectCluster(clusterId, call);
+          const isCutShort = to.at !== undefined && !shared.isFromNode && lastRevision === revision;
+          if (isCutShort && (await describeStore(call)).revision > revision)
+            throw usageError(
+              `The backup ends at revision ${revision}, and may lack writes before --to. Give --to a revision, or retry when the backup has caught up`,
+            );
+          await revertRows(range, { ...states, later }, dryRun, call);
+        });
+      }),
+    ),
+  );
+}
+
+/** Rejects the backup of another cluster, or of a history that a restore has abandoned. */
+async function expectCluster(clusterId: number, call: AdminCall): Promise<void> {
+  const row = await runQuery(
+    (timeoutMs) => call.client.get("$settings", "clusterId", { timeoutMs }),
+    call,
+  );
+  if (row?.value !== clusterId)
+    throw usageError(
+      `The window is in history ${clusterId}, which is not this cluster's. To use it anyway, add --history ${clusterId}`,
+    );
+}
+
+function validateWindow(data: Command, { from, to }: Pick<HistoryOptions, "from" | "to">): void {
+  const { backup } = data.opts<{ backup?: string }>();
+  if (hasMoment(data.opts()))
+    throw usageError("Use --from and --to instead of --at or --at-revision");
+  if (backup !== undefined && !isDestination(backup))
+    throw usageError(`${backup} has no log. Name a continuous backup, or omit --backup`);
+  if (Number(from?.at) > Number(to?.at) || Number(from?.atRevision) > Number(to?.atRevision))
+    throw usageError("--to is before --from");
+}

@@ -1,0 +1,428 @@
+import { resolve } from "node:path";
+import { createInterface } from "node:readline";
+import { stripVTControlCharacters } from "node:util";
+import type { HttpServer } from "@octopii/http";
+import type { Command } from "commander";
+import { integerParser, parseHttpAddress, parsePath } from "../command/argument-parsers.js";
+import { type CommandContext, type Io, usageError } from "../command/command.js";
+import { signalDebounceMs } from "../command/interruption.js";
+import { defaultClientConfigPath } from "../config/client-config.js";
+import { type DevCluster, openDevCluster } from "../dev/cluster.js";
+import { serveDashboard } from "../dev/dashboard.js";
+import { createLayout } from "../dev/layout.js";
+import { Shell } from "../dev/shell.js";
+import { createLiveView, createPlainView, shortPath, type View } from "../dev/view.js";
+import { watchSources } from "../dev/watch-sources.js";
+import { toStatusJson } from "../status/status-json.js";
+import { limitBlockedOutput } from "../terminal/output.js";
+import { colourful, plain, wantsColour } from "../terminal/text.js";
+
+const defaultDirectory = ".octopii/dev";
+/** The size of a cluster cannot change, so the node for debugging has its own data. */
+const debugDirectory = ".octopii/debug";
+
+const help = `
+Each node runs in its own process, with a certificate, a durable log and QUIC.
+The first run creates the cluster; later runs restart it with its data.
+
+In a terminal, the command shows a live table and a prompt that accepts put,
+get, del, kill, restart, status, help and quit. Otherwise it reads commands from
+stdin, prints one line per event, and runs until SIGINT or SIGTERM.
+
+You can add node options such as "tickMs" to DIR/node-N/config.json.
+Later runs keep them, and report any members or paths that they update.
+
+With --app, each node runs your script, which calls startNode() and may listen
+on 127.0.0.1 at $PORT. TypeScript runs through your project's tsx. Node options
+come from the script and from OCTOPII_* variables, not from config.json. The
+prompt has "deploy", a rolling restart, in place of put, get and del.
+With --schema, it runs "octopii schema check" first; "deploy force" skips that.
+With --watch, saving a source file in that directory starts a deploy.
+NODE_ENV is "development" unless you set it. Under a debugger, the default is
+one node in ${debugDirectory}, so that a breakpoint causes no failover.
+
+--port forwards HTTP requests to the nodes that are up, and node N has that port
+plus N. If a node fails before it responds, a GET, a HEAD or a request with an
+Idempotency-Key header goes to another node. Any other receives status 502.
+
+Examples:
+  octopii dev
+  octopii dev --app src/server.ts
+  octopii dev --nodes 5 --directory /tmp/five
+  printf 'put colour green\\nget colour\\nquit\\n' | octopii dev
+  octopii kv get colour --config .octopii/dev/client.json
+
+Exit codes: 0 stopped on request; 1 a node failed during startup, or no leader
+was elected; 2 invalid input.`;
+
+interface DevOptions {
+  readonly directory: string;
+  readonly nodes?: number;
+  readonly basePort?: number | "auto";
+  readonly app?: string;
+  readonly schema?: string;
+  readonly watch?: string;
+  readonly port?: number | "auto";
+  readonly fresh?: boolean;
+  /** The etcd port of node 1, or true if `--etcd` was given without a port. */
+  readonly etcd?: number | true;
+  readonly etcdInsecure?: true;
+  readonly http?: string;
+  readonly once?: boolean;
+  readonly json?: boolean;
+}
+
+const maxNodes = 9;
+/** An election takes a second or two. The rest is a margin for a loaded machine. */
+const leaderTimeoutMs = 30_000;
+
+const parsePort = (text: string): number | "auto" =>
+  text === "auto" ? text : integerParser(1, 65_535)(text);
+
+export function addDevCommand(program: Command, { io }: CommandContext): void {
+  program
+    .command("dev")
+    .description("Run a development cluster on this machine")
+    .option("--app <script>", "run this application on each node", parsePath)
+    .option("--schema <module>", "check this definition before each deploy of --app", parsePath)
+    .option("--watch <dir>", "deploy --app when a source file in here is saved", parsePath)
+    .option("--port <port>", 'port of --app, or "auto" (default: 3000, or a free port)', parsePort)
+    .option("--directory <dir>", "where to keep all files", parsePath, defaultDirectory)
+    .option("--fresh", "delete the nodes' data first")
+    .option("--nodes <n>", "number of nodes, 1 to 9 (default: 3)", integerParser(1, maxNodes))
+    .option(
+      "--base-port <port>",
+      'first of consecutive UDP ports, or "auto" for free ones (default: the ports of the last run)',
+      parsePort,
+    )
+    .option(
+      "--http <address>",
+      "PORT or HOST:PORT of the dashboard (default: 7700, or a free port)",
+      parseHttpAddress,
+    )
+    .option(
+      "--etcd [port]",
+      "serve the etcd API from this port on (default: 2379)",
+      integerParser(1, 65_536 - maxNodes),
+    )
+    .option("--etcd-insecure", "serve --etcd without TLS or authentication")
+    .option("--once", "wait for a leader, print the status, stop the nodes and exit")
+    .option("--json", "with --once, print the status as JSON")
+    .addHelpText("after", help)
+    .action((options: DevOptions) => {
+      const { json, once, basePort, nodes = maxNodes } = options;
+      if (json && !once) throw usageError("--json requires --once");
+      for (const name of ["port", "schema", "watch"] as const)
+        if (options[name] !== undefined && options.app === undefined)
+          throw usageError(`--${name} requires --app`);
+      if (options.etcd && options.app)
+        throw usageError(
+          "--etcd cannot be combined with --app. Call serveEtcd() in the application",
+        );
+      if (options.etcdInsecure && !options.etcd)
+        throw usageError("--etcd-insecure requires --etcd");
+      if (typeof basePort === "number" && basePort + nodes > 65_536)
+        throw usageError(`--base-port must be at most ${65_536 - nodes}, not ${basePort}`);
+      const { watch, ...rest } = options;
+      const commands = new CommandQueue();
+      const onSave = (): void => commands.pushOnce("deploy saved");
+      const stopWatching =
+        watch === undefined ? undefined : watchSources(watch, rest.directory, onSave);
+      return runDev(adaptToDebugger(rest, io), commands, io).finally(stopWatching);
+    });
+}
+
+/** Selects a single node under a debugger, because peers would treat a paused node as failed. */
+function adaptToDebugger(options: DevOptions, io: Io): DevOptions {
+  const { app, nodes = 1, directory } = options;
+  const isDebugged =
+    process.features.inspector && process.getBuiltinModule("node:inspector").url() !== undefined;
+  if (!isDebugged || app === undefined || nodes > 1 || directory !== defaultDirectory)
+    return options;
+  io.stderr.write(
+    `octopii: A debugger is on, so one node runs, with its data in ${debugDirectory}.\n`,
+  );
+  return { ...options, nodes, directory: debugDirectory };
+}
+
+async function runDev(
+  { once = false, json = false, http, etcd, etcdInsecure, schema, ...clusterOptions }: DevOptions,
+  commands: CommandQueue,
+  io: Io,
+): Promise<void> {
+  let cluster: DevCluster | null = null;
+  let dashboard: HttpServer | null = null;
+  const stopper = new Stopper(() => cluster?.killAll());
+  const paint = wantsColour(io.stdout, io.env) ? colourful : plain;
+  const interactive =
+    !once && io.stdin.isTTY === true && io.stdout.isTTY === true && io.env.TERM !== "dumb";
+  const current = (): DevCluster | null => cluster;
+  const input = {
+    line: (text: string) => commands.push(text),
+    interrupt: () => stopper.request(),
+    complete: (text: string) => commands.complete(text),
+  };
+  const view: View | null = once
+    ? null
+    : interactive
+      ? createLiveView(current, io.stdin, io.stdout, paint, input)
+      : createPlainView(current, io.stdout, paint);
+  io.stdout.once("error", stopper.request);
+  try {
+    view?.update();
+    const onUpdate = (message: string): void => {
+      if (view === null) io.stderr.write(`octopii: ${message}\n`);
+      else view.printMessage(` ${message}`);
+    };
+    cluster = await openDevCluster({
+      ...clusterOptions,
+      ...(etcd && { getNodeArguments: (id) => toEtcdArguments(etcd, id, etcdInsecure) }),
+      onUpdate,
+      ...(clusterOptions.app &&
+        view && { onOutput: (id, line) => printNodeOutput(view, id, line) }),
+      onChange: () => view?.update(),
+      signal: stopper.signal,
+    });
+    if (view === null) return await showOnce(cluster, json, stopper.signal, io);
+    if (cluster.appUrl !== null) printAppHint(cluster, view, io);
+    if (etcd) printEtcdHint(cluster, etcd, etcdInsecure, view);
+    dashboard = await serveDashboard(cluster, http);
+    view.printMessage(` The dashboard is at ${dashboard.url}`);
+    await serve(cluster, view, commands, stopper, interactive ? null : io.stdin, schema);
+  } catch (error) {
+    if (!stopper.signal.aborted) throw error;
+  } finally {
+    await dashboard?.close();
+    await cluster?.close();
+    view?.update();
+    view?.close();
+    if (stopper.signal.aborted) limitBlockedOutput();
+    stopper.release();
+    io.stdout.off("error", stopper.request);
+    io.stdin.pause();
+  }
+}
+
+/**
+ * Runs the shell until a stop is requested.
+ * @param piped - The stream to read commands from, or null in a terminal.
+ */
+async function serve(
+  cluster: DevCluster,
+  view: View,
+  commands: CommandQueue,
+  stopper: Stopper,
+  piped: NodeJS.ReadStream | null,
+  schema: string | undefined,
+) {
+  view.update();
+  const directory = shortPath(cluster.directory);
+  view.printMessage(` Data is in ${directory}; logs are in ${directory}/node-N/log.txt.`);
+  if (piped === null)
+    view.printMessage(' Type "help" to list the commands. Ctrl-C stops the cluster.');
+  await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs, signal: stopper.signal });
+  if (piped !== null) {
+    await waitForFollowers(cluster, stopper.signal);
+    view.status();
+  }
+  const shell = new Shell(cluster, view, () => stopper.request(), stopper.signal, schema);
+  commands.attach(shell);
+  const lines = piped === null ? null : createInterface({ input: piped, terminal: false });
+  lines?.on("line", (text) => commands.push(text));
+  await stopper.requested;
+  lines?.close();
+  commands.detach();
+  view.printMessage(" Stopping the nodes…");
+}
+
+async function showOnce(
+  cluster: DevCluster,
+  json: boolean,
+  signal: AbortSignal,
+  io: Io,
+): Promise<void> {
+  await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs, signal });
+  const paint = wantsColour(io.stdout, io.env) ? colourful : plain;
+  await waitForFollowers(cluster, signal);
+  if (json) io.stdout.write(`${JSON.stringify(toStatusJson(cluster.name, cluster.report()))}\n`);
+  else createPlainView(() => cluster, io.stdout, paint).status();
+}
+
+/**
+ * Waits up to two seconds for the followers to catch up with the leader, so that the printed status
+ * is stable.
+ */
+async function waitForFollowers(cluster: DevCluster, signal: AbortSignal): Promise<void> {
+  const deadline = performance.now() + 2_000;
+  const isCaughtUp = (): boolean => {
+    const statuses = cluster.report().map(({ status }) => status);
+    const leader = statuses.find((status) => status?.role === "leader");
+    return statuses.every(
+      (status) => status?.leaderId === leader?.id && status?.appliedIndex === leader?.commitIndex,
+    );
+  };
+  while (!isCaughtUp() && performance.now() < deadline && !signal.aborted)
+    await new Promise((next) => setTimeout(next, 50));
+}
+
+/** A command that has run for this long is assumed to be blocked on the cluster. */
+const blockedAfterMs = 300;
+
+/**
+ * Runs input lines one at a time, and holds them until the cluster has started.
+ *
+ * While a command is blocked on the cluster, a node management command such as `restart` bypasses
+ * the queue, because it may restore the quorum that the blocked command needs.
+ */
+class CommandQueue {
+  readonly #lines: string[] = [];
+  #shell: Shell | null = null;
+  #busy = false;
+  #current = "";
+  #since = 0;
+
+  push(line: string): void {
+    const shell = this.#shell;
+    if (shell !== null && Shell.isImmediate(line) && this.#isWaiting) {
+      void shell.execute(line);
+      return;
+    }
+    this.#lines.push(line);
+    void this.#run();
+  }
+
+  /** Queues a line unless the same one is already waiting. */
+  pushOnce(line: string): void {
+    if (!this.#lines.includes(line)) this.push(line);
+  }
+
+  get #isWaiting(): boolean {
+    const hasWaited = performance.now() - this.#since > blockedAfterMs;
+    return this.#busy && hasWaited && this.#lines.length === 0 && !Shell.isImmediate(this.#current);
+  }
+
+  attach(shell: Shell): void {
+    this.#shell = shell;
+    void this.#run();
+  }
+
+  detach(): void {
+    this.#shell = null;
+  }
+
+  complete(text: string): string[] {
+    return this.#shell?.complete(text) ?? [];
+  }
+
+  async #run(): Promise<void> {
+    if (this.#busy) return;
+    this.#busy = true;
+    while (this.#shell !== null) {
+      const line = this.#lines.shift();
+      if (line === undefined) break;
+      this.#current = line;
+      this.#since = performance.now();
+      await this.#shell.execute(line);
+    }
+    this.#busy = false;
+  }
+}
+
+/** Collects stop requests from signals, keys and commands. A second request exits immediately. */
+class Stopper {
+  readonly #controller = new AbortController();
+  readonly #killNodes: () => void;
+  #requestedAt = 0;
+  readonly requested: Promise<void>;
+  readonly #parent = process.ppid;
+  /**
+   * Requests a stop if `npm run` started this command and the parent process has exited. npm sends
+   * its signals only to the shell that runs the script, so they may never reach this process.
+   */
+  readonly #parentWatch = setInterval(() => {
+    const isOrphan =
+      process.env.npm_lifecycle_script?.startsWith("octopii dev") && process.ppid !== this.#parent;
+    if (isOrphan && !this.signal.aborted) this.request();
+  }, 500).unref();
+
+  /** @param killNodes - Called before an immediate exit, so that no child process survives. */
+  constructor(killNodes: () => void) {
+    this.#killNodes = killNodes;
+    this.requested = new Promise((resolve) =>
+      this.signal.addEventListener("abort", () => resolve(), { once: true }),
+    );
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, this.request);
+  }
+
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  readonly request = (): void => {
+    const now = performance.now();
+    if (!this.signal.aborted) {
+      this.#requestedAt = now;
+      this.#controller.abort(new Error("Stop requested."));
+    } else if (now - this.#requestedAt > signalDebounceMs) {
+      this.#killNodes();
+      process.exit(130);
+    }
+  };
+
+  release(): void {
+    clearInterval(this.#parentWatch);
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+      process.off(signal, this.request);
+  }
+}
+
+/** Prints the application's address, and a command line that lists its tables. */
+function printAppHint({ appUrl, directory }: DevCluster, view: View, { env }: Io): void {
+  // Under a package manager, suggest npx: a locally installed `octopii` is on the PATH of package
+  // scripts, but not on that of the user's shell.
+  const command = env.OCTOPII_COMMAND ?? (env.npm_execpath ? "npx octopii" : "octopii");
+  const { config } = createLayout(directory).client;
+  const isDefault = config === resolve(env.OCTOPII_CLIENT_CONFIG ?? defaultClientConfigPath);
+  const option = isDefault ? "" : ` --config ${quoteForShell(shortPath(config))}`;
+  view.printMessage(` The application is at ${appUrl}`);
+  view.print([` To see its data, run: ${command} data${option}`]);
+}
+
+/** Prints a line of a node's log. Removes control characters, which stored values may contain. */
+function printNodeOutput(view: View, id: number, line: string): void {
+  const text = stripVTControlCharacters(line).replace(/\p{Cc}/gu, " ");
+  view.print([`${view.paint("quiet", `[node ${id}]`)} ${text}`]);
+}
+
+function quoteForShell(path: string): string {
+  return /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+}
+
+const defaultEtcdPort = 2379;
+
+/** @param firstPort - The port of node 1, or true for the default. */
+const getEtcdAddress = (firstPort: number | true, id: number): string =>
+  `127.0.0.1:${(firstPort === true ? defaultEtcdPort : firstPort) + id - 1}`;
+
+const toEtcdArguments = (firstPort: number | true, id: number, isInsecure = false): string[] => [
+  ...["--etcd", getEtcdAddress(firstPort, id)],
+  ...(isInsecure ? ["--etcd-insecure"] : []),
+];
+
+/** Prints an etcdctl command line with the endpoints and certificates of this cluster. */
+function printEtcdHint(
+  cluster: DevCluster,
+  firstPort: number | true,
+  isInsecure: boolean | undefined,
+  view: View,
+): void {
+  const { authority, client } = createLayout(cluster.directory);
+  const endpoints = cluster.members.map(({ id }) => getEtcdAddress(firstPort, id));
+  const files = { cacert: authority.certificate, cert: client.certificate, key: client.privateKey };
+  const flags = Object.entries(isInsecure ? {} : files).map(
+    ([name, path]) => ` --${name} ${shortPath(path)}`,
+  );
+  view.printMessage(
+    ` Try: etcdctl --endpoints ${endpoints.join()}${flags.join("")} endpoint status`,
+  );
+}

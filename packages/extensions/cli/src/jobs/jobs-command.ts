@@ -1,0 +1,193 @@
+import type { Job, JobSelection, JobState, JobTypeStatus } from "@octopii/store";
+import { type Command, Option } from "commander";
+import type { CommandContext } from "../command/command.js";
+import type { AdminCall } from "../data/calls.js";
+import { showValue } from "../data/json.js";
+import { showTime } from "../data/row-table.js";
+import { CliError } from "../errors.js";
+import { escapeText, truncate } from "../terminal/text.js";
+import {
+  addQueueCommand,
+  type Change,
+  printFields,
+  printList,
+  read,
+  readPages,
+} from "./queue-command.js";
+
+const help = `
+Examples:
+  octopii jobs                          count the jobs of each type by state
+  octopii jobs list --state failed      the dead letters, also those of timers
+  octopii jobs list --group acme        the jobs of a group, of all types
+  octopii jobs show ID                  the input, the error and its stack
+  octopii jobs retry mail               retry all dead letters of a type
+  octopii jobs retry mail --state delayed
+                                        start its delayed jobs now
+  octopii jobs cancel mail              cancel all its unfinished jobs
+  octopii jobs delete mail              delete all its dead letters
+
+--json prints one object on each line, with times in milliseconds since 1970.
+Changes need the role read-write, and are audited.
+
+Exit codes: 0 success; 1 no such job, wrong state, no quorum, or unknown
+outcome; 2 invalid input.`;
+
+const states: readonly JobState[] = [
+  "failed",
+  "active",
+  "waiting",
+  "delayed",
+  "blocked",
+  "completed",
+  "cancelled",
+];
+
+const unfinishedStates = ["active", "waiting", "delayed", "blocked"] as const;
+const finishedStates = ["failed", "completed", "cancelled"] as const;
+
+const changes: readonly Change[] = [
+  {
+    usage: "retry <id-or-type...>",
+    description: "Queue dead letters again, or start delayed jobs now",
+    verb: "retried",
+    refusal: "is not a failed job, or a delayed one that may start",
+    explain: describeState,
+    apply: async ({ jobs }, id, options) =>
+      (await jobs.retry(id, options)) || jobs.promote(id, options),
+    bulk: {
+      states: ["failed", "delayed"],
+      defaultStates: ["failed"],
+      apply: ({ jobs }, type, [state], options) =>
+        state === "delayed" ? jobs.promoteAll(type, options) : jobs.retryAll(type, options),
+    },
+  },
+  {
+    usage: "cancel <id-or-type...>",
+    description: "Cancel unfinished jobs, and abort their handlers",
+    verb: "cancelled",
+    refusal: "is not an unfinished job",
+    explain: describeState,
+    apply: ({ jobs }, id, options) => jobs.cancel(id, options),
+    bulk: {
+      states: unfinishedStates,
+      defaultStates: unfinishedStates,
+      apply: ({ jobs }, type, selected: (typeof unfinishedStates)[number][], options) =>
+        jobs.cancelAll(type, selected, options),
+    },
+  },
+  {
+    usage: "delete <id-or-type...>",
+    description: "Delete finished jobs, such as dead letters",
+    verb: "deleted",
+    refusal: "is not a finished job",
+    explain: describeState,
+    apply: ({ jobs }, id, options) => jobs.delete(id, options),
+    bulk: {
+      states: finishedStates,
+      defaultStates: ["failed"],
+      apply: ({ jobs }, type, selected: (typeof finishedStates)[number][], options) =>
+        jobs.deleteAll(type, selected, options),
+    },
+  },
+  {
+    usage: "pause <type...>",
+    description: "Start no more jobs of a type; active ones continue",
+    verb: "paused",
+    apply: ({ jobs }, name, options) => jobs.pause(name, options),
+  },
+  {
+    usage: "resume <type...>",
+    description: "Start the jobs of a paused type again",
+    verb: "resumed",
+    apply: ({ jobs }, name, options) => jobs.resume(name, options),
+  },
+];
+
+interface ListOptions {
+  readonly state?: JobState;
+  readonly group?: string;
+  readonly limit: number;
+}
+
+export function addJobsCommand(program: Command, { io }: CommandContext): void {
+  addQueueCommand(program, io, {
+    name: "jobs",
+    description: "Inspect, retry, cancel and pause jobs",
+    help,
+    status: { description: "Count the jobs of each type by state (the default)", run: printStatus },
+    list: {
+      usage: "list [type]",
+      description: "List jobs by state, starting with the dead letters",
+      filters: [
+        new Option("--state <state>", "only jobs in this state").choices(states),
+        new Option("--group <id>", "only jobs of this group"),
+      ],
+      run: list,
+    },
+    show: {
+      usage: "show <id>",
+      description: "Print a job with its input, result and error",
+      run: show,
+    },
+    changes,
+  });
+}
+
+async function printStatus(call: AdminCall): Promise<void> {
+  const counts = states.map((state) => [state, (type: JobTypeStatus) => type.counts[state]]);
+  printList(call, await read(call, (options) => call.client.jobs.status(options)), {
+    type: ({ name }) => escapeText(name),
+    ...(Object.fromEntries(counts) as object),
+    paused: ({ isPaused, rateLimitedUntil }) => {
+      if (isPaused) return "yes";
+      return rateLimitedUntil === undefined ? "no" : `until ${showTime(rateLimitedUntil)}`;
+    },
+  });
+}
+
+async function list(type: string | undefined, filter: ListOptions, call: AdminCall): Promise<void> {
+  const { jobs } = call.client;
+  const all = await read(call, (options) => jobs.status(options));
+  const types = all.filter(({ name }) => name === (type ?? name));
+  if (type !== undefined && types.length === 0) {
+    const message = `The store has no job type ${showValue(type)}. "octopii jobs" lists the types.`;
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+  }
+  const { group } = filter;
+  const select = (state: JobState): JobSelection[] =>
+    group === undefined
+      ? types.filter(({ counts }) => counts[state] > 0).map(({ name }) => ({ name, state }))
+      : [{ group, name: type, state }];
+  let found: Job[] = [];
+  for (const state of filter.state === undefined ? states : [filter.state])
+    for (const selected of select(state)) {
+      const more = await readPages(filter.limit + 1 - found.length, async (limit, cursor) => {
+        const selection = { ...selected, limit, cursor };
+        const page = await read(call, (options) => jobs.list(selection, options));
+        return { items: page.jobs, cursor: page.cursor };
+      });
+      found = found.concat(more);
+    }
+  const columns = {
+    id: (job: Job) => escapeText(job.id),
+    type: (job: Job) => escapeText(job.name),
+    state: (job: Job) => job.state,
+    attempts: (job: Job) => job.attempts,
+    enqueued: (job: Job) => showTime(job.enqueuedAt),
+    error: (job: Job) => truncate(escapeText(job.error?.message ?? ""), 80),
+  };
+  printList(call, found, columns, filter.limit);
+}
+
+async function describeState(id: string, call: AdminCall): Promise<string> {
+  const job = await read(call, (options) => call.client.jobs.get(id, options));
+  return job === undefined ? "No job has this ID." : `Its state is ${job.state}.`;
+}
+
+async function show(id: string, call: AdminCall): Promise<void> {
+  const job = await read(call, (options) => call.client.jobs.get(id, options));
+  if (job !== undefined) return printFields(call, job);
+  const message = `Job ${showValue(id)} does not exist, or is no longer kept. See "octopii jobs list".`;
+  throw new CliError("OCTOPII_CLI_FAILED", message);
+}

@@ -1,0 +1,130 @@
+import type { PendingTimer } from "@octopii/store/admin";
+import { type Command, Option } from "commander";
+import { integerParser } from "../command/argument-parsers.js";
+import type { CommandContext } from "../command/command.js";
+import type { AdminCall } from "../data/calls.js";
+import { showValue } from "../data/json.js";
+import { showTime } from "../data/row-table.js";
+import { CliError } from "../errors.js";
+import { escapeText, truncate } from "../terminal/text.js";
+import {
+  addQueueCommand,
+  type Change,
+  printFields,
+  printList,
+  read,
+  readPages,
+} from "./queue-command.js";
+
+const help = `
+Examples:
+  octopii timers                        count the timers of each command
+  octopii timers list expireOrder --within 3600
+  octopii timers retry order-42         run it now
+  octopii timers pause expireOrder
+
+A timer that has failed permanently is a job: see "octopii jobs list --state
+failed". The timers behind leases, locks, topics and cron are protected and
+cannot be changed. To hold back a cron job, pause its command or job type; the
+runs accumulate until you resume it.
+
+--json prints one object on each line, with times in milliseconds since 1970.
+Changes need the role admin, and are audited.
+
+Exit codes: 0 success; 1 no such timer, no quorum, or unknown outcome; 2 invalid
+input.`;
+
+/** The store stops counting a command's timers at this number, so it is shown as "10000+". */
+const maxCountedTimers = 10_000;
+
+const changes: readonly Change[] = [
+  {
+    usage: "retry <key...>",
+    description: "Make pending timers due now",
+    verb: "retried",
+    refusal: "is not a pending timer",
+    apply: ({ timers }, key, options) => timers.retry(key, options),
+  },
+  {
+    usage: "cancel <key...>",
+    description: "Delete pending timers",
+    verb: "cancelled",
+    refusal: "is not a pending timer",
+    apply: ({ timers }, key, options) => timers.cancel(key, options),
+  },
+  {
+    usage: "pause <command...>",
+    description: "Keep the timers of a command from firing",
+    verb: "paused",
+    apply: ({ timers }, command, options) => timers.pause(command, options),
+  },
+  {
+    usage: "resume <command...>",
+    description: "Fire them again, starting with the overdue ones",
+    verb: "resumed",
+    apply: ({ timers }, command, options) => timers.resume(command, options),
+  },
+];
+
+interface ListOptions {
+  readonly within?: number;
+  readonly limit: number;
+}
+
+export function addTimersCommand(program: Command, { io }: CommandContext): void {
+  addQueueCommand(program, io, {
+    name: "timers",
+    description: "Inspect, run, cancel and pause timers",
+    help,
+    status: { description: "Count the timers of each command (the default)", run: printStatus },
+    list: {
+      usage: "list [command]",
+      description: "List pending timers by command and due time",
+      filters: [
+        new Option("--within <seconds>", "only those due within this time (0: overdue)").argParser(
+          integerParser(0),
+        ),
+      ],
+      run: list,
+    },
+    show: { usage: "show <key>", description: "Print a timer with its input", run: show },
+    changes,
+  });
+}
+
+async function printStatus(call: AdminCall): Promise<void> {
+  printList(call, await read(call, (options) => call.client.timers.status(options)), {
+    command: ({ command }) => escapeText(command),
+    pending: ({ pending }) => (pending < maxCountedTimers ? pending : `${pending}+`),
+    next: ({ nextDueAt }) => (nextDueAt === undefined ? "" : showTime(nextDueAt)),
+    state: (one) => (one.isPaused ? "paused" : one.isProtected ? "protected" : "active"),
+  });
+}
+
+async function list(
+  command: string | undefined,
+  filter: ListOptions,
+  call: AdminCall,
+): Promise<void> {
+  const dueBefore = filter.within === undefined ? undefined : Date.now() + filter.within * 1_000;
+  const found = await readPages(filter.limit + 1, async (limit, cursor) => {
+    const selection = { command, dueBefore, limit, cursor };
+    const page = await read(call, (options) => call.client.timers.list(selection, options));
+    return { items: page.timers, cursor: page.cursor };
+  });
+  const columns = {
+    key: (timer: PendingTimer) => escapeText(timer.key ?? "(retried dead letter)"),
+    command: (timer: PendingTimer) => escapeText(timer.command),
+    due: (timer: PendingTimer) => showTime(timer.dueAt),
+    attempts: (timer: PendingTimer) => timer.attempts,
+    input: ({ input }: PendingTimer) => (input === undefined ? "" : truncate(showValue(input), 60)),
+  };
+  printList(call, found, columns, filter.limit);
+}
+
+async function show(key: string, call: AdminCall): Promise<void> {
+  const timer = await read(call, (options) => call.client.timers.get(key, options));
+  if (timer !== undefined) return printFields(call, timer);
+  const message = `No pending timer has the key ${showValue(key)}. If it failed, see "octopii jobs list --state failed".`;
+  throw new CliError("OCTOPII_CLI_FAILED", message);
+}

@@ -1,0 +1,305 @@
+import { setFlagsFromString } from "node:v8";
+import { formatLogLine, parseAddress } from "@octopii/common";
+import { coordinationStore } from "@octopii/coordination";
+import { isCoreError } from "@octopii/core";
+import { createHttpHandler, type HttpServer, serveHttp } from "@octopii/http";
+import type { Logger } from "@octopii/interfaces";
+import type { OfferHandler } from "@octopii/shipping-lane";
+import { createStoreNode, type StoreDefinition } from "@octopii/store";
+import { admitLogLine } from "@octopii/system";
+import { type Command, Option } from "commander";
+import { parseHttpAddress } from "../command/argument-parsers.js";
+import { type CommandContext, type Io, usageError } from "../command/command.js";
+import { killProcess, signalDebounceMs } from "../command/interruption.js";
+import { readEtcdSettings } from "../config/etcd-settings.js";
+import { openNodeConfig, readNodeOptions } from "../config/node-config.js";
+import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
+import { type NodeMessage, supervisedVariable } from "../dev/node-process.js";
+import { describeError } from "../errors.js";
+import { validateDirectoryOwner } from "../files/ownership.js";
+import { logInboxEvent, openInbox } from "../lane/inbox.js";
+import { createLineLogger, jsonLine, type LogLevel, logLevels } from "../terminal/log.js";
+import { setNonBlocking } from "../terminal/output.js";
+import { addEtcdOptions, type EtcdFlags, loadEtcd } from "./etcd.js";
+
+const help = `
+The node runs until SIGTERM or Ctrl-C. It then transfers leadership and finishes
+its requests. After "closeTimeoutMs" (8,000), the process kills itself. SIGHUP
+is ignored.
+
+The configuration requires "cluster", "id", "directory", "members" (a list of
+{ "id", "address" }), and "certificates": a directory with ca.crt, tls.crt and
+tls.key, or with authority.pem, node-ID.pem and node-ID.key. The paths
+"certificate", "privateKey" and "authorities" can name the files instead. Paths
+are relative to the configuration. It may also set "listenAddress",
+"transport" ("auto", "quic", "tcp" or "./MODULE.js"), "transportOptions" and any
+other node option. When the certificate files change, the node loads them
+without a restart.
+
+Each field that the file omits is read from a variable, so the file is optional:
+"maxClients" is OCTOPII_MAX_CLIENTS, and "members" is written as
+OCTOPII_MEMBERS=1=a:7001,2=b:7001,3=c:7001. "tuning" and "leaseReads" have no
+variable.
+
+--http serves /metrics, /livez, /readyz and a dashboard, without authentication.
+A PORT binds to 127.0.0.1. Use 0.0.0.0:PORT to allow other machines. Requests
+must name an IP address, localhost, the node's host or one of --http-hosts.
+
+--etcd serves etcd's v3 API with the node's certificate. Give it to every node.
+Its options, except --etcd-insecure, are also fields and variables, such as
+"advertiseClientUrls" and OCTOPII_ADVERTISE_CLIENT_URLS.
+
+To join a running cluster, list only the new node in "members" and set "join" to
+the HOST:PORT of any member.
+
+Identical replicas set "discovery": { "name": "HOST:PORT", "size": 3 } in place
+of "id" and "members". The host web-0 is then node 1 at web-0.HOST:PORT.
+
+Examples:
+  octopii node --config /etc/octopii/node-1.json
+  octopii node --config node-1.json --inbox /var/lib/octopii/inbox
+
+Exit codes: 0 stopped on request; 1 stopped after a fatal error; 2 did not start
+because of invalid input, and changed nothing on disk.`;
+
+/** Why the node stopped. */
+type StopReason = { readonly by: "request" } | { readonly by: "failure"; readonly error: unknown };
+
+interface NodeCommandOptions extends EtcdFlags {
+  readonly config?: string;
+  readonly transport?: TransportChoice;
+  readonly http?: string;
+  readonly httpHosts?: string;
+  readonly inbox?: string;
+  readonly logLevel: LogLevel;
+  readonly json?: true;
+}
+
+export function addNodeCommand(program: Command, context: CommandContext): void {
+  const command = program
+    .command("node")
+    .description("Run one node of a replicated store of keys, leases and locks")
+    .addOption(
+      new Option("--config <file>", "node configuration, a JSON object").env("OCTOPII_CONFIG"),
+    )
+    .addOption(
+      new Option("--http <address>", "PORT or HOST:PORT for monitoring")
+        .env("OCTOPII_HTTP")
+        .argParser(parseHttpAddress),
+    )
+    .addOption(
+      new Option("--http-hosts <names>", "other DNS names of --http, separated by commas").env(
+        "OCTOPII_HTTP_HOSTS",
+      ),
+    )
+    .addOption(
+      new Option(
+        "--inbox <dir>",
+        "where to store files sent to this node (default: reject them)",
+      ).env("OCTOPII_INBOX"),
+    )
+    .addOption(
+      new Option("--log-level <level>", "log level")
+        .choices(logLevels)
+        .default("info")
+        .env("OCTOPII_LOG_LEVEL"),
+    )
+    .addOption(createTransportOption())
+    .option("--json", "log one JSON object per line (env: OCTOPII_LOG_JSON=true)")
+    .addHelpText("after", help)
+    .action(async (options: NodeCommandOptions) => {
+      context.exitCode = await runNode(options, context.io);
+    });
+  addEtcdOptions(command);
+}
+
+/**
+ * V8 counts new buffers as growth of the heap. A node's heap is small, so large values would start
+ * a full garbage collection every few megabytes.
+ */
+function reduceFullCollections(): void {
+  const isSet = process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag));
+  if (!isSet && process.versions.bun === undefined)
+    setFlagsFromString("--heap-growing-percent=200");
+}
+
+async function runNode(
+  {
+    config: configPath,
+    http,
+    httpHosts,
+    inbox,
+    logLevel: level,
+    json,
+    ...flags
+  }: NodeCommandOptions,
+  io: Io,
+): Promise<number> {
+  const isJson = json ?? readBoolean(io, "OCTOPII_LOG_JSON");
+  const file = openNodeConfig(configPath);
+  const etcdSettings = { ...readEtcdSettings(file), ...flags };
+  const options = readNodeOptions(file, flags.transport);
+  validateDirectoryOwner(options.directory, { mayCreate: true });
+  const etcd = await loadEtcd(etcdSettings, options.maxEntryBytes);
+  reduceFullCollections();
+  const logger = createNodeLogger(io, level, isJson);
+  const onOffer: OfferHandler =
+    inbox === undefined
+      ? (offer) => offer.reject("this node has no inbox; start it with --inbox DIR.")
+      : await openInbox(inbox, { replace: false, maxBytes: null }, (update) =>
+          logInboxEvent(logger, update),
+        );
+  const shutdown = new ShutdownListener();
+  const node = createStoreNode<StoreDefinition>(etcd?.definition ?? coordinationStore, options, {
+    logger,
+    onOffer,
+    onEvent: (event) => {
+      if (event.type === "stopped") shutdown.end({ by: "failure", error: event.error });
+    },
+  });
+  const handler = http === undefined ? null : createHttpHandler(node);
+  let server: HttpServer | null = null;
+  let etcdServer: { close(): Promise<void> } | undefined;
+  try {
+    // Listen first, so that the probes respond while the node loads its log.
+    if (http !== undefined && handler !== null) {
+      const allowedHosts = listHttpHosts(node.cluster.status().address, httpHosts);
+      server = await serveHttp(handler, http, { allowedHosts });
+      logger.info({ url: server.url }, "HTTP server started");
+    }
+    await startUnlessStopping(node, shutdown);
+    if (!shutdown.isStopping) {
+      etcdServer = await etcd?.serve(node, logger);
+      const { address } = node.cluster.status();
+      logger.info(
+        { node: node.cluster.id, cluster: options.cluster, address, directory: options.directory },
+        "Node started",
+      );
+      process.send?.({ type: "started" } satisfies NodeMessage);
+    }
+    const reason = await shutdown.stopped;
+    if (reason.by === "failure")
+      io.stderr.write(`octopii: Node ${node.cluster.id} stopped: ${describeError(reason.error)}\n`);
+    await etcdServer?.close();
+    await closeOrKill(node, io);
+    if (reason.by === "request") logger.info({ node: node.cluster.id }, "Node closed");
+    return reason.by === "request" ? 0 : 1;
+  } finally {
+    await Promise.all([server?.close(), etcdServer?.close()]);
+    handler?.close();
+    shutdown.release();
+  }
+}
+
+/** Creates a logger that drops lines instead of waiting for the reader of stderr. */
+function createNodeLogger({ stderr }: Io, level: LogLevel, isJson: boolean): Logger {
+  const onResume = (lines: number): void =>
+    logger.error({ lines }, "Log lines dropped: stderr was blocked");
+  const write = (line: string): void => {
+    setNonBlocking(stderr);
+    if (admitLogLine(stderr, onResume)) stderr.write(line);
+  };
+  const logger = createLineLogger(write, level, isJson ? jsonLine : formatLogLine);
+  return logger;
+}
+
+/** Returns the names in `--http-hosts`, and the name in the node's address if it has one. */
+function listHttpHosts(address: string | null, names = ""): string[] {
+  const own = parseAddress(address ?? "", { minPort: 0 })?.host ?? "";
+  return [...(own.includes(":") ? [] : [own]), ...names.split(/[\s,]+/)].filter(Boolean);
+}
+
+/**
+ * Reads an environment variable that is `true` or `false`. Commander's `.env()` cannot do this,
+ * because it sets a flag whenever the variable exists, even with the value `false`.
+ */
+function readBoolean(io: Io, variable: string): boolean {
+  const text = io.env[variable]?.trim() || "false";
+  if (text === "true" || text === "false") return text === "true";
+  throw usageError(`${variable} must be true or false, not "${text}"`);
+}
+
+async function closeOrKill(node: { close(): Promise<void> }, io: Io): Promise<void> {
+  try {
+    await node.close();
+  } catch (error) {
+    if (!isCoreError(error, "OCTOPII_TIMEOUT")) throw error;
+    io.stderr.write(`octopii: ${describeError(error)}\n`);
+    killProcess("SIGKILL");
+  }
+}
+
+/** Starts the node. A startup error is ignored if a shutdown has already begun. */
+async function startUnlessStopping(
+  node: { start(): Promise<void> },
+  shutdown: ShutdownListener,
+): Promise<void> {
+  try {
+    // Also return on a stop request, because `start()` never settles if the disk hangs.
+    await Promise.race([node.start(), shutdown.stopped]);
+  } catch (error) {
+    if (!shutdown.isStopping) throw error;
+  }
+}
+
+/**
+ * Waits for a reason to shut down: a signal, the exit of the supervising process, or a fatal error.
+ */
+class ShutdownListener {
+  readonly stopped: Promise<StopReason>;
+  #resolve: (reason: StopReason) => void = () => undefined;
+  #isStopping = false;
+  #requestedAt: number | null = null;
+  /**
+   * A terminal sends SIGINT to both `octopii dev` and its nodes. A supervised node ignores it and
+   * waits for the supervisor's SIGTERM.
+   */
+  readonly #supervised: boolean = process.env[supervisedVariable] === "1";
+
+  constructor() {
+    this.stopped = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+    process.on("SIGTERM", this.#onSignal);
+    process.on("SIGINT", this.#onInterrupt);
+    process.on("SIGHUP", this.#onHangup);
+    process.on("disconnect", this.#onDisconnect);
+  }
+
+  get isStopping(): boolean {
+    return this.#isStopping;
+  }
+
+  end(reason: StopReason): void {
+    this.#isStopping = true;
+    this.#resolve(reason);
+  }
+
+  release(): void {
+    process.off("SIGTERM", this.#onSignal);
+    process.off("SIGINT", this.#onInterrupt);
+    process.off("SIGHUP", this.#onHangup);
+    process.off("disconnect", this.#onDisconnect);
+    if (process.connected) process.disconnect();
+  }
+
+  readonly #onSignal = (signal: NodeJS.Signals): void => {
+    const now = performance.now();
+    this.#requestedAt ??= now;
+    // A second signal exits immediately. This is safe because the log is crash-consistent.
+    if (now - this.#requestedAt > signalDebounceMs) killProcess(signal);
+    this.end({ by: "request" });
+  };
+
+  readonly #onInterrupt = (signal: NodeJS.Signals): void => {
+    if (!this.#supervised) this.#onSignal(signal);
+  };
+
+  /**
+   * Ignores SIGHUP, which would otherwise end the process. Log rotation and certificate renewal
+   * hooks send it, but the node logs to stderr and reloads its certificates by itself.
+   */
+  readonly #onHangup = (): void => undefined;
+
+  readonly #onDisconnect = (): void => this.end({ by: "request" });
+}

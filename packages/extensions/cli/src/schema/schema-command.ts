@@ -1,0 +1,78 @@
+import type { SchemaCheck } from "@octopii/store/admin";
+import { type Command, Option } from "commander";
+import { addClusterOptions, withCluster } from "../client/cluster-command.js";
+import { defaultTimeoutMs } from "../client/requests.js";
+import { integerParser, parsePath } from "../command/argument-parsers.js";
+import type { CommandContext, Io } from "../command/command.js";
+import { Interruption } from "../command/interruption.js";
+import { showValue } from "../data/json.js";
+import { CliError, describeError } from "../errors.js";
+import { ProgressLine } from "../lane/progress.js";
+import { formatCheck } from "../schema/format-check.js";
+import { runCheck } from "../schema/run-check.js";
+import { escapeText } from "../terminal/text.js";
+
+const help = `
+Migrates a temporary copy of the data, and lists what the deploy would do to its
+indexes, rows, expiries, jobs and timers. It runs no job or timer. A cluster is
+copied with a backup, which needs the admin role and room in TMPDIR.
+
+Examples:
+  octopii schema check src/store.ts
+  octopii schema check dist/store.js --backup today.backup --accept expiry
+
+Exit codes: 0 safe; 1 the deploy would do harm; 2 the check could not run.`;
+
+interface CheckFlags {
+  readonly export?: string;
+  readonly backup?: string;
+  readonly accept?: string[];
+  readonly maxMigration: number;
+  readonly maxEntryBytes?: number;
+  readonly json?: true;
+}
+
+export function addSchemaCommand(program: Command, context: CommandContext): void {
+  const { io } = context;
+  const schema = program.command("schema").description("Check a definition before deploying it");
+  const accept = new Option("--accept <kinds...>", "exit with 0 despite harm of these kinds");
+  const check = addClusterOptions(schema.command("check"), defaultTimeoutMs)
+    .description("Report what deploying a definition would do, and change nothing")
+    .argument("<module>", "TypeScript or JavaScript that exports the definition", parsePath)
+    .option("--export <name>", "the export to check, if there are several")
+    .option("--backup <file>", "compare with a backup instead of a cluster", parsePath)
+    .addOption(accept.choices(["index", "rows", "expiry", "work"]))
+    .option("--max-migration <seconds>", "a longer one is harm", integerParser(1, 86_400), 600)
+    .option("--max-entry-bytes <bytes>", "if the nodes set maxEntryBytes", integerParser(1_024))
+    .addHelpText("after", help);
+  check.action(async (module: string, { accept: accepted = [], json }: CheckFlags) => {
+    const result = await checkModule(module, check, io);
+    const isSafe = result.findings.every((one) => !one.isHarmful || accepted.includes(one.kind));
+    const report = { ...result, isSafe, accepted };
+    io.stdout.write(`${json ? showValue(report) : formatCheck(report).join("\n")}\n`);
+    if (!isSafe) context.exitCode = 1;
+  });
+}
+
+/** @throws `OCTOPII_CLI_INVALID_INPUT` for every failure, so that exit code 1 always means harm. */
+async function checkModule(module: string, check: Command, io: Io): Promise<SchemaCheck> {
+  const { export: exportName, backup, maxMigration, maxEntryBytes } = check.opts<CheckFlags>();
+  const limits = { maxMigrationMs: maxMigration * 1_000, maxEntryBytes };
+  const progress = new ProgressLine(io);
+  const interruption = new Interruption("It was interrupted.");
+  const { signal } = interruption;
+  const takeBackup = (path: string) =>
+    withCluster(check, io, ({ client }) =>
+      client.backup(path, { signal, onProgress: (done) => progress.update("Copying", done) }),
+    );
+  try {
+    const target = { module, exportName, limits, backup: backup ?? takeBackup };
+    return await runCheck(target, signal, (line) => progress.printLine(escapeText(line)));
+  } catch (cause) {
+    const message = `Cannot check ${module}: ${describeError(signal.aborted ? signal.reason : cause)}`;
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause });
+  } finally {
+    progress.clear();
+    interruption.release();
+  }
+}

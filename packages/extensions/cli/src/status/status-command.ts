@@ -1,0 +1,232 @@
+import { getErrorMessage, sanitizeText } from "@octopii/common";
+import { type Client, type CoreError, isCoreError, type NodeStatus } from "@octopii/core";
+import type { Command } from "commander";
+import { isTimeoutOrUnavailable } from "../client/requests.js";
+import type { CommandContext, Io } from "../command/command.js";
+import {
+  addClientOptions,
+  type ClientConfig,
+  connect,
+  loadClientConfig,
+} from "../config/client-config.js";
+import { colourful, plain, wantsColour } from "../terminal/text.js";
+import { findUnreachable, toStatusJson } from "./status-json.js";
+import { findLeader, type NodeRow, renderAlarms, renderTable } from "./status-table.js";
+
+const help = `
+"lag" is the number of entries that the leader has committed and the node has
+not applied. A "rejected" node is running, but it rejects this client's
+certificate or this client rejects its certificate. A "non-member" node is
+running, but was removed or has not been added yet. A "full" node has reached
+maxClients; use an admin certificate to query it. The cause of each failed
+connection, from this client or between nodes, follows the table.
+
+Example:
+  octopii status --json --config client.json
+
+Exit codes: 0 a leader was found; 1 no leader was found, or a node is halted, is
+recovering or has an alarm; 2 authentication failed with every reachable node,
+or invalid input.`;
+
+/** The timeout of each of the two attempts per node. */
+const responseTimeoutMs = 2_000;
+const maxLineChars = 1_000;
+
+export function addStatusCommand(program: Command, context: CommandContext): void {
+  addClientOptions(program.command("status"))
+    .description("Show the status of each node in a cluster")
+    .option("--json", "print the status as JSON")
+    .addHelpText("after", help)
+    .action(async ({ json }: { json?: true }, command: Command) => {
+      context.exitCode = await showStatus(
+        await loadClientConfig(command),
+        json === true,
+        context.io,
+      );
+    });
+}
+
+/** @returns The exit code. */
+async function showStatus(config: ClientConfig, json: boolean, io: Io): Promise<number> {
+  const responses = await queryAllNodes(config);
+  const rows = toRows(responses);
+  print(config.cluster, rows, json, io);
+  const authError = responses.find((response) => response.authError !== null)?.authError ?? null;
+  if (authError !== null && responses.every(({ status }) => status === null)) throw authError;
+  return isHealthy(rows) ? 0 : 1;
+}
+
+/** Whether the cluster has a leader and no node is halted, is recovering or has an alarm. */
+export function isHealthy(rows: readonly NodeRow[]): boolean {
+  const statuses = rows.flatMap(({ status }) => status ?? []);
+  return (
+    statuses.some(({ role }) => role === "leader") &&
+    statuses.every(
+      ({ halted, isRecovering, alarms }) => halted === null && !isRecovering && alarms.length === 0,
+    )
+  );
+}
+
+/** The result of querying one address. `status` is null if the query failed. */
+interface NodeResponse {
+  readonly address: string;
+  readonly status: NodeStatus | null;
+  /** Whether the node refused the connection because of `maxClients`. */
+  readonly isFull?: boolean;
+  readonly error: string | null;
+  /** Set if either side rejected the other's certificate. */
+  readonly authError: CoreError | null;
+}
+
+async function queryAllNodes(config: ClientConfig): Promise<NodeResponse[]> {
+  // The connect timeout exists to fail over to another member, but each query here is for one
+  // specific node. Raise it, so that a slow handshake can use the time of both attempts.
+  const connectTimeoutMs = Math.max(config.connectTimeoutMs ?? 0, 2 * responseTimeoutMs);
+  const client = connect({ ...config, connectTimeoutMs });
+  try {
+    return await queryNodes(client, config.addresses, responseTimeoutMs);
+  } finally {
+    await client.close();
+  }
+}
+
+/**
+ * Queries the nodes at `addresses`, then any other members that they report. Returns a row each.
+ */
+export async function pollNodes(
+  client: Client,
+  addresses: readonly string[],
+  timeoutMs: number,
+): Promise<NodeRow[]> {
+  return toRows(await queryNodes(client, addresses, timeoutMs));
+}
+
+async function queryNodes(client: Client, addresses: readonly string[], timeoutMs: number) {
+  const query = (address: string) => queryNode(client, address, timeoutMs);
+  const responses = await Promise.all(addresses.map(query));
+  return [...responses, ...(await Promise.all(findUnqueriedAddresses(responses).map(query)))];
+}
+
+/**
+ * Returns the addresses of members that the configuration lacks because they joined later or moved.
+ */
+function findUnqueriedAddresses(responses: readonly NodeResponse[]): string[] {
+  return getLatestMembers(responses)
+    .filter(
+      ({ id, address }) =>
+        !responses.some((response) => response.status?.id === id || response.address === address),
+    )
+    .flatMap(({ address }) => address ?? []);
+}
+
+/** Returns the membership according to the node with the highest applied index. */
+function getLatestMembers(responses: readonly NodeResponse[]): NodeStatus["members"] {
+  const all = responses.flatMap(({ status }) => status ?? []);
+  return all.sort((a, b) => b.appliedIndex - a.appliedIndex)[0]?.members ?? [];
+}
+
+async function queryNode(
+  client: Client,
+  address: string,
+  timeoutMs: number,
+): Promise<NodeResponse> {
+  try {
+    return {
+      address,
+      status: await fetchStatus(client, address, timeoutMs),
+      error: null,
+      authError: null,
+    };
+  } catch (error) {
+    return {
+      address,
+      status: null,
+      isFull: isCoreError(error, "OCTOPII_TOO_MANY_CLIENTS"),
+      error: getErrorMessage(error),
+      authError:
+        isCoreError(error, "OCTOPII_IDENTITY_REJECTED") ||
+        isCoreError(error, "OCTOPII_PERMISSION_DENIED")
+          ? error
+          : null,
+    };
+  }
+}
+
+async function fetchStatus(
+  client: Client,
+  address: string,
+  timeoutMs: number,
+): Promise<NodeStatus> {
+  const options = { timeoutMs };
+  try {
+    return await client.status(address, options);
+  } catch (error) {
+    if (!isTimeoutOrUnavailable(error)) throw error;
+    return client.status(address, options);
+  }
+}
+
+function toRows(responses: readonly NodeResponse[]): NodeRow[] {
+  const members = getLatestMembers(responses);
+  return responses.map(({ address, status, error, authError, isFull }) => {
+    const id = status?.id ?? members.find((member) => member.address === address)?.id ?? null;
+    return {
+      id,
+      address,
+      pid: null,
+      status,
+      error,
+      state: isFull ? "full" : getState(status, authError, members),
+    };
+  });
+}
+
+function getState(
+  status: NodeStatus | null,
+  authError: CoreError | null,
+  members: NodeStatus["members"],
+): NodeRow["state"] {
+  if (status === null) return authError === null ? "down" : "rejected";
+  return members.some(({ id }) => id === status.id) ? "up" : "non-member";
+}
+
+function print(
+  cluster: string,
+  rows: readonly NodeRow[],
+  json: boolean,
+  { stdout, env }: Io,
+): void {
+  if (json) {
+    stdout.write(`${JSON.stringify(toStatusJson(cluster, rows))}\n`);
+    return;
+  }
+  const paint = wantsColour(stdout, env) ? colourful : plain;
+  for (const line of renderTable(rows, (stdout.columns || 81) - 1, paint))
+    stdout.write(`${line}\n`);
+  const backupAt = findLeader(rows)?.status?.lastBackupAt;
+  if (typeof backupAt === "number")
+    stdout.write(`\nThe backup can restore up to ${new Date(backupAt).toISOString()}.\n`);
+  for (const line of renderAlarms(rows, paint)) stdout.write(`\n${line}\n`);
+  const failures = rows.flatMap(describeFailures);
+  if (failures.length > 0) stdout.write(`\n${failures.join("\n")}\n`);
+}
+
+function describeFailures(row: NodeRow): string[] {
+  const lines = findUnreachable(row).map(
+    ({ id, address, connectionError }) =>
+      `Node ${row.id} cannot reach node ${id} at ${address}: ${connectionError}`,
+  );
+  const { isRecovering = false, waitingFor = [] } = row.status ?? {};
+  if (isRecovering)
+    lines.push(
+      row.state === "non-member"
+        ? `Node ${row.id} is not a member. To add it, list only itself in members, set join to the address of a member, and restart it.`
+        : `Node ${row.id} is recovering from data loss. If the other voters cannot form a quorum, see "octopii recover".`,
+    );
+  if (waitingFor.length > 0)
+    lines.push(
+      `Node ${row.id} is waiting for node ${waitingFor.join(" and node ")} to bootstrap the cluster.`,
+    );
+  if (row.error) lines.push(`No status from ${row.address}: ${row.error}`);
+  return lines.map((line) => sanitizeText(line, maxLineChars));
+}

@@ -1,0 +1,166 @@
+import type { NodeReport } from "../dev/node-watch.js";
+import { measureWidth, type Paint, type Tone, truncate } from "../terminal/text.js";
+
+/** One row of the status table. */
+export type NodeRow = Pick<NodeReport, "address" | "pid" | "status"> & {
+  /**
+   * `rejected` also covers a running node with which authentication failed. `non-member` is a
+   * running node that is not in the cluster's membership. A `full` node has reached `maxClients`.
+   */
+  readonly state: NodeReport["state"] | "non-member" | "full";
+  /** Null if the node did not respond and no member has its address. */
+  readonly id: number | null;
+  /** Why this client could not query the node. */
+  readonly error?: string | null;
+};
+
+interface Cell {
+  readonly text: string;
+  readonly tone?: Tone;
+}
+
+interface Column {
+  readonly title: string;
+  readonly numeric: boolean;
+  /**
+   * In a narrow terminal, the columns with the highest rank are dropped first. Rank 0 is always
+   * shown.
+   */
+  readonly rank: number;
+  readonly cell: (row: NodeRow, leaderCommit: number | null) => Cell;
+}
+
+const nothing: Cell = { text: "-", tone: "quiet" };
+
+const columns: readonly Column[] = [
+  { title: "node", numeric: true, rank: 0, cell: ({ id }) => numberCell(id ?? undefined) },
+  {
+    title: "role",
+    numeric: false,
+    rank: 0,
+    cell: ({ status }) => (status === null ? nothing : roleCell(status.role)),
+  },
+  { title: "term", numeric: true, rank: 0, cell: ({ status }) => numberCell(status?.term) },
+  {
+    title: "commit",
+    numeric: true,
+    rank: 0,
+    cell: ({ status }) => numberCell(status?.commitIndex),
+  },
+  {
+    title: "applied",
+    numeric: true,
+    rank: 0,
+    cell: ({ status }) => numberCell(status?.appliedIndex),
+  },
+  { title: "lag", numeric: true, rank: 0, cell: lagCell },
+  { title: "address", numeric: false, rank: 1, cell: ({ address }) => ({ text: address }) },
+  { title: "pid", numeric: true, rank: 2, cell: ({ pid }) => numberCell(pid ?? undefined) },
+  { title: "state", numeric: false, rank: 0, cell: stateCell },
+];
+
+/** Renders the status table, header first, with no line wider than `width`. */
+export function renderTable(rows: readonly NodeRow[], width: number, paint: Paint): string[] {
+  const commit = getLeaderCommitIndex(rows);
+  const hasPids = rows.some(({ pid }) => pid !== null);
+  const known = columns.filter(({ title }) => title !== "pid" || hasPids);
+  for (let rank = 2; rank >= 0; rank--) {
+    const shown = known.filter((column) => column.rank <= rank);
+    for (const gap of [2, 1]) {
+      const lines = layOut(shown, rows, commit, gap, paint);
+      if (lines.every((line) => measureWidth(line) <= width)) return lines;
+    }
+  }
+  const narrow = columns.filter(({ rank }) => rank === 0);
+  return layOut(narrow, rows, commit, 1, (_, text) => text).map((line) => truncate(line, width));
+}
+
+/** Renders one line for each alarm of each node. */
+export function renderAlarms(rows: readonly NodeRow[], paint: Paint): string[] {
+  return rows.flatMap(({ id, status }) =>
+    (status?.alarms ?? []).map(
+      ({ type, message }) => `${paint("bad", `Alarm ${type} on node ${id}:`)} ${message}`,
+    ),
+  );
+}
+
+/** Returns the row of the leader with the highest term, if there is a leader. */
+export function findLeader<Row extends Pick<NodeRow, "status">>(
+  rows: readonly Row[],
+): Row | undefined {
+  const leaders = rows.filter(({ status }) => status?.role === "leader");
+  return leaders.sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
+}
+
+/** Returns the commit index of the leader, or null if there is no leader. */
+export function getLeaderCommitIndex(rows: readonly NodeRow[]): number | null {
+  return findLeader(rows)?.status?.commitIndex ?? null;
+}
+
+/** Returns how many committed entries a node has not applied, or null if that is unknown. */
+export function getLag({ status }: NodeRow, leaderCommit: number | null): number | null {
+  return status === null || leaderCommit === null
+    ? null
+    : Math.max(0, leaderCommit - status.appliedIndex);
+}
+
+function layOut(
+  shown: readonly Column[],
+  rows: readonly NodeRow[],
+  commit: number | null,
+  gap: number,
+  paint: Paint,
+): string[] {
+  const cells = rows.map((row) => shown.map(({ cell }) => cell(row, commit)));
+  const widths = shown.map(({ title }, i) =>
+    Math.max(title.length, ...cells.map((line) => line[i]?.text.length ?? 0)),
+  );
+  const head = shown.map(({ title }): Cell => ({ text: title, tone: "quiet" }));
+  return [head, ...cells].map((line) => {
+    const parts = line.map((cell, i) =>
+      alignCell(cell, widths[i] ?? 0, shown[i]?.numeric ?? false, i === shown.length - 1, paint),
+    );
+    return ` ${parts.join(" ".repeat(gap))}`;
+  });
+}
+
+function alignCell(
+  { text, tone }: Cell,
+  width: number,
+  numeric: boolean,
+  isLast: boolean,
+  paint: Paint,
+): string {
+  const space = " ".repeat(width - text.length);
+  const painted = tone === undefined ? text : paint(tone, text);
+  if (numeric) return `${space}${painted}`;
+  return isLast ? painted : `${painted}${space}`;
+}
+
+function numberCell(value: number | undefined): Cell {
+  return value === undefined ? nothing : { text: String(value) };
+}
+
+function roleCell(role: string): Cell {
+  if (role === "leader") return { text: role, tone: "good" };
+  if (role === "stopped") return { text: role, tone: "bad" };
+  return role === "follower" ? { text: role } : { text: role, tone: "warning" };
+}
+
+function lagCell(row: NodeRow, leaderCommit: number | null): Cell {
+  const lag = getLag(row, leaderCommit);
+  if (lag === null) return nothing;
+  return lag === 0 ? { text: "0" } : { text: String(lag), tone: "warning" };
+}
+
+function stateCell({ state, status }: NodeRow): Cell {
+  if (status?.halted) return { text: `halted at ${status.halted.index}`, tone: "bad" };
+  if (status?.isRecovering) return { text: "recovering", tone: "bad" };
+  if (status?.alarms.length) return { text: "alarm", tone: "bad" };
+  if (state === "up")
+    return status === null
+      ? { text: "unresponsive", tone: "warning" }
+      : { text: "up", tone: "good" };
+  if (state === "starting" || state === "stopping") return { text: state, tone: "warning" };
+  return { text: state, tone: state === "down" || state === "stopped" ? "quiet" : "bad" };
+}

@@ -1,0 +1,256 @@
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { isWalrusError } from "@octopii/walrus";
+import {
+  containsWalrus,
+  type DumpedRecord,
+  dumpWalrus,
+  inspectWalrus,
+  type Progress,
+  repairWalrus,
+  tailWalrus,
+  verifyWalrus,
+} from "@octopii/walrus/tools";
+import type { Command } from "commander";
+import { parsePath } from "../command/argument-parsers.js";
+import type { CommandContext, Io } from "../command/command.js";
+import { Interruption } from "../command/interruption.js";
+import { describeError } from "../errors.js";
+import { validateDirectoryOwner } from "../files/ownership.js";
+import { isBrokenPipe } from "../terminal/output.js";
+
+const help = `
+Examples:
+  octopii wal verify data/node-1/log
+  octopii wal dump data/node-1/log --json | grep truncate
+
+Only repair modifies the log. It requires that no process has the log open, and
+must run as the user who owns the log. dump, verify and repair print progress to
+stderr. info reads only as much as opening the log does.
+
+A cluster member with a corrupt log needs no repair: at its next start it
+quarantines the log, and the leader sends it the data again. The same happens
+after a repair that loses data. Without a quorum of other voters, see
+"octopii recover".
+
+Exit codes: 0 the log is intact or was repaired; 1 the log is corrupt or
+missing, or a writer removed segments during a dump; 2 invalid input, including
+a log that is in use.`;
+
+/** Progress is printed each time this many more bytes have been read. */
+const progressBytes = 256 * 1024 * 1024;
+
+interface Call {
+  readonly directory: string;
+  readonly json: boolean;
+  readonly dryRun: boolean;
+  readonly io: Io;
+}
+
+const subcommands = [
+  { name: "info", description: "Summarise the segments, topics and cursors", action: info },
+  { name: "dump", description: "Print every record, one per line", action: dump },
+  { name: "verify", description: "Read and check every byte", action: verify },
+  {
+    name: "repair",
+    description: "Copy the intact entries into a new log and report losses",
+    action: repair,
+  },
+  { name: "tail", description: "Print records as they are written, until Ctrl-C", action: tail },
+] as const;
+
+export function addWalCommand(program: Command, context: CommandContext): void {
+  const { io } = context;
+  const wal = program
+    .command("wal")
+    .description("Inspect and repair a write-ahead log")
+    .enablePositionalOptions(false)
+    .option("--json", "print JSON; for dump and tail, one object per line")
+    .addHelpText("after", help);
+  for (const { name, description, action } of subcommands) {
+    const command = wal.command(name);
+    if (name === "repair") command.option("--dry-run", "report the losses and change nothing");
+    command
+      .description(description)
+      .argument("<dir>", "directory of the log", parsePath)
+      .action(async (directory: string, { dryRun = false }: { dryRun?: boolean }) => {
+        try {
+          context.exitCode = await action({
+            directory,
+            json: wal.opts().json === true,
+            dryRun,
+            io,
+          });
+        } catch (error) {
+          // A corrupt log normally gives exit code 2 (invalid input). These commands exist to find
+          // corruption, so they report it with 1.
+          if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
+          io.stderr.write(`octopii: ${describeError(error)}\n`);
+          context.exitCode = 1;
+        }
+      });
+  }
+}
+
+async function info({ directory, json, io }: Call): Promise<number> {
+  const log = await inspectWalrus(directory);
+  if (log === null) return reportMissingLog(directory, io);
+  if (json) {
+    io.stdout.write(`${JSON.stringify(log)}\n`);
+    return 0;
+  }
+  const { logId, clean, tornBytes, bytes, liveBytes, segments, topics, formatVersion } = log;
+  const end = clean
+    ? "closed cleanly"
+    : tornBytes > 0
+      ? `open or crashed, with a torn tail of ${tornBytes} bytes`
+      : "open or crashed";
+  io.stdout.write(`log ${logId}, format ${formatVersion}, ${end}\n`);
+  io.stdout.write(`${bytes} bytes (about ${liveBytes} live) in ${segments.length} segments\n`);
+  for (const { number, bytes: size, runs } of segments)
+    io.stdout.write(`  segment ${number}: ${size} bytes${runs === null ? ", not sealed" : ""}\n`);
+  for (const { name, first, next, cursors } of topics) {
+    const places = Object.entries(cursors).map(
+      ([cursor, position]) => `, ${JSON.stringify(cursor)} at ${position}`,
+    );
+    io.stdout.write(
+      `  topic ${JSON.stringify(name)}: ${next - first} entries, [${first}, ${next})${places.join("")}\n`,
+    );
+  }
+  return 0;
+}
+
+async function dump({ directory, json, io }: Call): Promise<number> {
+  if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
+  const { stdout } = io;
+  const output = new AbortController();
+  const stop = (error: unknown): void => output.abort(error);
+  const print = (record: DumpedRecord): void => {
+    output.signal.throwIfAborted();
+    stdout.write(formatRecord(record, json));
+  };
+  stdout.once("error", stop);
+  try {
+    const { isComplete } = await dumpWalrus(directory, print, {
+      onProgress: createProgressPrinter(io),
+      ready: () => waitForDrain(io, output),
+    });
+    output.signal.throwIfAborted();
+    if (isComplete) return 0;
+    io.stderr.write(
+      "octopii: Segments were removed during the dump, so records may be missing. Redirect the dump to a file, or close the log first.\n",
+    );
+    return 1;
+  } catch (error) {
+    if (!isBrokenPipe(error)) throw error;
+  } finally {
+    stdout.removeListener("error", stop);
+  }
+  return 0;
+}
+
+/** Resolves when stdout can accept more data, or when the output is aborted. */
+async function waitForDrain({ stdout }: Io, output: AbortController): Promise<void> {
+  if (stdout.writableNeedDrain)
+    await once(stdout, "drain", { signal: output.signal }).catch((error: unknown) =>
+      output.abort(error),
+    );
+}
+
+function formatRecord(record: DumpedRecord, json: boolean): string {
+  if (json) return `${JSON.stringify(record)}\n`;
+  const { segment, offset, type, topic, index, bytes, cursor } = record;
+  const rest = cursor === undefined ? `${bytes} bytes` : JSON.stringify(cursor);
+  return `${segment}:${offset} ${type} ${JSON.stringify(topic)} ${index} ${rest}\n`;
+}
+
+async function verify({ directory, json, io }: Call): Promise<number> {
+  const report = await verifyWalrus(directory, { onProgress: createProgressPrinter(io) });
+  if (report.logId === null && report.problem === null) return reportMissingLog(directory, io);
+  const { problem, ...rest } = report;
+  if (json) {
+    const details =
+      problem === null
+        ? null
+        : { code: problem.code, message: problem.message, ...problem.details };
+    io.stdout.write(`${JSON.stringify({ ...rest, problem: details })}\n`);
+  } else if (problem === null) {
+    const { segments, bytes, frames, records, tornBytes } = report;
+    const tail = tornBytes > 0 ? `; the next open truncates a torn tail of ${tornBytes} bytes` : "";
+    io.stdout.write(
+      `intact: ${records} records in ${frames} frames, ${bytes} bytes in ${segments} segments${tail}\n`,
+    );
+    for (const { file, offset, problem: what } of report.deadCorruption)
+      io.stdout.write(
+        `${file} is corrupt at offset ${offset}, but no live data is affected: ${what}\n`,
+      );
+  } else io.stdout.write(`corrupt: ${problem.message}\n`);
+  return report.valid ? 0 : 1;
+}
+
+async function repair({ directory, json, dryRun, io }: Call): Promise<number> {
+  validateDirectoryOwner(directory);
+  if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
+  const report = await repairWalrus(directory, { dryRun, onProgress: createProgressPrinter(io) });
+  if (json) {
+    io.stdout.write(`${JSON.stringify(report)}\n`);
+    return 0;
+  }
+  if (!report.changed) io.stdout.write("The log is intact; nothing was changed.\n");
+  if (report.problem !== null) io.stdout.write(`found: ${report.problem}\n`);
+  for (const { topic, first, next } of report.lost)
+    io.stdout.write(`lost: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)}\n`);
+  for (const loss of report.otherLosses) io.stdout.write(`lost: ${loss}\n`);
+  for (const { topic, first, next, movedTo, mayBeReplaced } of report.moved) {
+    const caution = mayBeReplaced ? "; lost records may have replaced some of them" : "";
+    io.stdout.write(
+      `moved: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)} to topic ${JSON.stringify(movedTo)}${caution}\n`,
+    );
+  }
+  if (dryRun && report.changed) io.stdout.write("This was a dry run; nothing was changed.\n");
+  if (report.newLogId !== null)
+    io.stdout.write(
+      `The log has a new ID, ${report.newLogId}, because data may have been lost. If it belongs to a cluster member, that node quarantines it at its next start, and the leader repairs the node. Without a quorum of other voters, see "octopii recover".\n`,
+    );
+  if (report.backup !== null) io.stdout.write(`The original files are in ${report.backup}.\n`);
+  return 0;
+}
+
+async function tail({ directory, json, io }: Call): Promise<number> {
+  if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
+  const output = new AbortController();
+  const { signal } = output;
+  const interruption = new Interruption("Interrupted.");
+  interruption.signal.addEventListener("abort", () => output.abort(null));
+  const fail = (error: unknown): void => output.abort(error);
+  io.stdout.once("error", fail);
+  try {
+    await tailWalrus(directory, (record) => void io.stdout.write(formatRecord(record, json)), {
+      signal,
+      ready: () => waitForDrain(io, output),
+    });
+    if (signal.reason !== null && !isBrokenPipe(signal.reason)) throw signal.reason;
+  } finally {
+    interruption.release();
+    io.stdout.removeListener("error", fail);
+  }
+  return 0;
+}
+
+function reportMissingLog(directory: string, io: Io): number {
+  const inner = join(directory, "log");
+  io.stderr.write(
+    `octopii: No log found in ${directory}${existsSync(inner) ? `; a node keeps its log in ${inner}` : ""}.\n`,
+  );
+  return 1;
+}
+
+function createProgressPrinter({ stderr }: Io): (progress: Progress) => void {
+  let reportedBytes = 0;
+  return ({ bytes, totalBytes }) => {
+    if (bytes < reportedBytes + progressBytes) return;
+    reportedBytes = bytes;
+    stderr.write(`${Math.floor((bytes / totalBytes) * 100)} % of ${totalBytes} bytes\n`);
+  };
+}
