@@ -19,7 +19,8 @@ const allowedImports = {
   common: { system: false },
   system: { system: false },
   testing: { system: false, packages: ["transport-common"] },
-  raft: { inTests: ["walrus"] },
+  raft: {},
+  "raft-server": { packages: ["raft", "walrus"] },
   walrus: { npm: ["xxhash-wasm"] },
   "transport-common": {},
   "transport-quic": { packages: ["transport-common"], npm: ["@matrixai/quic"] },
@@ -33,6 +34,7 @@ const allowedImports = {
   core: {
     packages: [
       "raft",
+      "raft-server",
       "walrus",
       "rpc",
       "shipping-lane",
@@ -78,7 +80,7 @@ const allowedImports = {
     npm: ["commander", "csv-parse", "csv-stringify"],
   },
   simulator: {
-    packages: ["core", "raft", "shipping-lane", "store", "testing", "walrus"],
+    packages: ["core", "raft", "raft-server", "shipping-lane", "store", "testing", "walrus"],
     inTests: ["coordination"],
   },
 };

@@ -441,6 +441,9 @@ importers:
       '@octopii/raft':
         specifier: workspace:*
         version: link:../packages/raft
+      '@octopii/raft-server':
+        specifier: workspace:*
+        version: link:../packages/raft-server
       '@octopii/rpc':
         specifier: workspace:*
         version: link:../packages/rpc
@@ -592,6 +595,9 @@ importers:
       '@octopii/raft':
         specifier: workspace:^
         version: link:../../packages/raft
+      '@octopii/raft-server':
+        specifier: workspace:^
+        version: link:../../packages/raft-server
       '@octopii/transport-tcp':
         specifier: workspace:^
         version: link:../../packages/transport-tcp
@@ -776,6 +782,81 @@ importers:
         specifier: 'catalog:'
         version: 4.23.15
 
+  packages/certificates:
+    dependencies:
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../interfaces
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../internal/common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../internal/system
+      '@peculiar/x509':
+        specifier: 'catalog:'
+        version: 2.2.0
+      reflect-metadata:
+        specifier: 'catalog:'
+        version: 0.2.2
+    linkDirectory: false
+    publishDirectory: .cache/package
+
+  packages/core:
+    dependencies:
+      '@octopii/certificates':
+        specifier: workspace:^
+        version: link:../certificates
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../interfaces
+      '@octopii/raft':
+        specifier: workspace:^
+        version: link:../raft
+      '@octopii/raft-server':
+        specifier: workspace:^
+        version: link:../raft-server
+      '@octopii/rpc':
+        specifier: workspace:^
+        version: link:../rpc
+      '@octopii/shipping-lane':
+        specifier: workspace:^
+        version: link:../shipping-lane
+      '@octopii/transport-quic':
+        specifier: workspace:^
+        version: link:../transport-quic
+      '@octopii/transport-tcp':
+        specifier: workspace:^
+        version: link:../transport-tcp
+      '@octopii/walrus':
+        specifier: workspace:^
+        version: link:../walrus
+      sorted-btree:
+        specifier: 'catalog:'
+        version: 2.1.0
+    devDependencies:
+      '@aws-sdk/client-s3':
+        specifier: 'catalog:'
+        version: 3.1178.0
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../internal/common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../internal/system
+      '@octopii/testing':
+        specifier: workspace:*
+        version: link:../testkit/testing
+      age-encryption:
+        specifier: 'catalog:'
+        version: 0.3.1
+      piscina:
+        specifier: 'catalog:'
+        version: 5.3.2
+    linkDirectory: false
+    publishDirectory: .cache/package
+
   packages/extensions/adapters:
     dependencies:
       '@octopii/coordination':
@@ -818,27 +899,6 @@ importers:
       socket.io-client:
         specifier: 'catalog:'
         version: 4.8.4(supports-color@8.1.1)
-    linkDirectory: false
-    publishDirectory: .cache/package
-
-  packages/certificates:
-    dependencies:
-      '@octopii/interfaces':
-        specifier: workspace:^
-        version: link:../interfaces
-    devDependencies:
-      '@octopii/common':
-        specifier: workspace:*
-        version: link:../internal/common
-      '@octopii/system':
-        specifier: workspace:*
-        version: link:../internal/system
-      '@peculiar/x509':
-        specifier: 'catalog:'
-        version: 2.2.0
-      reflect-metadata:
-        specifier: 'catalog:'
-        version: 0.2.2
     linkDirectory: false
     publishDirectory: .cache/package
 
@@ -911,12 +971,6 @@ importers:
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/internal/common:
-    dependencies:
-      '@octopii/interfaces':
-        specifier: workspace:^
-        version: link:../../interfaces
-
   packages/extensions/coordination:
     dependencies:
       '@octopii/interfaces':
@@ -940,75 +994,6 @@ importers:
         version: link:../../testkit/testing
     linkDirectory: false
     publishDirectory: .cache/package
-
-  packages/core:
-    dependencies:
-      '@octopii/certificates':
-        specifier: workspace:^
-        version: link:../certificates
-      '@octopii/interfaces':
-        specifier: workspace:^
-        version: link:../interfaces
-      '@octopii/raft':
-        specifier: workspace:^
-        version: link:../raft
-      '@octopii/rpc':
-        specifier: workspace:^
-        version: link:../rpc
-      '@octopii/shipping-lane':
-        specifier: workspace:^
-        version: link:../shipping-lane
-      '@octopii/transport-quic':
-        specifier: workspace:^
-        version: link:../transport-quic
-      '@octopii/transport-tcp':
-        specifier: workspace:^
-        version: link:../transport-tcp
-      '@octopii/walrus':
-        specifier: workspace:^
-        version: link:../walrus
-      sorted-btree:
-        specifier: 'catalog:'
-        version: 2.1.0
-    devDependencies:
-      '@aws-sdk/client-s3':
-        specifier: 'catalog:'
-        version: 3.1178.0
-      '@octopii/common':
-        specifier: workspace:*
-        version: link:../internal/common
-      '@octopii/system':
-        specifier: workspace:*
-        version: link:../internal/system
-      '@octopii/testing':
-        specifier: workspace:*
-        version: link:../testkit/testing
-      age-encryption:
-        specifier: 'catalog:'
-        version: 0.3.1
-      piscina:
-        specifier: 'catalog:'
-        version: 5.3.2
-    linkDirectory: false
-    publishDirectory: .cache/package
-
-  packages/internal/dashboard:
-    devDependencies:
-      '@octopii/core':
-        specifier: workspace:*
-        version: link:../../core
-      '@octopii/store':
-        specifier: workspace:*
-        version: link:../../extensions/store
-      esbuild:
-        specifier: 'catalog:'
-        version: 0.27.7
-      preact:
-        specifier: 'catalog:'
-        version: 11.3.0
-      uplot:
-        specifier: 'catalog:'
-        version: 1.6.32
 
   packages/extensions/etcd:
     dependencies:
@@ -1085,10 +1070,6 @@ importers:
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/interfaces:
-    linkDirectory: false
-    publishDirectory: .cache/package
-
   packages/extensions/live:
     dependencies:
       devalue:
@@ -1113,11 +1094,160 @@ importers:
     linkDirectory: false
     publishDirectory: .cache/package
 
+  packages/extensions/store:
+    dependencies:
+      '@octopii/certificates':
+        specifier: workspace:^
+        version: link:../../certificates
+      '@octopii/core':
+        specifier: workspace:^
+        version: link:../../core
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../../interfaces
+      '@octopii/rpc':
+        specifier: workspace:^
+        version: link:../../rpc
+      '@octopii/testing':
+        specifier: workspace:^
+        version: link:../../testkit/testing
+      sorted-btree:
+        specifier: 'catalog:'
+        version: 2.1.0
+      xxhash-wasm:
+        specifier: 'catalog:'
+        version: 1.1.0
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../../internal/common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../../internal/system
+      '@octopii/walrus':
+        specifier: workspace:*
+        version: link:../../walrus
+      '@opentelemetry/api':
+        specifier: 'catalog:'
+        version: 1.9.1
+      '@opentelemetry/sdk-trace-node':
+        specifier: 'catalog:'
+        version: 2.12.2(@opentelemetry/api@1.9.1)
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
+      pino:
+        specifier: 'catalog:'
+        version: 9.14.0
+      valibot:
+        specifier: 'catalog:'
+        version: 1.6.0(typescript@6.0.3)
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+    linkDirectory: false
+    publishDirectory: .cache/package
+
+  packages/extensions/store-lmdb:
+    dependencies:
+      '@octopii/store':
+        specifier: workspace:^
+        version: link:../store
+      lmdb:
+        specifier: 'catalog:'
+        version: 3.5.9
+      sorted-btree:
+        specifier: 'catalog:'
+        version: 2.1.0
+      xxhash-wasm:
+        specifier: 'catalog:'
+        version: 1.1.0
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../../internal/common
+    linkDirectory: false
+    publishDirectory: .cache/package
+
+  packages/interfaces:
+    linkDirectory: false
+    publishDirectory: .cache/package
+
+  packages/internal/common:
+    dependencies:
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../../interfaces
+
+  packages/internal/dashboard:
+    devDependencies:
+      '@octopii/core':
+        specifier: workspace:*
+        version: link:../../core
+      '@octopii/store':
+        specifier: workspace:*
+        version: link:../../extensions/store
+      esbuild:
+        specifier: 'catalog:'
+        version: 0.27.7
+      preact:
+        specifier: 'catalog:'
+        version: 11.3.0
+      uplot:
+        specifier: 'catalog:'
+        version: 1.6.32
+
+  packages/internal/system:
+    dependencies:
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../../interfaces
+
+  packages/internal/transport-common:
+    dependencies:
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../../interfaces
+    devDependencies:
+      '@octopii/certificates':
+        specifier: workspace:*
+        version: link:../../certificates
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../system
+
   packages/raft:
     dependencies:
       '@octopii/interfaces':
         specifier: workspace:^
         version: link:../interfaces
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../internal/common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../internal/system
+      '@octopii/testing':
+        specifier: workspace:*
+        version: link:../testkit/testing
+    linkDirectory: false
+    publishDirectory: .cache/package
+
+  packages/raft-server:
+    dependencies:
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../interfaces
+      '@octopii/raft':
+        specifier: workspace:^
+        version: link:../raft
+      '@octopii/walrus':
+        specifier: workspace:^
+        version: link:../walrus
     devDependencies:
       '@octopii/certificates':
         specifier: workspace:*
@@ -1137,9 +1267,6 @@ importers:
       '@octopii/transport-tcp':
         specifier: workspace:*
         version: link:../transport-tcp
-      '@octopii/walrus':
-        specifier: workspace:*
-        version: link:../walrus
     linkDirectory: false
     publishDirectory: .cache/package
 
@@ -1223,6 +1350,9 @@ importers:
       '@octopii/raft':
         specifier: workspace:^
         version: link:../../raft
+      '@octopii/raft-server':
+        specifier: workspace:^
+        version: link:../../raft-server
       '@octopii/shipping-lane':
         specifier: workspace:^
         version: link:../../shipping-lane
@@ -1245,87 +1375,6 @@ importers:
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/extensions/store:
-    dependencies:
-      '@octopii/certificates':
-        specifier: workspace:^
-        version: link:../../certificates
-      '@octopii/core':
-        specifier: workspace:^
-        version: link:../../core
-      '@octopii/interfaces':
-        specifier: workspace:^
-        version: link:../../interfaces
-      '@octopii/rpc':
-        specifier: workspace:^
-        version: link:../../rpc
-      '@octopii/testing':
-        specifier: workspace:^
-        version: link:../../testkit/testing
-      sorted-btree:
-        specifier: 'catalog:'
-        version: 2.1.0
-      xxhash-wasm:
-        specifier: 'catalog:'
-        version: 1.1.0
-    devDependencies:
-      '@octopii/common':
-        specifier: workspace:*
-        version: link:../../internal/common
-      '@octopii/system':
-        specifier: workspace:*
-        version: link:../../internal/system
-      '@octopii/walrus':
-        specifier: workspace:*
-        version: link:../../walrus
-      '@opentelemetry/api':
-        specifier: 'catalog:'
-        version: 1.9.1
-      '@opentelemetry/sdk-trace-node':
-        specifier: 'catalog:'
-        version: 2.12.2(@opentelemetry/api@1.9.1)
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.10.2
-      pino:
-        specifier: 'catalog:'
-        version: 9.14.0
-      valibot:
-        specifier: 'catalog:'
-        version: 1.6.0(typescript@6.0.3)
-      zod:
-        specifier: 'catalog:'
-        version: 4.6.7
-    linkDirectory: false
-    publishDirectory: .cache/package
-
-  packages/extensions/store-lmdb:
-    dependencies:
-      '@octopii/store':
-        specifier: workspace:^
-        version: link:../store
-      lmdb:
-        specifier: 'catalog:'
-        version: 3.5.9
-      sorted-btree:
-        specifier: 'catalog:'
-        version: 2.1.0
-      xxhash-wasm:
-        specifier: 'catalog:'
-        version: 1.1.0
-    devDependencies:
-      '@octopii/common':
-        specifier: workspace:*
-        version: link:../../internal/common
-    linkDirectory: false
-    publishDirectory: .cache/package
-
-  packages/internal/system:
-    dependencies:
-      '@octopii/interfaces':
-        specifier: workspace:^
-        version: link:../../interfaces
-
   packages/testkit/testing:
     dependencies:
       '@octopii/interfaces':
@@ -1340,22 +1389,6 @@ importers:
         version: link:../../internal/transport-common
     linkDirectory: false
     publishDirectory: .cache/package
-
-  packages/internal/transport-common:
-    dependencies:
-      '@octopii/interfaces':
-        specifier: workspace:^
-        version: link:../../interfaces
-    devDependencies:
-      '@octopii/certificates':
-        specifier: workspace:*
-        version: link:../../certificates
-      '@octopii/common':
-        specifier: workspace:*
-        version: link:../common
-      '@octopii/system':
-        specifier: workspace:*
-        version: link:../system
 
   packages/transport-quic:
     dependencies:

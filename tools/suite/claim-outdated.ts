@@ -1,6 +1,9 @@
 import type { PeerIdentity } from "../../packages/interfaces/src/index.js";
-import { closeCodes } from "../../packages/raft/src/network/peers/close-codes.js";
-import { type Handshake, sendHandshake } from "../../packages/raft/src/network/peers/handshake.js";
+import { closeCodes } from "../../packages/raft-server/src/network/peers/close-codes.js";
+import {
+  type Handshake,
+  sendHandshake,
+} from "../../packages/raft-server/src/network/peers/handshake.js";
 import type { World } from "../../packages/testkit/testing/src/index.js";
 
 /** Connects to a node as `identity`, and falsely reports that its directory was replaced. */

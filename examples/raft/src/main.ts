@@ -3,7 +3,8 @@ import { readFile } from "node:fs/promises";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { identifyForCluster } from "@octopii/certificates";
-import { type StateMachine, startRaftServer } from "@octopii/raft";
+import type { StateMachine } from "@octopii/raft";
+import { startRaftServer } from "@octopii/raft-server";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { openWalrus } from "@octopii/walrus";
 

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { WalLogStorage } from "@octopii/raft/adapters";
+import { WalLogStorage } from "@octopii/raft-server";
 import { openWalrus } from "@octopii/walrus";
 
 const ports = process.argv.length > 2 ? process.argv.slice(2) : [7001, 7002, 7003];

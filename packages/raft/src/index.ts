@@ -5,23 +5,15 @@
  * @packageDocumentation
  */
 
-export { InvariantError } from "./assert.js";
 export {
   type Configuration,
   type ConfigurationChange,
-  type DecodeOutcome,
   decodeConfiguration,
-  decodeConfigurationChange,
   emptyConfiguration,
   encodeConfiguration,
-  encodeConfigurationChange,
-  leaveJointChange,
   listMembers,
-  type MemberChange,
-  maxChangeContextBytes,
-  maxConfigurationMembers,
 } from "./configuration/index.js";
-export type { ChangeRejection, PeerProgress, RaftStatus } from "./core/input-output.js";
+export type { RaftStatus } from "./core/input-output.js";
 export { isRaftError, RaftError, type RaftErrorCode } from "./errors.js";
 export type {
   LogStorage,
@@ -35,47 +27,18 @@ export type {
   StateMachine,
   StoredLog,
 } from "./interfaces.js";
-export type { AppendEntries, InstallSnapshot, Message, MessageType } from "./messages.js";
-export type { MemberAddress } from "./network/peers/peers.js";
-export type {
-  ChangeOptions,
-  LearnerOptions,
-  ReadOptions,
-  WaitOptions,
-} from "./node/calls/waiter.js";
+export type { AppendEntries, InstallSnapshot, Message } from "./messages.js";
+export type { ReadOptions } from "./node/calls/waiter.js";
 export type {
   RaftNodeDependencies,
   RaftNodeEvent,
   RaftNodeIdentity,
 } from "./node/node-dependencies.js";
-export {
-  type RaftNodeConfig,
-  type RaftNodeOptions,
-  raftDefaults,
-  resolveRaftNodeOptions,
-} from "./node/node-options.js";
+export { type RaftNodeOptions, raftDefaults } from "./node/node-options.js";
 export { openRaftNode } from "./node/open-raft-node.js";
 export type { RaftNode } from "./node/raft-node.js";
-export {
-  type GroupRecoveryInfo,
-  type GroupStorage,
-  inspectGroup,
-  recoverGroup,
-} from "./node/recover-group.js";
+export { type GroupRecoveryInfo, inspectGroup, recoverGroup } from "./node/recover-group.js";
 export { createRaftMetrics, type RaftMetrics } from "./observability/metrics.js";
-export type { RaftOptions } from "./options.js";
-export {
-  type RaftServer,
-  type RaftServerDependencies,
-  type RaftServerOptions,
-  startRaftServer,
-} from "./server/raft-server.js";
-export {
-  type RaftRecoveryDependencies,
-  type RaftRecoveryOptions,
-  recoverRaftServer,
-} from "./server/recover-raft-server.js";
-export type { RaftRecoveryInfo, SalvagedLog } from "./storage/salvage-group.js";
 export type { TraceEvent } from "./trace.js";
 export type {
   Entry,
@@ -88,5 +51,4 @@ export type {
   Term,
   TermRun,
 } from "./types.js";
-export { recoveringIndex } from "./types.js";
 export { decodeMessages, encodeMessages } from "./wire/message-codec.js";

@@ -32,9 +32,9 @@ import {
   type Handshake,
   linkProtocol,
   sendHandshake,
-} from "../../../packages/raft/src/network/peers/handshake.js";
-import { snapshotProtocol } from "../../../packages/raft/src/network/snapshot-transfers.js";
-import { raftProtocol } from "../../../packages/raft/src/network/transport-peer-network.js";
+} from "../../../packages/raft-server/src/network/peers/handshake.js";
+import { snapshotProtocol } from "../../../packages/raft-server/src/network/snapshot-transfers.js";
+import { raftProtocol } from "../../../packages/raft-server/src/network/transport-peer-network.js";
 import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.js";
 import { rpcStreamCodes } from "../../../packages/rpc/src/index.js";
 import { encodeText, type Format } from "../fixture.js";

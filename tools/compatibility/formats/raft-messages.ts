@@ -5,13 +5,12 @@ import {
   encodeMessages,
   type InstallSnapshot,
   type Message,
-  type MessageType,
 } from "../../../packages/raft/src/index.js";
-import { readRejections } from "../../../packages/raft/src/messages.js";
+import { type MessageType, readRejections } from "../../../packages/raft/src/messages.js";
 import {
   encodeSnapshot,
   snapshotResults,
-} from "../../../packages/raft/src/network/snapshot-transfers.js";
+} from "../../../packages/raft-server/src/network/snapshot-transfers.js";
 import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples } from "../samples.js";
 

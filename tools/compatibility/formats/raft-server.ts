@@ -1,7 +1,8 @@
 /** The directory of a Raft server: its identity, a snapshot and a later entry. */
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
-import { type StateMachine, startRaftServer } from "../../../packages/raft/src/index.js";
+import type { StateMachine } from "../../../packages/raft/src/index.js";
+import { startRaftServer } from "../../../packages/raft-server/src/index.js";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
 import { openWalrus } from "../../../packages/walrus/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";

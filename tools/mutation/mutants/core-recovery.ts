@@ -50,13 +50,13 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "accept a directory that was replaced",
-    file: "packages/raft/src/network/peers/known-peers.ts",
+    file: "packages/raft-server/src/network/peers/known-peers.ts",
     patches: [{ find: ".slice(0, -1);", replace: ".slice(0, 0);" }],
     tests: ["server/raft-server"],
   },
   {
     name: "let a wiped server bootstrap",
-    file: "packages/raft/src/server/bootstrapper.ts",
+    file: "packages/raft-server/src/server/bootstrapper.ts",
     patches: [{ find: "?.bootstrapStorageId === storageId", replace: " !== undefined" }],
     tests: ["server/raft-server"],
   },
@@ -73,7 +73,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "ignore the snapshot when salvaging a log",
-    file: "packages/raft/src/storage/salvage-group.ts",
+    file: "packages/raft-server/src/storage/salvage-group.ts",
     patches: [
       {
         find: "const resumeAt = (snapshot?.index ?? 0) + 1;",

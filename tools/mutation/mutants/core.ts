@@ -4,7 +4,7 @@ import type { Mutant } from "../mutant.js";
 export const coreMutants: readonly Mutant[] = [
   {
     name: "lose the hard state of a write that has entries",
-    file: "packages/raft/src/storage/wal-log-storage.ts",
+    file: "packages/raft-server/src/storage/wal-log-storage.ts",
     patches: [
       {
         find: "entries.map(encodeEntry) }); } if (hardState !== null)",
@@ -15,7 +15,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "keep the log entries after an installed snapshot",
-    file: "packages/raft/src/storage/wal-log-storage.ts",
+    file: "packages/raft-server/src/storage/wal-log-storage.ts",
     patches: [
       {
         find: "{ topic, truncateBack: first }, { topic, truncateFront: index + 1 }",
@@ -26,7 +26,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "compact the log without a base record",
-    file: "packages/raft/src/storage/wal-log-storage.ts",
+    file: "packages/raft-server/src/storage/wal-log-storage.ts",
     patches: [
       {
         find: "await this.#wal.appendBatch([...base, compacted, ...this.#truncateOldHardStates(group)]);",
@@ -38,7 +38,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "load the oldest hard state",
-    file: "packages/raft/src/storage/wal-log-storage.ts",
+    file: "packages/raft-server/src/storage/wal-log-storage.ts",
     patches: [
       {
         find: "const [record] = await this.#wal.read(topic, next - 1, { maxEntries: 1 });",
@@ -49,7 +49,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "lose the last entry on restart",
-    file: "packages/raft/src/storage/wal-log-storage.ts",
+    file: "packages/raft-server/src/storage/wal-log-storage.ts",
     patches: [
       {
         find: "...range, terms }",
@@ -61,7 +61,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "rename a snapshot before fsync",
-    file: "packages/raft/src/storage/snapshot-writer.ts",
+    file: "packages/raft-server/src/storage/snapshot-writer.ts",
     patches: [
       {
         find: "await this.#file.sync(); await this.#file.close();",
@@ -72,7 +72,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "accept a snapshot with a wrong checksum",
-    file: "packages/raft/src/network/snapshot-transfers.ts",
+    file: "packages/raft-server/src/network/snapshot-transfers.ts",
     patches: [
       {
         find: "!encodeChecksum(checksum).equals(await readChunk(frames))",
@@ -172,7 +172,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "never redial a peer",
-    file: "packages/raft/src/network/peers/backoff.ts",
+    file: "packages/raft-server/src/network/peers/backoff.ts",
     patches: [{ find: "this.#timer = null; });", replace: "});" }],
     profile: "swarm",
   },

@@ -11,7 +11,7 @@ import {
   rule,
 } from "@octopii/common";
 import type { FileSystem, Random } from "@octopii/interfaces";
-import { maxUnsyncedBytes } from "@octopii/raft/adapters";
+import { maxUnsyncedBytes } from "@octopii/raft-server/internal";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 

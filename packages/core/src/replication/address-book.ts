@@ -1,12 +1,7 @@
 import { concatBytes, readU32, readU64, toDataView, writeU32, writeU64 } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import {
-  decodeConfiguration,
-  decodeConfigurationChange,
-  type Entry,
-  listMembers,
-  maxChangeContextBytes,
-} from "@octopii/raft";
+import { decodeConfiguration, type Entry, listMembers } from "@octopii/raft";
+import { decodeConfigurationChange, maxChangeContextBytes } from "@octopii/raft/internal";
 import { type ChunkReader, encodeListHeader } from "../storage/snapshots/chunk-reader.js";
 import type { Member } from "../types/node-options.js";
 

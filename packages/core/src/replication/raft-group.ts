@@ -8,7 +8,7 @@ import {
   type RaftNode,
   type SnapshotStorage,
 } from "@octopii/raft";
-import { WalLogStorage } from "@octopii/raft/adapters";
+import { WalLogStorage } from "@octopii/raft-server";
 import type { Walrus } from "@octopii/walrus";
 import { toCallerError } from "../protocol/error-mapping.js";
 import type { AttemptLimits } from "../protocol/retry.js";

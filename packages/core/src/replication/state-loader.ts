@@ -1,5 +1,5 @@
 import type { Entry, GroupId, Index, ResumePoint, SnapshotStorage, StoredLog } from "@octopii/raft";
-import type { LogOutline } from "@octopii/raft/adapters";
+import type { LogOutline } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
 import { CoreError } from "../types/errors.js";
 import type { Checkpointer, StoredCheckpoint } from "./checkpointer.js";

@@ -1,5 +1,6 @@
 import type { Transport } from "@octopii/interfaces";
-import type { FileSnapshotStorage, Peers } from "@octopii/raft/adapters";
+import type { FileSnapshotStorage } from "@octopii/raft-server";
+import type { Peers } from "@octopii/raft-server/internal";
 import type { Rpc } from "@octopii/rpc";
 import type { ShippingLane } from "@octopii/shipping-lane";
 import type { Walrus } from "@octopii/walrus";

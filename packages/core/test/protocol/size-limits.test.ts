@@ -1,5 +1,5 @@
 import { writeU32 } from "@octopii/common";
-import { raftProtocol } from "@octopii/raft/adapters";
+import { raftProtocol } from "@octopii/raft-server/internal";
 import { describe, expect, it } from "vitest";
 import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {

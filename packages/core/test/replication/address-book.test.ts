@@ -1,4 +1,4 @@
-import { encodeConfigurationChange } from "@octopii/raft";
+import { encodeConfigurationChange } from "@octopii/raft/internal";
 import { expect, it } from "vitest";
 import { AddressBook } from "../../src/replication/address-book.js";
 import { ChunkReader } from "../../src/storage/snapshots/chunk-reader.js";

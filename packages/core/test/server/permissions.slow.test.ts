@@ -2,7 +2,7 @@ import { Readable } from "node:stream";
 import { addLengthPrefix } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import { emptyConfiguration, encodeMessages } from "@octopii/raft";
-import { raftProtocol, SnapshotTransfers } from "@octopii/raft/adapters";
+import { raftProtocol, SnapshotTransfers } from "@octopii/raft-server/internal";
 import { createRouter, createRpc, defineMethod, textCodec } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { systemClock } from "@octopii/system";

@@ -6,21 +6,10 @@
  */
 
 export type { ConformanceCase } from "./case.js";
-export type { LogStorageFactory, LogStorageFixture } from "./log-storage/harness.js";
-export { type LogStorageSuiteOptions, testLogStorage } from "./log-storage/suite.js";
-export {
-  createMemoryLogStorage,
-  type MemoryLogStorage,
-  type MemoryLogStorageOptions,
-} from "./memory/memory-log-storage.js";
-export {
-  createMemoryNetwork,
-  type MemoryNetwork,
-  type MemoryNetworkOptions,
-} from "./memory/memory-network.js";
-export {
-  createMemorySnapshotStorage,
-  type MemorySnapshotStorage,
-} from "./memory/memory-snapshot-storage.js";
-export type { SnapshotStorageFactory, SnapshotStorageFixture } from "./snapshot-storage/harness.js";
-export { type SnapshotStorageSuiteOptions, testSnapshotStorage } from "./snapshot-storage/suite.js";
+export type { LogStorageFixture } from "./log-storage/harness.js";
+export { testLogStorage } from "./log-storage/suite.js";
+export { createMemoryLogStorage } from "./memory/memory-log-storage.js";
+export { createMemoryNetwork, type MemoryNetwork } from "./memory/memory-network.js";
+export { createMemorySnapshotStorage } from "./memory/memory-snapshot-storage.js";
+export type { SnapshotStorageFixture } from "./snapshot-storage/harness.js";
+export { testSnapshotStorage } from "./snapshot-storage/suite.js";

@@ -5,23 +5,6 @@
  * @packageDocumentation
  */
 
-export type { LogStart } from "../log/raft-log.js";
 export type { RaftCoreOptions } from "../options.js";
-export type { TraceSink } from "../trace.js";
-export type {
-  Applied,
-  ApplyRange,
-  ChangeProbe,
-  ChangeRequest,
-  ChangeResult,
-  FetchedEntries,
-  FetchRequest,
-  LogWrite,
-  ProposalResult,
-  RaftInput,
-  RaftOutput,
-  ReadReady,
-  ReadRequest,
-  SnapshotReport,
-} from "./input-output.js";
+export type { LogWrite, RaftInput, RaftOutput } from "./input-output.js";
 export { RaftCore, type RaftCoreStart } from "./raft-core.js";

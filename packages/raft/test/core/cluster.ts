@@ -1,11 +1,7 @@
-import type { ChangeResult, RaftInput } from "../../src/core/index.js";
-import type {
-  Configuration,
-  ConfigurationChange,
-  HardState,
-  MemberChange,
-  Message,
-} from "../../src/index.js";
+import type { MemberChange } from "../../src/configuration/index.js";
+import type { RaftInput } from "../../src/core/index.js";
+import type { ChangeResult } from "../../src/core/input-output.js";
+import type { Configuration, ConfigurationChange, HardState, Message } from "../../src/index.js";
 import type { RaftCoreOptions } from "../../src/options.js";
 import { group, TestReplica } from "./replica.js";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigurationChange, leaveJointChange } from "../../src/index.js";
+import { encodeConfigurationChange, leaveJointChange } from "../../src/configuration/index.js";
 import { bytes, change, group, TestCluster } from "./cluster.js";
 import { createLeader } from "./leader.js";
 import { accepted, heartbeatResponse, only } from "./messages.js";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigurationChange } from "../../src/index.js";
+import { encodeConfigurationChange } from "../../src/configuration/index.js";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
 import { createLeader } from "./leader.js";
 import { accepted, append, heartbeat, only, preVote, requestVote, vote } from "./messages.js";

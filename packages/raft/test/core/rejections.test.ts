@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { maxConfigurationChanges } from "../../src/configuration/change.js";
 import {
-  type ChangeRejection,
   leaveJointChange,
   type MemberChange,
   maxConfigurationMembers,
-} from "../../src/index.js";
+} from "../../src/configuration/index.js";
+import type { ChangeRejection } from "../../src/core/input-output.js";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
 import { createLeader } from "./leader.js";
 import { accepted, heartbeatResponse } from "./messages.js";

@@ -1,15 +1,12 @@
 import type { Random } from "@octopii/interfaces";
-import {
-  type ApplyRange,
-  type ChangeResult,
-  type FetchRequest,
-  type LogWrite,
-  type ProposalResult,
-  RaftCore,
-  type RaftInput,
-  type RaftOutput,
-  type ReadReady,
-} from "../../src/core/index.js";
+import { type LogWrite, RaftCore, type RaftInput, type RaftOutput } from "../../src/core/index.js";
+import type {
+  ApplyRange,
+  ChangeResult,
+  FetchRequest,
+  ProposalResult,
+  ReadReady,
+} from "../../src/core/input-output.js";
 import type {
   Configuration,
   Entry,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigurationChange, leaveJointChange, type Message } from "../../src/index.js";
+import { encodeConfigurationChange, leaveJointChange } from "../../src/configuration/index.js";
+import type { Message } from "../../src/index.js";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
 import { createLeader } from "./leader.js";
 import { accepted, append, heartbeat, only, timeoutNow } from "./messages.js";

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type Entry, encodeConfigurationChange } from "../../src/index.js";
+import { encodeConfigurationChange } from "../../src/configuration/index.js";
+import type { Entry } from "../../src/index.js";
 import { change, group, TestCluster, TestReplica } from "./cluster.js";
 import {
   append,

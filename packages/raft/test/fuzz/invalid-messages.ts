@@ -1,4 +1,5 @@
-import type { Configuration, Entry, Message, MessageType } from "../../src/index.js";
+import type { Configuration, Entry, Message } from "../../src/index.js";
+import type { MessageType } from "../../src/messages.js";
 import type { SeededRandom } from "../property/seeded-random.js";
 import {
   createConfiguration,

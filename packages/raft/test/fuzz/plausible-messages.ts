@@ -1,4 +1,5 @@
-import type { Configuration, Entry, Message, MessageType, RaftStatus } from "../../src/index.js";
+import type { Configuration, Entry, Message, RaftStatus } from "../../src/index.js";
+import type { MessageType } from "../../src/messages.js";
 import type { LogImage } from "../property/log-image.js";
 import type { SeededRandom } from "../property/seeded-random.js";
 

@@ -4,10 +4,10 @@ import {
   createMemoryLogStorage,
   createMemoryNetwork,
   createMemorySnapshotStorage,
-  type MemoryLogStorage,
   type MemoryNetwork,
-  type MemorySnapshotStorage,
 } from "../../src/conformance/index.js";
+import type { MemoryLogStorage } from "../../src/conformance/memory/memory-log-storage.js";
+import type { MemorySnapshotStorage } from "../../src/conformance/memory/memory-snapshot-storage.js";
 import {
   type Configuration,
   emptyConfiguration,

@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, it } from "vitest";
-import type { WaitOptions } from "../../src/index.js";
+import type { WaitOptions } from "../../src/node/calls/waiter.js";
 import { catchError, Group, type Member, set } from "./group.js";
 
 /** A call that waits, and its expected outcome when it is ended early. */

@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
+import { encodeConfigurationChange } from "../../src/configuration/index.js";
 import {
   createMemoryLogStorage,
   createMemorySnapshotStorage,
-  type MemorySnapshotStorage,
 } from "../../src/conformance/index.js";
+import type { MemorySnapshotStorage } from "../../src/conformance/memory/memory-snapshot-storage.js";
 import {
   type Entry,
   emptyConfiguration,
-  encodeConfigurationChange,
   type HardState,
   inspectGroup,
   recoverGroup,

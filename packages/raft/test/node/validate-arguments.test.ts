@@ -1,11 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.js";
-import {
-  openRaftNode,
-  type RaftNodeDependencies,
-  type RaftNodeIdentity,
-  resolveRaftNodeOptions,
-} from "../../src/index.js";
+import { openRaftNode, type RaftNodeDependencies, type RaftNodeIdentity } from "../../src/index.js";
+import { resolveRaftNodeOptions } from "../../src/node/node-options.js";
 import { catchError, Group, set, withVoters } from "./group.js";
 import { createMemoryKeyValue } from "./memory-key-value.js";
 

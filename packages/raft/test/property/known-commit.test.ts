@@ -1,11 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { encodeConfigurationChange, leaveJointChange } from "../../src/configuration/index.js";
 import { RaftCore, type RaftOutput } from "../../src/core/index.js";
-import {
-  type Entry,
-  encodeConfigurationChange,
-  leaveJointChange,
-  type Message,
-} from "../../src/index.js";
+import type { Entry, Message } from "../../src/index.js";
 import { SeededRandom } from "./seeded-random.js";
 
 const joint = {

@@ -1,4 +1,4 @@
-import type { ApplyRange } from "../../src/core/index.js";
+import type { ApplyRange } from "../../src/core/input-output.js";
 import type { SnapshotMetadata } from "../../src/index.js";
 import type { Inbox } from "../../src/node/inbox.js";
 import type { Disk, StoredSnapshot } from "./disk.js";

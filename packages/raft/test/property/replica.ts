@@ -1,10 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
-import {
-  type FetchRequest,
-  RaftCore,
-  type RaftOutput,
-  type ReadRequest,
-} from "../../src/core/index.js";
+import { RaftCore, type RaftOutput } from "../../src/core/index.js";
+import type { FetchRequest, ReadRequest } from "../../src/core/input-output.js";
 import {
   type Configuration,
   emptyConfiguration,

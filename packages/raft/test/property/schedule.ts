@@ -1,5 +1,6 @@
 import type { Transition } from "../../src/configuration/change.js";
-import type { ConfigurationChange, MemberChange } from "../../src/index.js";
+import type { MemberChange } from "../../src/configuration/index.js";
+import type { ConfigurationChange } from "../../src/index.js";
 import type { RaftCoreOptions } from "../../src/options.js";
 import { type ClusterSetup, SimulatedCluster } from "./cluster.js";
 import type { SimulatedReplica } from "./replica.js";

@@ -8,7 +8,7 @@ import {
   readSnapshotChunks,
   readSnapshotHeader,
   type SnapshotError,
-} from "@octopii/raft/adapters";
+} from "@octopii/raft-server/internal";
 import type { BackupInfo } from "../../types/backup.js";
 import { CoreError } from "../../types/errors.js";
 

@@ -1,6 +1,7 @@
 import { getErrorMessage } from "@octopii/common";
-import { type GroupRecoveryInfo, isRaftError, type RaftRecoveryInfo } from "@octopii/raft";
-import { FileSnapshotStorage, type SalvagedGroup, salvageGroup } from "@octopii/raft/adapters";
+import { type GroupRecoveryInfo, isRaftError } from "@octopii/raft";
+import { FileSnapshotStorage, type RaftRecoveryInfo } from "@octopii/raft-server";
+import { type SalvagedGroup, salvageGroup } from "@octopii/raft-server/internal";
 import { type LogContents, repairWalrus } from "@octopii/walrus/tools";
 import type { DataDirectory } from "../../storage/directory/data-directory.js";
 import { readIdentity } from "../../storage/directory/identity-file.js";

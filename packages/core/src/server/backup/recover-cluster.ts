@@ -1,6 +1,6 @@
 import { adaptLogger, checkDependencies, ifMissing, noopLogger } from "@octopii/common";
 import { type GroupRecoveryInfo, inspectGroup, recoverGroup } from "@octopii/raft";
-import { WalLogStorage } from "@octopii/raft/adapters";
+import { WalLogStorage } from "@octopii/raft-server";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { isWalrusError, type Walrus } from "@octopii/walrus";
 import { repairWalrus } from "@octopii/walrus/tools";

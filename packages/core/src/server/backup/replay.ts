@@ -2,13 +2,13 @@ import { getErrorMessage, isIterable } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 import {
   decodeConfiguration,
-  decodeConfigurationChange,
   type Entry,
   listMembers,
   type SnapshotMetadata,
   type SnapshotSource,
 } from "@octopii/raft";
-import { encodeSnapshotFile } from "@octopii/raft/adapters";
+import { decodeConfigurationChange } from "@octopii/raft/internal";
+import { encodeSnapshotFile } from "@octopii/raft-server/internal";
 import { decodeEnvelope, encodePlain } from "../../protocol/envelope.js";
 import { AddressBook } from "../../replication/address-book.js";
 import { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";

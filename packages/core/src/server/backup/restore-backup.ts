@@ -6,13 +6,9 @@ import {
   ifMissing,
 } from "@octopii/common";
 import type { File, FileSystem } from "@octopii/interfaces";
-import {
-  emptyConfiguration,
-  encodeConfiguration,
-  recoveringIndex,
-  type SnapshotMetadata,
-} from "@octopii/raft";
-import { WalLogStorage } from "@octopii/raft/adapters";
+import { emptyConfiguration, encodeConfiguration, type SnapshotMetadata } from "@octopii/raft";
+import { recoveringIndex } from "@octopii/raft/internal";
+import { WalLogStorage } from "@octopii/raft-server";
 import { AddressBook } from "../../replication/address-book.js";
 import { skipOwnState } from "../../replication/replicated-state-machine.js";
 import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";

@@ -1,5 +1,5 @@
 import { emptyConfiguration } from "@octopii/raft";
-import { encodeSnapshotFile } from "@octopii/raft/adapters";
+import { encodeSnapshotFile } from "@octopii/raft-server/internal";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { encodeManifest } from "./backup-format.js";
 import {

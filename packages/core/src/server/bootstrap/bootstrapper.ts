@@ -1,7 +1,11 @@
 import type { NodeId, Timer } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
-import type { Peers } from "@octopii/raft/adapters";
-import { KnownPeers, type StorageIdentity, type StorageReport } from "@octopii/raft/adapters";
+import {
+  KnownPeers,
+  type Peers,
+  type StorageIdentity,
+  type StorageReport,
+} from "@octopii/raft-server/internal";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import {
   type DataDirectory,

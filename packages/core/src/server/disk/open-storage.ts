@@ -1,6 +1,6 @@
 import { getErrorCode } from "@octopii/common";
 import { isRaftError, type RaftNode } from "@octopii/raft";
-import { FileSnapshotStorage } from "@octopii/raft/adapters";
+import { FileSnapshotStorage } from "@octopii/raft-server";
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
 import { getAuthorityFingerprints } from "../../network/certificates/credentials.js";
 import { DataDirectory, singleNodeCluster } from "../../storage/directory/data-directory.js";

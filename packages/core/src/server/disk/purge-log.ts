@@ -1,4 +1,4 @@
-import { entryTopic } from "@octopii/raft/adapters";
+import { entryTopic } from "@octopii/raft-server/internal";
 import type { AttemptLimits } from "../../protocol/retry.js";
 import { CoreError } from "../../types/errors.js";
 import type { NodeContext, RunningNode } from "../node-context.js";

@@ -1,8 +1,8 @@
 import { closeAll, getErrorMessage } from "@octopii/common";
 import type { Connection, NodeId, Transport } from "@octopii/interfaces";
 import type { PeerNetwork } from "@octopii/raft";
-import type { FileSnapshotStorage } from "@octopii/raft/adapters";
-import { Peers, TransportPeerNetwork } from "@octopii/raft/adapters";
+import type { FileSnapshotStorage } from "@octopii/raft-server";
+import { Peers, TransportPeerNetwork } from "@octopii/raft-server/internal";
 import { createRpc, type Rpc } from "@octopii/rpc";
 import type { Walrus } from "@octopii/walrus";
 import { loadCertificates } from "../../network/certificates/certificate-files.js";

@@ -14,7 +14,8 @@ import {
   rule,
   text,
 } from "@octopii/common";
-import { type RaftNodeOptions, raftDefaults, resolveRaftNodeOptions } from "@octopii/raft";
+import { type RaftNodeOptions, raftDefaults } from "@octopii/raft";
+import { resolveRaftNodeOptions } from "@octopii/raft/internal";
 import { rpcDefaults } from "@octopii/rpc";
 import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";

@@ -1,6 +1,6 @@
 import { getErrorCode } from "@octopii/common";
 import type { Entry, HardState, Index } from "@octopii/raft";
-import { WalLogStorage } from "@octopii/raft/adapters";
+import { WalLogStorage } from "@octopii/raft-server";
 import type { SimulatedDisk, SimulatedProcess, World } from "@octopii/testing";
 import { isWalrusError, openWalrus } from "@octopii/walrus";
 import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";

@@ -1,0 +1,322 @@
+import { addLengthPrefix, FrameReader } from "@octopii/common";
+import type { Clock, Connection, Logger, NodeId, Stream } from "@octopii/interfaces";
+import {
+  decodeMessages,
+  encodeMessages,
+  type GroupId,
+  type InstallSnapshot,
+  type Message,
+  type PeerNetwork,
+  type PeerReceiver,
+} from "@octopii/raft";
+import { SnapshotTransfers } from "./snapshot-transfers.js";
+
+/** The protocol name and version of streams that carry Raft messages. */
+export const raftProtocol = "octopii/raft/1";
+
+/** Reset codes of a Raft stream. */
+const malformedFrame = 1;
+const notAMember = 2;
+
+/** Limits of a {@link TransportPeerNetwork}. */
+export interface PeerNetworkLimits {
+  /** The largest frame accepted. A larger one stops the stream. */
+  readonly maxFrameBytes: number;
+  /** The size up to which outgoing messages share a frame. A larger message is sent alone. */
+  readonly maxBatchBytes: number;
+  /** Bytes queued for a slow peer. Further messages are dropped, which Raft tolerates. */
+  readonly maxQueuedBytes: number;
+}
+
+/** The two outgoing streams to a peer. They are opened and reset together. */
+class PeerStreams {
+  readonly connection: Connection;
+  readonly control: FrameWriter;
+  readonly entries: FrameWriter;
+  readonly #streams: readonly [Stream, Stream];
+
+  /** @param onClose - Called when either stream closes, for any reason. */
+  constructor(
+    connection: Connection,
+    maxQueuedBytes: number,
+    onClose: (streams: PeerStreams) => void,
+  ) {
+    this.connection = connection;
+    const open = (): Stream => connection.openStream(raftProtocol, { unidirectional: true });
+    this.#streams = [open(), open()];
+    for (const stream of this.#streams) stream.onClose = () => onClose(this);
+    this.control = new FrameWriter(this.#streams[0], maxQueuedBytes);
+    this.entries = new FrameWriter(this.#streams[1], maxQueuedBytes);
+  }
+
+  /** Resets both streams, so that a new pair can replace them. */
+  abandon(): void {
+    for (const stream of this.#streams) {
+      stream.onClose = null;
+      stream.reset(0);
+    }
+  }
+}
+
+/**
+ * Carries Raft messages over transport connections, on two streams per peer. One is for messages
+ * with entries, which must stay in order. The other is for the rest, so that a heartbeat never
+ * waits behind a large append. Snapshots use a third stream.
+ */
+export class TransportPeerNetwork implements PeerNetwork {
+  readonly #connectionTo: (peer: NodeId) => Connection | null;
+  readonly #limits: PeerNetworkLimits;
+  readonly #logger: Logger;
+  readonly #receivers = new Map<GroupId, PeerReceiver>();
+  readonly #streams = new Map<NodeId, PeerStreams>();
+  readonly #snapshots: SnapshotTransfers;
+  /** How many snapshots to each peer have failed in a row. */
+  readonly #failedSnapshots = new Map<NodeId, number>();
+  /** The length of the last oversized frame. The leader sends it again, but it is logged once. */
+  #oversizedBytes = 0;
+  /** Whether to deliver the messages and snapshots of an authenticated node. Default: always. */
+  accepts: (from: NodeId) => boolean = () => true;
+  /**
+   * Opens a faster connection to the peer of `connection`, for one snapshot. Resolves to null if
+   * there is none, which is the default.
+   */
+  connectForBulk: (connection: Connection, signal: AbortSignal) => Promise<Connection | null> =
+    async () => null;
+
+  /** @param connectionTo - Returns the connection to a peer, or starts dialing and returns null. */
+  constructor(
+    connectionTo: (peer: NodeId) => Connection | null,
+    limits: PeerNetworkLimits,
+    logger: Logger,
+    clock: Clock,
+  ) {
+    this.#connectionTo = connectionTo;
+    this.#limits = limits;
+    this.#logger = logger;
+    this.#snapshots = new SnapshotTransfers(logger, clock, async (from, message, chunks) => {
+      const receiver = this.#receivers.get(message.group);
+      if (receiver === undefined)
+        throw new Error(`This node is not a member of group ${message.group}.`);
+      if (!this.accepts(from)) throw new Error(`Node ${from} is not a member of the cluster.`);
+      await receiver.receiveSnapshot(from, message, chunks);
+    });
+  }
+
+  attach(group: GroupId, receiver: PeerReceiver): () => void {
+    this.#receivers.set(group, receiver);
+    return () => this.#receivers.delete(group);
+  }
+
+  send(to: NodeId, messages: readonly Message[]): void {
+    const connection = this.#connectionTo(to);
+    if (connection === null) return this.#reportUnreachable(to);
+    try {
+      if (!this.#write(this.#getStreams(to, connection), messages)) this.#reportUnreachable(to);
+    } catch (error) {
+      // The connection or stream has closed. Treat it as message loss.
+      this.#logger.debug({ peer: to, error }, "Failed to send Raft messages");
+      this.#forget(to);
+      this.#reportUnreachable(to);
+    }
+  }
+
+  async sendSnapshot(
+    to: NodeId,
+    message: InstallSnapshot,
+    chunks: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const connection = this.#connectionTo(to);
+    if (connection === null)
+      throw new Error(`Cannot send a snapshot: node ${to} is not connected.`);
+    const failures = this.#failedSnapshots.get(to) ?? 0;
+    // The faster connection may be the cause of the failures, so every third attempt avoids it.
+    const bulk = failures % 3 === 2 ? null : await this.connectForBulk(connection, signal);
+    this.#failedSnapshots.set(to, failures + 1);
+    try {
+      await this.#snapshots.send(bulk ?? connection, message, chunks, signal);
+      this.#failedSnapshots.delete(to);
+    } finally {
+      bulk?.close(0, "the snapshot has ended");
+    }
+  }
+
+  /**
+   * Reports that the connection to `peer` has closed. Messages in flight are probably lost.
+   * @param isRefused - The peer has also refused a dial.
+   */
+  disconnected(peer: NodeId, isRefused: boolean = false): void {
+    this.#forget(peer);
+    this.#reportUnreachable(peer, isRefused);
+  }
+
+  /** Takes over a stream that carries Raft messages or snapshots. Returns false for any other. */
+  acceptStream(stream: Stream, connection: Connection): boolean {
+    if (stream.protocol !== raftProtocol) return this.#snapshots.acceptStream(stream, connection);
+    this.#readMessages(stream, connection);
+    return true;
+  }
+
+  #readMessages(stream: Stream, connection: Connection): void {
+    const { nodeId, name } = connection.peer;
+    if (nodeId === null) return stream.stop(notAMember);
+    const { maxFrameBytes, maxBatchBytes } = this.#limits;
+    const reader = new FrameReader(maxFrameBytes, { maxPreallocateBytes: maxBatchBytes });
+    const stop = (): void => {
+      stream.onReadable = null;
+      stream.stop(malformedFrame);
+    };
+    stream.onReadable = () => {
+      // The frames that arrive together are delivered together, so that they share a step.
+      const received: Message[] = [];
+      for (
+        let chunk = stream.read();
+        chunk !== null && stream.onReadable !== null;
+        chunk = stream.read()
+      ) {
+        reader.push(chunk);
+        while (reader.next()) {
+          // Ignore everything after an invalid frame.
+          if (stream.onReadable === null) continue;
+          const messages = decodeMessages(reader.frame);
+          if (typeof messages === "string") {
+            const fields = { peer: name, reason: messages };
+            this.#logger.warn(fields, "Stopped a Raft stream after an invalid frame");
+            stop();
+          } else for (const message of messages) received.push(message);
+        }
+        if (reader.invalidLength !== null) {
+          this.#logOversized(name, reader.invalidLength);
+          stop();
+        }
+      }
+      if (stream.ended) stream.end();
+      this.#deliver(nodeId, received);
+    };
+  }
+
+  #logOversized(peer: string, bytes: number): void {
+    if (bytes === this.#oversizedBytes) return;
+    this.#oversizedBytes = bytes;
+    const remedy = "Restart this node with a maxEntryBytes of at least the message's size";
+    this.#logger.error(
+      { peer, bytes, maxBytes: this.#limits.maxFrameBytes, remedy },
+      "A Raft message is too large for this node's log",
+    );
+  }
+
+  #deliver(from: NodeId, messages: readonly Message[]): void {
+    const group = messages[0]?.group;
+    if (group === undefined || !this.accepts(from)) return;
+    if (messages.every((message) => message.group === group)) {
+      this.#receivers.get(group)?.receive(from, messages);
+    } else {
+      for (const message of messages) this.#receivers.get(message.group)?.receive(from, [message]);
+    }
+  }
+
+  #getStreams(to: NodeId, connection: Connection): PeerStreams {
+    const known = this.#streams.get(to);
+    if (known?.connection === connection) return known;
+    this.#forget(to);
+    const streams = new PeerStreams(connection, this.#limits.maxQueuedBytes, (over) => {
+      if (this.#streams.get(to) !== over) return;
+      // Messages still in flight on these streams are probably lost.
+      this.#forget(to);
+      this.#reportUnreachable(to);
+    });
+    this.#streams.set(to, streams);
+    return streams;
+  }
+
+  #forget(peer: NodeId): void {
+    this.#streams.get(peer)?.abandon();
+    this.#streams.delete(peer);
+  }
+
+  /**
+   * Writes consecutive messages for the same stream in as few frames as the limit allows.
+   * @returns False if any was dropped.
+   */
+  #write({ control, entries }: PeerStreams, messages: readonly Message[]): boolean {
+    let delivered = true;
+    for (let start = 0, end = 0; start < messages.length; start = end) {
+      const isAppend = (messages[start] as Message).type === "AppendEntries";
+      for (let bytes = 0; end < messages.length; end++) {
+        const message = messages[end] as Message;
+        if ((message.type === "AppendEntries") !== isAppend) break;
+        bytes += estimateSize(message);
+        if (end > start && bytes > this.#limits.maxBatchBytes) break;
+      }
+      const frame = addLengthPrefix(encodeMessages(messages.slice(start, end)));
+      delivered = (isAppend ? entries : control).write(frame) && delivered;
+    }
+    return delivered;
+  }
+
+  #reportUnreachable(peer: NodeId, isRefused = false): void {
+    for (const receiver of this.#receivers.values()) receiver.unreachable(peer, isRefused);
+  }
+}
+
+/** An upper bound on a message's encoded size. */
+function estimateSize(message: Message): number {
+  let bytes = 128;
+  if (message.type === "AppendEntries")
+    for (const { data } of message.entries) bytes += 16 + data.length;
+  return bytes;
+}
+
+/** Writes frames to a stream, queueing up to a limit while the stream applies back-pressure. */
+export class FrameWriter {
+  readonly #stream: Stream;
+  readonly #maxQueuedBytes: number;
+  #queue: Uint8Array[] = [];
+  #queuedBytes = 0;
+  #blocked = false;
+  /** An error thrown by the stream inside `onDrain`, kept for the next `write` to throw. */
+  #failure: unknown = null;
+
+  constructor(stream: Stream, maxQueuedBytes: number) {
+    this.#stream = stream;
+    this.#maxQueuedBytes = maxQueuedBytes;
+    stream.onDrain = () => this.#drain();
+  }
+
+  /**
+   * @returns False if the frame was dropped because the queue is full.
+   * @throws the stream's error if it is closed or the peer has stopped reading.
+   */
+  write(chunks: readonly Uint8Array[]): boolean {
+    if (this.#failure !== null) throw this.#failure;
+    let bytes = 0;
+    for (const chunk of chunks) bytes += chunk.length;
+    // A frame is queued whole or not at all. A single frame may exceed the limit.
+    if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > this.#maxQueuedBytes) return false;
+    for (const chunk of chunks) {
+      if (this.#blocked) {
+        this.#queue.push(chunk);
+        this.#queuedBytes += chunk.length;
+      } else this.#blocked = !this.#stream.write(chunk);
+    }
+    return true;
+  }
+
+  #drain(): void {
+    this.#blocked = false;
+    const queue = this.#queue;
+    let sent = 0;
+    try {
+      while (sent < queue.length && !this.#blocked) {
+        const chunk = queue[sent++] as Uint8Array;
+        this.#queuedBytes -= chunk.length;
+        this.#blocked = !this.#stream.write(chunk);
+      }
+      this.#queue = queue.slice(sent);
+    } catch (error) {
+      this.#failure = error;
+      this.#queue = [];
+      this.#queuedBytes = 0;
+    }
+  }
+}

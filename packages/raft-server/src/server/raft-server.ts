@@ -1,0 +1,193 @@
+import {
+  adaptLogger,
+  anObject,
+  arrayOf,
+  aString,
+  checkArgument,
+  closeAll,
+  createDefaultLogger,
+  integer,
+  rule,
+  withMethods,
+} from "@octopii/common";
+import type { FileSystem, NodeId, Transport, WriteAheadLog } from "@octopii/interfaces";
+import {
+  emptyConfiguration,
+  openRaftNode,
+  type RaftNode,
+  type RaftNodeDependencies,
+  type RaftNodeEvent,
+  type RaftNodeOptions,
+} from "@octopii/raft";
+import { resolveDependencies, resolveRaftNodeOptions } from "@octopii/raft/internal";
+import { printToStderr } from "@octopii/system";
+import { closeCodes } from "../network/peers/close-codes.js";
+import type { LinkDependencies } from "../network/peers/link-types.js";
+import { type MemberAddress, Peers } from "../network/peers/peers.js";
+import { TransportPeerNetwork } from "../network/transport-peer-network.js";
+import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
+import { WalLogStorage } from "../storage/wal-log-storage.js";
+import { Bootstrapper } from "./bootstrapper.js";
+import { loadMemberRecord } from "./member-record.js";
+
+/** Options of {@link startRaftServer}. */
+export interface RaftServerOptions extends RaftNodeOptions {
+  /** The cluster's name, as in the members' certificates. */
+  readonly cluster: string;
+  /** This node's ID, as in its certificate. */
+  readonly id: NodeId;
+  /**
+   * Every node that may connect, including this one. They are the voters of a new cluster, which
+   * forms once all of them run with the same IDs.
+   */
+  readonly members: readonly MemberAddress[];
+  /** Default: this node's address in `members`. */
+  readonly listenAddress?: string;
+}
+
+/** Dependencies of {@link startRaftServer}. The default logger prints warnings to stderr. */
+export interface RaftServerDependencies<Result>
+  extends Omit<RaftNodeDependencies<Result>, "storage" | "snapshots" | "network"> {
+  /** An open log of `@octopii/walrus`. Snapshots go to the folder `snapshots` in its directory. */
+  readonly wal: WriteAheadLog;
+  readonly transport: Transport;
+  /** The file system of `wal`. Default: the system's. */
+  readonly fileSystem?: FileSystem;
+  /** Called synchronously for every event of the node. Must not throw. */
+  readonly onEvent?: (event: RaftNodeEvent) => void;
+}
+
+/** A Raft node with its storage and connections. */
+export interface RaftServer<Result> {
+  readonly node: RaftNode<Result>;
+  /** Closes the node, the transport and the WAL. Repeated calls return the same promise. */
+  readonly close: () => Promise<void>;
+}
+
+/** A generous bound on the headers around the entries of a message or a write. */
+const headerBytes = 64 * 1024;
+const call = "startRaftServer()";
+const aMember = rule(
+  "{ id, address }",
+  (value) => integer(1).accepts(Object(value).id) && aString.accepts(Object(value).address),
+);
+
+/**
+ * Runs one member of a durable cluster, and resolves once it listens. The server owns `wal` and
+ * `transport`, and closes them also if it fails to start. The state machine needs `snapshot` and
+ * `restore`, so that the log is compacted.
+ * @throws {RaftError} `STORAGE_INCONSISTENT` if the WAL has lost data or belongs to another node.
+ * @throws TypeError or RangeError for invalid arguments, including a WAL with unsafe options; or
+ *   the error of the storage or the transport.
+ */
+export async function startRaftServer<Result>(
+  options: RaftServerOptions,
+  dependencies: RaftServerDependencies<Result>,
+): Promise<RaftServer<Result>> {
+  checkArgument(call, "dependencies", dependencies, anObject);
+  const { wal, transport, fileSystem, onEvent, ...given } = dependencies;
+  checkArgument(call, "dependencies.wal", wal, withMethods("an open WAL", "appendBatch"));
+  checkArgument(call, "dependencies.transport", transport, withMethods("a transport", "listen"));
+  const closers: (() => unknown)[] = [() => transport.close(), () => wal.close()];
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> => (closing ??= closeAll(closers));
+  try {
+    checkArgument(
+      call,
+      "dependencies.stateMachine",
+      given.stateMachine,
+      withMethods("a state machine", "snapshot", "restore"),
+    );
+    const config = resolveServerOptions(options, wal);
+    const { cluster, id, voters } = config;
+    const logger = given.logger
+      ? adaptLogger(given.logger)
+      : createDefaultLogger(id, printToStderr);
+    const shared = { ...resolveDependencies(given), logger };
+    const storage = new WalLogStorage(wal);
+    const snapshots = new FileSnapshotStorage(
+      `${wal.config.directory}/snapshots`,
+      fileSystem,
+      logger,
+    );
+    await snapshots.prepare();
+    const own = { owner: `node ${id} of ${cluster}`, voters };
+    const record = await loadMemberRecord(wal, own, (await snapshots.list(0)).length > 0);
+    const { peers, network } = createNetwork(config, { ...shared, transport, warnAfterMs: 3_000 });
+    const node = await openRaftNode(
+      { id, configuration: { ...emptyConfiguration, voters: record.voters }, recoverIfEmpty: true },
+      { ...shared, storage, snapshots, network },
+      config.raft,
+      onEvent,
+    );
+    const stop = new AbortController();
+    closers.unshift(
+      () => stop.abort(),
+      () => node.close(),
+      () => peers.close(),
+    );
+    const bootstrapper = new Bootstrapper(record, { ...shared, id, node, peers, wal });
+    network.accepts = (from) => bootstrapper.accepts(from);
+    await transport.listen({
+      address: config.listenAddress,
+      onConnection: (connection) => {
+        if (peers.admit(connection)) peers.accept(connection);
+      },
+    });
+    peers.setMembers(options.members);
+    bootstrapper.run(stop.signal).catch((error: unknown) => node.fail(error));
+    return { node, close };
+  } catch (error) {
+    // Report the original error, not a failure to close.
+    await close().catch(() => undefined);
+    throw error;
+  }
+}
+
+function resolveServerOptions(options: RaftServerOptions, wal: WriteAheadLog) {
+  checkArgument(call, "options", options, anObject);
+  const { cluster, id, members, listenAddress, ...rest } = options;
+  checkArgument(call, "options.cluster", cluster, aString);
+  checkArgument(call, "options.members", members, arrayOf(aMember));
+  const voters = members.map((member) => member.id).sort((a, b) => a - b);
+  const own = members.find((member) => member.id === id);
+  if (own === undefined || new Set(voters).size < voters.length)
+    throw new RangeError(`members must list node ${id}, and each ID once, but has [${voters}].`);
+  const raft = resolveRaftNodeOptions(rest);
+  const maxBatchBytes = raft.maxEntryBytes + raft.maxAppendBytes + headerBytes;
+  const inFlightBytes = Math.max(raft.maxUncommittedBytes, raft.maxInflightBytes) + maxBatchBytes;
+  const { maxRecordBytes, maxQueuedBytes } = wal.config;
+  // An append that the WAL rejects would stop the node.
+  if (maxRecordBytes < maxBatchBytes || maxQueuedBytes < inFlightBytes)
+    throw new RangeError(
+      `The WAL's limits are too low for Raft's. Open it with at least maxRecordBytes: ${maxBatchBytes} and maxQueuedBytes: ${inFlightBytes}.`,
+    );
+  const limits = {
+    maxFrameBytes: maxRecordBytes,
+    maxBatchBytes,
+    maxQueuedBytes: 2 * raft.maxInflightBytes,
+  };
+  return { cluster, id, voters, raft, limits, listenAddress: listenAddress ?? own.address };
+}
+
+function createNetwork(
+  { cluster, id, voters, limits }: ReturnType<typeof resolveServerOptions>,
+  dependencies: LinkDependencies,
+): { peers: Peers; network: TransportPeerNetwork } {
+  const backoff = { minMs: 100, maxMs: 500 };
+  const peers = new Peers({ cluster, id }, { acceptStream: () => false }, dependencies, backoff);
+  const network = new TransportPeerNetwork(
+    (to) => peers.connectionTo(to),
+    limits,
+    dependencies.logger,
+    dependencies.clock,
+  );
+  peers.network = network;
+  peers.admit = (connection) => {
+    const { peer } = connection;
+    if ((peer.cluster ?? cluster) === cluster && voters.includes(peer.nodeId ?? 0)) return true;
+    connection.close(closeCodes.wrongNode, `not in the members of cluster ${cluster}`);
+    return false;
+  };
+  return { peers, network };
+}

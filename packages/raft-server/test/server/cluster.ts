@@ -1,0 +1,72 @@
+import { text } from "node:stream/consumers";
+import type { StateMachine } from "@octopii/raft";
+import { createSimulation, type SimulatedProcess } from "@octopii/testing";
+import { openWalrus, type WalrusOptions } from "@octopii/walrus";
+import { type RaftServer, type RaftServerOptions, startRaftServer } from "../../src/index.js";
+import { createWarningLogger } from "../support/snapshot-harness.js";
+
+export const toMembers = (...ids: number[]) => ids.map((id) => ({ id, address: `n${id}:7000` }));
+export const asNode = (nodeId: number | null, cluster = "test") => ({
+  name: `n${nodeId}`,
+  cluster,
+  nodeId,
+});
+const command = Buffer.from("increment");
+
+function createCounter(): StateMachine<number> {
+  let count = 0;
+  return {
+    apply: (commands) => commands.map(() => ++count),
+    async *snapshot() {
+      yield Buffer.from(String(count));
+    },
+    async restore(chunks) {
+      count = Number(await text(chunks));
+    },
+  };
+}
+
+/** Runs servers on simulated disks and a simulated network. */
+export function createCluster(seed = 1) {
+  const world = createSimulation({ seed });
+  const processes = new Map<number, SimulatedProcess>();
+  const servers = new Map<number, RaftServer<number>>();
+  const warnings: string[] = [];
+  const getServer = (id: number) => servers.get(id) as RaftServer<number>;
+  const crash = (id: number): void => {
+    if (processes.get(id)?.state === "running") processes.get(id)?.crash();
+    servers.delete(id);
+  };
+  /** Starts a node, after a power failure if it is running. */
+  async function start(
+    id: number,
+    log: Partial<WalrusOptions> = {},
+    options: Partial<RaftServerOptions> = {},
+    stateMachine = createCounter(),
+  ) {
+    crash(id);
+    const process =
+      processes.get(id)?.restart() ?? world.process(`n${id}`, { identity: asNode(id) });
+    processes.set(id, process);
+    const { fileSystem, clock, scheduler, random, transport } = process;
+    const system = { fileSystem, clock, scheduler, random, logger: createWarningLogger(warnings) };
+    const wal = await world.runUntilSettled(
+      openWalrus({ directory: "/data", preallocateBytes: 0, ...log }, system),
+    );
+    const starting = startRaftServer(
+      { cluster: "test", id, members: toMembers(1, 2, 3), ...options },
+      { ...system, wal, transport, stateMachine },
+    );
+    servers.set(id, await world.runUntilSettled(starting));
+  }
+  async function findLeader() {
+    await world.runFor(6_000);
+    return [...servers].find(([id, { node }]) => node.leaderId === id)?.[1].node;
+  }
+  /** Returns the new count, or null if there is no leader. */
+  async function increment() {
+    const leader = await findLeader();
+    return leader === undefined ? null : world.runUntilSettled(leader.propose(command));
+  }
+  return { world, warnings, servers, getServer, start, crash, findLeader, increment };
+}

@@ -1,0 +1,18 @@
+/**
+ * What `@octopii/raft-server` and `@octopii/core` need beyond the public API. It may change in any
+ * release.
+ *
+ * @packageDocumentation
+ */
+
+export {
+  decodeConfigurationChange,
+  encodeConfigurationChange,
+  maxChangeContextBytes,
+  maxConfigurationMembers,
+} from "../configuration/index.js";
+export { inconsistent } from "../node/load-node-start.js";
+export { resolveDependencies } from "../node/node-dependencies.js";
+export { resolveRaftNodeOptions } from "../node/node-options.js";
+export { explainSnapshotError } from "../node/recover-group.js";
+export { recoveringIndex } from "../types.js";
