@@ -22,3 +22,6 @@ export const base: Options = {
     "@octopii/transport-common",
   ],
 };
+
+/** Options of the private packages. They bundle no other package, so they build in any order. */
+export const internal: Options = { ...base, noExternal: [], external: [/^@octopii\//] };

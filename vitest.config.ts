@@ -12,17 +12,8 @@ const resolve = {
   ]),
 };
 
-/** `pnpm test` sets this to `fast` and `pnpm test:full` to `slow`. Without it, all files run. */
-const tier = process.env.OCTOPII_TEST_TIER;
-const slowFiles = "*.slow?(.mocked).test.ts";
-const files = tier === "slow" ? slowFiles : "*.test.ts";
-const include = [`{packages,packages/*,tools,examples}/*/test/**/${files}`];
 // The tests of examples/nextjs need its dependencies, so tools/install/test runs them in a copy.
-const exclude = [
-  "**/node_modules/**",
-  "examples/nextjs/**",
-  ...(tier === "fast" ? [`**/${slowFiles}`] : []),
-];
+const exclude = ["**/node_modules/**", "examples/nextjs/**"];
 
 // A test that needs the QUIC binary has "QUIC" in its title, or is in one of these folders.
 const hasQuic = await checkQuic();
@@ -34,16 +25,23 @@ const env = {
   NODE_EXTRA_CA_CERTS: "",
   OCTOPII_TEST_EXTRA_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? "",
 };
-const setupFiles = ["./tools/suite/hide-node-logs.ts", "./tools/suite/seed-properties.ts"];
-const shared = {
-  pool: "forks",
-  setupFiles,
-  testTimeout: 30_000,
-  hookTimeout: 30_000,
-  expect: { poll: { timeout: 20_000 } },
-  env,
-  include,
-} as const;
+
+/** Defines a project of the test files whose names match `files`, but none of `except`. */
+function createProject(name: string, isolate: boolean, files: string, ...except: string[]) {
+  const test = {
+    name,
+    isolate,
+    include: [`{packages,packages/*,tools,examples}/*/test/**/${files}.test.ts`],
+    exclude: [...exclude, ...except.map((pattern) => `**/${pattern}.test.ts`)],
+    pool: "forks",
+    setupFiles: ["./tools/suite/hide-node-logs.ts", "./tools/suite/seed-properties.ts"],
+    testTimeout: 30_000,
+    hookTimeout: 30_000,
+    expect: { poll: { timeout: 20_000 } },
+    env,
+  };
+  return { resolve, test };
+}
 
 export default defineConfig({
   test: {
@@ -51,22 +49,14 @@ export default defineConfig({
     // core idle, which halves the speed on two cores.
     maxWorkers: availableParallelism() + 1,
     ...(!hasQuic && { testNamePattern: titleWithoutQuic }),
+    // Test files share processes and loaded modules, because isolating them took a third of the run
+    // time. Only an isolated file can mock modules.
     projects: [
-      // Test files share processes and loaded modules. Isolating them took a third of the run time.
-      {
-        resolve,
-        test: {
-          ...shared,
-          name: "tests",
-          exclude: [...exclude, "**/*.mocked.test.ts"],
-          isolate: false,
-        },
-      },
-      // These tests mock modules, so they must be isolated from the others.
-      {
-        resolve,
-        test: { ...shared, name: "mocked", exclude: [...exclude, "**/!(*.mocked).test.ts"] },
-      },
+      createProject("fast", false, "*", "*.slow", "*.mocked", "*.root"),
+      createProject("fast-mocked", true, "*.mocked", "*.slow.mocked"),
+      createProject("slow", false, "*.slow"),
+      createProject("slow-mocked", true, "*.slow.mocked"),
+      createProject("root", true, "*.root"),
     ],
   },
 });

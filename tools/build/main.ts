@@ -5,7 +5,6 @@ import { repositoryRoot } from "../shared/root.js";
 import { run } from "../shared/run.js";
 import { listPackages } from "../shared/workspace.js";
 import { buildJavaScript } from "./build-javascript.js";
-import { prune } from "./prune.js";
 
 const { values } = parseCommandLine(
   `Usage: pnpm build [--js]
@@ -18,18 +17,14 @@ The exit code is 0 if the build succeeded.`,
   { js: { type: "boolean" } },
 );
 
-const packages = listPackages(repositoryRoot);
-
 async function buildDeclarations(): Promise<void> {
   console.error("Building the type declarations");
   const compiler = join(repositoryRoot, "node_modules/typescript-native/bin/tsc");
-  const args = [compiler, "-b", "--pretty", "false", ...packages.map(({ directory }) => directory)];
+  const projects = listPackages(repositoryRoot).map(({ directory }) => directory);
+  const args = [compiler, "-b", "--pretty", "false", ...projects];
   const { code } = await run(process.execPath, args, { output: "stderr", timeoutMs: 10 * 60_000 });
   if (code !== 0) process.exit(1);
 }
 
 await Promise.all([buildJavaScript(), values.js === true || buildDeclarations()]);
-for (const pkg of packages)
-  for (const path of prune(pkg))
-    console.error(`Removed ${join(pkg.path, path)}: stale build output`);
 console.error("The build is up to date");

@@ -12,7 +12,7 @@ import { deployDirectory, statefulSet } from "./manifest.js";
 import { Replicas, waitFor } from "./replicas.js";
 
 const [directory = "", dnsmasq = ""] = process.argv.slice(2);
-if (process.pid !== 1) throw new Error("Run tools/deploy/test/rehearsal.slow.test.ts instead.");
+if (process.pid !== 1) throw new Error("Run tools/deploy/test/rehearsal.root.test.ts instead.");
 process.chdir(directory);
 // The pods run as another user.
 process.umask(0o022);

@@ -7,7 +7,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
-import { prune } from "../build/prune.js";
 import { repositoryRoot } from "../shared/root.js";
 import { describeFailure, run } from "../shared/run.js";
 import { listPublicPackages, type Manifest, type WorkspacePackage } from "../shared/workspace.js";
@@ -34,7 +33,6 @@ async function runCheck(
 
 /** Packs a package into `scratch` and returns its problems. */
 async function checkPackage(pkg: WorkspacePackage, scratch: string): Promise<string[]> {
-  prune(pkg);
   const path = join(scratch, `${pkg.folder}.tgz`);
   const packProblems = await runCheck("pnpm pack", "pnpm", ["pack", "--out", path], pkg.directory);
   if (packProblems.length > 0) return packProblems;

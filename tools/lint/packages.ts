@@ -25,13 +25,16 @@ function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
     sideEffects: false,
     // The release workflow sets it.
     repository: undefined,
+    scripts: {
+      ...(manifest.scripts as object),
+      test: `pnpm -w test:unit ${path}/`,
+      ...(manifest.private !== true && {
+        prepack: `node --import tsx ${posix.relative(path, "tools/release/prepack.ts")}`,
+      }),
+    },
     ...(manifest.private !== true && {
       files: ["dist", "!dist/.tsbuildinfo", "README.md", "LICENSE"],
       publishConfig: { access: "public", directory: stagingFolder, linkDirectory: false },
-      scripts: {
-        ...(manifest.scripts as object),
-        prepack: `node --import tsx ${posix.relative(path, "tools/release/prepack.ts")}`,
-      },
     }),
   };
   const problems = Object.entries(expected)

@@ -3,11 +3,14 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { join, posix } from "node:path";
 import { extract } from "tar";
-import { listImports } from "../build/prune.js";
+import ts from "typescript";
 import { listEntries, type Manifest } from "../shared/workspace.js";
 
 /** The allowed paths. Sources and source maps would triple the installed size. */
 const shipped = /^(package\.json|README\.md|LICENSE|docs\/.+\.md|dist\/.+\.(js|d\.ts))$/;
+
+/** Matches the script of a worker thread or child process. */
+const scriptUrl = /(?<=new URL\(")[^"]+\.js(?=", import\.meta\.url\))/g;
 
 /**
  * Extracts an npm tarball into `directory` and returns its files by package-relative path.
@@ -37,7 +40,7 @@ export function extractTarball(file: string, directory: string): Map<string, Buf
 export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[] {
   const text = (path: string) => Buffer.from(files.get(path) ?? []).toString("utf8");
   const manifest = JSON.parse(text("package.json")) as Manifest;
-  const reachable = findReachableDeclarations(manifest, text);
+  const reachable = findReachableFiles(manifest, text);
   // No user's compiler loads an unreachable declaration, so it may refer to a bundled package.
   const isExempt = (path: string, specifier: string) =>
     path.endsWith(".d.ts") && !reachable.has(path) && specifier in (manifest.devDependencies ?? {});
@@ -62,19 +65,30 @@ export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[
   ];
 }
 
-/** Returns the declaration files that the entry points import, directly or indirectly. */
-export function findReachableDeclarations(
+/**
+ * Returns the entry points, and the scripts and declarations that they use, directly or indirectly.
+ * `dist` has more: tsup and tsc leave the output of earlier builds there.
+ */
+export function findReachableFiles(
   manifest: Manifest,
   text: (path: string) => string,
 ): Set<string> {
-  const reachable = new Set(listEntryFiles(manifest).filter((path) => path.endsWith(".d.ts")));
+  const reachable = new Set(listEntryFiles(manifest));
   for (const path of reachable) {
-    for (const specifier of listImports(text(path))) {
-      if (specifier.startsWith("."))
-        reachable.add(posix.join(posix.dirname(path), specifier).replace(/\.js$/, ".d.ts"));
-    }
+    const source = text(path);
+    const imported = listImports(source);
+    const specifiers = path.endsWith(".d.ts")
+      ? imported.map((specifier) => specifier.replace(/\.js$/, ".d.ts"))
+      : [...imported, ...(source.match(scriptUrl) ?? [])];
+    for (const specifier of specifiers)
+      if (specifier.startsWith(".")) reachable.add(posix.join(posix.dirname(path), specifier));
   }
   return reachable;
+}
+
+/** Lists the modules that a source text imports, statically or with `import()`. */
+function listImports(text: string): string[] {
+  return ts.preProcessFile(text, true, true).importedFiles.map(({ fileName }) => fileName);
 }
 
 function listEntryFiles(manifest: Manifest): string[] {

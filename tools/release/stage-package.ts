@@ -1,6 +1,6 @@
-import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
-import { findReachableDeclarations } from "../lint/tarball-contents.js";
+import { findReachableFiles } from "../lint/tarball-contents.js";
 import { repositoryRoot } from "../shared/root.js";
 import type { Manifest, WorkspacePackage } from "../shared/workspace.js";
 
@@ -23,13 +23,8 @@ export function stagePackage(
     mkdirSync(dirname(join(target, path)), { recursive: true });
     writeFileSync(join(target, path), text, { mode });
   };
-  const built = readdirSync(join(directory, "dist"), { recursive: true, encoding: "utf8" })
-    .filter((path) => path.endsWith(".js"))
-    .map((path) => join("dist", path));
-  const declarations = findReachableDeclarations(manifest, (path) =>
-    readFileSync(join(directory, path), "utf8"),
-  );
-  for (const path of ["LICENSE", ...built, ...declarations]) {
+  const built = findReachableFiles(manifest, (path) => readFileSync(join(directory, path), "utf8"));
+  for (const path of ["LICENSE", ...built]) {
     const source = join(directory, path);
     const text = readFileSync(source, "utf8").replace(/^\/\/# sourceMappingURL=.*\n?/gm, "");
     write(path, text, statSync(source).mode);

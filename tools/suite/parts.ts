@@ -10,17 +10,10 @@ export const conformanceDirectory = resolve(
   process.env.OCTOPII_CONFORMANCE_DIR || ".cache/conformance",
 );
 
-/** The static checks of `pnpm test:full`. `pnpm test` runs the other `check:` scripts. */
-const slowChecks = [
-  "check:format",
-  "check:lint",
-  "check:imports",
-  "check:unused",
-  "check:api",
-  "check:packages",
-];
+/** The static checks of `pnpm test`. `pnpm test:full` runs the other `check:` scripts. */
+const fastChecks = ["check:types", "check:conventions", "check:manifests"];
 
-/** The tests that run a second time, with the QUIC binary hidden. */
+/** The tests that `pnpm test:long` repeats with the QUIC binary hidden. */
 const testsWithoutQuic = [
   "transport-quic/",
   "core/test/network/",
@@ -28,9 +21,6 @@ const testsWithoutQuic = [
   "real-transports",
   "integration/dev",
 ];
-
-/** The part `node` needs no other program, so some cases run on every machine. */
-const etcdApiParts = ["differential", "kubernetes", "node"];
 
 /** The tests that generate many more cases if `OCTOPII_TEST_LONG` is set. */
 const longTests = [
@@ -48,9 +38,11 @@ const longTests = [
   "packages/walrus/test/real-processes.slow.test.ts",
 ];
 
+const build: Part = { name: "build", command: ["pnpm", "build"] };
+
 /** Lists the parts of each tier, in order. They write their counts to `directory`. */
 export const tiers: Readonly<Record<string, (directory: string) => Part[]>> = {
-  check: () => [createTurboPart(listChecks())],
+  check: () => [build, createCheckPart(listChecks())],
   fast: listFastParts,
   full: listFullParts,
   long: listLongParts,
@@ -62,10 +54,10 @@ function listChecks(): string[] {
 }
 
 function listFastParts(directory: string): Part[] {
-  const checks = listChecks().filter((name) => !slowChecks.includes(name));
   return [
-    createTurboPart(["build", ...checks]),
-    createVitestPart(directory, "tests", { OCTOPII_TEST_TIER: "fast" }),
+    build,
+    createCheckPart(fastChecks),
+    createVitestPart(directory, "tests", ["--project=fast*"]),
     ...["etcd-raft", "porcupine"].map((suite) => createConformancePart(directory, suite)),
     createSimulationPart(directory, { seeds: 15, repeat: 1 }),
   ];
@@ -73,28 +65,31 @@ function listFastParts(directory: string): Part[] {
 
 /** Returns the parts of `pnpm test:full`, which does not repeat those of `pnpm test`. */
 function listFullParts(directory: string): Part[] {
-  const withoutQuic = {
-    OCTOPII_TEST_REQUIRE_QUIC: "",
-    NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "hide-quic.cjs"))}`,
-  };
-  const slow = { OCTOPII_TEST_TIER: "slow" };
   return [
-    createTurboPart(["build", ...slowChecks]),
-    // Together, these two can exceed the time limit of a part.
-    createVitestPart(directory, "packages", slow, "packages/"),
-    createVitestPart(directory, "tools", slow, "tools/", "examples/"),
-    createVitestPart(directory, "without-quic", withoutQuic, ...testsWithoutQuic),
+    build,
+    createCheckPart(listChecks().filter((name) => !fastChecks.includes(name))),
+    createVitestPart(directory, "slow", ["--project=slow*"]),
+    createVitestPart(directory, "root", ["--project=root"]),
     // Five consecutive seeds include one of the store, so its determinism is checked too.
     createSimulationPart(directory, { seeds: 200, repeat: 5 }),
-    createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApiParts),
+    // `node` needs no other program, so some cases run on every machine.
+    createScriptPart(directory, "etcd-api", "conformance", "etcd-api", "kubernetes", "node"),
     createScriptPart(directory, "docs", "docs:build"),
   ];
 }
 
 function listLongParts(directory: string): Part[] {
   const simulation = ["--profile", "nightly-mix", "--seeds", "100000", "--minutes", "25"];
+  const withoutQuic = {
+    OCTOPII_TEST_REQUIRE_QUIC: "",
+    NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "hide-quic.cjs"))}`,
+  };
+  const etcdApi = ["differential", "storage", "robustness", "etcdctl", "python"];
   return [
-    createVitestPart(directory, "tests", { OCTOPII_TEST_LONG: "1" }, ...longTests),
+    build,
+    { ...createVitestPart(directory, "tests", longTests), env: { OCTOPII_TEST_LONG: "1" } },
+    { ...createVitestPart(directory, "without-quic", testsWithoutQuic), env: withoutQuic },
+    createScriptPart(directory, "etcd-api", "conformance", "etcd-api", ...etcdApi),
     { name: "mutation", command: ["pnpm", "mutation", "--by", "simulator", "--min-score", "95"] },
     createScriptPart(directory, "sim", "sim", ...simulation, "--report", ".cache/sim-failures"),
   ];
@@ -107,19 +102,14 @@ export function createVitestCommand(countsFile: string, ...args: string[]): stri
   return ["vitest", "run", "--silent=passed-only", ...options, ...args];
 }
 
-function createTurboPart(tasks: readonly string[]): Part {
+function createCheckPart(tasks: readonly string[]): Part {
   const options = ["--continue", "--output-logs=new-only"];
   return { name: "check", command: ["turbo", "run", ...tasks, ...options] };
 }
 
-function createVitestPart(
-  directory: string,
-  name: string,
-  env: NodeJS.ProcessEnv,
-  ...filters: string[]
-): Part {
+function createVitestPart(directory: string, name: string, args: readonly string[]): Part {
   const countsFile = join(directory, name);
-  return { name, command: createVitestCommand(countsFile, ...filters), env, countsFile };
+  return { name, command: createVitestCommand(countsFile, ...args), countsFile };
 }
 
 function createScriptPart(directory: string, name: string, ...script: string[]): Part {

@@ -24,7 +24,7 @@ export interface Counts extends Tally {
 /** Runs a part. One that crashes, writes no counts or runs no tests has at least one failure. */
 export async function runPart({ name, command, env = {}, countsFile }: Part): Promise<Counts> {
   const [program = "", ...args] = command;
-  const result = await run(program, args, { output: "stderr", timeoutMs: 30 * 60_000, env });
+  const result = await run(program, args, { output: "stderr", timeoutMs: 60 * 60_000, env });
   const problem = describeFailure(result);
   const counts: Counts = {
     passed: countsFile === undefined && problem === null ? 1 : 0,

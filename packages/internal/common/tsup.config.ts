@@ -1,4 +1,4 @@
 import { defineConfig } from "tsup";
-import { base } from "../../../tsup.base.ts";
+import { internal } from "../../../tsup.base.ts";
 
-export default defineConfig({ ...base, entry: ["src/index.ts"] });
+export default defineConfig({ ...internal, entry: ["src/index.ts"] });

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Plugin } from "esbuild";
 import { defineConfig } from "tsup";
-import { base } from "../../../tsup.base.ts";
+import { internal } from "../../../tsup.base.ts";
 import * as pages from "./src/io/pages.ts";
 
 /**
@@ -29,4 +29,4 @@ const embedPages: Plugin = {
   },
 };
 
-export default defineConfig({ ...base, entry: ["src/index.ts"], esbuildPlugins: [embedPages] });
+export default defineConfig({ ...internal, entry: ["src/index.ts"], esbuildPlugins: [embedPages] });

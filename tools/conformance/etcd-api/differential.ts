@@ -19,7 +19,7 @@ export async function runDifferential(context: PartContext): Promise<void> {
   const { directory, seed, rounds, check } = context;
   const etcd = findEtcd();
   if (etcd === undefined)
-    return context.skip("etcd 3.6 or later is not installed. .ci/install-tools builds it with Go.");
+    return context.skip("etcd 3.6 or later is not installed. Run .ci/install-tools --long.");
   const servers = [await createEtcd(etcd.program, directory)];
   for (const engine of ["memory", "lmdb"] as const)
     servers.push(...(await createCluster(join(directory, engine), [engine], { hasTls: false })));

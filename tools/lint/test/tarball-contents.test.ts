@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { create } from "tar";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Manifest } from "../../shared/workspace.js";
-import { extractTarball, inspectContents } from "../tarball-contents.js";
+import { extractTarball, findReachableFiles, inspectContents } from "../tarball-contents.js";
 
 const manifest: Manifest = {
   name: "@octopii/sample",
@@ -141,4 +141,25 @@ describe("extractTarball", () => {
     truncateSync(file, 1024);
     expect(() => extractTarball(file, join(directory, "out"))).toThrow(/truncated/i);
   });
+});
+
+it("finds the files that the entry points use, and no output of earlier builds", () => {
+  const used: Record<string, string> = {
+    "dist/index.js": `import "./chunk-A.js"; export const load = () => import("./lazy.js");`,
+    "dist/chunk-A.js": `import "./chunk-B.js"; import "node:fs";`,
+    "dist/chunk-B.js": `import "./chunk-A.js";`,
+    "dist/lazy.js": `new URL("./worker.js", import.meta.url);`,
+    "dist/worker.js": "",
+    "dist/main.js": "",
+    "dist/index.d.ts": `export * from "./inner/deep.js";`,
+    "dist/inner/deep.d.ts": "",
+  };
+  const sample = {
+    name: "@octopii/sample",
+    version: "1.0.0",
+    exports: { ".": { types: "./dist/index.d.ts", default: "./dist/index.js" } },
+    bin: { sample: "./dist/main.js" },
+  };
+  const found = findReachableFiles(sample, (path) => used[path] ?? "");
+  expect(found).toEqual(new Set(Object.keys(used)));
 });

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -79,26 +79,37 @@ it("counts load errors, unhandled rejections and unexplained skips as failures",
 
 it("leaves fast tests in every package that has tests", () => {
   const tests = listFiles(repositoryRoot, "packages", (path) => path.endsWith(".test.ts"));
-  const fast = tests.filter((path) => !path.includes(".slow."));
+  const fast = tests.filter((path) => !/\.(slow|root)\./.test(path));
   const listFolders = (paths: string[]) => new Set(paths.map((path) => path.split("/test/")[0]));
   expect(listFolders(fast)).toEqual(listFolders(tests));
 });
 
-it("runs every slow test file in exactly one part of the full tier", async () => {
-  const listTestFiles = async (filters: readonly string[]): Promise<string[]> => {
-    const file = join(directory, "files.json");
-    const args = ["list", ...filters, "--filesOnly", `--json=${file}`];
-    const env = { OCTOPII_TEST_TIER: "slow" };
-    await run("vitest", args, { output: "capture", timeoutMs: 25_000, env });
-    return readJson<{ file: string }[]>(file).map((one) => relative(repositoryRoot, one.file));
-  };
-  const parts = tiers.full?.(directory).filter(({ env }) => env?.OCTOPII_TEST_TIER === "slow");
-  const files: string[] = [];
-  for (const { command } of parts ?? [])
-    files.push(...(await listTestFiles(command.slice(createVitestCommand("").length))));
-  expect(files).toContain(relative(repositoryRoot, import.meta.filename));
-  expect(files.toSorted()).toEqual((await listTestFiles([])).toSorted());
-}, 90_000);
+it("runs every test file in exactly one part of the fast and full tiers", async () => {
+  const parts = [...(tiers.fast?.(directory) ?? []), ...(tiers.full?.(directory) ?? [])];
+  const projects = parts.flatMap(({ command }) =>
+    command[0] === "vitest" ? command.slice(-1) : [],
+  );
+  const file = join(directory, "files.json");
+  const args = ["list", ...projects, "--filesOnly", `--json=${file}`];
+  await run("vitest", args, { output: "capture", timeoutMs: 25_000 });
+  const listed = readJson<{ file: string }[]>(file).map((one) =>
+    relative(repositoryRoot, one.file),
+  );
+  // Vitest omits the tests of transport-quic on a machine without the binary.
+  const isTest = (path: string) =>
+    path.endsWith(".test.ts") && !/^(examples\/nextjs|packages\/transport-quic)\//.test(path);
+  expect(listed.filter(isTest).toSorted()).toEqual(listFiles(repositoryRoot, ".", isTest));
+});
+
+it("runs every part of the full tier once in .ci/run", () => {
+  const script = readFileSync(join(repositoryRoot, ".ci/run"), "utf8");
+  const named = script
+    .match(/(?<=pnpm test:full )[a-z -]*[a-z]/g)
+    ?.join(" ")
+    .split(" ");
+  const parts = tiers.full?.(directory).map(({ name }) => name);
+  expect(named?.toSorted()).toEqual(parts?.toSorted());
+});
 
 it.for([
   ["echo 5 passed, 0 failed", "echo 7 passed, 0 failed", "13 passed, 0 failed", 0],
@@ -123,7 +134,7 @@ it.for([
   cpSync(join(repositoryRoot, ".ci"), join(directory, ".ci"), { recursive: true });
   writeScript(".ci/install-tools", "exit 1");
   writeScript(".ci/run-unprivileged", "echo 1 passed, 0 failed");
-  writeScript("npx", `case $3 in test) ${fast};; test:full) ${full};; esac`);
+  writeScript("npx", `case $4 in "") ${fast};; root) ${full};; *) echo 0 passed, 0 failed;; esac`);
   const env = { PATH: `${directory}:${process.env.PATH}` };
   const { stdout, status } = spawnSync(join(directory, ".ci/run"), { encoding: "utf8", env });
   const lines = end.split("\n");

@@ -77,9 +77,8 @@ const cluster = createCluster();
 it("survives a brief link outage, detects a long one, and reconnects", async ({ skip }) => {
   const problem = createNamespaces();
   if (problem !== null) {
-    process.stderr.write(`Skipped: this machine does not allow network namespaces: ${problem}\n`);
     expect(problem).toMatch(/^ip /);
-    skip();
+    skip(`Network namespaces need Linux, root and ip: ${problem}`);
   }
   const listener = await start(near, "listen", 1);
   await until(() => listener.output.includes("listening"), 15_000);
