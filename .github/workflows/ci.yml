@@ -14,10 +14,12 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
-    name: Test on Node.js ${{ matrix.node }}
+  fast:
+    name: Fast tests on Node.js ${{ matrix.node }}
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 30
+    env:
+      OCTOPII_TEST_REQUIRE_QUIC: "1"
     strategy:
       fail-fast: false
       matrix:
@@ -27,18 +29,81 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: ${{ matrix.node }}
-      # .ci/run installs the programs that the tests need, some of them with micromamba.
       - uses: mamba-org/setup-micromamba@v2
-      # It runs `pnpm test` and `pnpm test:full`, which builds the site.
-      # The conformance parts are skipped here. They run once, in the job below.
-      - run: .ci/run
-      - name: Rehearse the StatefulSet, which needs root
-        run: sudo env "PATH=$PATH" node_modules/.bin/vitest run tools/deploy/test/rehearsal.slow.test.ts
+      - run: .ci/install-tools && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
+      # The conformance parts are skipped here. They run once, in their own job.
+      - run: npx -y pnpm@12 test
       - name: Upload the reports of failed simulations
         if: failure()
         uses: actions/upload-artifact@v7
         with:
           name: sim-failures-node-${{ matrix.node }}
+          path: .cache/sim-failures
+          include-hidden-files: true
+          if-no-files-found: ignore
+
+  slow:
+    name: Slow tests, shard ${{ matrix.shard }} of 3
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    env:
+      OCTOPII_TEST_REQUIRE_QUIC: "1"
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/install-tools && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
+      # Chromium's sandbox and the tests of containers need user namespaces.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: npx -y pnpm@12 build
+      - run: npx -y pnpm@12 test:unit --project 'slow*' --shard ${{ matrix.shard }}/3
+
+  root:
+    name: Tests that need root
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    env:
+      OCTOPII_TEST_REQUIRE_QUIC: "1"
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/install-tools && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
+      - run: npx -y pnpm@12 build
+      - run: sudo -E env "PATH=$PATH" node_modules/.bin/tsx tools/suite/main.ts --tier full root
+
+  full:
+    name: ${{ matrix.part }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    env:
+      OCTOPII_TEST_REQUIRE_QUIC: "1"
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [check, sim, etcd-api, docs]
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/install-tools && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
+        if: matrix.part == 'etcd-api'
+      - run: npx -y pnpm@12 test:full build ${{ matrix.part }}
+      - name: Upload the reports of failed simulations
+        if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: sim-failures-${{ matrix.part }}
           path: .cache/sim-failures
           include-hidden-files: true
           if-no-files-found: ignore

@@ -1,4 +1,4 @@
-name: Nightly simulation
+name: Nightly
 
 on:
   schedule:
@@ -30,3 +30,16 @@ jobs:
           path: .cache/sim-failures
           include-hidden-files: true
           if-no-files-found: ignore
+
+  long:
+    name: The etcd API against Go programs, and the tests without QUIC
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "24"
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/install-tools --long && echo "$PWD/.cache/tools/bin" >>"$GITHUB_PATH"
+      - run: npx -y pnpm@12 test:long build etcd-api without-quic
