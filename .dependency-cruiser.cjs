@@ -42,10 +42,11 @@ const allowedImports = {
       "transport-quic",
       "transport-tcp",
     ],
-    npm: ["@aws-sdk/client-s3", "age-encryption", "piscina", "sorted-btree"],
+    npm: ["piscina", "sorted-btree"],
   },
+  backup: { packages: ["core", "raft"], npm: ["@aws-sdk/client-s3", "age-encryption"] },
   store: {
-    packages: ["core", "rpc", "certificates", "testing"],
+    packages: ["backup", "core", "rpc", "certificates", "testing"],
     inTests: ["walrus"],
     npm: ["sorted-btree", "xxhash-wasm", "@opentelemetry/api"],
   },
@@ -66,6 +67,7 @@ const allowedImports = {
   live: { system: false, inTests: ["store"], npm: ["@trpc/server", "devalue"] },
   cli: {
     packages: [
+      "backup",
       "certificates",
       "coordination",
       "core",
@@ -80,7 +82,16 @@ const allowedImports = {
     npm: ["commander", "csv-parse", "csv-stringify"],
   },
   simulator: {
-    packages: ["core", "raft", "raft-server", "shipping-lane", "store", "testing", "walrus"],
+    packages: [
+      "backup",
+      "core",
+      "raft",
+      "raft-server",
+      "shipping-lane",
+      "store",
+      "testing",
+      "walrus",
+    ],
     inTests: ["coordination"],
   },
 };

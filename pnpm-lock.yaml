@@ -350,6 +350,9 @@ importers:
       '@grpc/grpc-js':
         specifier: 'catalog:'
         version: 1.14.7
+      '@octopii/backup':
+        specifier: workspace:^
+        version: link:../packages/extensions/backup
       '@octopii/certificates':
         specifier: workspace:^
         version: link:../packages/certificates
@@ -414,6 +417,9 @@ importers:
       '@octopii/adapters':
         specifier: workspace:*
         version: link:../packages/extensions/adapters
+      '@octopii/backup':
+        specifier: workspace:*
+        version: link:../packages/extensions/backup
       '@octopii/certificates':
         specifier: workspace:*
         version: link:../packages/certificates
@@ -836,9 +842,6 @@ importers:
         specifier: 'catalog:'
         version: 2.1.0
     devDependencies:
-      '@aws-sdk/client-s3':
-        specifier: 'catalog:'
-        version: 3.1178.0
       '@octopii/common':
         specifier: workspace:*
         version: link:../internal/common
@@ -848,9 +851,6 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testkit/testing
-      age-encryption:
-        specifier: 'catalog:'
-        version: 0.3.1
       piscina:
         specifier: 'catalog:'
         version: 5.3.2
@@ -902,11 +902,41 @@ importers:
     linkDirectory: false
     publishDirectory: .cache/package
 
-  packages/extensions/cli:
+  packages/extensions/backup:
     dependencies:
+      '@octopii/core':
+        specifier: workspace:^
+        version: link:../../core
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../../interfaces
+      '@octopii/raft':
+        specifier: workspace:^
+        version: link:../../raft
+    devDependencies:
       '@aws-sdk/client-s3':
         specifier: 'catalog:'
         version: 3.1178.0
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../../internal/common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../../internal/system
+      '@octopii/testing':
+        specifier: workspace:*
+        version: link:../../testkit/testing
+      age-encryption:
+        specifier: 'catalog:'
+        version: 0.3.1
+    linkDirectory: false
+    publishDirectory: .cache/package
+
+  packages/extensions/cli:
+    dependencies:
+      '@octopii/backup':
+        specifier: workspace:^
+        version: link:../backup
       '@octopii/certificates':
         specifier: workspace:^
         version: link:../../certificates
@@ -944,6 +974,9 @@ importers:
         specifier: 'catalog:'
         version: 6.9.0
     devDependencies:
+      '@aws-sdk/client-s3':
+        specifier: 'catalog:'
+        version: 3.1178.0
       '@octopii/common':
         specifier: workspace:*
         version: link:../../internal/common
@@ -1096,6 +1129,9 @@ importers:
 
   packages/extensions/store:
     dependencies:
+      '@octopii/backup':
+        specifier: workspace:^
+        version: link:../backup
       '@octopii/certificates':
         specifier: workspace:^
         version: link:../../certificates
@@ -1341,6 +1377,9 @@ importers:
 
   packages/testkit/simulator:
     dependencies:
+      '@octopii/backup':
+        specifier: workspace:^
+        version: link:../../extensions/backup
       '@octopii/core':
         specifier: workspace:^
         version: link:../../core

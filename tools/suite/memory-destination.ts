@@ -1,4 +1,4 @@
-import type { BackupDestination } from "../../packages/core/src/index.js";
+import type { BackupDestination } from "../../packages/extensions/backup/src/index.js";
 
 /** An object store in memory that all simulated nodes share. */
 export class MemoryDestination implements BackupDestination {

@@ -9,6 +9,7 @@ import {
   type NodeOptions,
   type StateMachine,
 } from "../../packages/core/src/index.js";
+import { continuousBackup } from "../../packages/extensions/backup/src/index.js";
 import {
   createStoreNode,
   restoreNode,
@@ -320,6 +321,7 @@ class SimulatedCluster<A extends Application> {
     this.events[id - 1] ??= [];
     const all: NodeDependencies = {
       stateMachine: application(),
+      continuousBackup,
       onEvent: (event) => this.events[id - 1]?.push(event),
       ...dependencies,
     };

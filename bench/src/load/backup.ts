@@ -1,5 +1,6 @@
 import { join } from "node:path";
-import { replayBackup, restoreBackup } from "@octopii/core";
+import { replayBackup } from "@octopii/backup";
+import { restoreBackup } from "@octopii/core";
 import { createStoreMachine } from "@octopii/store/admin";
 import { createRow, type Row } from "../row.js";
 import { readSize } from "../store/cluster.js";

@@ -44,7 +44,6 @@ export type { ClusterAdmin } from "./protocol/cluster-admin.js";
 export { isRetryable } from "./protocol/error-mapping.js";
 export type { Session, SessionCallOptions } from "./protocol/session.js";
 export type { LogEntry } from "./replication/log-entries.js";
-export { listBackups } from "./server/backup/list-backups.js";
 export type { SalvageInfo } from "./server/backup/node-salvage.js";
 export {
   inspectNode,
@@ -52,11 +51,6 @@ export {
   recoverCluster,
   type StorageDependencies,
 } from "./server/backup/recover-cluster.js";
-export {
-  type ReplayInfo,
-  type ReplayOptions,
-  replayBackup,
-} from "./server/backup/replay-backup.js";
 export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
 export { createNode } from "./server/create-node.js";
 export { closeOnSignal } from "./server/io/close-on-signal.js";
@@ -69,15 +63,10 @@ export type {
 } from "./server/options/dependencies.js";
 export type { NodeLane } from "./server/rpc/node-lane.js";
 export type {
-  BackupDestination,
-  BackupHistory,
   BackupInfo,
-  BackupMoment,
   BackupOptions,
   BackupProgress,
-  BackupSource,
   BackupTarget,
-  ContinuousBackupOptions,
 } from "./types/backup.js";
 export type { CallOptions, Consistency, QueryOptions, Replicated } from "./types/call-options.js";
 export {

@@ -1,11 +1,6 @@
-import {
-  createClient,
-  isCoreError,
-  listBackups,
-  replayBackup,
-  type StateMachine,
-} from "../../../packages/core/src/index.js";
+import { createClient, isCoreError, type StateMachine } from "../../../packages/core/src/index.js";
 import type { EmbeddedStateMachine } from "../../../packages/core/src/types/state-machine.js";
+import { listBackups, replayBackup } from "../../../packages/extensions/backup/src/index.js";
 import { connectAdmin, createStoreMachine } from "../../../packages/extensions/store/src/admin.js";
 import { isStoreError, memoryEngine } from "../../../packages/extensions/store/src/index.js";
 import { noopLogger, sleep } from "../../../packages/internal/common/src/index.js";

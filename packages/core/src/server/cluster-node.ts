@@ -20,6 +20,7 @@ import { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
+import type { RunningBackup } from "../types/backup-extension.js";
 import type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
 import {
@@ -34,9 +35,8 @@ import { findAddresseeError } from "../types/state-machine.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
 import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runAdminRequest } from "./admin/run-admin-request.js";
-import { ContinuousBackup } from "./backup/continuous-backup.js";
+import { createBackedUpNode, createBackupHost } from "./backup/backed-up-node.js";
 import { NodeBackups } from "./backup/node-backups.js";
-import { prepareBackup } from "./backup/prepare-backup.js";
 import { startJoining } from "./bootstrap/start-joining.js";
 import { expireLog } from "./disk/expire-log.js";
 import { purgeLog } from "./disk/purge-log.js";
@@ -76,7 +76,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   readonly #leaderPolls: LeaderPolls;
   readonly #backups: NodeBackups;
   readonly #closed = new AbortController();
-  #continuousBackup: ContinuousBackup | undefined;
+  #continuousBackup: RunningBackup | undefined;
   #running: StartedNode | null = null;
   #isAccepting = true;
   #isElectionEnabled = true;
@@ -380,9 +380,9 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   async #start(): Promise<void> {
     const { backup, maxEntryBytes } = this.#context.config;
-    if (backup) await prepareBackup(this.#context, backup, this.#closed.signal);
+    if (backup) await backup.prepare(createBackupHost(this.#context), this.#closed.signal);
     const running = await openNode(this.#context);
-    if (backup) this.#continuousBackup = new ContinuousBackup(this.#context, running, backup);
+    this.#continuousBackup = backup?.start(createBackedUpNode(this.#context, running));
     this.#running = { ...running, forwarder: new Forwarder(this.#context, running) };
     const served: ServedNode = {
       propose: async (data, options, context) => {

@@ -26,10 +26,16 @@ export function createEmbeddedNode(
   dependencies: EmbeddedNodeDependencies,
 ): EmbeddedNode {
   validateDependencies(dependencies, options?.maxDataBytes !== undefined);
-  if (options?.backup !== undefined && dependencies.stateMachine.snapshot === undefined)
+  const config = resolveNodeOptions(options, dependencies.transport !== undefined);
+  if (options.backup === undefined) return new ClusterNode(config, dependencies);
+  const { stateMachine, continuousBackup } = dependencies;
+  if (stateMachine.snapshot === undefined)
     throw configurationError(["backup needs a state machine with snapshot() and restore()"]);
-  return new ClusterNode(
-    resolveNodeOptions(options, dependencies.transport !== undefined),
-    dependencies,
-  );
+  if (continuousBackup === undefined)
+    throw configurationError([
+      'backup needs the dependency continuousBackup. Run "npm install @octopii/backup", and pass its export of that name beside the stateMachine',
+    ]);
+  const isSingle = config.members.length === 1 && !config.join && config.discovery === null;
+  const backup = continuousBackup.configure(options.backup, isSingle);
+  return new ClusterNode({ ...config, backup }, dependencies);
 }

@@ -8,7 +8,7 @@ import type {
 } from "@octopii/interfaces";
 import type { RaftNodeOptions } from "@octopii/raft";
 import type { ShippingLaneOptions } from "@octopii/shipping-lane";
-import type { ContinuousBackupOptions } from "./backup.js";
+import type { ConfiguredBackup } from "./backup-extension.js";
 
 /**
  * With `auto`, members use QUIC where it works, and all other peers use TCP at the same port
@@ -182,9 +182,11 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
   readonly maxClients?: number;
   /**
    * Makes the cluster write its snapshots and its log to a destination, so that any recent moment
-   * can be restored. A string names the destination. Default: no continuous backup.
+   * can be restored: a destination, or the `ContinuousBackupOptions` of `@octopii/backup`. Needs the
+   * dependency `continuousBackup`, which validates it. Default: no continuous backup.
    */
-  readonly backup?: string | ContinuousBackupOptions;
+  // biome-ignore lint/suspicious/noExplicitAny: it must stay assignable to the extension's own type
+  readonly backup?: string | { readonly destination: any; readonly [option: string]: any };
   /**
    * The deadline of `close()`. Default: 8,000, below the 10 s after which Docker kills a container.
    */
@@ -192,9 +194,6 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
   /** Unstable settings that few applications need. They are never read from the environment. */
   readonly tuning?: NodeTuning;
 }
-
-/** The `backup` option, with defaults filled in. */
-export type BackupConfig = Required<ContinuousBackupOptions>;
 
 /** The node options that are not passed on to Raft, with defaults filled in. */
 export interface OwnConfig
@@ -223,7 +222,7 @@ export interface NodeConfig extends OwnConfig {
   readonly logSegmentBytes: number;
   readonly logRetentionMs: number;
   readonly shippingLane: ShippingLaneOptions;
-  readonly backup: BackupConfig | null;
+  readonly backup: ConfiguredBackup | null;
   readonly tickMs: number;
   readonly electionTimeoutMs: number;
   readonly reconnectMinMs: number;

@@ -1,6 +1,7 @@
 import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { createCluster, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore, type Node, type NodeEvent } from "../../src/index.js";
 import {
   bytes,
@@ -10,7 +11,6 @@ import {
   createTestNode,
   text,
 } from "../support/nodes.js";
-import { withWrites } from "../support/writes.js";
 
 describe("a voter that restarts without its data directory", () => {
   it("rejoins under its old ID after it was removed", async () => {

@@ -1,8 +1,8 @@
 import { expect, it, vi } from "vitest";
 import { claimOutdated } from "../../../../tools/suite/claim-outdated.js";
 import { asNode, createCluster, getAddress } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueStore } from "../../src/index.js";
-import { withWrites } from "../support/writes.js";
 
 async function start() {
   const cluster = withWrites(createCluster(keyValueStore));

@@ -3,10 +3,10 @@ import { emptyConfiguration } from "@octopii/raft";
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
 import { createClient, keyValueStore, restoreBackup } from "../../src/index.js";
 import { encodeBackup } from "../../src/server/backup/backup-format.js";
 import { adminIdentity, createTestNode } from "../support/nodes.js";
-import { withWrites } from "../support/writes.js";
 
 async function start(cluster = withWrites(createCluster(keyValueStore))) {
   const { world, run } = cluster;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.js";
-import { withWrites } from "../support/writes.js";
 
 const dataBytes = 400_000;
 const minFreeBytes = 2_000_000;
@@ -52,17 +52,4 @@ describe("a backup on a low data volume", () => {
     await expect(run(cluster.node(1).backup("/a.backup"))).rejects.toThrow(/needs \d+ free bytes/);
     expect(await run(getHost().fileSystem.readDirectory("/"))).toEqual(["data"]);
   });
-});
-
-it("raises an alarm before a continuous backup fills the data volume", async () => {
-  const { cluster, world, run, leaveFree } = await start({ backup: "/backups" });
-  const node = cluster.node(1);
-  await world.runUntil(() => node.status().lastBackupAt !== null);
-  await run(keyValueClient(node).put("more", new Uint8Array(dataBytes)));
-  await leaveFree(minFreeBytes + dataBytes / 2);
-  await world.runUntil(() => node.status().alarms.length > 0);
-  expect(node.status().alarms).toEqual([
-    { type: "backupLate", message: expect.stringContaining("free bytes") },
-  ]);
-  await cluster.write(1);
 });

@@ -1,6 +1,7 @@
 import { concatBytes } from "@octopii/common";
 import { describe, expect, it } from "vitest";
 import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
 import {
   type BackupProgress,
   createClient,
@@ -14,7 +15,6 @@ import {
 import { encodeSessionCommand } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";
 import { adminIdentity, bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
-import { withWrites } from "../support/writes.js";
 
 const invalid = { code: "OCTOPII_CORE_BACKUP_INVALID" };
 const getMembers = (ids: number[], prefix: string) =>

@@ -1,9 +1,9 @@
 import type { Transport } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore } from "../../src/index.js";
 import { bytes, createIdentity, createTestNode } from "../support/nodes.js";
-import { withWrites } from "../support/writes.js";
 
 describe("bootstrap", () => {
   it.each([1, 2, 3])("waits for initial member %i and names it", async (late) => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { getAddress, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { type Counter, counter, counterClient } from "../support/counter.js";
 import { text } from "../support/nodes.js";
-import { withWrites } from "../support/writes.js";
 
 /** Expects every running member to hold exactly the acknowledged writes. */
 async function expectConverged(cluster: ReturnType<typeof withWrites>): Promise<void> {

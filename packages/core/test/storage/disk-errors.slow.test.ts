@@ -4,8 +4,8 @@ import {
   startCluster,
   type TestCluster,
 } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueStore } from "../../src/index.js";
-import { withWrites } from "../support/writes.js";
 
 /**
  * By default a sweep has one seed with `shortWrites` writes; `pnpm test:long` runs them all.

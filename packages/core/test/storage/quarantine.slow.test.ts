@@ -1,9 +1,9 @@
 import { repairWalrus } from "@octopii/walrus/tools";
 import { describe, expect, it } from "vitest";
 import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore, recoverCluster } from "../../src/index.js";
 import { bytes, createIdentity, createTestNode } from "../support/nodes.js";
-import { withWrites } from "../support/writes.js";
 
 type Image = Map<string, Uint8Array>;
 const options = { snapshotThreshold: 10, trailingEntries: 2, tuning: { logSegmentBytes: 16_384 } };

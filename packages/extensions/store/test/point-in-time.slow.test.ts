@@ -1,4 +1,4 @@
-import { replayBackup } from "@octopii/core";
+import { replayBackup } from "@octopii/backup";
 import { expect, it } from "vitest";
 import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";

@@ -10,14 +10,13 @@ import type { CallOptions } from "../../types/call-options.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import { expectSpaceForFile } from "../disk/expect-space.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
-import { HistoryNames } from "./backup-objects.js";
+import { createBackedUpNode } from "./backed-up-node.js";
 import {
   confirmationTimeoutMs,
   openSnapshotBackup,
   takeSnapshot,
   waitForConfirmation,
 } from "./snapshot-backup.js";
-import { type ObjectMessages, streamHistory } from "./stream-history.js";
 
 /** The dependencies of {@link NodeBackups}. */
 interface NodeBackupsDependencies {
@@ -51,17 +50,22 @@ export class NodeBackups {
     router.handleStream(historyMethod, (_requests, { signal }) => this.#serveHistory(signal));
   }
 
-  async *#serveHistory(signal: AbortSignal): ObjectMessages {
+  async *#serveHistory(signal: AbortSignal): AsyncGenerator<Uint8Array | string, void, void> {
+    const { config, dependencies } = this.#context;
     try {
+      if (dependencies.continuousBackup === null)
+        throw new CoreError(
+          "OCTOPII_CORE_BACKUP_FAILED",
+          `Node ${config.id} cannot send its snapshot and log. Pass continuousBackup of @octopii/backup to createNode().`,
+        );
       await this.#catchUp(signal, true);
-      const running = this.#deps.expectReady();
-      const names = new HistoryNames(running.bootstrapper.clusterId);
-      yield* streamHistory(this.#context, running, names);
+      const node = createBackedUpNode(this.#context, this.#deps.expectReady());
+      yield* dependencies.continuousBackup.streamHistory(node);
     } catch (error) {
       signal.throwIfAborted();
       const cause = toCallerError(error);
       if (isCoreError(cause)) throw toRpcError(cause);
-      const message = `Node ${this.#context.config.id} could not send its snapshot and log: ${getErrorMessage(cause).replace(/\.$/, "")}. Retry, or read a continuous backup.`;
+      const message = `Node ${config.id} could not send its snapshot and log: ${getErrorMessage(cause).replace(/\.$/, "")}. Retry, or read a continuous backup.`;
       throw toRpcError(new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause }));
     }
   }

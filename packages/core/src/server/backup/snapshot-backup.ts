@@ -1,8 +1,10 @@
+import { emptyConfiguration } from "@octopii/raft";
+import { encodeSnapshotFile } from "@octopii/raft-server/internal";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { BackupMoment } from "../../types/backup.js";
 import { expectSpaceForSnapshot } from "../disk/expect-space.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
-import { type EncodedBackup, encodeBackup } from "./backup-format.js";
+import { type EncodedBackup, encodeBackup, encodeManifest } from "./backup-format.js";
 
 /** Members exchange hashes once a second. */
 export const confirmationTimeoutMs = 5_000;
@@ -40,6 +42,30 @@ export async function openSnapshotBackup(
   if (metadata === undefined) throw new Error(`the snapshot at entry ${index} has been replaced`);
   const manifest = { cluster: config.cluster, stateMachine, createdAt: time };
   return encodeBackup(manifest, metadata, { fileBytes, chunks: snapshots.read(0, index) });
+}
+
+/** Encodes the oldest state that the node's log continues as a backup. */
+export async function openOldestSnapshot(
+  { config, dependencies }: NodeContext,
+  { group, snapshots }: RunningNode,
+  time: number,
+): Promise<{ index: number; chunks: AsyncIterable<Uint8Array> }> {
+  const stored = await snapshots.list(0);
+  const { compactedIndex } = group.raft.status();
+  const empty = { index: 0, term: 0, configuration: emptyConfiguration };
+  const [base] = [empty, ...stored]
+    .filter(({ index }) => index >= compactedIndex)
+    .sort((a, b) => a.index - b.index);
+  if (base === undefined) throw new Error("its snapshot has just been replaced");
+  const stateMachine = dependencies.stateMachine.name ?? null;
+  const manifest = encodeManifest({ cluster: config.cluster, stateMachine, createdAt: time });
+  const state = base === empty ? getEmptyState() : snapshots.read(0, base.index);
+  return { index: base.index, chunks: encodeSnapshotFile(base, manifest, state) };
+}
+
+/** A snapshot file needs a chunk of state, although the replay reads none at index 0. */
+async function* getEmptyState(): AsyncGenerator<Uint8Array, void, void> {
+  yield Uint8Array.of(0);
 }
 
 /**

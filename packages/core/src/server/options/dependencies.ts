@@ -34,6 +34,7 @@ import type { MessageTap, NetworkFaults } from "../../network/raft/network-fault
 import { PollScheduler } from "../../runtime/poll-scheduler.js";
 import { createRuntime, type Runtime } from "../../runtime/runtime.js";
 import type { TaskGroup } from "../../runtime/task-group.js";
+import type { BackupExtension } from "../../types/backup-extension.js";
 import type { BaseDependencies } from "../../types/base-dependencies.js";
 import { configurationError } from "../../types/errors.js";
 import type { Alarm, NodeEvent } from "../../types/events.js";
@@ -118,6 +119,8 @@ export interface NodeDependencies {
    * application's own code on the members may build commands. Default: true.
    */
   readonly remoteProposals?: boolean;
+  /** Implements the option `backup`: pass the export of `@octopii/backup`. Default: none. */
+  readonly continuousBackup?: BackupExtension;
   /** Network faults to inject in tests; see `createNetworkFaults`. Default: none. */
   readonly faults?: NetworkFaults;
   /**
@@ -170,6 +173,7 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly replicatedTime: ReplicatedTime | null;
   readonly mayHandOverTo: (id: number) => boolean;
   readonly findAlarms: () => readonly Alarm[];
+  readonly continuousBackup: BackupExtension | null;
   readonly faults: NetworkFaults | null;
   /** The node's timers and its background work, such as joining a cluster. */
   readonly tasks: TaskGroup;
@@ -215,6 +219,7 @@ export function validateDependencies(
       mayHandOverTo: aFunction,
       findAlarms: aFunction,
       replicatedTime: withMethods("a replicated time", "measureLead", "reset"),
+      continuousBackup: withMethods("the export of @octopii/backup", "configure"),
       faults: withMethods("a fault table", "of"),
       runtime: withMethods("a runtime", "group"),
       ownsRuntime: boolean,
@@ -293,6 +298,7 @@ export function resolveDependencies(
     replicatedTime: provided.replicatedTime ?? null,
     mayHandOverTo: provided.mayHandOverTo ?? (() => true),
     findAlarms: provided.findAlarms ?? (() => []),
+    continuousBackup: provided.continuousBackup ?? null,
     faults: provided.faults ?? null,
     tasks,
     closeTasks: async () => {

@@ -3,7 +3,6 @@ import {
   anything,
   arrayOf,
   aTransportChoice,
-  boolean,
   integer,
   maxTimerMs,
   type OptionTable,
@@ -24,7 +23,6 @@ import { maxEnvelopeOverheadBytes } from "../../protocol/envelope.js";
 import { maxSharedFrameBytes } from "../../storage/log/log-limits.js";
 import { CoreError, configurationError } from "../../types/errors.js";
 import {
-  type BackupConfig,
   isAddress,
   type Member,
   type NodeConfig,
@@ -32,7 +30,6 @@ import {
   type OwnConfig,
   raftOptionNames,
 } from "../../types/node-options.js";
-import { aDestination } from "./destination-rule.js";
 import { deriveMembers, resolveDiscovery } from "./discovery.js";
 
 const memberRules: Rules<Member> = {
@@ -77,16 +74,6 @@ const table: OptionTable<OwnConfig & Pick<NodeOptions, "join" | "discovery" | "b
   tuning: [{}, anObject],
 };
 
-const backupTable: OptionTable<BackupConfig> = {
-  destination: [undefined, aDestination],
-  // The message of a rule would quote the key.
-  publicKey: [undefined, anything],
-  privateKey: [undefined, anything],
-  retentionMs: [7 * 24 * 3_600_000, integer(1_000)],
-  maxLagMs: [5_000, integer(200, 3_600_000)],
-  restoreIfEmpty: [false, boolean],
-};
-
 /** The `tuning` options that are not Raft's. Their own packages validate the first two. */
 const tuningTable: OptionTable<
   Pick<NodeConfig, "logSegmentBytes" | "shippingLane" | "reconnectMaxMs" | "logRetentionMs">
@@ -119,7 +106,6 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     if (discovery !== null && given[name] !== undefined)
       validator.add(name, "cannot be combined with discovery, which derives it");
   validateMembers(own, validator);
-  const backup = resolveBackup(own, validator);
   validateTransportOptions(options, hasTransport, validator);
   const { raft, ...tuning } = resolveTuning(options, validator);
   validateCertificateOptions(options, hasTransport, validator);
@@ -144,7 +130,8 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     address,
     listenAddress: options.listenAddress ?? address,
     transportOptions: { ...own.transportOptions },
-    backup,
+    // Only a node that runs has one; see `createEmbeddedNode`.
+    backup: null,
     requestTimeoutMs: raftConfig.requestTimeoutMs,
     // An election is usually over by then.
     nonMemberDelayMs: 5 * electionTimeoutMs,
@@ -251,29 +238,4 @@ function validateMembers({ id, members }: OwnConfig, validator: OptionValidator)
   });
   if (memberRules.id.accepts(id) && !members.some((member) => member.id === id))
     validator.add("members", `must include this node, ${id}`);
-}
-
-function resolveBackup(
-  {
-    backup,
-    members,
-    join,
-    discovery,
-  }: Pick<NodeOptions, "backup" | "members" | "join" | "discovery">,
-  validator: OptionValidator,
-): BackupConfig | null {
-  if (backup === undefined) return null;
-  const given = typeof backup === "string" ? { destination: backup } : backup;
-  const config = validator.resolve(backupTable, given, "backup.");
-  for (const name of ["publicKey", "privateKey"] as const)
-    if (!["string", "undefined"].includes(typeof Object(given)[name]))
-      validator.add(`backup.${name}`, "must be the text of an age key");
-  if (config.restoreIfEmpty && config.publicKey !== undefined && config.privateKey === undefined)
-    validator.add("backup.restoreIfEmpty", "needs backup.privateKey to read an encrypted backup");
-  if (config.restoreIfEmpty && (members?.length !== 1 || join || discovery !== undefined))
-    validator.add(
-      "backup.restoreIfEmpty",
-      "needs members to list only this node, without join or discovery",
-    );
-  return config;
 }

@@ -1,4 +1,5 @@
-import { type BackupInfo, type BackupMoment, listBackups, verifyBackup } from "@octopii/core";
+import { type BackupMoment, listBackups } from "@octopii/backup";
+import { type BackupInfo, verifyBackup } from "@octopii/core";
 import { systemClock } from "@octopii/system";
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";

@@ -3,13 +3,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   type BackupSource,
+  downloadHistory,
   listBackups,
   type ReplayInfo,
   type ReplayOptions,
   replayBackup,
-  type StateMachine,
-} from "@octopii/core";
-import { downloadHistory } from "@octopii/core/embedding";
+} from "@octopii/backup";
+import type { StateMachine } from "@octopii/core";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { withCluster } from "../client/cluster-command.js";
 import { integerParser } from "../command/argument-parsers.js";

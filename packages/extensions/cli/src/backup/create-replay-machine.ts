@@ -31,7 +31,7 @@ export async function createReplayMachine(
   const machine = keyValueStore();
   if (machine.name === name) return machine;
   throw usageError(
-    "This backup is of a custom state machine, so only its code can replay the log. Call replayBackup() of @octopii/core, and pass the file that it writes",
+    "This backup is of a custom state machine, so only its code can replay the log. Call replayBackup() of @octopii/backup, and pass the file that it writes",
   );
 }
 

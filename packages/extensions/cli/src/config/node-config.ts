@@ -1,4 +1,5 @@
 import { dirname, resolve } from "node:path";
+import { continuousBackup } from "@octopii/backup";
 import {
   createNode,
   isCoreError,
@@ -81,7 +82,7 @@ function resolveDirectory(base: string, backup: unknown): unknown {
  */
 function validateInCore(options: NodeOptions, reported: readonly string[]): string[] {
   try {
-    createNode(options, { stateMachine: keyValueStore() });
+    createNode(options, { stateMachine: keyValueStore(), continuousBackup });
     return [];
   } catch (error) {
     if (!isCoreError(error, "OCTOPII_CORE_CONFIGURATION_INVALID")) throw error;

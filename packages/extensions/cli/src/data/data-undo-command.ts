@@ -1,4 +1,4 @@
-import type { ReplayInfo } from "@octopii/core";
+import type { ReplayInfo } from "@octopii/backup";
 import { openBackup, type TableRange } from "@octopii/store/admin";
 import type { Command } from "commander";
 import {

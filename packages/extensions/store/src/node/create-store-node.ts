@@ -1,3 +1,4 @@
+import { continuousBackup } from "@octopii/backup";
 import {
   adaptLogger,
   aFunction,
@@ -166,6 +167,7 @@ function createParts(
   const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
   const cluster: EmbeddedNode = createEmbeddedNode(toCoreOptions(options), {
     ...forCore,
+    continuousBackup,
     stateMachine: wrapStateMachine?.(machine) ?? machine,
     services: addServices(router, dependencies.services),
     serviceOperations: new Map([...(dependencies.serviceOperations ?? []), ...serviceOperations]),

@@ -1,3 +1,4 @@
+import type { ContinuousBackupOptions } from "@octopii/backup";
 import type { Instrumentation, Node, NodeDependencies, NodeOptions } from "@octopii/core";
 import type { EmbeddedNode, EmbeddedStateMachine } from "@octopii/core/embedding";
 import type { Metrics } from "@octopii/interfaces";
@@ -10,6 +11,8 @@ import type { Tracing } from "../definition/tracing.js";
 
 /** The options of `core`'s node, and the engine. */
 export interface StoreNodeOptions extends NodeOptions {
+  /** The destination of a continuous backup, or all of its options. Default: none. */
+  readonly backup?: string | ContinuousBackupOptions;
   /** Stores this node's rows. The node closes it. Default: `memoryEngine()`. */
   readonly engine?: Engine;
   /** The retries of timers. The leader's values apply. */
@@ -27,7 +30,7 @@ export interface StoreNodeOptions extends NodeOptions {
 
 /** The dependencies of `core`'s node. The store supplies the state machine. */
 export interface StoreNodeDependencies
-  extends Omit<NodeDependencies, "stateMachine" | "remoteProposals"> {
+  extends Omit<NodeDependencies, "stateMachine" | "remoteProposals" | "continuousBackup"> {
   /** Wraps the store's state machine, so that a simulator can observe its calls. */
   readonly wrapStateMachine?: (machine: EmbeddedStateMachine) => EmbeddedStateMachine;
   /**

@@ -1,5 +1,5 @@
-import { createClient, replayBackup } from "@octopii/core";
-import { downloadHistory } from "@octopii/core/embedding";
+import { downloadHistory, replayBackup } from "@octopii/backup";
+import { createClient } from "@octopii/core";
 import { expect, it } from "vitest";
 import { MemoryDestination } from "../../../../../tools/suite/memory-destination.js";
 import {

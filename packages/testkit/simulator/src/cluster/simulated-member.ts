@@ -1,3 +1,4 @@
+import { continuousBackup } from "@octopii/backup";
 import { noopLogger } from "@octopii/common";
 import {
   type ApplyContext,
@@ -421,7 +422,7 @@ export class SimulatedMember {
       return { node: service.cluster, service };
     }
     const stateMachine = observe(this.#source(dependencies.scheduler));
-    const node = createNode(options, { ...dependencies, stateMachine });
+    const node = createNode(options, { ...dependencies, stateMachine, continuousBackup });
     return { node, service: node };
   }
 }

@@ -8,7 +8,7 @@ import { StoreMachine } from "../../data/machine/store-machine.js";
 import { recordChanges } from "../../features/feed/history.js";
 
 /**
- * Creates the state machine of a store for core's `replayBackup`. It needs none of the store's
+ * Creates the state machine of a store for `replayBackup`. It needs none of the store's
  * code.
  * @param name - The name of the store's definition.
  * @param engine - Holds all rows during the replay. Default: the memory engine.

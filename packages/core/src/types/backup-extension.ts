@@ -1,0 +1,99 @@
+import type { Clock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
+import type { Entry, RaftStatus } from "@octopii/raft";
+import type { BackupInfo, BackupMoment } from "./backup.js";
+import type { EmbeddedStateMachine } from "./state-machine.js";
+
+/** What a node calls for its option `backup`. `@octopii/backup` implements it. */
+export interface BackupExtension {
+  /**
+   * Validates the option `backup`. Performs no I/O.
+   * @param isSingle - Whether the node is the only initial member, without `join` or `discovery`.
+   * @throws {CoreError} `CONFIGURATION_INVALID`.
+   */
+  configure(options: string | object, isSingle: boolean): ConfiguredBackup;
+  /** Yields a node's snapshot and log for a client, also if the node has no option `backup`. */
+  streamHistory(node: BackedUpNode): AsyncIterable<Uint8Array | string>;
+}
+
+/** The continuous backup of one node. */
+export interface ConfiguredBackup {
+  /** Runs before the node opens its data directory. A rejection fails the start. */
+  prepare(host: BackupHost, signal: AbortSignal): Promise<void>;
+  /** Runs once the node's log is open. */
+  start(node: BackedUpNode): RunningBackup;
+}
+
+/** The continuous backup of a started node. */
+export interface RunningBackup {
+  /** The node's `lastBackupAt`. */
+  readonly restorableAt: number | null;
+  /** Uploads the last entries, for at most `timeoutMs`, and stops. */
+  flush(timeoutMs: number): Promise<void>;
+}
+
+/** What a continuous backup may use of a node that has not opened its data directory yet. */
+export interface BackupHost {
+  readonly id: number;
+  readonly cluster: string;
+  /** The number of members in the node's options. */
+  readonly memberCount: number;
+  readonly dependencies: {
+    readonly stateMachine: EmbeddedStateMachine;
+    readonly clock: Clock;
+    readonly scheduler: Scheduler;
+    /** For periodic work. Its timers share the node's wake-ups. */
+    readonly polls: Scheduler;
+    readonly fileSystem: FileSystem;
+    readonly random: Random;
+    readonly logger: Logger;
+  };
+  /** Returns the cluster ID in the data directory; 0 if it has none, or cannot be read. */
+  readClusterId(): Promise<number>;
+  /**
+   * If the data directory is empty, locks it and fills it from the backup file that `write` creates
+   * at `path`. It can be repeated after a crash.
+   * @param write - Resolves to null if there is nothing to restore.
+   * @returns The result of `write`, or null if the directory has data.
+   */
+  restoreIfEmpty<Info>(
+    write: (path: string, stateDirectory: string) => Promise<Info | null>,
+  ): Promise<Info | null>;
+}
+
+/** What a continuous backup may use of a started node. */
+export interface BackedUpNode extends Pick<BackupHost, "id" | "cluster" | "dependencies"> {
+  /** 0 until the cluster has bootstrapped. */
+  readonly clusterId: number;
+  readonly isStopped: boolean;
+  /** False while the replica is halted or damaged, and so ignores entries that count as applied. */
+  readonly isApplying: boolean;
+  /** The end of the backup. The leader's value reaches the followers. Null if unknown or empty. */
+  position: BackupMoment | null;
+  status(): RaftStatus;
+  /** Returns the time of a majority, in milliseconds since 1970; null until it is known. */
+  getClusterTime(): number | null;
+  /** Reads at least one committed entry of `[from, to]`, or none if `from` has been compacted. */
+  readEntries(from: number, to: number): Promise<readonly Entry[]>;
+  /** Keeps the entries after `index` from being compacted, up to `maxCatchUpBytes` of log. */
+  retainLog(index: number): void;
+  /** Throws if the node's log conflicts with another member's. */
+  expectConsistentLog(): void;
+  /** Throws if a majority of the voters has another state. */
+  expectMajorityState(): void;
+  /** Takes a snapshot of everything that has been applied, and returns its index. */
+  takeSnapshot(signal: AbortSignal): Promise<number>;
+  /** Reads the snapshot at an index as a backup file. Read `chunks` to the end, or close it. */
+  openSnapshot(
+    moment: Pick<BackupMoment, "index" | "time">,
+  ): Promise<{ info: BackupInfo; chunks: AsyncIterable<Uint8Array> }>;
+  /** Reads the oldest state that the log continues as a backup file. Index 0 is the empty state. */
+  openOldestSnapshot(time: number): Promise<{ index: number; chunks: AsyncIterable<Uint8Array> }>;
+  /** Waits a few seconds at most, and returns whether a majority confirmed the state at `index`. */
+  waitForConfirmation(index: number, signal: AbortSignal): Promise<boolean>;
+  /** Throws unless `bytes` more fit into a directory and leave the node its `minFreeBytes`. */
+  expectSpace(directory: string, bytes: number): Promise<void>;
+  /** Raises the alarm `backupLate`. Null clears it. */
+  setAlarm(message: string | null): void;
+  /** Stops the node permanently. */
+  fail(error: Error): void;
+}

@@ -1,0 +1,76 @@
+import type { BackupMoment } from "@octopii/core/embedding";
+import type { Clock } from "@octopii/interfaces";
+
+/** About a quarter of an hour of constant writes. More moments are thinned out. */
+const maxMoments = 8_192;
+
+/** The revision is null if the state machine has none of its own. */
+type Moment = Omit<BackupMoment, "revision"> & { readonly revision: number | null };
+/** A moment, and when it was recorded on the monotonic clock. */
+type RecordedMoment = Moment & { readonly recordedAt: number };
+
+/**
+ * Remembers by when each entry had been applied, because entries have no time of their own. A time
+ * is never too early, so a restore to a time includes no later write.
+ */
+export class AppliedMoments {
+  /** The entries up to this index may have been applied long before this process started. */
+  readonly replayedIndex: number;
+  readonly #clock: Clock;
+  #moments: RecordedMoment[] = [];
+
+  constructor(clock: Clock, replayedIndex: number) {
+    this.replayedIndex = replayedIndex;
+    this.#clock = clock;
+  }
+
+  /** The last index that has been recorded, or 0. */
+  get lastIndex(): number {
+    return this.#moments.at(-1)?.index ?? 0;
+  }
+
+  record({ index, time, revision }: Moment): void {
+    if (index <= this.lastIndex) return;
+    const count = this.#moments.push({ index, time, revision, recordedAt: this.#clock.now() });
+    if (count > maxMoments) this.#thin();
+  }
+
+  /** Divides the span into equal slots, and keeps the last moment of each. */
+  #thin(): void {
+    const all = this.#moments;
+    const startedAt = (all[0] as RecordedMoment).recordedAt;
+    const spanMs = this.#clock.now() - startedAt;
+    const getSlot = ({ recordedAt }: RecordedMoment): number =>
+      Math.floor(((recordedAt - startedAt) / spanMs) * (maxMoments / 2));
+    this.#moments = all.filter(
+      (one, at) => getSlot(one) !== getSlot(all[at + 1] ?? one) || at === all.length - 1,
+    );
+  }
+
+  /** Forgets the moments before `index`, so that the others stay precise. */
+  dropBefore(index: number): void {
+    const count = this.#moments.findIndex((one) => one.index >= index);
+    if (count > 0) this.#moments.splice(0, count);
+  }
+
+  /** Returns the first moment that includes `index`. */
+  find(index: number): RecordedMoment | undefined {
+    let [low, high] = [0, this.#moments.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#moments[middle] as RecordedMoment).index < index) low = middle + 1;
+      else high = middle;
+    }
+    return this.#moments[low];
+  }
+
+  /**
+   * Returns upper bounds of the time and of a store's revision at `index`.
+   * @throws if the index has not been recorded yet.
+   */
+  describe(index: number): BackupMoment {
+    const found = this.find(index);
+    if (found === undefined) throw new Error(`entry ${index} has not been applied`);
+    return { index, time: found.time, revision: found.revision ?? index };
+  }
+}

@@ -1,0 +1,68 @@
+import {
+  anything,
+  aPath,
+  boolean,
+  integer,
+  type OptionTable,
+  OptionValidator,
+  type Rule,
+  rule,
+  withMethods,
+} from "@octopii/common";
+import { CoreError } from "@octopii/core";
+import type { ContinuousBackupOptions } from "./types.js";
+
+/** The `backup` option, with defaults filled in. */
+export type BackupConfig = Required<ContinuousBackupOptions>;
+
+const anObjectStore = withMethods("a destination", "put", "get", "list", "delete");
+
+/** The rule for the `destination` of a continuous backup. */
+export const aDestination: Rule = rule(
+  "a directory, an s3:// URL, or an object with put(), get(), list() and delete()",
+  (value) => (aPath.accepts(value) && !isOtherUrl(value as string)) || anObjectStore.accepts(value),
+);
+
+const isOtherUrl = (text: string): boolean =>
+  !text.startsWith("s3://") && /^[a-z][a-z\d]+:\/\//i.test(text);
+
+const backupTable: OptionTable<BackupConfig> = {
+  destination: [undefined, aDestination],
+  // The message of a rule would quote the key.
+  publicKey: [undefined, anything],
+  privateKey: [undefined, anything],
+  retentionMs: [7 * 24 * 3_600_000, integer(1_000)],
+  maxLagMs: [5_000, integer(200, 3_600_000)],
+  restoreIfEmpty: [false, boolean],
+};
+
+/** Implements the validation of `BackupExtension.configure`. */
+export function resolveBackupOptions(backup: string | object, isSingle: boolean): BackupConfig {
+  const validator = new OptionValidator();
+  const given = typeof backup === "string" ? { destination: backup } : backup;
+  const config = validator.resolve(backupTable, given, "backup.");
+  for (const name of ["publicKey", "privateKey"] as const)
+    if (!["string", "undefined"].includes(typeof Object(given)[name]))
+      validator.add(`backup.${name}`, "must be the text of an age key");
+  if (config.restoreIfEmpty && config.publicKey !== undefined && config.privateKey === undefined)
+    validator.add("backup.restoreIfEmpty", "needs backup.privateKey to read an encrypted backup");
+  if (config.restoreIfEmpty && !isSingle)
+    validator.add(
+      "backup.restoreIfEmpty",
+      "needs members to list only this node, without join or discovery",
+    );
+  validator.throwIfInvalid(
+    "node",
+    (message, details) => new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),
+  );
+  return config;
+}
+
+/** Creates the error for a key, a URL or a package that proves unusable when it is first used. */
+export function configurationError(problems: readonly string[], cause?: unknown): CoreError {
+  const message = `Invalid configuration: ${problems.join("; ")}.`;
+  return new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, {
+    cause,
+    details: { problems },
+  });
+}

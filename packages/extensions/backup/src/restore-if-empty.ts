@@ -1,0 +1,99 @@
+import { sleep } from "@octopii/common";
+import { CoreError } from "@octopii/core";
+import type { BackupHost } from "@octopii/core/embedding";
+import { findNewestHistory, HistoryObjects, listHistories } from "./backup-objects.js";
+import { limitOperations } from "./limit-operations.js";
+import { unreadableError } from "./list-backups.js";
+import { describeDestination, openDestination } from "./open-destination.js";
+import type { BackupConfig } from "./options.js";
+import { type ReplayInfo, replayBackup } from "./replay-backup.js";
+
+/**
+ * Fills the empty data directory of a single node from the newest history of its cluster, and marks
+ * that history as superseded. It can be repeated after a crash.
+ * @throws {CoreError} `BACKUP_INVALID`, or `STATE_MACHINE_MISMATCH`.
+ */
+export async function restoreIfEmpty(
+  host: BackupHost,
+  options: BackupConfig,
+  signal: AbortSignal,
+): Promise<void> {
+  const info = await host.restoreIfEmpty((path, stateDirectory) =>
+    takeOverNewest(host, options, { path, stateDirectory, signal }),
+  );
+  if (info === null) return;
+  const { createdAt: time, revision, problems } = info;
+  const fields = { source: describeDestination(options), time, revision, problems };
+  host.dependencies.logger.warn(fields, "Restored the data directory from the backup");
+}
+
+/** Writes the newest state to `path`, and supersedes its history. Returns null if there is none. */
+async function takeOverNewest(
+  host: BackupHost,
+  options: BackupConfig,
+  { path, stateDirectory, signal }: { path: string; stateDirectory: string; signal: AbortSignal },
+): Promise<ReplayInfo | null> {
+  const { clock, scheduler, fileSystem, random, logger, stateMachine } = host.dependencies;
+  const source = describeDestination(options);
+  const unreadable = (cause: unknown): never => {
+    signal.throwIfAborted();
+    throw unreadableError(options, cause);
+  };
+  const refuse = async (problem: string): Promise<never> => {
+    // The file is not encrypted, and "octopii restore" needs an empty directory.
+    await fileSystem.remove(path);
+    const message = `Node ${host.id} does not restore from ${source}, because ${problem}`;
+    throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { path: source } });
+  };
+  const objects = await openNewestHistory(host, options, signal).catch(unreadable);
+  if (objects === null) {
+    logger.warn({ source }, "Found no backup; starting without data");
+    return null;
+  }
+  // Changes if the old node writes, or if another new node takes over first.
+  const readActivity = async (): Promise<string> => {
+    const histories = await listHistories(objects.destination);
+    const newest = histories.findLast(({ cluster }) => cluster === host.cluster);
+    return [newest?.name, (await objects.findEnd())?.index, await objects.isSuperseded()].join();
+  };
+  const activity = await readActivity().catch(unreadable);
+  const quietAt = clock.now() + options.maxLagMs;
+  const replay = {
+    clusterId: objects.clusterId,
+    createStateMachine: () => stateMachine,
+    signal,
+    stateDirectory,
+  };
+  const info = await replayBackup(options, path, replay, { fileSystem, random, scheduler });
+  if (info.members.length !== 1 || info.members[0] !== host.id)
+    await refuse(
+      `its newest history has the members ${info.members.join(", ")}. If they still run, let this node join them. Otherwise use "octopii restore".`,
+    );
+  await sleep(scheduler, Math.max(0, Math.ceil(quietAt - clock.now())), signal);
+  if ((await readActivity().catch(unreadable)) !== activity)
+    await refuse("another node is still writing to it. Stop that node first.");
+  await objects.markSuperseded().catch(unreadable);
+  return info;
+}
+
+async function openNewestHistory(
+  host: BackupHost,
+  options: BackupConfig,
+  signal: AbortSignal,
+): Promise<HistoryObjects | null> {
+  const { fileSystem, random, scheduler } = host.dependencies;
+  // A volume that is not mounted must not look like a backup without data.
+  if (isDirectory(options.destination))
+    await fileSystem.stat(options.destination, { mayHang: true });
+  const opened = await openDestination(options, { fileSystem, random });
+  const destination = limitOperations(opened, scheduler, signal);
+  const histories = await listHistories(destination);
+  const newest = await findNewestHistory(
+    destination,
+    histories.filter(({ cluster }) => cluster === host.cluster),
+  );
+  return newest === undefined ? null : new HistoryObjects(destination, newest.clusterId);
+}
+
+const isDirectory = (destination: BackupConfig["destination"]): destination is string =>
+  typeof destination === "string" && !destination.includes("://");

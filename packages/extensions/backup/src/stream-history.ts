@@ -1,0 +1,53 @@
+import type { BackedUpNode } from "@octopii/core/embedding";
+import {
+  encodeLog,
+  getHistoryName,
+  HistoryNames,
+  partBytes,
+  unknownTime,
+} from "./backup-objects.js";
+
+const maxPieceBytes = 256 * 1024;
+
+/**
+ * Yields a node's oldest usable snapshot and the applied log after it, as the objects of a
+ * continuous backup without times or revisions. It takes no snapshot, because that would compact
+ * the log. The pieces of each object are followed by its name.
+ */
+export async function* streamHistory(
+  node: BackedUpNode,
+): AsyncGenerator<Uint8Array | string, void, void> {
+  const { cluster, id: nodeId } = node;
+  const names = new HistoryNames(node.clusterId);
+  const base = await node.openOldestSnapshot(unknownTime);
+  const { appliedIndex } = node.status();
+  const moment = { time: unknownTime, revision: 0, lastHash: 0 };
+  const snapshot = { ...moment, index: base.index, nodeId, bytes: 0, isConfirmed: false };
+  let parts = 0;
+  for await (const chunk of base.chunks)
+    for (let at = 0; at < chunk.length; ) {
+      const room = (parts + 1) * partBytes - snapshot.bytes;
+      const piece = chunk.subarray(at, at + Math.min(room, maxPieceBytes));
+      yield piece;
+      at += piece.length;
+      snapshot.bytes += piece.length;
+      if (piece.length === room) yield names.getPartName(snapshot, parts++);
+    }
+  yield names.getPartName(snapshot, parts);
+  yield names.getSnapshotName(snapshot);
+  for (let firstIndex = base.index + 1; firstIndex <= appliedIndex; ) {
+    const read = await node.readEntries(firstIndex, appliedIndex);
+    if (read.length === 0) throw new Error(`entry ${firstIndex} has just been compacted`);
+    const index = firstIndex + read.length - 1;
+    // The present time lets the replay detect entries that a wrong clock has dated ahead.
+    const time = Math.ceil(node.getClusterTime() ?? unknownTime);
+    const name = names.getLogName({ ...moment, time, index, firstIndex });
+    const entries = read.map((entry) => ({ ...entry, time: unknownTime }));
+    const bytes = encodeLog(name, entries);
+    for (let at = 0; at < bytes.length; at += maxPieceBytes)
+      yield bytes.subarray(at, at + maxPieceBytes);
+    yield name;
+    firstIndex = index + 1;
+  }
+  yield getHistoryName({ sequence: 1, time: unknownTime, clusterId: names.clusterId, cluster });
+}

@@ -1,0 +1,91 @@
+import { inspect } from "node:util";
+import { keyValueStore } from "@octopii/core";
+import { Decrypter, generateIdentity, identityToRecipient } from "age-encryption";
+import { describe, expect, it, vi } from "vitest";
+import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
+import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { type BackupKeys, withEncryption } from "../src/io/encryption.js";
+
+const [privateKey, otherKey] = [await generateIdentity(), await generateIdentity()];
+const publicKey = await identityToRecipient(privateKey);
+const secret = Buffer.from("a secret row");
+
+function setUp() {
+  const stored = new MemoryDestination();
+  const open = (keys: BackupKeys) => withEncryption(stored, keys);
+  const read = async (keys: BackupKeys) => Buffer.from((await (await open(keys)).get("a")) ?? []);
+  return { stored, open, read };
+}
+
+describe("the encryption of a backup", () => {
+  it("writes the age format, and lets the event loop run meanwhile", async () => {
+    const { stored, open, read } = setUp();
+    const writer = await open({ publicKey });
+    const large = Buffer.alloc(2 ** 21 + 1, secret);
+    let turns = 0;
+    let timer = setImmediate(function count() {
+      turns++;
+      timer = setImmediate(count);
+    });
+    await writer.put("a", large).finally(() => clearImmediate(timer));
+    expect(turns).toBeGreaterThanOrEqual(8);
+    const bytes = Buffer.from((await stored.get("a")) ?? []);
+    expect(bytes.includes(secret)).toBe(false);
+    const decrypter = new Decrypter();
+    decrypter.addIdentity(privateKey);
+    expect(large.equals(await decrypter.decrypt(bytes))).toBe(true);
+    const keyFile = `# created: today\n${otherKey}\n${privateKey}\n`;
+    expect(large.equals(await read({ privateKey: keyFile }))).toBe(true);
+    await writer.put("empty", new Uint8Array(0));
+    expect(await stored.get("empty")).toHaveLength(0);
+  });
+
+  it("reports a missing key, a wrong key and a damaged object", async () => {
+    const { stored, open, read } = setUp();
+    await (await open({ publicKey })).put("a", secret);
+    await expect(read({})).rejects.toThrow("it is encrypted. Set privateKey");
+    await expect(read({ privateKey: otherKey })).rejects.toThrow("no identity matched");
+    await stored.put("a", ((await stored.get("a")) as Uint8Array).subarray(0, -1));
+    await expect(read({ privateKey })).rejects.toThrow("cannot be decrypted");
+  });
+
+  it.for(["plain", "age-encryption.org/v1\n", "age-encryption.org/none\n"])(
+    "reads the unencrypted object %j with or without a key",
+    async (text) => {
+      const { open, read } = setUp();
+      await (await open({})).put("a", Buffer.from(text));
+      for (const keys of [{}, { privateKey }]) expect(String(await read(keys))).toBe(text);
+    },
+  );
+
+  it("rejects an invalid key without quoting it", async () => {
+    const { open } = setUp();
+    const invalid = ["", "# none", null as never, `${privateKey}Q`];
+    for (const keys of [
+      ...[...invalid, privateKey, `${publicKey} x`].map((key) => ({ publicKey: key })),
+      ...[...invalid, publicKey].map((key) => ({ privateKey: key })),
+    ]) {
+      const error = await open(keys).catch((thrown: unknown) => thrown);
+      expect(error).toMatchObject({ code: "OCTOPII_CORE_CONFIGURATION_INVALID" });
+      expect(inspect(error).toUpperCase()).not.toContain(privateKey.slice(16));
+    }
+  });
+
+  it("rejects a private key that cannot read what the public key writes", async () => {
+    const { open } = setUp();
+    await expect(open({ publicKey, privateKey: otherKey })).rejects.toThrow("does not match");
+    await open({ publicKey, privateKey: `${otherKey}\n${privateKey}` });
+  });
+
+  it("keeps a node with an invalid key from starting", async () => {
+    const backup = { destination: new MemoryDestination(), publicKey: null as never };
+    const start = async () => createCluster(keyValueStore, { options: { backup } }).start();
+    await expect(start()).rejects.toThrow("backup.publicKey");
+  });
+
+  it("names the package to install", async () => {
+    vi.doMock("age-encryption", () => Promise.reject(new Error("not found")));
+    await expect(setUp().open({ publicKey })).rejects.toThrow("npm install age-encryption");
+    vi.doUnmock("age-encryption");
+  });
+});

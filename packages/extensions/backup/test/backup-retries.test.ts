@@ -1,0 +1,49 @@
+import { keyValueStore } from "@octopii/core";
+import { describe, expect, it } from "vitest";
+import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
+import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
+import { readBackups } from "./support/backups.js";
+
+describe.each([
+  ["parts/", "request"],
+  ["snapshots/", "request"],
+  ["snapshots/", "response"],
+  ["histories/", "request"],
+  ["histories/", "response"],
+])("a backup whose first upload to %s loses its %s", (folder, lost) => {
+  /** Returns when the upload has failed. */
+  async function start() {
+    const destination = new MemoryDestination();
+    const put = destination.put.bind(destination);
+    let hasFailed = false;
+    destination.put = async (name, bytes) => {
+      if (hasFailed || !name.includes(folder)) return put(name, bytes);
+      if (lost === "response") await put(name, bytes);
+      hasFailed = true;
+      throw new Error("503 Slow Down");
+    };
+    const options = { tickMs: 100, backup: { destination } };
+    const cluster = withWrites(createCluster(keyValueStore, { size: 1, options }));
+    await cluster.start();
+    await cluster.write(1);
+    await cluster.world.runUntil(() => hasFailed);
+    return { ...cluster, ...readBackups(cluster, destination), destination };
+  }
+
+  it("is reported as complete without another write", async () => {
+    const { world, leader } = await start();
+    await world.runFor(15_000);
+    expect(leader().status()).toMatchObject({ lastBackupAt: expect.any(Number), alarms: [] });
+  });
+
+  it("continues without a gap or a second snapshot", async () => {
+    const { world, run, leader, write, list, replay, acknowledged, destination } = await start();
+    await write(3);
+    await run(leader().snapshot());
+    await world.runFor(5_000);
+    expect((await list())[0]?.ranges).toHaveLength(1);
+    expect(destination.find("/snapshots/")).toHaveLength(1);
+    expect((await replay()).rows).toEqual(acknowledged);
+  });
+});

@@ -1,0 +1,27 @@
+import { keyValueClient, keyValueStore } from "@octopii/core";
+import { expect, it } from "vitest";
+import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../tools/suite/writes.js";
+
+const dataBytes = 400_000;
+const minFreeBytes = 2_000_000;
+
+it("raises an alarm before a continuous backup fills the data volume", async () => {
+  const options = { minFreeBytes, backup: "/backups" };
+  const cluster = withWrites(await startCluster(keyValueStore, { size: 1, options }));
+  const { world, run } = cluster;
+  const node = cluster.node(1);
+  await run(keyValueClient(node).put("large", new Uint8Array(dataBytes)));
+  await world.runUntil(() => node.status().lastBackupAt !== null);
+  await run(keyValueClient(node).put("more", new Uint8Array(dataBytes)));
+  const { fileSystem, disk } = cluster.getProcess(1);
+  const { totalBytes = 0, freeBytes = 0 } = {
+    ...(await run(Promise.resolve(fileSystem.getSpace?.("/")))),
+  };
+  disk.configure({ capacityBytes: totalBytes - freeBytes + minFreeBytes + dataBytes / 2 });
+  await world.runUntil(() => node.status().alarms.length > 0);
+  expect(node.status().alarms).toEqual([
+    { type: "backupLate", message: expect.stringContaining("free bytes") },
+  ]);
+  await cluster.write(1);
+});
