@@ -31,7 +31,6 @@ export async function benchClusterSweep(progress: (line: string) => void): Promi
   ];
 }
 
-/** `tools/benchmark-page/sweep.ts` parses the names of these rows. */
 async function sweep(axis: string, loads: readonly Load[], settings: Settings): Promise<Row[]> {
   const getName = ({ valueBytes, inFlight }: Load): string =>
     `by-${axis}/put-${valueBytes}B-${inFlight}-in-flight`;
