@@ -17,7 +17,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { inspectLinks } from "../../lint/documents.js";
-import { findReachableDeclarations } from "../../lint/tarball-contents.js";
+import { findReachableFiles } from "../../lint/tarball-contents.js";
 import { repositoryRoot } from "../../shared/root.js";
 import { reservePorts } from "../../suite/reserve-ports.js";
 import { copyStarter } from "../copy-starter.js";
@@ -43,9 +43,9 @@ describe("install-into", () => {
     const withCode = selected.map(([name, { pkg, field }]) => {
       const code =
         pkg.folder === "rpc" ? `export * from "@octopii/interfaces"` : `export let build=${build}`;
-      const declarations = [...findReachableDeclarations(pkg.manifest, () => "")];
-      const empty = Object.fromEntries(["LICENSE", ...declarations].map((path) => [path, ""]));
-      const directory = createDirectory({ "dist/index.js": code, ...empty });
+      const entries = [...findReachableFiles(pkg.manifest, () => "")];
+      const empty = Object.fromEntries(["LICENSE", ...entries].map((path) => [path, ""]));
+      const directory = createDirectory({ ...empty, "dist/index.js": code });
       return [name, { field, pkg: { ...pkg, directory } }] as const;
     });
     vendorPackages(project, new Map(withCode));
