@@ -6,9 +6,9 @@ import type { AddressInfo } from "node:net";
 import { basename, delimiter, join } from "node:path";
 import { isDocument, listFiles } from "../shared/files.js";
 import { repositoryRoot } from "../shared/root.js";
+import { readJson } from "../shared/workspace.js";
 import { runStep } from "./run-step.js";
 import { locateTool } from "./tools.js";
-import { versionPackages } from "./version-packages.js";
 
 /** A Verdaccio on a loopback port. It runs until this process exits. */
 export interface Registry {
@@ -64,11 +64,11 @@ export async function publishCopy({ url, env }: Registry, cwd: string): Promise<
       filter: (source) => basename(source) !== ".turbo",
     });
   }
-  const version = await versionPackages(cwd);
+  await runStep({ cwd }, "changeset", "version");
   // The prepack script needs tsx.
   mkdirSync(join(cwd, "node_modules"), { recursive: true });
   symlinkSync(join(repositoryRoot, "node_modules/tsx"), join(cwd, "node_modules/tsx"));
   const options = ["--recursive", "--no-git-checks", "--registry", url];
   await runStep({ cwd, env }, "pnpm", "publish", ...options);
-  return version;
+  return readJson<{ version: string }>(join(cwd, "packages/core/package.json")).version;
 }

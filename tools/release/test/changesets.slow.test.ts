@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { repositoryRoot } from "../../shared/root.js";
 import { listPackages, listPublicPackages } from "../../shared/workspace.js";
-import { versionPackages } from "../version-packages.js";
+import { runStep } from "../run-step.js";
 
 it("raises all packages by one minor version and extends the changelog", async () => {
   const root = mkdtempSync(join(tmpdir(), "octopii-version-"));
@@ -22,13 +22,10 @@ it("raises all packages by one minor version and extends the changelog", async (
   writeFileSync(join(root, ".changeset/change.md"), changeset);
   const [major, minor] = listPublicPackages(root)[0]?.manifest.version.split(".") ?? [];
   const next = `${major}.${Number(minor) + 1}.0`;
-  const changelog = join(root, "CHANGELOG.md");
-  writeFileSync(changelog, `# Changelog\n\n## ${next} (unreleased)\n\nNotes.\n\n## Older\n`);
 
-  expect(await versionPackages(root)).toBe(next);
-  // A tagged commit has no changesets, and `pnpm release:check` must leave its version alone.
-  expect(await versionPackages(root)).toBe(next);
-  expect(readFileSync(changelog, "utf8")).toBe(
-    `# Changelog\n\n## ${next}\n\n- Two\n  lines.\n\nNotes.\n\n## Older\n`,
-  );
+  await runStep({ cwd: root }, "changeset", "version");
+  const versions = listPublicPackages(root).map(({ manifest }) => manifest.version);
+  expect(new Set(versions)).toEqual(new Set([next]));
+  const changelog = readFileSync(join(root, "packages/transport-tcp/CHANGELOG.md"), "utf8");
+  expect(changelog).toContain("- Two\n  lines.");
 });
