@@ -156,8 +156,10 @@ function fromRpcError(error: RpcError): Error {
   });
 }
 
-/** Returns the details that a remote caller receives: those of a denial, and the exceeded limit. */
+/** Returns the details that a remote caller receives: a denial's, a limit, and an outage's causes. */
 function pickRemoteDetails(details: CoreError["details"] | undefined): Record<string, unknown> {
-  const names = ["role", "operation", "limit"].filter((one) => typeof details?.[one] === "string");
+  const names = ["role", "operation", "limit", "causes"].filter(
+    (one) => typeof details?.[one] === "string",
+  );
   return Object.fromEntries(names.map((name) => [name, details?.[name]]));
 }

@@ -162,11 +162,15 @@ export class RetryContext {
     if (!isCoreError(error)) return error;
     const { code, message, outcome, cause, details } = error;
     if (!networkCodes.includes(code) && details?.rejection !== "catchUpFailed") return error;
-    const causes = (this.#describeCauses?.() ?? []).filter((one) => !message.includes(one));
+    // The error of a forwarded call may already list the causes that the leader knows.
+    const isExplained = [error, cause].some((one) => isCoreError(one) && "causes" in one.details);
+    const causes = isExplained ? [] : [...(this.#describeCauses?.() ?? [])];
     if (code === "OCTOPII_TIMEOUT" && isCoreError(previous))
       causes.unshift(`The previous attempt failed: ${previous.message}`);
     if (causes.length === 0) return error;
-    return new CoreError(code, [message, ...causes].join(" "), { outcome, cause, details });
+    const added = causes.join(" ");
+    const options = { outcome, cause, details: { ...details, causes: added } };
+    return new CoreError(code, `${message} ${added}`, options);
   }
 }
 

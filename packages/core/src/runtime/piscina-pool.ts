@@ -1,5 +1,4 @@
-import { isDeepStrictEqual } from "node:util";
-import { describeCause } from "@octopii/common";
+import { describeCause, getErrorCode } from "@octopii/common";
 import type { Piscina as PiscinaPool } from "piscina";
 import { RuntimeError } from "./errors.js";
 
@@ -83,27 +82,27 @@ async function callWorker(
   { module, name, input, transfer, signal }: WorkerCall,
 ): Promise<CallOutcome> {
   const filename = new URL("./piscina-worker.js", import.meta.url).href;
+  // Piscina's errors have no code. The thread sets this flag just before it sends the outcome.
+  const hasReturned = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   try {
     return await pool.run(
-      { module, name, input },
+      { module, name, input, hasReturned },
       { filename, signal, transferList: [...transfer] as never },
     );
   } catch (error) {
-    if (error instanceof Error && error.message.startsWith("worker exited with code")) {
-      const message = `The worker thread running "${name}" exited before returning a result. Check that the function does not call process.exit() or run out of memory.`;
-      throw new RuntimeError("OCTOPII_RUNTIME_WORKER_LOST", message, {
-        outcome: "unknown",
-        cause: error,
-      });
-    }
-    // A DataCloneError does not survive the way back from the thread. Node.js 20 turns it into an
-    // empty object, and later versions into an Error without a message.
-    if (isDeepStrictEqual(error, {}) || (error instanceof Error && error.message === "")) {
+    if (signal.aborted) throw error;
+    if (Atomics.load(hasReturned, 0) === 1)
       throw new DOMException(
         `The result of "${name}" could not be cloned. Return plain data without functions or symbols.`,
         "DataCloneError",
       );
-    }
-    throw error;
+    // The input could not be sent, so the function has not run.
+    if (error instanceof DOMException || getErrorCode(error) === "ERR_INVALID_TRANSFER_OBJECT")
+      throw error;
+    const message = `The worker thread running "${name}" exited before returning a result (${describeCause(error)}). Check that the function does not call process.exit(), throw from a callback or run out of memory.`;
+    throw new RuntimeError("OCTOPII_RUNTIME_WORKER_LOST", message, {
+      outcome: "unknown",
+      cause: error,
+    });
   }
 }

@@ -14,7 +14,13 @@ const maxCauses = 8;
 /** Even a cached `import` takes longer than many calls, so keep the exports here. */
 const modules = new Map();
 
-export default async function call({ module, name, input }) {
+export default async function call(request) {
+  const outcome = await run(request);
+  Atomics.store(request.hasReturned, 0, 1);
+  return outcome;
+}
+
+async function run({ module, name, input }) {
   try {
     const work = await loadFunction(module, name);
     const value = await work(input);
