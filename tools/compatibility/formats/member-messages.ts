@@ -10,8 +10,8 @@ import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/
 import { leaderMethod, serialNumbersMethod } from "../../../packages/core/src/protocol/methods.js";
 import { idleMethod } from "../../../packages/core/src/server/busy-leader.js";
 import { diskLowMethod } from "../../../packages/core/src/server/disk/disk-monitor.js";
+import { memberReportMethod } from "../../../packages/core/src/server/exchange-reports.js";
 import { handoverMethod } from "../../../packages/core/src/server/handover.js";
-import { memberReportMethod } from "../../../packages/core/src/server/monitoring/exchange-reports.js";
 import {
   encodeForwarded,
   getForwardedCaller,

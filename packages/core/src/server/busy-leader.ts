@@ -1,8 +1,8 @@
 import { sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
-import { handoverMethod } from "./handover.js";
-import type { NodeContext, RunningNode } from "./node-context.js";
+import type { Components, Feature, Settings } from "./components.js";
+import { Handover, type HandoverParts, type HandoverSettings, handoverMethod } from "./handover.js";
 
 /** A turn of the event loop that takes this long is slow. A write needs about seven turns. */
 const slowTurnMs = 100;
@@ -23,21 +23,24 @@ export const idleMethod: Method<void, boolean> = defineMethod("octopii.idle", {
   response: cborCodec<boolean>(),
 });
 
+type Context = HandoverSettings & Settings<"mayHandOverTo">;
+type Parts = HandoverParts & Pick<Components, "rpc">;
+
 /** Measures this node's event loop, and moves the leadership from a busy node to an idle voter. */
-export class BusyLeaderRelief {
+export class BusyLeaderRelief implements Feature {
   /** The duration of the last turn that was measured, in milliseconds. */
   turnMs = 0;
-  readonly #context: NodeContext;
-  readonly #running: Pick<RunningNode, "group" | "memberCalls">;
+  readonly #context: Context;
+  readonly #parts: Parts;
   #isRunning = false;
   #settlesAt = -Infinity;
 
-  constructor(context: NodeContext, running: Pick<RunningNode, "rpc" | "group" | "memberCalls">) {
+  constructor(context: Context, parts: Parts) {
     this.#context = context;
-    this.#running = running;
+    this.#parts = parts;
     const { clock, scheduler } = context.dependencies;
     // Use a timer, because a busy process also has short turns between its long ones.
-    running.rpc.router.handle(idleMethod, async (_, { signal }) => {
+    parts.rpc.router.handle(idleMethod, async (_, { signal }) => {
       const startedAt = clock.now();
       await sleep(scheduler, idleProbeMs, signal);
       return clock.now() - startedAt <= idleProbeMs + maxIdleDelayMs;
@@ -46,22 +49,41 @@ export class BusyLeaderRelief {
 
   /** Records the {@link turnMs} of another member. */
   receive(from: NodeId, turnMs: number): void {
-    if (turnMs >= slowTurnMs && from === this.#running.group.raft.leaderId)
+    if (turnMs >= slowTurnMs && from === this.#parts.group.raft.leaderId)
       this.#settlesAt = this.#context.dependencies.clock.now() + settleMs;
   }
 
-  /** Call it about once a second. Never rejects. */
-  async runRound(): Promise<void> {
-    if (this.#isRunning) return;
+  runRound(): void {
+    if (this.#isRunning || this.#parts.group.raft.status().configuration.voters.length <= 1) return;
     this.#isRunning = true;
-    // The first measurement covers only the rest of this turn, so a short one proves nothing.
-    if ((await this.#areTurnsSlow(1)) || (await this.#areTurnsSlow(1))) {
-      // Each message takes a turn too, so the voters are asked during the measurement.
-      const target = this.#isLeader ? this.#findIdleVoter() : null;
-      if ((await this.#areTurnsSlow(minSlowTurns - 1)) && this.#isLeader)
-        await this.#handOver(target);
-    }
-    this.#isRunning = false;
+    void this.#relieveIfBusy().then(() => {
+      this.#isRunning = false;
+    });
+  }
+
+  async #relieveIfBusy(): Promise<void> {
+    // The round starts in the middle of a turn. If the rest of that turn is slow, it counts as the
+    // first slow turn. If it is short, it proves nothing, and the count starts with the next turn.
+    const isRestOfTurnSlow = await this.#areTurnsSlow(1);
+    if (!isRestOfTurnSlow && !(await this.#areTurnsSlow(1))) return;
+    const { clock, logger } = this.#context.dependencies;
+    const handover = new Handover(this.#context, this.#parts, {
+      isEligible: (voter) => this.#isIdleSuccessor(voter),
+      onTransfer: (target) =>
+        logger.warn(
+          { target, turnMs: this.turnMs },
+          "Event loop is busy; handing the leadership to an idle voter",
+        ),
+      // Every step is slow in a busy process. The probes and the transfer have their own timeouts.
+      timeoutMs: Infinity,
+    });
+    // Each message takes a turn too, so the voters are asked during the measurement.
+    void handover.prepare();
+    if (!(await this.#areTurnsSlow(minSlowTurns - 1))) return;
+    if (this.#parts.group.raft.leaderId !== this.#context.config.id) return;
+    // If this node has been busy since it took over, the load follows the leader.
+    if (clock.now() < this.#settlesAt) this.#settlesAt = clock.now() + settleMs;
+    else await handover.run();
   }
 
   async #areTurnsSlow(count: number): Promise<boolean> {
@@ -75,49 +97,14 @@ export class BusyLeaderRelief {
     return true;
   }
 
-  get #isLeader(): boolean {
-    const { raft } = this.#running.group;
-    return raft.stoppedBy === null && raft.leaderId === this.#context.config.id;
-  }
-
-  async #handOver(finding: Promise<NodeId | null> | null): Promise<void> {
-    const { clock, logger } = this.#context.dependencies;
-    const now = clock.now();
-    if (now < this.#settlesAt) {
-      // This node has been busy since it took over, so the load follows the leader.
-      this.#settlesAt = now + settleMs;
-      return;
-    }
-    const target = await finding;
-    if (target === null || !this.#isLeader) return;
-    const fields = { target, turnMs: this.turnMs };
-    logger.warn(fields, "Event loop is busy; handing the leadership to an idle voter");
-    await this.#running.group.raft.transferLeadership(target).catch((error: unknown) => {
-      if (this.#isLeader) logger.warn({ error, target }, "Leadership handover failed");
-    });
-  }
-
-  /** Never rejects. */
-  async #findIdleVoter(): Promise<NodeId | null> {
+  /** Asks now instead of using the reports, because all nodes may have become busy at once. */
+  async #isIdleSuccessor(voter: NodeId): Promise<boolean> {
     const { config, dependencies } = this.#context;
-    const { mayHandOverTo } = dependencies;
-    const { group, memberCalls } = this.#running;
-    const { configuration, progress } = group.raft.status();
-    const candidates = progress
-      .filter(
-        ({ id }) => id !== config.id && configuration.voters.includes(id) && mayHandOverTo(id),
-      )
-      .sort((a, b) => b.matchIndex - a.matchIndex);
-    // Ask now instead of using the reports, because all nodes may have become busy at once.
+    if (!dependencies.mayHandOverTo(voter)) return false;
     const options = { timeoutMs: config.electionTimeoutMs + 4 * this.turnMs };
-    const probes = candidates.map(async ({ id }) => {
-      const answers = [idleMethod, handoverMethod].map(async (method) =>
-        memberCalls.callNow(id, method, undefined, options),
-      );
-      // A voter that fails to respond is not a candidate. The next round asks again.
-      return (await Promise.all(answers).catch(() => [false])).every(Boolean);
-    });
-    for (const [index, { id }] of candidates.entries()) if (await probes[index]) return id;
-    return null;
+    const answers = [idleMethod, handoverMethod].map(async (method) =>
+      this.#parts.memberCalls.callNow(voter, method, undefined, options),
+    );
+    return (await Promise.all(answers)).every(Boolean);
   }
 }

@@ -37,10 +37,9 @@ import { serveSerialNumbers } from "./admin/revoke-certificate.js";
 import { runAdminRequest } from "./admin/run-admin-request.js";
 import { createBackedUpNode, createBackupHost } from "./backup/backed-up-node.js";
 import { NodeBackups } from "./backup/node-backups.js";
-import { startJoining } from "./bootstrap/start-joining.js";
-import { expireLog } from "./disk/expire-log.js";
 import { purgeLog } from "./disk/purge-log.js";
-import { handOver, serveHandover } from "./handover.js";
+import { drainNode } from "./drain-node.js";
+import { Handover, serveHandover } from "./handover.js";
 import { openNode } from "./lifecycle/start.js";
 import { CommitTimer } from "./monitoring/commit-timer.js";
 import { instrumentNode } from "./monitoring/instrument-node.js";
@@ -53,12 +52,14 @@ import { type EmbeddedNodeDependencies, resolveDependencies } from "./options/de
 import { audit } from "./permissions/audit.js";
 import { anOperation, Permissions } from "./permissions/permissions.js";
 import { authorizeCommand } from "./rpc/authorize-command.js";
-import { Forwarder, type StartedNode } from "./rpc/forwarder.js";
+import { Forwarder } from "./rpc/forwarder.js";
 import { LeaderPolls } from "./rpc/leader-polls.js";
 import { MemberLane, type NodeLane } from "./rpc/node-lane.js";
 import { type ServedNode, serveNode } from "./rpc/node-service.js";
 import { proposeOnce, validateRemoteEntry } from "./rpc/propose-once.js";
 import { canReadNow, catchUpForQuery, expectRecovered, QueryRunner } from "./rpc/query-runner.js";
+
+type StartedNode = RunningNode & { readonly forwarder: Forwarder };
 
 const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" in Object(value));
 
@@ -80,7 +81,6 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   #running: StartedNode | null = null;
   #isAccepting = true;
   #isElectionEnabled = true;
-  #joinFailure: string | null = null;
   #starting: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
 
@@ -353,8 +353,19 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   reportOverload(cause: string): void {
-    this.#running?.diskMonitor.reportOverload(cause);
+    this.#running?.alarmMonitor.reportOverload(cause);
   }
+
+  handOver: EmbeddedNode["handOver"] = async (isEligible, onTransfer) => {
+    if (this.#running === null || !this.#isAccepting) return;
+    const auditTransfer = (id: NodeId): void => {
+      onTransfer(id);
+      const call = { operation: "transferLeadership", arguments: { id }, caller: undefined };
+      audit(this.#context.dependencies.logger, "allowed", call);
+    };
+    const options = { isEligible, onTransfer: auditTransfer, timeoutMs: Infinity };
+    await new Handover(this.#context, this.#running, options).run();
+  };
 
   get credentials(): TlsCredentials | null {
     return this.#running?.managedTransport?.credentials ?? null;
@@ -399,13 +410,9 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     };
     serveNode(running.rpc.router, served, maxEntryBytes);
     this.#backups.start(running.rpc.router);
-    expireLog(this.#context, running);
     serveSerialNumbers(running);
     serveHandover(running, () => this.#closing === null && this.#isElectionEnabled);
     running.rpc.router.handle(leaderMethod, (afterTerm) => this.#leaderPolls.poll(afterTerm));
-    startJoining(this.#context, running, (cause) => {
-      this.#joinFailure = cause;
-    });
   }
 
   get #isStopped(): boolean {
@@ -433,7 +440,11 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   #operate(request: AdminRequest, options: CallOptions, context?: RpcContext): Promise<void> {
     const expectReady = (): StartedNode => this.#expectReady();
-    const dependencies = { node: this.#context, running: this.#running, expectReady };
+    const dependencies = {
+      node: this.#context,
+      joining: this.#running?.joining ?? null,
+      expectReady,
+    };
     return runAdminRequest(dependencies, request, this.#createRetryContext(options), context);
   }
 
@@ -452,7 +463,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     this.#closed.abort(closed());
     const stopAccepting = (): boolean => (this.#isAccepting = false);
     if (this.#running === null) stopAccepting();
-    else await handOver(this.#context, this.#running, this.#pending, stopAccepting);
+    else await drainNode(this.#context, this.#running, this.#pending, stopAccepting);
     await this.#continuousBackup?.flush(this.#context.config.closeTimeoutMs / 4);
     this.#retryTimers.close(closed());
     this.#running?.forwarder.close(closed("unknown"));
@@ -489,10 +500,11 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     );
   }
 
-  readonly #describeUnreachable = (): string[] => [
-    ...(this.#running?.links.describeUnreachable() ?? []),
-    ...(this.#joinFailure === null ? [] : [this.#joinFailure]),
-  ];
+  readonly #describeUnreachable = (): string[] => {
+    if (this.#running === null) return [];
+    const { links, joining } = this.#running;
+    return [...links.describeUnreachable(), joining.getFailure()].filter((cause) => cause !== null);
+  };
 }
 
 const closed = (outcome: Outcome = "failed"): CoreError =>

@@ -255,4 +255,13 @@ export interface EmbeddedNode extends Node {
    * @param cause - Sentences that give the cause and the remedy.
    */
   reportOverload(cause: string): void;
+  /**
+   * Transfers the leadership to the most up-to-date eligible voter, and to the next if that fails.
+   * Resolves when this node no longer leads, or has tried every connected one. Failures are logged.
+   * @param onTransfer - Called before each attempt.
+   */
+  handOver(
+    isEligible: (voter: NodeId) => boolean,
+    onTransfer: (target: NodeId) => void,
+  ): Promise<void>;
 }

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { isRemovalLikely } from "../../src/server/monitoring/exchange-reports.js";
+import { isRemovalLikely } from "../../src/server/removal-detector.js";
 
 const listed = (appliedIndex: number) => ({ appliedIndex, isListed: true });
 const unlisted = (appliedIndex: number) => ({ appliedIndex, isListed: false });

@@ -5,17 +5,24 @@ import { parseSerialNumber } from "../../protocol/serial-number.js";
 import { unwrapResult } from "../../replication/apply-result.js";
 import type { CallOptions } from "../../types/call-options.js";
 import { CoreError } from "../../types/errors.js";
-import type { RunningNode } from "../node-context.js";
+import type { Components } from "../components.js";
 
 /** Bounds the list, which every snapshot and checkpoint contains. */
 const maxRevokedCertificates = 10_000;
 /** How long to wait for a voter that the quorum may not need, since it may be down. */
 const probeTimeoutMs = 1_000;
 
+export type RevocationParts = Pick<
+  Components,
+  "group" | "memberCalls" | "peers" | "managedTransport"
+>;
 type Limits = CallOptions & { readonly timeoutMs: number };
 
 /** Responds to the leader's check before a revocation. */
-export function serveSerialNumbers({ rpc, managedTransport }: RunningNode): void {
+export function serveSerialNumbers({
+  rpc,
+  managedTransport,
+}: Pick<Components, "rpc" | "managedTransport">): void {
   rpc.router.handle(serialNumbersMethod, (_request, { peer }) => ({
     own: managedTransport?.serialNumber ?? null,
     caller: parseSerialNumber(peer.serialNumber),
@@ -27,7 +34,7 @@ export function serveSerialNumbers({ rpc, managedTransport }: RunningNode): void
  * @param text - A valid serial number.
  */
 export async function revokeOnLeader(
-  leader: RunningNode,
+  leader: RevocationParts,
   text: string,
   caller: PeerIdentity | undefined,
   limits: Limits,
@@ -92,7 +99,7 @@ export async function revokeOnLeader(
  * predate a rotation, so it is only the fallback for a transport that was passed in.
  */
 async function fetchSerialNumbers(
-  { group, memberCalls, peers, managedTransport }: RunningNode,
+  { group, memberCalls, peers, managedTransport }: RevocationParts,
   limits: Limits,
 ): Promise<Map<NodeId, string | null>> {
   const { id: ownId, configuration } = group.raft.status();

@@ -9,22 +9,30 @@ import {
 } from "../../protocol/admin-request.js";
 import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
-import { withReadmission } from "../bootstrap/promote-replicas.js";
-import type { NodeContext, RunningNode } from "../node-context.js";
+import type { Joining } from "../bootstrap/start-joining.js";
+import type { Components, Settings } from "../components.js";
 import { type AuditedCall, audit } from "../permissions/audit.js";
-import { getForwardedCaller, type StartedNode } from "../rpc/forwarder.js";
-import { revokeOnLeader } from "./revoke-certificate.js";
+import { type Forwarder, getForwardedCaller } from "../rpc/forwarder.js";
+import type { Timekeeper } from "../time/timekeeper.js";
+import { type RevocationParts, revokeOnLeader } from "./revoke-certificate.js";
 import { runOnLeader } from "./run-on-leader.js";
 
 const argumentNames: readonly string[] = ["id", "newId", "address", "index", "serialNumber"];
 
+type Context = Settings<"logger" | "replicatedTime"> & Pick<Components, "permissions">;
+
+interface Parts extends RevocationParts {
+  readonly timekeeper: Timekeeper;
+  readonly forwarder: Forwarder;
+}
+
 /** The parts of a node that {@link runAdminRequest} uses. */
 interface AdminDependencies {
-  readonly node: NodeContext;
+  readonly node: Context;
   /** Null until the node has started. */
-  readonly running: RunningNode | null;
+  readonly joining: Joining | null;
   /** @throws {CoreError} `CLOSED`, or `UNAVAILABLE` while the node waits for its data. */
-  expectReady(): StartedNode;
+  expectReady(): Parts;
 }
 
 /**
@@ -33,7 +41,7 @@ interface AdminDependencies {
  * @param context - The RPC that carries the request; undefined if it comes from this process.
  */
 export async function runAdminRequest(
-  { node, running, expectReady }: AdminDependencies,
+  { node, joining, expectReady }: AdminDependencies,
   request: AdminRequest,
   retries: RetryContext,
   context?: RpcContext,
@@ -65,8 +73,8 @@ export async function runAdminRequest(
       );
     };
     const run = (): Promise<void> => retries.run(attempt, new RetryState(isIdempotent(request)));
-    if (context === undefined || caller === undefined || running === null) return await run();
-    await withReadmission({ context: node, running, signal: context.signal }, caller, request, run);
+    if (context === undefined || caller === undefined || joining === null) return await run();
+    await joining.withReadmission(caller, request, context.signal, run);
   } catch (error) {
     const isDenied = isCoreError(error, "OCTOPII_PERMISSION_DENIED");
     audit(logger, isDenied ? "denied" : "failed", call, error);
@@ -75,8 +83,8 @@ export async function runAdminRequest(
 }
 
 function runChange(
-  node: NodeContext,
-  running: RunningNode,
+  node: Context,
+  running: Parts,
   request: AdminRequest,
   caller: PeerIdentity | undefined,
   limits: AttemptLimits,
@@ -93,8 +101,8 @@ function runChange(
 }
 
 async function resetTime(
-  { dependencies: { replicatedTime } }: NodeContext,
-  { group, timekeeper }: RunningNode,
+  { dependencies: { replicatedTime } }: Context,
+  { group, timekeeper }: Parts,
   limits: AttemptLimits,
 ): Promise<void> {
   if (replicatedTime === null) {

@@ -76,14 +76,14 @@ async function* getEmptyState(): AsyncGenerator<Uint8Array, void, void> {
  */
 export async function waitForConfirmation(
   { config, dependencies, retryTimers }: NodeContext,
-  { group, isStateConfirmed }: RunningNode,
+  { group, stateChecker }: RunningNode,
   { index }: Pick<BackupMoment, "index">,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   const deadline = dependencies.clock.now() + confirmationTimeoutMs;
   for (;;) {
     group.expectMajorityState();
-    if (isStateConfirmed(index)) return true;
+    if (stateChecker.isConfirmed(index)) return true;
     if (dependencies.clock.now() >= deadline) return false;
     await retryTimers.sleep(config.tickMs, signal);
   }

@@ -66,8 +66,8 @@ function findRestored(statuses: readonly NodeStatus[]): string | null {
   return `No empty cluster is created, because the replica with ordinal ${restored.id - 1} was restored from a backup. Restore each of the first discovery.size replicas from that file.`;
 }
 
-function hasFinished({ context, running }: DiscoveryDependencies): boolean {
-  return context.events.hasSeenLeader || running.group.raft.stoppedBy !== null;
+function hasFinished({ running }: DiscoveryDependencies): boolean {
+  return running.events.hasSeenLeader || running.group.raft.stoppedBy !== null;
 }
 
 function listStatuses(results: readonly ProbeResult[]): NodeStatus[] {

@@ -6,7 +6,10 @@ import type { TaskContext } from "../../runtime/task.js";
 import { isCoreError } from "../../types/errors.js";
 import { type Halt, stateMachineMismatchError } from "../../types/state-machine.js";
 import type { NodeStatus } from "../../types/status.js";
-import type { NodeContext, RunningNode } from "../node-context.js";
+import type { Components, Settings } from "../components.js";
+
+export type JoinSettings = Settings<"clock" | "scheduler" | "random" | "logger" | "stateMachine">;
+export type JoinParts = Pick<Components, "group" | "transport" | "permissions">;
 
 /** The first and the longest delay between polls of the seed member. */
 const pollDelayMs = { initial: 500, max: 10_000 };
@@ -27,8 +30,8 @@ const maxInconclusivePolls = 6;
  * @param onFailure - Receives the cause after each failed poll, and null after a response.
  */
 export async function joinCluster(
-  context: NodeContext,
-  running: RunningNode,
+  context: JoinSettings,
+  running: JoinParts,
   seedAddress: string,
   { signal, sleep }: TaskContext,
   onFailure: (cause: string | null) => void,
@@ -91,8 +94,8 @@ export async function joinCluster(
  * @param onDialed - Receives the identity in the certificate of each admitted peer.
  */
 export function createNodeClient(
-  { permissions, dependencies: { clock, scheduler, random, logger } }: NodeContext,
-  { transport }: RunningNode,
+  { dependencies: { clock, scheduler, random, logger } }: JoinSettings,
+  { transport, permissions }: JoinParts,
   address: string,
   onDialed?: (peer: PeerIdentity) => void,
 ): Client {

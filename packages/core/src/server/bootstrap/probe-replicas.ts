@@ -2,16 +2,16 @@ import { formatAddress, getErrorMessage, orAborted, parseAddress } from "@octopi
 import type { PeerIdentity, ResolvedHost } from "@octopii/interfaces";
 import type { Client } from "../../client/client.js";
 import type { NodeStatus } from "../../types/status.js";
-import type { NodeContext, RunningNode } from "../node-context.js";
-import { createNodeClient } from "./join-cluster.js";
+import type { Components, Settings } from "../components.js";
+import { createNodeClient, type JoinParts, type JoinSettings } from "./join-cluster.js";
 
 /** The deadline of one status request, including the dial. */
 const statusTimeoutMs = 3_000;
 
 /** The dependencies of the discovery functions. */
 export interface DiscoveryDependencies {
-  readonly context: NodeContext;
-  readonly running: RunningNode;
+  readonly context: JoinSettings & Settings<"resolveHost">;
+  readonly running: JoinParts & Pick<Components, "bootstrapper" | "events">;
   readonly signal: AbortSignal;
 }
 

@@ -33,18 +33,15 @@ export async function promoteReplicas(
   }
 }
 
-/**
- * Runs a remote admin operation. Ordinals are reused after scaling down, so a removed node may add
- * itself again if it runs at its replica's address.
- */
+/** Implements `Joining.withReadmission`. */
 export async function withReadmission(
   deps: DiscoveryDependencies,
   { nodeId }: PeerIdentity,
   request: AdminRequest,
   operate: () => Promise<void>,
 ): Promise<void> {
-  const { config, permissions } = deps.context;
-  const { discovery } = config;
+  const { permissions } = deps.running;
+  const { discovery } = deps.context.config;
   if (discovery === null || request.type !== "addLearner" || request.id !== nodeId)
     return operate();
   const { id, address } = getReplica(discovery, request.id);

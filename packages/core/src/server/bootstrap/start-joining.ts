@@ -1,18 +1,37 @@
+import type { PeerIdentity } from "@octopii/interfaces";
+import type { AdminRequest } from "../../protocol/admin-request.js";
 import type { TaskContext } from "../../runtime/task.js";
-import type { NodeContext, RunningNode } from "../node-context.js";
+import type { Settings } from "../components.js";
 import { findCluster } from "./find-cluster.js";
 import { joinCluster } from "./join-cluster.js";
-import { promoteReplicas } from "./promote-replicas.js";
+import type { DiscoveryDependencies } from "./probe-replicas.js";
+import { promoteReplicas, withReadmission } from "./promote-replicas.js";
 
-/**
- * Starts the background task of the `join` or `discovery` option, if one is set.
- * @param onFailure - Receives the reason why the node has not joined, or null.
- */
+/** How a node becomes a member through the `join` or `discovery` option. */
+export interface Joining {
+  /** The reason why the node has not joined, or null. */
+  getFailure(): string | null;
+  /**
+   * Runs a remote admin operation. Ordinals are reused after scaling down, so a removed node may add
+   * itself again if it runs at its replica's address.
+   */
+  withReadmission(
+    caller: PeerIdentity,
+    request: AdminRequest,
+    signal: AbortSignal,
+    operate: () => Promise<void>,
+  ): Promise<void>;
+}
+
+/** Starts the background task of the `join` or `discovery` option, if one is set. */
 export function startJoining(
-  context: NodeContext,
-  running: RunningNode,
-  onFailure: (cause: string | null) => void,
-): void {
+  context: DiscoveryDependencies["context"] & Settings<"tasks">,
+  running: DiscoveryDependencies["running"],
+): Joining {
+  let failure: string | null = null;
+  const onFailure = (cause: string | null): void => {
+    failure = cause;
+  };
   const { seedAddress, discovery } = context.config;
   const spawn = (name: string, run: (task: TaskContext) => Promise<void>): void =>
     void context.dependencies.tasks.spawn(run, { name, onClose: "cancel" });
@@ -24,4 +43,9 @@ export function startJoining(
       await findCluster(host, discovery, sleep, onFailure);
       await promoteReplicas(host, discovery, sleep);
     });
+  return {
+    getFailure: () => failure,
+    withReadmission: (caller, request, signal, operate) =>
+      withReadmission({ context, running, signal }, caller, request, operate),
+  };
 }

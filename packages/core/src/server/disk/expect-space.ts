@@ -1,17 +1,26 @@
 import { CoreError } from "../../types/errors.js";
-import type { NodeContext, RunningNode } from "../node-context.js";
-import { getMinFreeBytes } from "./disk-monitor.js";
-import { reservedBytes } from "./space-reclaimer.js";
+import type { Components, Settings } from "../components.js";
+
+const defaultMinFreeBytes = 256 * 1024 * 1024;
+/** Kept free beside a snapshot or a rewritten log, because a full disk fails the next append. */
+export const reservedBytes: number = 128 * 1024;
+
+export type SpaceSettings = Settings<"fileSystem" | "stateMachine">;
+export type SpaceParts = Pick<Components, "group" | "snapshots">;
+
+/** Returns the `minFreeBytes` option, or its default for a file system of `totalBytes`. */
+export const getMinFreeBytes = (config: SpaceSettings["config"], totalBytes: number): number =>
+  config.minFreeBytes ?? Math.min(defaultMinFreeBytes, totalBytes / 10);
 
 /** Returns null if the size is unknown. Some network file systems report a size of 0. */
-async function getSpace({ dependencies }: NodeContext, directory: string) {
+async function getSpace({ dependencies }: SpaceSettings, directory: string) {
   const space = await dependencies.fileSystem.getSpace?.(directory).catch(() => undefined);
   return space?.totalBytes ? space : null;
 }
 
 async function estimateSnapshotBytes(
-  { dependencies }: NodeContext,
-  { group, snapshots }: RunningNode,
+  { dependencies }: SpaceSettings,
+  { group, snapshots }: SpaceParts,
 ): Promise<number> {
   const { snapshotIndex } = group.raft.status();
   const lastBytes = snapshotIndex === 0 ? 0 : await snapshots.getFileBytes(0, snapshotIndex);
@@ -20,8 +29,8 @@ async function estimateSnapshotBytes(
 
 /** Whether another snapshot would still fit if the node kept its current one beside a new one. */
 export async function hasSpaceForTwoSnapshots(
-  context: NodeContext,
-  running: RunningNode,
+  context: SpaceSettings,
+  running: SpaceParts,
 ): Promise<boolean> {
   const { config } = context;
   const space = await getSpace(context, config.directory);
@@ -36,8 +45,8 @@ export async function hasSpaceForTwoSnapshots(
  * @throws {CoreError} `BACKUP_FAILED`.
  */
 export async function expectSpaceForSnapshot(
-  context: NodeContext,
-  running: RunningNode,
+  context: SpaceSettings,
+  running: SpaceParts,
   purpose: "backup" | "purge" = "backup",
 ): Promise<void> {
   const { config } = context;
@@ -54,7 +63,7 @@ export async function expectSpaceForSnapshot(
 
 /** Throws unless a file of `bytes` fits into `directory` and leaves the node its `minFreeBytes`. */
 export async function expectSpaceForFile(
-  context: NodeContext,
+  context: SpaceSettings,
   directory: string,
   bytes: number,
 ): Promise<void> {

@@ -1,7 +1,7 @@
 import { ifMissing } from "@octopii/common";
-import type { NodeContext, RunningNode } from "../node-context.js";
+import type { Settings } from "../components.js";
 import { hasSpaceForTwoSnapshots } from "./expect-space.js";
-import { purgeLog } from "./purge-log.js";
+import { type PurgeParts, type PurgeSettings, purgeLog } from "./purge-log.js";
 
 const maxCheckIntervalMs = 60 * 60 * 1000;
 
@@ -11,7 +11,10 @@ const maxCheckIntervalMs = 60 * 60 * 1000;
  * the last half of the period can still be replayed. The time is that of an empty file, so that it
  * survives restarts. An idle node writes nothing.
  */
-export function expireLog(context: NodeContext, running: RunningNode): void {
+export function expireLog(
+  context: PurgeSettings & Settings<"scheduler" | "logger">,
+  running: PurgeParts,
+): void {
   const { directory, logRetentionMs } = context.config;
   const { clock, scheduler, fileSystem, logger, stateMachine } = context.dependencies;
   if (stateMachine.snapshot === undefined) return;

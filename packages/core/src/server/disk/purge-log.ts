@@ -1,10 +1,16 @@
 import { entryTopic } from "@octopii/raft-server/internal";
 import type { AttemptLimits } from "../../protocol/retry.js";
+import type { BackupMoment } from "../../types/backup.js";
 import { CoreError } from "../../types/errors.js";
-import type { NodeContext, RunningNode } from "../node-context.js";
-import { expectSpaceForSnapshot } from "./expect-space.js";
+import type { Components, Settings } from "../components.js";
+import { expectSpaceForSnapshot, type SpaceParts, type SpaceSettings } from "./expect-space.js";
 
 const pollMs = 50;
+
+export type PurgeSettings = SpaceSettings & Settings<"clock">;
+export interface PurgeParts extends SpaceParts, Pick<Components, "wal" | "retryTimers"> {
+  readonly backup: { readonly position: BackupMoment | null };
+}
 
 /**
  * Removes every committed entry and every older snapshot from this node's files, so that they hold
@@ -15,13 +21,13 @@ const pollMs = 50;
  * @throws {CoreError} `TIMEOUT`, `UNAVAILABLE`, or `BACKUP_FAILED` if a snapshot does not fit.
  */
 export async function purgeLog(
-  context: NodeContext,
-  running: RunningNode,
+  context: PurgeSettings,
+  running: PurgeParts,
   limits: AttemptLimits,
   keepsPrevious = false,
 ): Promise<number> {
-  const { config, dependencies, retryTimers } = context;
-  const { group, wal, snapshots, backup } = running;
+  const { config, dependencies } = context;
+  const { group, wal, snapshots, backup, retryTimers } = running;
   const { raft } = group;
   const deadline = dependencies.clock.now() + limits.timeoutMs;
   const waitUntil = async (isDone: () => Promise<boolean> | boolean, cause: string) => {

@@ -1,11 +1,10 @@
 import type { RaftNode } from "@octopii/raft";
-import type { Walrus } from "@octopii/walrus";
 import type { DiskUsage } from "../../types/status.js";
+import type { Components } from "../components.js";
+import { reservedBytes } from "./expect-space.js";
 
 /** A snapshot that takes longer still completes, and still compacts the log. */
 const snapshotTimeoutMs = 60_000;
-/** Both steps write a copy first. A copy that filled the disk would make the next append fail. */
-export const reservedBytes: number = 128 * 1024;
 
 /**
  * Frees space on a low disk. Deleted data stays in the log and in the last snapshot until a new
@@ -13,12 +12,12 @@ export const reservedBytes: number = 128 * 1024;
  */
 export class SpaceReclaimer {
   readonly #raft: RaftNode<unknown>;
-  readonly #wal: Walrus;
+  readonly #wal: Components["wal"];
   /** The size of the data at the last snapshot, and the smallest directory since. */
   #baseline: { dataBytes: number; directoryBytes: number } | null = null;
   #isBusy = false;
 
-  constructor(raft: RaftNode<unknown>, wal: Walrus) {
+  constructor(raft: RaftNode<unknown>, wal: Components["wal"]) {
     this.#raft = raft;
     this.#wal = wal;
   }

@@ -3,10 +3,10 @@ import { type Index, listMembers, type SnapshotMetadata, type SnapshotWriter } f
 import { cborCodec, defineStream, type StreamMethod } from "@octopii/rpc";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
-import { DivergenceDetector } from "../../replication/divergence/divergence-detector.js";
+import type { DivergenceDetector } from "../../replication/divergence/divergence-detector.js";
 import { CoreError } from "../../types/errors.js";
-import { Handover } from "../handover.js";
-import type { NodeContext, RunningNode } from "../node-context.js";
+import type { Components, Settings } from "../components.js";
+import { Handover, type HandoverParts, type HandoverSettings } from "../handover.js";
 import { isDamage } from "./open-storage.js";
 
 /** Takes a snapshot at or after an index. Streams its metadata, then its bytes. */
@@ -25,7 +25,8 @@ const attemptWindowMs = 3_600_000;
 /** Fits in an RPC message, however small `maxEntryBytes` is. */
 const maxMessageBytes = 32 * 1024;
 
-type Parts = Pick<RunningNode, "rpc" | "memberCalls" | "peers" | "group" | "snapshots">;
+export type RepairSettings = HandoverSettings & Settings<"stateMachine">;
+export type RepairParts = HandoverParts & Pick<Components, "rpc" | "snapshots" | "events">;
 
 /**
  * Repairs the state of a state machine with `integrity`, while the node keeps voting and
@@ -33,9 +34,9 @@ type Parts = Pick<RunningNode, "rpc" | "memberCalls" | "peers" | "group" | "snap
  * hold a state that the majority does not have, another member's snapshot is copied first.
  */
 export class StateRepairer {
-  readonly detector: DivergenceDetector;
-  readonly #context: NodeContext;
-  readonly #parts: Parts;
+  readonly #detector: DivergenceDetector;
+  readonly #context: RepairSettings;
+  readonly #parts: RepairParts;
   readonly #closing = new AbortController();
   #attemptTimes: number[] = [];
   /** The members to copy a snapshot from, in order. Empty if this node's own is usable. */
@@ -44,14 +45,14 @@ export class StateRepairer {
   #isHandingOver = false;
   #isExhausted = false;
 
-  constructor(context: NodeContext, parts: Parts) {
+  constructor(context: RepairSettings, parts: RepairParts, detector: DivergenceDetector) {
     this.#context = context;
     this.#parts = parts;
-    this.detector = new DivergenceDetector(context.config.id, parts.group.alarms);
+    this.#detector = detector;
     parts.rpc.router.handleStream(stateMethod, (requests, { signal }) =>
       this.#serve(requests, signal),
     );
-    context.events.emitter.on("alarm", () => this.#repairIfDamaged());
+    parts.events.emitter.on("alarm", () => this.#repairIfDamaged());
   }
 
   /** Call it once per round of hash reports. */
@@ -61,7 +62,7 @@ export class StateRepairer {
     const { stateMachine } = this.#parts.group;
     if (stateMachine.getHashes() !== null) {
       this.#isExhausted = false;
-      const outvoting = this.detector.listOutvoting();
+      const outvoting = this.#detector.listOutvoting();
       // A difference that returns after every repair comes from the code, as in a rolling deploy.
       this.#sources = this.#hasAttemptsLeft() ? outvoting : [];
       if (this.#sources.length === 0) integrity.scrub();
@@ -84,10 +85,10 @@ export class StateRepairer {
     const { raft, stateMachine } = this.#parts.group;
     const isRunning = raft.stoppedBy === null && !this.#closing.signal.aborted;
     if (stateMachine.damage.description === null || !isRunning) return;
-    this.detector.reset();
+    this.#detector.reset();
     if (raft.leaderId === this.#context.config.id && !this.#isHandingOver) {
       this.#isHandingOver = true;
-      void new Handover(this.#context, this.#parts).transferLeadership().then(() => {
+      void new Handover(this.#context, this.#parts).run().then(() => {
         this.#isHandingOver = false;
       });
     }

@@ -18,7 +18,6 @@ import { RaftGroup } from "../../replication/raft-group.js";
 import type { DataDirectory } from "../../storage/directory/data-directory.js";
 import { getLogLimits, maxSharedFrameBytes } from "../../storage/log/log-limits.js";
 import { Bootstrapper } from "../bootstrap/bootstrapper.js";
-import { DiskMonitor } from "../disk/disk-monitor.js";
 import {
   createDataDirectory,
   createSnapshotStorage,
@@ -26,13 +25,12 @@ import {
   openLog,
   trackAppliedIndex,
 } from "../disk/open-storage.js";
-import { StateRepairer } from "../disk/state-repairer.js";
-import { exchangeReports } from "../monitoring/exchange-reports.js";
 import type { NodeContext, RunningNode } from "../node-context.js";
 import { pinInitialMembers } from "../options/discovery.js";
 import { findQuicRefusal } from "../permissions/find-quic-refusal.js";
 import { type FetchStatus, guardNetwork } from "../permissions/guard-network.js";
 import { createNodeRouter } from "../rpc/node-router.js";
+import { startFeatures } from "../start-features.js";
 
 /** Extra space for the headers around a command in an RPC context or a Raft message. */
 const envelopeBytes = 64 * 1024;
@@ -79,9 +77,25 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       () => group.close(),
     );
     bootstrapper.start();
-    const parts = { rpc, memberCalls, peers: { connectionTo }, wal, group, snapshots };
-    const repairer = new StateRepairer(context, parts);
-    const reports = exchangeReports(context, parts, repairer);
+    const { permissions, events, retryTimers } = context;
+    const components = {
+      transport,
+      listenAddress: listener.address,
+      managedTransport,
+      peers: { connectionTo },
+      links: peers,
+      rpc,
+      memberCalls,
+      wal,
+      group,
+      snapshots,
+      bootstrapper,
+      permissions,
+      events,
+      retryTimers,
+    };
+    const features = startFeatures(context, components);
+    const { repairer } = features.stateChecker;
     trackAppliedIndex(dependencies, directory, group.raft);
     const links = [peers, managedTransport ?? transport];
     const closeOrder = [
@@ -95,14 +109,8 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       { close: dependencies.closeTasks },
     ];
     return {
-      transport,
-      listenAddress: listener.address,
-      managedTransport,
-      ...parts,
-      links: peers,
-      bootstrapper,
-      ...reports,
-      diskMonitor: new DiskMonitor(context, parts),
+      ...components,
+      ...features,
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
     };
   } catch (error) {

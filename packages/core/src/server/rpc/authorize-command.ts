@@ -1,7 +1,7 @@
 import type { PeerIdentity } from "@octopii/interfaces";
 import type { CommandCall } from "../../types/command-call.js";
 import { CoreError } from "../../types/errors.js";
-import type { NodeContext } from "../node-context.js";
+import type { Components, Settings } from "../components.js";
 import { audit } from "../permissions/audit.js";
 import { getForwardedCaller, isForwarded } from "./forwarder.js";
 
@@ -10,7 +10,7 @@ const loggedCommands = new WeakMap<PeerIdentity, Set<string>>();
 
 /** Implements `EmbeddedNode.authorizeCommand`. */
 export function authorizeCommand(
-  { permissions, dependencies }: NodeContext,
+  { permissions, dependencies }: Settings<"logger"> & Pick<Components, "permissions">,
   { context, access, command, details }: CommandCall,
 ): void {
   const peer = context?.peer;

@@ -3,7 +3,7 @@ import { isRpcError, type Method, type RpcContext, type RpcMetadata } from "@oct
 import { type AttemptLimits, maxRetryDelayMs } from "../../protocol/retry.js";
 import { RetryTimers } from "../../protocol/retry-timers.js";
 import { CoreError } from "../../types/errors.js";
-import type { NodeContext, RunningNode } from "../node-context.js";
+import type { Components, Settings } from "../components.js";
 
 /**
  * How long a call waits for a leader. Long enough for a leadership transfer. A node that is cut off
@@ -18,8 +18,8 @@ const maxInFlightCalls = 4_000;
 /** The part of that room that reserved calls may use. */
 const maxReservedCalls = 64;
 
-/** A running node with its forwarder. */
-export type StartedNode = RunningNode & { readonly forwarder: Forwarder };
+type Context = Settings<"clock" | "scheduler">;
+type Parts = Pick<Components, "group" | "peers" | "memberCalls" | "events" | "retryTimers">;
 
 /** One attempt of a call that only the leader can run. */
 export interface LeaderCall<Request, Response> {
@@ -86,18 +86,18 @@ export class Forwarder {
    * the successor, because a rejection would make their callers back off.
    */
   isResigning = false;
-  readonly #context: NodeContext;
-  readonly #running: RunningNode;
+  readonly #context: Context;
+  readonly #running: Parts;
   readonly #inFlight = new Set<ForwardedCall>();
   /** The calls that wait because of {@link maxInFlightCalls}, oldest first. */
   readonly #queue: RetryTimers;
   #drainTimer: Timer | null = null;
 
-  constructor(context: NodeContext, running: RunningNode) {
+  constructor(context: Context, running: Parts) {
     this.#context = context;
     this.#running = running;
     this.#queue = new RetryTimers(context.dependencies.scheduler);
-    context.events.emitter.on("leader:changed", () => void this.#endCallsToOldLeaders());
+    running.events.emitter.on("leader:changed", () => void this.#endCallsToOldLeaders());
   }
 
   /** Makes one attempt. */
@@ -120,7 +120,8 @@ export class Forwarder {
 
   /** Waits briefly for a reachable leader. Resolves with the remaining limits in any case. */
   async waitForLeader(limits: AttemptLimits, context?: RpcContext): Promise<AttemptLimits> {
-    const { retryTimers, dependencies } = this.#context;
+    const { dependencies } = this.#context;
+    const { retryTimers } = this.#running;
     // A client abandons a node that is in an old term, and the outcome of a held call is then
     // unknown. A node that has had no leader since its start therefore holds no remote call.
     if (context !== undefined && retryTimers.wakeCount === 0) return limits;

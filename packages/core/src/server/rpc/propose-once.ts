@@ -5,16 +5,22 @@ import { proposeMethod } from "../../protocol/methods.js";
 import { type AttemptLimits, RetryContext, RetryState } from "../../protocol/retry.js";
 import { CoreError, findCommandError, isCoreError } from "../../types/errors.js";
 import { isRejection, type Rejection } from "../../types/state-machine.js";
-import type { NodeContext } from "../node-context.js";
-import { getForwardedCaller, isForwarded, type StartedNode } from "./forwarder.js";
+import type { Components, Settings } from "../components.js";
+import type { DiskMonitor } from "../disk/disk-monitor.js";
+import { type Forwarder, getForwardedCaller, isForwarded } from "./forwarder.js";
+
+interface Parts extends Pick<Components, "group" | "bootstrapper" | "retryTimers"> {
+  readonly diskMonitor: DiskMonitor;
+  readonly forwarder: Forwarder;
+}
 
 /**
  * Makes one attempt to commit an encoded envelope, here or through the leader.
  * @param context - The call, if the entry came from another process.
  */
 export async function proposeOnce(
-  { dependencies: { clock }, retryTimers }: NodeContext,
-  { group, diskMonitor, bootstrapper, forwarder }: StartedNode,
+  { dependencies: { clock } }: Settings<"clock">,
+  { group, diskMonitor, bootstrapper, forwarder, retryTimers }: Parts,
   data: Uint8Array,
   limits: AttemptLimits,
   context: RpcContext | undefined,
@@ -57,7 +63,7 @@ export async function proposeOnce(
 
 /** @throws {CoreError} if another process may not propose the entry. */
 export function validateRemoteEntry(
-  { config, dependencies }: NodeContext,
+  { config, dependencies }: Settings<"remoteProposals">,
   data: Uint8Array,
   context: RpcContext,
 ): void {

@@ -6,14 +6,21 @@ import { readIndexForClient } from "../../replication/read-index.js";
 import type { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
 import type { Consistency } from "../../types/call-options.js";
 import { CoreError } from "../../types/errors.js";
-import type { StartedNode } from "./forwarder.js";
+import type { Components } from "../components.js";
+import type { Timekeeper } from "../time/timekeeper.js";
+import type { Forwarder } from "./forwarder.js";
+
+interface Parts extends Pick<Components, "group" | "bootstrapper"> {
+  readonly timekeeper: Timekeeper;
+  readonly forwarder: Forwarder;
+}
 
 /**
  * Makes one attempt to catch up until this node's state has the given consistency.
  * @param remote - The call, if the query came from another process.
  */
 export async function catchUpForQuery(
-  node: StartedNode,
+  node: Parts,
   consistency: Consistency | undefined,
   limits: AttemptLimits,
   remote: RpcContext | undefined,
@@ -32,13 +39,13 @@ export async function catchUpForQuery(
 }
 
 /** @throws {CoreError} `UNAVAILABLE` while the node waits to be bootstrapped or repaired. */
-export function expectRecovered({ group: { raft }, bootstrapper }: StartedNode): void {
+export function expectRecovered({ group: { raft }, bootstrapper }: Parts): void {
   if (raft.isRecovering && raft.stoppedBy === null)
     throw new CoreError("OCTOPII_UNAVAILABLE", bootstrapper.describeWait());
 }
 
 /** Whether a query of this node would neither wait nor fail before it runs. */
-export function canReadNow({ group, timekeeper }: StartedNode, consistency: Consistency): boolean {
+export function canReadNow({ group, timekeeper }: Parts, consistency: Consistency): boolean {
   const { raft, stateMachine, alarms } = group;
   if (raft.isRecovering || !stateMachine.canQuery || alarms.get("logDiverged")) return false;
   return consistency === "stale" || (raft.isCurrent && timekeeper.isCurrent());

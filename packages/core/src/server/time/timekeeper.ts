@@ -2,7 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import type { RaftGroup } from "../../replication/raft-group.js";
 import { CoreError } from "../../types/errors.js";
-import type { ResolvedDependencies } from "../options/dependencies.js";
+import type { Feature, Settings } from "../components.js";
 import { type ClockReport, ClusterClock } from "./cluster-clock.js";
 
 /** The part of a member's report that concerns time. */
@@ -11,10 +11,7 @@ export interface TimeReport extends ClockReport {
   readonly wantsReply: boolean;
 }
 
-interface TimekeeperContext {
-  readonly config: { readonly id: NodeId };
-  readonly dependencies: Pick<ResolvedDependencies, "clock" | "scheduler" | "replicatedTime">;
-}
+type TimekeeperContext = Settings<"clock" | "scheduler" | "replicatedTime">;
 
 /** A difference from the cluster time above this raises an alarm. Half of it clears the alarm. */
 const maxSkewMs = 5_000;
@@ -28,7 +25,7 @@ const timeAheadMessage = (aheadMs: number): string =>
   `The store's time is ${formatDuration(aheadMs)} ahead of the clocks of the voters, so timers that are set to a date fire early. If the clocks are correct now, run "octopii reset-time".`;
 
 /** Maintains a node's cluster time, and the alarms about time. */
-export class Timekeeper {
+export class Timekeeper implements Feature {
   readonly #context: TimekeeperContext;
   readonly #group: Pick<RaftGroup, "raft" | "alarms">;
   readonly #send: (member: NodeId, report: TimeReport) => void;
@@ -96,7 +93,6 @@ export class Timekeeper {
     if (this.#clock.isSettled) this.#request?.finish();
   }
 
-  /** Call it once a second. */
   runRound(): void {
     this.#readGroup();
     const skewMs = this.#clock.measureSkew();

@@ -55,7 +55,6 @@ export const announceMethod: Method<Announcement, boolean> = defineMethod(
 
 /** The interval and the timeout of a leader's requests for the voters' releases. */
 const pollMs = 500;
-const transferTimeoutMs = 3_000;
 /** Polls before reporting `SCHEMA_MISMATCH`, so that a brief outage of a voter fails no calls. */
 const minPollsBeforeMismatch = 4;
 /** The delay before retrying a leadership transfer, because each attempt suspends commands. */
@@ -78,7 +77,6 @@ export class SchemaMigrator {
   #migrationError: StoreError | null = null;
   /** The error that callers get while this leader cannot serve without an operator's help. */
   #blockingError: StoreError | null = null;
-  #transfers = 0;
   readonly #announcer: Announcer;
   /** Aborted unless this node serves as the leader. */
   #leading = AbortSignal.abort();
@@ -390,20 +388,15 @@ export class SchemaMigrator {
   async #transfer(leaders: CodeReport[], signal: AbortSignal): Promise<void> {
     const { cluster, logger } = this.#parts;
     if (signal.aborted) return;
-    // Rotate through the candidates, because a transfer to one that lags far behind keeps failing.
-    const { id, version, fingerprint } = leaders[this.#transfers++ % leaders.length] as CodeReport;
     this.#blockingError = null;
-    logger.info(
-      { target: id, version, release: fingerprint },
-      "Transferring leadership to another release",
+    const find = (voter: NodeId): CodeReport | undefined => leaders.find(({ id }) => id === voter);
+    await cluster.handOver(
+      (voter) => !signal.aborted && find(voter) !== undefined,
+      (target) => {
+        const { version, fingerprint: release } = find(target) as CodeReport;
+        logger.info({ target, version, release }, "Transferring leadership to another release");
+      },
     );
-    try {
-      // A successful transfer aborts `signal`, so passing it would audit the transfer as failed.
-      await cluster.transferLeadership(id, { timeoutMs: transferTimeoutMs });
-    } catch (error) {
-      if (!signal.aborted)
-        logger.warn({ error, target: id }, "Leadership transfer failed; retrying");
-    }
   }
 
   #reportMismatch(stored: StoredSchema, reports: CodeReport[]): void {
