@@ -3,13 +3,7 @@
  *
  * @packageDocumentation
  */
-export type {
-  DuplexDialOptions,
-  DuplexListener,
-  DuplexListenOptions,
-  DuplexTransport,
-  NodeDuplex,
-} from "./duplex-transport.js";
+export type { DuplexListener, DuplexListenOptions, DuplexTransport } from "./duplex-transport.js";
 export type {
   CodedError,
   CodedErrorClass,

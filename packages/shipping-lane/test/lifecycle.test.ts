@@ -1,6 +1,7 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import type { LaneConnection, LaneError } from "../src/index.js";
+import type { LaneConnection } from "../src/dependencies.js";
+import type { LaneError } from "../src/index.js";
 import { laneProtocol } from "../src/protocol/frame-format.js";
 import { captureError, content, fingerprint, LaneHarness, Pair } from "./support/harness.js";
 

@@ -1,6 +1,6 @@
 import { PassThrough, Readable, Writable } from "node:stream";
 import { describe, expect, it } from "vitest";
-import type { ReceiveOptions, Sink } from "../src/index.js";
+import type { ReceiveOptions, Sink } from "../src/transfer.js";
 import {
   captureError,
   content,

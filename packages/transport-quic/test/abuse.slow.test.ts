@@ -6,12 +6,9 @@ import { noopLogger } from "@octopii/common";
 import type { Connection, Stream } from "@octopii/interfaces";
 import { systemClock } from "@octopii/system";
 import { afterEach, describe, expect, it } from "vitest";
-import {
-  createQuicTransport,
-  type QuicTransportDependencies,
-  type QuicTransportOptions,
-} from "../src/index.js";
+import { createQuicTransport, type QuicTransportOptions } from "../src/index.js";
 import { nodeUdpSockets } from "../src/io/udp-socket.js";
+import type { QuicTransportDependencies } from "../src/quic-transport.js";
 import { getPort } from "./plain-socket.js";
 import { RawClient } from "./raw-client.js";
 import {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { UdpSocket, UdpSockets } from "../src/index.js";
+import type { UdpSocket, UdpSockets } from "../src/dependencies.js";
 import { nodeUdpSockets } from "../src/io/udp-socket.js";
 
 /** The faults to inject into outgoing datagrams. */

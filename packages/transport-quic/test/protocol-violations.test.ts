@@ -1,7 +1,8 @@
 import type { Connection, Listener, Stream, Transport } from "@octopii/interfaces";
 import { transportCodes } from "@octopii/transport-common";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { createQuicTransport, type UdpSocket, type UdpSocketOptions } from "../src/index.js";
+import type { UdpSocket, UdpSocketOptions } from "../src/dependencies.js";
+import { createQuicTransport } from "../src/index.js";
 import { nodeUdpSockets } from "../src/io/udp-socket.js";
 import { RawClient } from "./raw-client.js";
 import {

@@ -3,7 +3,7 @@ import type { Quiche } from "@matrixai/quic/native/quiche.js";
 import type { Connection } from "@matrixai/quic/native/types.js";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { parseSocketAddress } from "@octopii/transport-common";
-import type { EngineConnection, EngineError, UdpSocket } from "../src/index.js";
+import type { EngineConnection, EngineError, UdpSocket } from "../src/dependencies.js";
 import { loadNativeEngine } from "../src/io/engine.js";
 import { nodeUdpSockets } from "../src/io/udp-socket.js";
 import { until } from "./support.js";

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import type { EngineConnection } from "../src/dependencies.js";
-import { loadNativeEngine, type QuicEngine } from "../src/index.js";
+import type { EngineConnection, QuicEngine } from "../src/dependencies.js";
+import { loadNativeEngine } from "../src/index.js";
 import { measureHandshakePackets } from "../src/wire/packet.js";
 import { RawClient } from "./raw-client.js";
 import { createNodes, getNodeOptions, until } from "./support.js";

@@ -5,9 +5,4 @@
  */
 
 export { createTcpTransport } from "./create-tcp-transport.js";
-export type { TcpTransportDependencies } from "./dependencies.js";
-export {
-  type TcpTransportConfig,
-  type TcpTransportOptions,
-  tcpTransportDefaults,
-} from "./options.js";
+export { type TcpTransportOptions, tcpTransportDefaults } from "./options.js";

@@ -4,31 +4,7 @@
  *
  * @packageDocumentation
  */
-export type { FileSystem, Logger, Metrics } from "@octopii/interfaces";
-export {
-  isWalrusError,
-  WalrusError,
-  type WalrusErrorCode,
-} from "./errors.js";
+export { isWalrusError, WalrusError } from "./errors.js";
 export { openWalrus, prepareWalrus } from "./open-walrus.js";
-export {
-  resolveWalrusOptions,
-  type WalrusConfig,
-  type WalrusOptions,
-  walrusDefaults,
-} from "./options.js";
-export type {
-  AppendOptions,
-  BatchOperation,
-  Corruption,
-  Cursor,
-  CursorOptions,
-  IndexRange,
-  Payload,
-  ReadOptions,
-  TailOptions,
-  Walrus,
-  WalrusDependencies,
-  WalrusEntry,
-  WalrusStatus,
-} from "./types.js";
+export { resolveWalrusOptions, type WalrusOptions, walrusDefaults } from "./options.js";
+export type { Cursor, Walrus, WalrusEntry, WalrusStatus } from "./types.js";

@@ -1,11 +1,8 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import {
-  type BatchOperation,
-  isWalrusError,
-  openWalrus,
-  type WalrusErrorCode,
-} from "../src/index.js";
+import type { WalrusErrorCode } from "../src/errors.js";
+import { isWalrusError, openWalrus } from "../src/index.js";
 import { repairWalrus, verifyWalrus } from "../src/tools/index.js";
+import type { BatchOperation } from "../src/types.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { describeLog, Model, payload } from "./support/model.js";
 

@@ -1,13 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { openWalrus, type Walrus } from "../src/index.js";
-import {
-  type DumpedRecord,
-  type DumpReport,
-  dumpWalrus,
-  inspectWalrus,
-  type ToolDependencies,
-  verifyWalrus,
-} from "../src/tools/index.js";
+import type { DumpReport } from "../src/tools/dump.js";
+import { type DumpedRecord, dumpWalrus, inspectWalrus, verifyWalrus } from "../src/tools/index.js";
+import type { ToolDependencies } from "../src/tools/log-directory.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const mib = 1024 * 1024;

@@ -5,7 +5,6 @@
  */
 import { beforeAll, expect, test } from "vitest";
 import {
-  type BatchOperation,
   type Cursor,
   isWalrusError,
   openWalrus,
@@ -13,6 +12,7 @@ import {
   type Walrus,
   type WalrusEntry,
 } from "../src/index.js";
+import type { BatchOperation } from "../src/types.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { joinParts, payload } from "./support/model.js";
 

@@ -1,12 +1,7 @@
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { beforeAll, expect, test } from "vitest";
-import {
-  type BatchOperation,
-  isWalrusError,
-  openWalrus,
-  prepareWalrus,
-  type Walrus,
-} from "../src/index.js";
+import { isWalrusError, openWalrus, prepareWalrus, type Walrus } from "../src/index.js";
+import type { BatchOperation } from "../src/types.js";
 import { describeLog, Model, payload } from "./support/model.js";
 
 beforeAll(prepareWalrus);

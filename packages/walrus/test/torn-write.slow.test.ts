@@ -1,7 +1,8 @@
 import { createRandom } from "@octopii/testing";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type BatchOperation, isWalrusError, openWalrus } from "../src/index.js";
+import { isWalrusError, openWalrus } from "../src/index.js";
 import { repairWalrus } from "../src/tools/index.js";
+import type { BatchOperation } from "../src/types.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { describeLog } from "./support/model.js";
 

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
 import {
-  type BatchOperation,
   isWalrusError,
   openWalrus,
   type Walrus,
   WalrusError,
   type WalrusOptions,
 } from "../src/index.js";
+import type { BatchOperation } from "../src/types.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
 

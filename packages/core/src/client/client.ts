@@ -12,18 +12,15 @@ import {
   withMethods,
 } from "@octopii/common";
 import type { Clock, FileSystem, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
+import { type CallTarget, isRpcError, type Method, type StreamMethod } from "@octopii/rpc";
 import {
-  type CallTarget,
   type Channel,
   type ChannelCallOptions,
   type ChannelPolicy,
   createChannel,
   type FailedAttempt,
   type Failure,
-  isRpcError,
-  type Method,
-  type StreamMethod,
-} from "@octopii/rpc";
+} from "@octopii/rpc/channel";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { revokedCode, tooManyClientsCode } from "../network/transport/close-codes.js";
 import {

@@ -1,5 +1,5 @@
 import type { Clock } from "@octopii/interfaces";
-import type { Channel } from "@octopii/rpc";
+import type { Channel } from "@octopii/rpc/channel";
 import { type LeaderView, leaderMethod, maxLeaderPollMs } from "../protocol/methods.js";
 import { isCoreError } from "../types/errors.js";
 

@@ -5,10 +5,7 @@
  * @packageDocumentation
  */
 
-export type { CoordinationClient } from "./client/coordination-client.js";
 export type { Io } from "./command/command.js";
 export { type DevCluster, type DevClusterOptions, openDevCluster } from "./dev/cluster.js";
-export type { ProcessState } from "./dev/node-process.js";
-export type { NodeReport } from "./dev/node-watch.js";
-export { CliError, type CliErrorCode, isCliError } from "./errors.js";
+export { CliError, isCliError } from "./errors.js";
 export { run } from "./program.js";

@@ -1,7 +1,8 @@
 import { defineStore, table } from "@octopii/store";
 import { expect, expectTypeOf, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { type CronJob, type CronRun, withCron } from "../src/index.js";
+import type { CronJob } from "../src/cron/with-cron.js";
+import { type CronRun, withCron } from "../src/index.js";
 import { Schedule } from "../src/io/schedule.js";
 
 const epoch = Date.UTC(2030, 0, 1);

@@ -1,7 +1,8 @@
 import { defineStore } from "@octopii/store";
 import { expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { type RateLimiterOptions, rateLimiter } from "../src/index.js";
+import { rateLimiter } from "../src/index.js";
+import type { RateLimiterOptions } from "../src/rate-limit/rate-limiter.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 
 const dayMs = 86_400_000;

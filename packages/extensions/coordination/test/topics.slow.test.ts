@@ -1,7 +1,8 @@
 import { defineStore, isStoreRejection, type StandardSchema, table } from "@octopii/store";
 import { expect, expectTypeOf, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { type Topic, type TopicMessage, type TopicOptions, topic } from "../src/index.js";
+import { type Topic, type TopicMessage, topic } from "../src/index.js";
+import type { TopicOptions } from "../src/topics/types.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 
 const dayMs = 86_400_000;

@@ -1,6 +1,5 @@
 export {
   createHttpHandler,
-  type HttpHandlerDependencies,
   type HttpHandlerOptions,
   type NodeHttpHandler,
 } from "./create-http-handler.js";
@@ -11,12 +10,7 @@ export {
 export type { MemberReport } from "./dashboard/member-report.js";
 export { HttpError, isHttpError } from "./errors.js";
 export { type HttpServer, type ServeHttpOptions, serveHttp } from "./io/serve-http.js";
-export {
-  type CollectMetricsOptions,
-  collectMetrics,
-  type MetricsCollector,
-} from "./metrics/collect-metrics.js";
-export type { ObservedNode } from "./metrics/node-series.js";
+export { collectMetrics, type MetricsCollector } from "./metrics/collect-metrics.js";
 export type { HttpHandler } from "./router.js";
 export { toErrorResponse } from "./to-error-response.js";
 export { toEventStream } from "./to-event-stream.js";

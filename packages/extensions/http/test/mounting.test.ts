@@ -8,7 +8,8 @@ import express from "express";
 import { Hono } from "hono";
 import { Counter, Registry } from "prom-client";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { createHttpHandler, type ObservedNode, serveHttp } from "../src/index.js";
+import { createHttpHandler, serveHttp } from "../src/index.js";
+import type { ObservedNode } from "../src/metrics/node-series.js";
 import { createHosts } from "./hosts.js";
 
 const createNode = () => createHosts().hosts[0].node;

@@ -1,4 +1,1 @@
-export {
-  createLiveHandler,
-  type LiveHandlerOptions,
-} from "./server/create-live-handler.js";
+export { createLiveHandler } from "./server/create-live-handler.js";

@@ -12,7 +12,6 @@ export type {
   Row,
   RowChangePage,
   RowEdit,
-  RowPage,
   RowSelection,
   StoreDescription,
   TableDescription,
@@ -23,24 +22,16 @@ export type {
   ImportCheck,
   ImportOutcome,
   ImportRejectionCode,
-  ImportResult,
   ImportRow,
 } from "./definition/import.js";
 export type {
   HandlerStats,
-  HandlerTotals,
   PendingTimer,
-  TimerClient,
   TimerPage,
   TimerSelection,
   TimerStatus,
 } from "./definition/operations.js";
-export type {
-  RowCounts,
-  SchemaCheck,
-  SchemaFinding,
-  SchemaFindingKind,
-} from "./definition/schema-check.js";
+export type { SchemaCheck } from "./definition/schema-check.js";
 export { decodeRow, readTables } from "./execution/executor/inspect.js";
 export { checkSchema, type SchemaCheckOptions } from "./node/admin/check/check-schema.js";
 export { checkPendingWork } from "./node/admin/check/check-work.js";
@@ -49,9 +40,4 @@ export { connectAdmin } from "./node/admin/connect-admin.js";
 export { createStoreMachine } from "./node/admin/create-store-machine.js";
 export { type LoggedChange, observeReplay } from "./node/admin/observe-replay.js";
 export { openBackup } from "./node/admin/open-backup.js";
-export {
-  createOwnerTransport,
-  type OwnerFile,
-  type OwnerTransportOptions,
-  readOwnerFile,
-} from "./remote/client/io/owner-file.js";
+export { createOwnerTransport, readOwnerFile } from "./remote/client/io/owner-file.js";

@@ -4,8 +4,4 @@
  * @packageDocumentation
  */
 
-export {
-  type EngineCase,
-  type EngineSuiteOptions,
-  engineSuite,
-} from "./data/engine/engine-suite.js";
+export { type EngineCase, engineSuite } from "./data/engine/engine-suite.js";

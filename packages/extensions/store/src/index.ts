@@ -5,20 +5,15 @@
  */
 
 export {
-  type BackupInfo,
-  type CallErrorCode,
   closeOnSignal,
   inspectNode,
   isCoreError,
   isRetryable,
-  type Member,
   type Node,
-  type NodeEvents,
   type NodeStatus,
   recoverCluster,
   verifyBackup,
 } from "@octopii/core";
-export type { Logger, Metrics, Outcome, TlsCredentials } from "@octopii/interfaces";
 export type { StandardSchema } from "@octopii/rpc";
 export type { Engine, EngineReader } from "./data/engine/engine.js";
 export { memoryEngine } from "./data/engine/memory-engine.js";
@@ -29,24 +24,14 @@ export type {
   ReadonlyDatabase,
   Tables,
 } from "./definition/context.js";
+export { defineModule, defineStore, type MergedTypes } from "./definition/define-store.js";
 export {
-  defineModule,
-  defineStore,
-  type MergedTypes,
-  type ModuleOptions,
-  type StoreOptions,
-} from "./definition/define-store.js";
-export {
-  type FieldPath,
   type IndexDefinition,
-  type IndexValue,
   type TableBuilder,
   type TableDefinition,
   table,
 } from "./definition/define-table.js";
 export type {
-  Access,
-  Handler,
   Migration,
   ModuleDefinition,
   ModuleTypes,
@@ -60,7 +45,6 @@ export {
   type UniqueViolation,
 } from "./definition/errors.js";
 export {
-  type EnqueueOptions,
   type Job,
   type JobDefinition,
   type JobFailure,
@@ -68,16 +52,13 @@ export {
   type JobId,
   type JobPage,
   type JobSelection,
-  type JobSettings,
   type JobState,
   type JobTable,
   type JobTypeStatus,
-  type RateLimit,
   type ReadonlyJobTable,
   RetryAfterError,
   UnrecoverableError,
   type Worker,
-  type WorkerOptions,
 } from "./definition/jobs.js";
 export type { LiveOptions, LiveResult } from "./definition/live.js";
 export {
@@ -94,30 +75,13 @@ export {
   type Store,
   type TypesOf,
 } from "./definition/store.js";
-export type {
-  Entry,
-  ExpiryOptions,
-  Index,
-  IndexLookup,
-  IndexOptions,
-  IndexStatus,
-  Key,
-  KeyPrefix,
-  OrderedRows,
-  Page,
-  RangeOptions,
-  ReadonlyTable,
-  Selection,
-  Table,
-} from "./definition/table.js";
+export type { Entry, Index, Key, Page, ReadonlyTable, Table } from "./definition/table.js";
 export { missing } from "./definition/table.js";
-export type { TimerOptions, TimerRetryOptions } from "./definition/timers.js";
-export type { SpanRequest, Tracing } from "./definition/tracing.js";
-export type { Change, Watch, WatchOptions, WatchProgress } from "./definition/watch.js";
+export type { Tracing } from "./definition/tracing.js";
+export type { Change, Watch, WatchProgress } from "./definition/watch.js";
 export { createStoreNode } from "./node/create-store-node.js";
 export { type OpenedStore, openStore } from "./node/open/io/open-store.js";
 export { restoreNode } from "./node/restore-node.js";
 export { type StartOptions, startNode } from "./node/start-node.js";
 export type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./node/store-node.js";
 export { type ConnectOptions, connect } from "./remote/client/connect.js";
-export type { CertificateOptions } from "./remote/client/io/load-credentials.js";

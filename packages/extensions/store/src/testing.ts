@@ -4,9 +4,4 @@
  * @packageDocumentation
  */
 
-export {
-  type JobReplacements,
-  type TestStore,
-  type TestStoreOptions,
-  testStore,
-} from "./test-store/test-store.js";
+export { type TestStore, type TestStoreOptions, testStore } from "./test-store/test-store.js";

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import { defineStore, type TimerOptions, table } from "../src/index.js";
+import type { TimerOptions } from "../src/definition/timers.js";
+import { defineStore, table } from "../src/index.js";
 
 const dayMs = 86_400_000;
 const ids = [1, 2, 3];

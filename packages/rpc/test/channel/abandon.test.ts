@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { ChannelPolicy } from "../../src/index.js";
+import type { ChannelPolicy } from "../../src/channel/policy.js";
 import { defer } from "../support/harness.js";
 import { ask, startServers } from "../support/servers.js";
 

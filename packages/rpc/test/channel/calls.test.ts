@@ -1,12 +1,7 @@
 import type { Connection } from "@octopii/interfaces";
 import { describe, expect, it, vi } from "vitest";
-import {
-  cborCodec,
-  createChannel,
-  defineMethod,
-  RpcError,
-  type RpcRouter,
-} from "../../src/index.js";
+import { createChannel } from "../../src/channel/channel.js";
+import { cborCodec, defineMethod, RpcError, type RpcRouter } from "../../src/index.js";
 import { ask, startServers } from "../support/servers.js";
 
 const never = (): Promise<never> => new Promise(() => undefined);

@@ -7,7 +7,6 @@ import {
 } from "@opentelemetry/sdk-trace-node";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import {
-  type InterceptedCall,
   type Interceptor,
   type RpcContext,
   RpcError,
@@ -15,6 +14,7 @@ import {
   type ServiceHandlers,
 } from "../../src/index.js";
 import { openTelemetryInterceptor } from "../../src/opentelemetry/index.js";
+import type { InterceptedCall } from "../../src/service/interceptor.js";
 import { collect, numberHandlers, numbers, start } from "./fixture.js";
 
 type Client = ServiceClient<typeof numbers>;

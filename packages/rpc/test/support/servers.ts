@@ -1,10 +1,9 @@
 import type { Connection, Transport } from "@octopii/interfaces";
 import { createSimulation, type World } from "@octopii/testing";
+import { createChannel } from "../../src/channel/channel.js";
+import type { ChannelPolicy } from "../../src/channel/policy.js";
+import type { Channel, ChannelOptions } from "../../src/channel/types.js";
 import {
-  type Channel,
-  type ChannelOptions,
-  type ChannelPolicy,
-  createChannel,
   createRouter,
   createRpc,
   defineMethod,

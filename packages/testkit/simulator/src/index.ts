@@ -4,16 +4,13 @@
  * @packageDocumentation
  */
 
-export { type Explanation, explain } from "./explain.js";
+export { explain } from "./explain.js";
 export { sometimes } from "./io/current-run.js";
 export * from "./linearizability/index.js";
 export type { StateMachineTestOptions } from "./machine-test/test-replica.js";
 export { testStateMachine } from "./machine-test/test-state-machine.js";
-export type { ChangeKind, FaultKind } from "./plan/kinds.js";
-export type { ClusterPlan, KeptSteps, PlanTuning } from "./plan/plan.js";
-export type { ClusterRunResult, RunFailure } from "./run/options.js";
-export type { RunRecord } from "./run/tracer.js";
-export type { GeneratorContext, Workload } from "./service/service.js";
+export type { ClusterRunResult } from "./run/options.js";
+export type { Workload } from "./service/service.js";
 export { type SimulateOptions, simulate } from "./simulate.js";
 export { type SimulateDeployOptions, simulateDeploy } from "./simulate-deploy.js";
 export { simulateStore } from "./simulate-store.js";

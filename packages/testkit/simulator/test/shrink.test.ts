@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { createPlan } from "../../../../tools/sim/run-cluster.js";
-import type { ClusterPlan } from "../src/index.js";
+import type { ClusterPlan } from "../src/plan/plan.js";
 import { type Attempt, shrink } from "../src/plan/shrink.js";
 
 const drawn = createPlan({

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { runCluster } from "../../../../tools/sim/run-cluster.js";
-import { type RunRecord, simulate } from "../src/index.js";
+import { simulate } from "../src/index.js";
+import type { RunRecord } from "../src/run/tracer.js";
 import { buildLanes } from "../src/viewer/lanes.js";
 
 const calm = { nodes: 3, operations: 20, faults: [], changes: [] };

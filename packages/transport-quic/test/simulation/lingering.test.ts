@@ -1,6 +1,7 @@
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { createQuicTransport, type UdpSockets } from "../../src/index.js";
+import type { UdpSockets } from "../../src/dependencies.js";
+import { createQuicTransport } from "../../src/index.js";
 import { createCluster, getNodeOptions } from "../support.js";
 import { fakeEngine } from "./fake-engine.js";
 import { simulatedSockets } from "./simulated-sockets.js";

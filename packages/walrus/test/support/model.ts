@@ -1,4 +1,5 @@
-import type { BatchOperation, Payload, Walrus } from "../../src/index.js";
+import type { Walrus } from "../../src/index.js";
+import type { BatchOperation, Payload } from "../../src/types.js";
 
 interface ModelTopic {
   first: number;

@@ -1,4 +1,5 @@
-import { type RepairReport, repairWalrus } from "../../src/tools/index.js";
+import { repairWalrus } from "../../src/tools/index.js";
+import type { RepairReport } from "../../src/tools/repair/types.js";
 import { type CrashDisk, seededRandom } from "./crash-disk.js";
 
 /**

@@ -1,11 +1,7 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { expect } from "vitest";
-import {
-  type BatchOperation,
-  openWalrus,
-  type Walrus,
-  type WalrusOptions,
-} from "../../src/index.js";
+import { openWalrus, type Walrus, type WalrusOptions } from "../../src/index.js";
+import type { BatchOperation } from "../../src/types.js";
 import { Model } from "./model.js";
 import { type Burst, type Consumption, isConsumption } from "./workloads.js";
 

@@ -1,4 +1,5 @@
-import type { BatchOperation, WalrusOptions } from "../../src/index.js";
+import type { WalrusOptions } from "../../src/index.js";
+import type { BatchOperation } from "../../src/types.js";
 import { type Agreement, agreeOnLast, agreeOnUnread } from "./dropped-front.js";
 import { payload } from "./model.js";
 

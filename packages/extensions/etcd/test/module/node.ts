@@ -1,14 +1,8 @@
 import { defineStore, type StoreNodeOptions, table } from "@octopii/store";
 import { defaultTiming, startCluster } from "../../../../../tools/suite/simulated-cluster.js";
-import {
-  type Bytes,
-  type EtcdOptions,
-  etcd,
-  type KeyValue,
-  type RangeRequest,
-  type RequestOp,
-} from "../../src/index.js";
+import { type EtcdOptions, etcd, type KeyValue } from "../../src/index.js";
 import { Backend } from "../../src/module/backend.js";
+import type { Bytes, RangeRequest, RequestOp } from "../../src/module/types.js";
 
 export const toText = (bytes: Bytes): string => Buffer.from(bytes).toString("latin1");
 export const everything = { key: "\0", rangeEnd: "\0" };

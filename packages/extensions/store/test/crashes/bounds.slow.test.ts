@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { defineStore, type TimerRetryOptions, table } from "../../src/index.js";
+import type { TimerRetryOptions } from "../../src/definition/timers.js";
+import { defineStore, table } from "../../src/index.js";
 import { type Host, startSupervised } from "./supervised.js";
 
 type Death = "exit" | "abort";

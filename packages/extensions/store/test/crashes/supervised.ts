@@ -5,12 +5,8 @@ import {
   getSystem,
   members,
 } from "../../../../../tools/suite/simulated-cluster.js";
-import {
-  connect,
-  defineStore,
-  type StoreDefinition,
-  type TimerRetryOptions,
-} from "../../src/index.js";
+import type { TimerRetryOptions } from "../../src/definition/timers.js";
+import { connect, defineStore, type StoreDefinition } from "../../src/index.js";
 
 /** The ways in which application code can harm the process that it runs in. */
 export interface Host {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type EnqueueOptions, RetryAfterError } from "../../src/index.js";
+import type { EnqueueOptions } from "../../src/definition/jobs.js";
+import { RetryAfterError } from "../../src/index.js";
 import { startShop } from "./shop.js";
 
 const hourMs = 3_600_000;

@@ -6,16 +6,14 @@ import {
   members,
   startCluster,
 } from "../../../../../tools/suite/simulated-cluster.js";
+import type { EnqueueOptions, JobSettings, WorkerOptions } from "../../src/definition/jobs.js";
 import {
   connect,
   defineStore,
-  type EnqueueOptions,
   type JobContext,
-  type JobSettings,
   type StoreDefinition,
   type StoreNodeOptions,
   table,
-  type WorkerOptions,
 } from "../../src/index.js";
 
 type Context = JobContext<{ pay: (context: never, order: string) => number }>;

@@ -1,13 +1,9 @@
 import { expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
 import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
-import {
-  type CommandContext,
-  defineModule,
-  defineStore,
-  type EnqueueOptions,
-  type TimerOptions,
-} from "../../src/index.js";
+import type { EnqueueOptions } from "../../src/definition/jobs.js";
+import type { TimerOptions } from "../../src/definition/timers.js";
+import { type CommandContext, defineModule, defineStore } from "../../src/index.js";
 
 const aLength = z.string().transform((text) => text.length);
 

@@ -1,12 +1,12 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
 import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import type { FieldPath } from "../../src/definition/define-table.js";
 import {
   type CommandContext,
   type Database,
   type defineModule,
   defineStore,
-  type FieldPath,
   isStoreRejection,
   missing,
   type QueryContext,

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
-import { defineStore, type RangeOptions, table } from "../../src/index.js";
+import type { RangeOptions } from "../../src/definition/table.js";
+import { defineStore, table } from "../../src/index.js";
 
 type DayKey = [tenant: string, day: number, order: string];
 

@@ -1,7 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeKey, encodeKey } from "../../src/data/encoding/keys.js";
-import type { Key, RangeOptions, ReadonlyTable } from "../../src/index.js";
+import type { RangeOptions } from "../../src/definition/table.js";
+import type { Key, ReadonlyTable } from "../../src/index.js";
 import { createManualLog } from "../support/manual-log.js";
 
 type Part = string | number;

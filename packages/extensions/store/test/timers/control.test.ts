@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
 import { connectAdmin, type TimerSelection } from "../../src/admin.js";
-import { defineStore, type TimerOptions, table } from "../../src/index.js";
+import type { TimerOptions } from "../../src/definition/timers.js";
+import { defineStore, table } from "../../src/index.js";
 
 const anything = {
   "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) },

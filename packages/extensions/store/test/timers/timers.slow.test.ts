@@ -1,7 +1,8 @@
 import { noopLogger } from "@octopii/common";
 import { describe, expect, it } from "vitest";
 import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
-import { defineStore, type TimerOptions, type TimerRetryOptions, table } from "../../src/index.js";
+import type { TimerOptions, TimerRetryOptions } from "../../src/definition/timers.js";
+import { defineStore, table } from "../../src/index.js";
 import { toErrorCode } from "../support/error-code.js";
 
 const aName = {

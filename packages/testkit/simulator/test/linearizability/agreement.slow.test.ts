@@ -2,13 +2,12 @@ import { describe, expect, it } from "vitest";
 import {
   appendMapModel,
   checkLinearizability,
-  type HistoryOperation,
   type Model,
-  type RegisterInput,
-  type RegisterOutput,
   registerModel,
   storeModel,
 } from "../../src/linearizability/index.js";
+import type { HistoryOperation } from "../../src/linearizability/model.js";
+import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
 import { bruteForce } from "./brute-force.js";
 import { type Seeded, seeded } from "./seeded.js";
 import { appendHistory, registerHistory, type Shape, storeHistory } from "./workloads.js";

@@ -1,4 +1,5 @@
-import type { HistoryOperation, Model } from "../../src/linearizability/index.js";
+import type { Model } from "../../src/linearizability/index.js";
+import type { HistoryOperation } from "../../src/linearizability/model.js";
 
 /**
  * Checks linearizability by trying every order, without a cache. Only for a handful of operations.

@@ -1,11 +1,7 @@
 import { describe, expect, it } from "vitest";
-import {
-  checkLinearizability,
-  type HistoryOperation,
-  type RegisterInput,
-  type RegisterOutput,
-  registerModel,
-} from "../../src/linearizability/index.js";
+import { checkLinearizability, registerModel } from "../../src/linearizability/index.js";
+import type { HistoryOperation } from "../../src/linearizability/model.js";
+import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
 import { bruteForce } from "./brute-force.js";
 import { seeded } from "./seeded.js";
 import { registerHistory } from "./workloads.js";

@@ -1,4 +1,4 @@
-import type { HistoryOperation } from "../../src/linearizability/index.js";
+import type { HistoryOperation } from "../../src/linearizability/model.js";
 import type { Seeded } from "./seeded.js";
 
 /** How to produce a history that is linearizable by construction. */

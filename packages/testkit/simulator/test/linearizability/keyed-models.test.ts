@@ -1,13 +1,15 @@
 import { describe, expect, it } from "vitest";
 import {
-  type AppendMapInput,
-  type AppendMapOutput,
   appendMapModel,
   checkLinearizability,
   type StoreInput,
   type StoreOutput,
   storeModel,
 } from "../../src/linearizability/index.js";
+import type {
+  AppendMapInput,
+  AppendMapOutput,
+} from "../../src/linearizability/models/append-map.js";
 
 /** Builds a sequential history, which has only one possible order. */
 function inTurn<Input, Output>(...steps: readonly (readonly [Input, Output | undefined])[]) {

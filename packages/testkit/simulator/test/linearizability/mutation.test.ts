@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import {
   checkLinearizability,
-  type HistoryOperation,
   registerModel,
   storeModel,
 } from "../../src/linearizability/index.js";
+import type { HistoryOperation } from "../../src/linearizability/model.js";
 import { seeded } from "./seeded.js";
 import { registerHistory, storeHistory } from "./workloads.js";
 

@@ -6,14 +6,13 @@ import {
   encodeEdn,
   encodeJson,
   type JepsenCodec,
-  type RegisterInput,
-  type RegisterOutput,
   registerModel,
   type StoreInput,
   type StoreOutput,
   storeJepsen,
   toJepsen,
 } from "../../src/linearizability/index.js";
+import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
 
 function recorder<Input = RegisterInput, Output = RegisterOutput>() {
   let time = 0;

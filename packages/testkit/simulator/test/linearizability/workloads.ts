@@ -1,13 +1,11 @@
+import type { StoreInput, StoreOutput } from "../../src/linearizability/index.js";
+import type { HistoryOperation } from "../../src/linearizability/model.js";
 import type {
   AppendMapInput,
   AppendMapOutput,
-  HistoryOperation,
-  RegisterInput,
-  RegisterOutput,
-  Scalar,
-  StoreInput,
-  StoreOutput,
-} from "../../src/linearizability/index.js";
+} from "../../src/linearizability/models/append-map.js";
+import type { Scalar } from "../../src/linearizability/models/cell.js";
+import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
 import { generate } from "./generate.js";
 import type { Seeded } from "./seeded.js";
 

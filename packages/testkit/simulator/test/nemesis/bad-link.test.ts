@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { runCluster } from "../../../../../tools/sim/run-cluster.js";
-import type { ClusterPlan, RunRecord } from "../../src/index.js";
+import type { ClusterPlan } from "../../src/plan/plan.js";
+import type { RunRecord } from "../../src/run/tracer.js";
 
 const electionTimeoutMs = 1_000;
 

@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { createPlan, runCluster } from "../../../../../tools/sim/run-cluster.js";
-import type { ClusterPlan, FaultKind } from "../../src/index.js";
+import type { FaultKind } from "../../src/plan/kinds.js";
 import { faultKinds, repairableFaults } from "../../src/plan/kinds.js";
+import type { ClusterPlan } from "../../src/plan/plan.js";
 
 /** A quiet cluster of three, with small segments and values that fill them. */
 const quiet: Partial<ClusterPlan> = {

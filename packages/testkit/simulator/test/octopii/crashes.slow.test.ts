@@ -1,6 +1,6 @@
 import { describe } from "vitest";
 import { createPlan } from "../../../../../tools/sim/run-cluster.js";
-import type { ClusterPlan } from "../../src/index.js";
+import type { ClusterPlan } from "../../src/plan/plan.js";
 import { testScenarios } from "./scenario.js";
 
 const { tuning } = createPlan({ seed: 1 });

@@ -1,6 +1,7 @@
 import { afterAll, describe, expect, it } from "vitest";
 import { runCluster } from "../../../../../tools/sim/run-cluster.js";
-import type { ClusterPlan, ClusterRunResult } from "../../src/index.js";
+import type { ClusterRunResult } from "../../src/index.js";
+import type { ClusterPlan } from "../../src/plan/plan.js";
 
 /** Long mode uses as many seeds and operations as the simulation tests of Octopii in Rust. */
 const isLong = process.env.OCTOPII_TEST_LONG === "1";

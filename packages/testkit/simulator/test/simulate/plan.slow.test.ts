@@ -1,8 +1,9 @@
 import type { StateMachine } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { createPlan } from "../../../../../tools/sim/run-cluster.js";
-import { type ClusterPlan, simulate } from "../../src/index.js";
+import { simulate } from "../../src/index.js";
 import { faultKinds } from "../../src/plan/kinds.js";
+import type { ClusterPlan } from "../../src/plan/plan.js";
 import { Account, bankWorkload } from "./bank.js";
 
 const seeds = Array.from({ length: 60 }, (_, i) => i + 1);

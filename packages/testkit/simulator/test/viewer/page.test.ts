@@ -1,7 +1,7 @@
 import type { TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { runCluster } from "../../../../../tools/sim/run-cluster.js";
-import type { RunRecord } from "../../src/index.js";
+import type { RunRecord } from "../../src/run/tracer.js";
 import { buildLanes } from "../../src/viewer/lanes.js";
 import { renderPage } from "../../src/viewer/page.js";
 

@@ -19,14 +19,13 @@ import { suiteTable, type TransportFactory, type TransportSuiteOptions } from ".
 import { randomOperationCases } from "./random-operation-cases.js";
 import { streamCases } from "./stream-cases.js";
 
-export { createRelayedTransport, type RelayedTransport } from "../io/relayed-transport.js";
+export { createRelayedTransport } from "../io/relayed-transport.js";
 export {
   type PeerRequest,
   rejectionReason,
   type TransportFactory,
   type TransportFixture,
   type TransportRequirements,
-  type TransportSuiteOptions,
 } from "./options.js";
 
 /** One conformance test case. */

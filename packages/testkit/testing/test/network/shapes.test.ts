@@ -1,11 +1,7 @@
 import { describe, expect, test } from "vitest";
-import {
-  createSimulation,
-  type NetworkFault,
-  type SimulatedNetwork,
-  type World,
-} from "../../src/index.js";
+import { createSimulation, type NetworkFault, type World } from "../../src/index.js";
 import { maxDatagramBytes } from "../../src/network/datagram-socket.js";
+import type { SimulatedNetwork } from "../../src/network/simulated-network.js";
 
 const hosts = ["a", "b", "c", "d", "e"];
 

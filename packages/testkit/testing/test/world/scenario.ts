@@ -1,11 +1,11 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import {
   createSimulation,
-  type MicrotaskMode,
   type SimulatedProcess,
   type TraceRecord,
   type World,
 } from "../../src/index.js";
+import type { MicrotaskMode } from "../../src/world/runner.js";
 
 /** The outcome of one run of the scenario. */
 export interface ScenarioResult {
