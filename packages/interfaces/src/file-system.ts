@@ -147,6 +147,7 @@ export interface FileSystem {
    *
    * Rejects with code `ELOCKED`, naming the owner's pid, if a running process (including this one)
    * holds the lock, or if the owner's state cannot be determined. The directory is then unchanged.
+   * The error's `details.runningOwner` may describe an owner that is known to be running.
    * A stale lock, left by a dead process or from before a reboot, does not block the call; its file
    * remains until the new lock is confirmed.
    */

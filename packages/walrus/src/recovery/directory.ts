@@ -143,13 +143,10 @@ export async function lockLog(
     if (isWalrusError(error)) throw error;
     if (!(error instanceof Error && "code" in error && error.code === "ELOCKED"))
       throw ioError("lock the directory", directory, error);
-    throw new WalrusError(
-      "OCTOPII_WALRUS_LOCKED",
-      `The log cannot be opened: ${error.message.replace(/^ELOCKED: |\.$/g, "")}.`,
-      {
-        cause: error,
-      },
-    );
+    throw new WalrusError("OCTOPII_WALRUS_LOCKED", `The log cannot be opened: ${error.message}`, {
+      cause: error,
+      details: Object(error).details,
+    });
   }
 }
 

@@ -53,11 +53,13 @@ export function withStore<Result>(
   io: Io,
   run: (call: StoreCall) => Promise<Result>,
 ): Promise<Result> {
-  return withClient(connectStore, command, io, run).catch((cause: unknown) => {
-    const isMismatch = isStoreError(cause, "OCTOPII_STATE_MACHINE_MISMATCH");
-    const store = isMismatch && /this node runs ("[^"]+")/.exec(cause.message)?.[1];
-    if (!store) throw cause;
-    const message = `This cluster runs the application ${store}, not the key-value store of "octopii node". Use "octopii data" to read and change its tables.`;
+  return withClient(connectStore, command, io, run).catch(async (cause: unknown) => {
+    if (!isStoreError(cause, "OCTOPII_STATE_MACHINE_MISMATCH")) throw cause;
+    // This fails too if the cluster runs no store at all, which the first error explains.
+    const store = await withAdmin(command, io, ({ client, timeoutMs }) =>
+      client.describe({ timeoutMs }),
+    ).catch(() => Promise.reject(cause));
+    const message = `This cluster runs the application "${store.name}", not the key-value store of "octopii node". Use "octopii data" to read and change its tables.`;
     throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause });
   });
 }

@@ -14,6 +14,8 @@ const maxFileBytes = 1024 * 1024;
 export class ConfigFile {
   readonly path: string;
   readonly problems: string[] = [];
+  /** The fields for which {@link filePath} has recorded a problem. */
+  readonly invalidPaths: Set<string> = new Set();
   readonly #fields: Readonly<Record<string, unknown>>;
 
   /**
@@ -49,6 +51,7 @@ export class ConfigFile {
   filePath(name: string): string {
     const value = this.#fields[name];
     if (typeof value === "string" && value !== "") return resolve(dirname(this.path), value);
+    this.invalidPaths.add(name);
     this.problems.push(`${name} must be a path, but it is ${formatValue(value)}`);
     return "";
   }

@@ -53,7 +53,7 @@ export function readNodeOptions(file: ConfigFile, transport?: TransportChoice): 
     backup: resolveDirectory(dirname(file.path), plain.backup),
     certificates: readCertificatesOption(file),
   } as unknown as NodeOptions;
-  const problems = [...file.problems, ...validateInCore(options, file.problems)];
+  const problems = [...file.problems, ...validateInCore(options, file.invalidPaths)];
   if (problems.length > 0) throw createConfigError(file.path, problems);
   return options;
 }
@@ -78,18 +78,18 @@ function resolveDirectory(base: string, backup: unknown): unknown {
 
 /**
  * Validates the options by creating a node that is never started, which has no side effects.
- * Returns the problems, except for options that already have one in `reported`.
+ * Returns the problems, except for options in `reported`.
  */
-function validateInCore(options: NodeOptions, reported: readonly string[]): string[] {
+function validateInCore(options: NodeOptions, reported: ReadonlySet<string>): string[] {
   try {
     createNode(options, { stateMachine: keyValueStore(), continuousBackup });
     return [];
   } catch (error) {
     if (!isCoreError(error, "OCTOPII_CORE_CONFIGURATION_INVALID")) throw error;
     return (error.details.invalidOptions as readonly InvalidOption[])
-      .filter(({ option }) => !reported.some((problem) => problem.startsWith(`${option} must `)))
+      .filter(({ option }) => !reported.has(option))
       .map(({ option, reason }) =>
-        reason === "is not an option" && !option.includes(".")
+        Object.hasOwn(options, option) && !nodeConfigFields.includes(option)
           ? `unknown option "${option}"${suggest(option, nodeConfigFields)}`
           : `${option} ${reason}`,
       );

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { rmSync, statSync } from "node:fs";
 import { open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
+import { getSystemErrorMap } from "node:util";
 import { nodeFileSystem } from "@octopii/system";
 import { usageError } from "../command/command.js";
 import { killProcess } from "../command/interruption.js";
@@ -60,8 +61,13 @@ export async function replaceFile(
     throw usageError(`${path} is not a regular file`);
   const temporary = `${path}.${randomUUID().slice(0, 8)}.partial`;
   await withTemporaryPath(temporary, signal, async () => {
-    const file = await open(temporary, "wx", 0o600).catch((cause: Error) => {
-      const message = `Cannot create ${path}: ${cause.message.split(",")[0]}. Check its directory.`;
+    const file = await open(temporary, "wx", 0o600).catch((cause: NodeJS.ErrnoException) => {
+      // The message of `cause` names the temporary file.
+      const reason =
+        getSystemErrorMap()
+          .get(cause.errno ?? 0)
+          ?.join(": ") ?? cause.message;
+      const message = `Cannot create ${path}: ${reason}. Check its directory.`;
       throw new CliError("OCTOPII_CLI_FAILED", message);
     });
     try {

@@ -151,7 +151,7 @@ export async function* splitCsv(file: InputFile): AsyncGenerator<Piece<CsvFields
     );
     yield* pieces.splice(0);
     if (error instanceof Error)
-      throw new SplitError(number, `The CSV is malformed: ${error.message.split(":")[0]}`);
+      throw new SplitError(number, `The CSV is malformed: ${Object(error).code ?? error.message}`);
   }
   for await (const chunk of readChunks(file)) yield* feed(chunk);
   yield* feed();

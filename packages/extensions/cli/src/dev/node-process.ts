@@ -223,9 +223,8 @@ export class NodeProcess {
     const reason =
       this.lastLogLine?.replace(/^octopii: /, "") ??
       `its process exited (${this.exitCause}). See ${this.paths.log}.`;
-    const remedy = reason.includes("holds the data of")
-      ? " To delete the old data, pass --fresh."
-      : "";
+    const remedy =
+      this.#state === "rejected" ? " If old data is the cause, --fresh deletes it." : "";
     const details = { node: this.id, log: this.paths.log };
     const kind = this.#state === "rejected" ? "OCTOPII_CLI_INVALID_INPUT" : "OCTOPII_CLI_FAILED";
     return new CliError(kind, `Node ${this.id} failed to start: ${reason}${remedy}`, { details });

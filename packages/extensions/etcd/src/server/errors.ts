@@ -48,17 +48,22 @@ export function createEtcdError(name: ErrorName): GrpcError {
 /** Converts an error that a method threw to the gRPC status that etcd's clients expect. */
 export function toGrpcError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
+  const name = getErrorName(error);
+  if (Object.hasOwn(statuses, name)) return createEtcdError(name as ErrorName);
+  const code = name === "STORE_INVALID_INPUT" ? Code.invalidArgument : Code.unknown;
+  return new GrpcError(code, getErrorMessage(error));
+}
+
+/** Whether etcd's fixed text for an error omits a cause and a remedy that an operator needs. */
+export const losesRemedy = (error: unknown): boolean =>
+  ["TOO_LARGE", "PERMISSION_DENIED"].includes(getErrorName(error));
+
+function getErrorName(error: unknown): string {
   const { code = "", outcome } = Object(error) as { code?: unknown; outcome?: string };
   // A timeout is the only error after which etcd's clients assume that a write may have committed.
-  if (outcome === "unknown") return createEtcdError("TIMEOUT");
+  if (outcome === "unknown") return "TIMEOUT";
   const stripped = isStoreRejection(error) ? error.code : String(code).replace("OCTOPII_", "");
-  const name = aliases[stripped] ?? stripped;
-  if (Object.hasOwn(statuses, name)) return createEtcdError(name as ErrorName);
-  const message = getErrorMessage(error);
-  if (name !== "STORE_INVALID_INPUT") return new GrpcError(Code.unknown, message);
-  return /\.sort(Order|Target) /.test(message)
-    ? createEtcdError("INVALID_SORT")
-    : new GrpcError(Code.invalidArgument, message);
+  return aliases[stripped] ?? stripped;
 }
 
 const remedies = [

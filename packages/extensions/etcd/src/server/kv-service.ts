@@ -61,6 +61,7 @@ export function createKvService({ backend }: ServiceContext, host: CallHost): Me
       access: "read",
       unary(request: TxnRequest, call) {
         if (!isReadOnly(request)) call.authorize("write");
+        validateSorts(request);
         return backend.txn(request, { signal: call.signal });
       },
     },
@@ -121,6 +122,14 @@ async function deleteRange(backend: Backend, request: DeleteRangeRequest, call: 
 function validateSort({ sortOrder, sortTarget }: RangeRequest): void {
   if (typeof sortOrder === "number" || typeof sortTarget === "number")
     throw createEtcdError("INVALID_SORT");
+}
+
+/** Applies {@link validateSort} to each range of a transaction and of those nested in it. */
+function validateSorts({ success = [], failure = [] }: TxnRequest): void {
+  for (const { requestRange, requestTxn } of [...success, ...failure]) {
+    if (requestRange !== undefined) validateSort(requestRange);
+    if (requestTxn !== undefined) validateSorts(requestTxn);
+  }
 }
 
 async function readRange(backend: Backend, request: RangeRequest, call: UnaryCall) {

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Readable, Writable } from "node:stream";
 import { getErrorMessage, maxTimerMs, type RejectionLog, type TimeShare } from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
-import { createEtcdError, toGrpcError } from "./errors.js";
+import { createEtcdError, losesRemedy, toGrpcError } from "./errors.js";
 import type { Message, MessageName } from "./messages.js";
 import { encodeProtobuf } from "./protobuf.js";
 import { Code, GrpcError, type Method, type StreamCall, type UnaryCall } from "./service.js";
@@ -291,9 +291,7 @@ export class ServerCall implements UnaryCall, StreamCall {
   #fail(cause: unknown): void {
     if (this.#isOver) return;
     const error = toGrpcError(cause);
-    // Log the original error if it is unexpected, or if the client receives only etcd's fixed text
-    // for "too large" or "permission denied", which omits the cause and the remedy.
-    if (error !== cause && (error.code === Code.unknown || /large|denied/.test(error.message)))
+    if (error !== cause && (error.code === Code.unknown || losesRemedy(cause)))
       this.#host.rejections.warn(
         `${this.method.path} ${error.code}`,
         { method: this.method.path, error: getErrorMessage(cause) },

@@ -126,8 +126,8 @@ async function createAndStart<D extends StoreDefinition>(
 
 /** Replaces the log's advice of a separate directory, which would split a store's data. */
 function explainLock(error: Error, { directory }: StoreNodeOptions): Error {
-  const remedy = `To share the running node, also across hot reloads, call openStore() instead of startNode(). Another program can use connect({ directory: ${JSON.stringify(directory)} }).`;
-  const advice = /[^.]* or use a separate directory for each log\./;
-  const message = error.message.replace(advice, ` ${remedy}`);
+  const owner: unknown = Object(error).details?.runningOwner;
+  if (owner === undefined) return error;
+  const message = `${directory} is in use by ${owner}. To share the running node, also across hot reloads, call openStore() instead of startNode(). Another program can use connect({ directory: ${JSON.stringify(directory)} }).`;
   return Object.assign(new Error(message), error, { name: error.name, cause: undefined });
 }

@@ -119,11 +119,7 @@ async function readClaimChain(
         directory,
         `${by}, or was until that process ended. Its state cannot be determined from this host or container. Make sure that it has stopped, then remove ${path}.`,
       );
-    if (state === "alive")
-      throw createLockedError(
-        directory,
-        `${by}. Stop it first, or use a separate directory for each log.`,
-      );
+    if (state === "alive") throw createRunningOwnerError(directory, by, "Stop it first");
     // A blank claim has no nonce, so its place in the chain identifies it.
     const nonce = isBlank ? `${staleClaims.at(-1)?.nonce ?? ""}_` : owner.nonce;
     staleClaims.push({ path, nonce });
@@ -131,7 +127,7 @@ async function readClaimChain(
   }
   throw createLockedError(
     directory,
-    "too many stale claims. Make sure that no process uses the directory, then remove its files lock and lock.*",
+    "too many stale claims. Make sure that no process uses the directory, then remove the files lock and lock.* from it.",
   );
 }
 
@@ -368,8 +364,8 @@ class DirectoryLock implements FileLock {
 export async function lockDirectory(path: string): Promise<FileLock> {
   const directory = await realpath(path);
   if (heldDirectories.has(directory)) {
-    const remedy = "Close the log that is open there, or use a separate directory for each log.";
-    throw createLockedError(directory, `this process (${process.pid}). ${remedy}`);
+    const owner = `this process (${process.pid})`;
+    throw createRunningOwnerError(directory, owner, "Close the log that is open there");
   }
   heldDirectories.add(directory);
   const nonce = randomUUID();
@@ -401,7 +397,13 @@ export async function lockDirectory(path: string): Promise<FileLock> {
 
 /** Creates the `ELOCKED` error. `by` describes the owner and the remedy. */
 function createLockedError(directory: string, by: string): NodeJS.ErrnoException {
-  return createSystemError("ELOCKED", `${directory} is in use by ${by}`);
+  return Object.assign(new Error(`${directory} is in use by ${by}`), { code: "ELOCKED" });
+}
+
+/** Creates the `ELOCKED` error for an owner that is known to be running. */
+function createRunningOwnerError(directory: string, runningOwner: string, remedy: string): Error {
+  const by = `${runningOwner}. ${remedy}, or use a separate directory for each log.`;
+  return Object.assign(createLockedError(directory, by), { details: { runningOwner } });
 }
 
 function ignoreMissing(error: unknown): undefined {

@@ -2,11 +2,14 @@
 export class OracleViolation extends Error {
   /** The name of the failed check. Shrinking uses it to recognise the same failure. */
   readonly oracle: string;
+  /** The message without the name of the check. */
+  readonly problem: string;
 
-  constructor(oracle: string, message: string) {
-    super(`${oracle}: ${message}`);
+  constructor(oracle: string, problem: string) {
+    super(`${oracle}: ${problem}`);
     this.name = "OracleViolation";
     this.oracle = oracle;
+    this.problem = problem;
   }
 }
 

@@ -24,6 +24,7 @@ export interface ClusterRunOptions {
 export interface RunFailure {
   /** The name of the check. Shrinking uses it to recognise the same failure. */
   readonly oracle: string;
+  /** Starts with the name of the check. */
   readonly message: string;
 }
 

@@ -58,10 +58,9 @@ export async function runSeeds(
     const result = await run(seed);
     results.push(result);
     if (result.failure === null) continue;
-    const { oracle, message } = result.failure;
+    const { message } = result.failure;
     const replay = `To replay this run, pass { seed: ${seed} } to ${call}.`;
-    const problem = message.startsWith(`${oracle}: `) ? message : `${oracle}: ${message}`;
-    throw new Error(`Seed ${seed}${describeSeed(seed)} failed: ${problem}\n${replay}`, {
+    throw new Error(`Seed ${seed}${describeSeed(seed)} failed: ${message}\n${replay}`, {
       cause: result,
     });
   }

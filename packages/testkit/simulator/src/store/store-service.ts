@@ -139,8 +139,7 @@ export function createStoreService<D extends StoreDefinition, Input, Output>(
       } catch (error) {
         if (!(error instanceof OracleViolation)) throw error;
         const changes = rows.describeLastChange() || " none";
-        const problem = error.message.slice(`${error.oracle}: `.length);
-        const message = `${problem}\nRows that the entry changed:${changes}`;
+        const message = `${error.problem}\nRows that the entry changed:${changes}`;
         throw new OracleViolation(error.oracle, message);
       }
     },

@@ -32,8 +32,10 @@ export function connectAdmin(
         } catch (error) {
           // Rows that each fit in a response may together exceed its bytes or its items.
           const limit = (request?.limit ?? defaultPageRows) >> 1;
-          if (limit === 0 || !isStoreError(error) || !/^The result /.test(error.message))
-            throw error;
+          const isTooLarge =
+            isStoreError(error, "OCTOPII_TOO_LARGE") ||
+            isStoreError(error, "OCTOPII_STORE_INVALID_VALUE");
+          if (limit === 0 || !isTooLarge) throw error;
           request = { ...selection, limit };
         }
       }
