@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { isDocument, isTypeScript, listFiles } from "../shared/files.js";
 import { repositoryRoot as root } from "../shared/root.js";
 import { inspectAddresses, inspectDependencies, inspectLinks, inspectWidth } from "./documents.js";
+import { inspectErrorMessages } from "./error-messages.js";
 import { inspectPackages } from "./packages.js";
 
 const read = (path: string) => readFileSync(join(root, path), "utf8");
@@ -14,9 +15,10 @@ const isText = (path: string) =>
 
 const problems = [
   ...listFiles(root, ".", isText).flatMap((path) => inspectAddresses(path, read(path))),
-  ...listFiles(root, ".", isTypeScript).flatMap((path) =>
-    inspectWidth(path, keepComments(read(path))),
-  ),
+  ...listFiles(root, ".", isTypeScript).flatMap((path) => [
+    ...inspectWidth(path, keepComments(read(path))),
+    ...inspectErrorMessages(path, read(path)),
+  ]),
   ...listFiles(root, ".", isDocument).flatMap((path) => [
     ...inspectLinks(root, path, read(path)),
     ...inspectWidth(path, read(path)),
