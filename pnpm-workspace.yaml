@@ -79,6 +79,7 @@ catalog:
   turbo: 2.11.11
   typedoc: 0.28.20
   typedoc-plugin-markdown: 4.14.1
+  typedoc-plugin-missing-exports: 4.1.4
   typescript: 6.0.3
   typescript-native: npm:typescript@7.1.2
   uplot: 1.6.32

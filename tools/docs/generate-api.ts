@@ -13,12 +13,14 @@ const specifiers = new Map(
   ),
 );
 
-const options: TypeDocOptions & PluginOptions = {
+const options: TypeDocOptions & PluginOptions & { placeInternalsInOwningModule: boolean } = {
   name: "API",
   entryPoints: [...specifiers.keys()],
   tsconfig: join(repositoryRoot, "docs/.vitepress/tsconfig.api.json"),
   out: join(repositoryRoot, "docs/api"),
-  plugin: ["typedoc-plugin-markdown"],
+  plugin: ["typedoc-plugin-markdown", "typedoc-plugin-missing-exports"],
+  // Documents the types that a signature uses and the package does not export, such as options.
+  placeInternalsInOwningModule: true,
   router: "module",
   entryFileName: "index",
   excludeScopesInPaths: true,
