@@ -45,7 +45,7 @@ export async function loadEtcd(
     );
   const { etcd, serveEtcd } = await import("@octopii/etcd").catch((error: unknown) => {
     if (getErrorCode(error) !== "ERR_MODULE_NOT_FOUND") throw error;
-    throw usageError("--etcd needs the package @octopii/etcd. Install it beside @octopii/cli");
+    throw usageError('--etcd needs the package @octopii/etcd. Run "npm install @octopii/etcd"');
   });
   const keys = etcd({
     maxTxnKeys,

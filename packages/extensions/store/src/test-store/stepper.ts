@@ -1,8 +1,8 @@
 import { checkArgument, integer } from "@octopii/common";
-import { TestingError } from "@octopii/testing";
 import { StoreError } from "../definition/errors.js";
 import type { RunningJobs } from "./running-jobs.js";
 import type { TestTime } from "./test-time.js";
+import { TestingError } from "./testing-package.js";
 
 /**
  * Implements `TestStore.advance`. An idle node has several timers a second, so the time jumps from

@@ -12,12 +12,6 @@ import {
 } from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { printToStderr, systemClock } from "@octopii/system";
-import {
-  createMemoryFileSystem,
-  createMemoryNetwork,
-  createMemoryTransport,
-  createRandom,
-} from "@octopii/testing";
 import type { StoreDefinition } from "../definition/definition.js";
 import type { JobContext, TypesOf } from "../definition/store.js";
 import { aDefinition } from "../node/argument-rules.js";
@@ -26,6 +20,7 @@ import type { StoreNode, StoreNodeOptions } from "../node/store-node.js";
 import { RunningJobs } from "./running-jobs.js";
 import { Stepper } from "./stepper.js";
 import { TestTime } from "./test-time.js";
+import { loadTesting } from "./testing-package.js";
 
 /** For any job of a definition, a handler that takes the same input. */
 export type JobReplacements<D extends StoreDefinition, Jobs = TypesOf<D>["jobs"]> = {
@@ -99,6 +94,7 @@ const nodeOptions: StoreNodeOptions = {
  * Starts an isolated node for a unit test. It uses no files, ports or environment variables, and
  * its random numbers are the same in every run. Close it with `await using` or `close()`.
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
+ * @throws {TestingError} `OCTOPII_TESTING_STATE` if `@octopii/testing` is not installed.
  */
 export async function testStore<D extends StoreDefinition>(
   definition: D,
@@ -114,6 +110,8 @@ export async function testStore<D extends StoreDefinition>(
     advanceTimers,
     ...limits
   } = options;
+  const { createMemoryFileSystem, createMemoryNetwork, createMemoryTransport, createRandom } =
+    await loadTesting();
   const time = new TestTime(now);
   const running = new RunningJobs(maxJobWaitMs, logger);
   const stepper = new Stepper(time, running, advanceTimers);

@@ -1,6 +1,6 @@
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
-import { TestingError } from "@octopii/testing";
 import { realScheduler } from "./io/real-scheduler.js";
+import { TestingError } from "./testing-package.js";
 
 /** More turns than this at one instant are treated as an infinite loop. */
 const maxTurns = 1_000_000;
