@@ -210,6 +210,9 @@ catalogs:
     typedoc-plugin-markdown:
       specifier: 4.14.1
       version: 4.14.1
+    typedoc-plugin-missing-exports:
+      specifier: 4.1.4
+      version: 4.1.4
     typescript:
       specifier: 6.0.3
       version: 6.0.3
@@ -329,6 +332,9 @@ importers:
       typedoc-plugin-markdown:
         specifier: 'catalog:'
         version: 4.14.1(typedoc@0.28.20(typescript@6.0.3))
+      typedoc-plugin-missing-exports:
+        specifier: 'catalog:'
+        version: 4.1.4(typedoc@0.28.20(typescript@6.0.3))
       typescript:
         specifier: 'catalog:'
         version: 6.0.3
@@ -768,6 +774,9 @@ importers:
       '@octopii/simulator':
         specifier: workspace:^
         version: link:../../packages/testkit/simulator
+      '@octopii/testing':
+        specifier: workspace:^
+        version: link:../../packages/testkit/testing
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43
@@ -1144,9 +1153,6 @@ importers:
       '@octopii/rpc':
         specifier: workspace:^
         version: link:../../rpc
-      '@octopii/testing':
-        specifier: workspace:^
-        version: link:../../testkit/testing
       sorted-btree:
         specifier: 'catalog:'
         version: 2.1.0
@@ -1160,6 +1166,9 @@ importers:
       '@octopii/system':
         specifier: workspace:*
         version: link:../../internal/system
+      '@octopii/testing':
+        specifier: workspace:*
+        version: link:../../testkit/testing
       '@octopii/walrus':
         specifier: workspace:*
         version: link:../../walrus
@@ -5995,6 +6004,11 @@ packages:
     engines: {node: '>= 18'}
     peerDependencies:
       typedoc: 0.28.x
+
+  typedoc-plugin-missing-exports@4.1.4:
+    resolution: {integrity: sha512-tIay6z6MRb/4+mfWgKNPR6qEM5rz9S8rTiz0JWmSb/66A6AlZIl9q+1lAFygj4n8GHH1fsqKYQNt9JbNcuE0Uw==}
+    peerDependencies:
+      typedoc: ^0.28.1
 
   typedoc@0.28.20:
     resolution: {integrity: sha512-uSKqkh8Cr48vllnEy+jdaAgOeR6Y+QCBW7usgUsKj7gJEfR7stw9U/fE49LBnj2tPRKPY0c0EBJSWe9Appmplg==}
@@ -10854,6 +10868,10 @@ snapshots:
       mime-types: 3.0.2
 
   typedoc-plugin-markdown@4.14.1(typedoc@0.28.20(typescript@6.0.3)):
+    dependencies:
+      typedoc: 0.28.20(typescript@6.0.3)
+
+  typedoc-plugin-missing-exports@4.1.4(typedoc@0.28.20(typescript@6.0.3)):
     dependencies:
       typedoc: 0.28.20(typescript@6.0.3)
 

@@ -7,4 +7,4 @@
 export { isWalrusError, WalrusError } from "./errors.js";
 export { openWalrus, prepareWalrus } from "./open-walrus.js";
 export { resolveWalrusOptions, type WalrusOptions, walrusDefaults } from "./options.js";
-export type { Cursor, Walrus, WalrusEntry, WalrusStatus } from "./types.js";
+export type { Cursor, Walrus, WalrusDependencies, WalrusEntry, WalrusStatus } from "./types.js";

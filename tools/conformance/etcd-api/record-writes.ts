@@ -1,4 +1,5 @@
-import type * as Etcd from "../../../packages/extensions/etcd/src/index.js";
+import type { Etcd as EtcdModule } from "../../../packages/extensions/etcd/src/index.js";
+import type * as Etcd from "../../../packages/extensions/etcd/src/module/types.js";
 import type * as Store from "../../../packages/extensions/store/src/index.js";
 import { loadPackage } from "./load-package.js";
 
@@ -54,7 +55,7 @@ const converters: Record<string, (input: never, result: never) => object> = {
  * Makes each write of the module also append its request to a table. The row commits with the
  * write, so the query `writes` returns exactly the committed requests, in order, as JSON.
  */
-export function recordWrites(module: Etcd.Etcd): Etcd.Etcd {
+export function recordWrites(module: EtcdModule): EtcdModule {
   const commands = { ...module.commands } as unknown as Record<string, Command>;
   for (const [name, convert] of Object.entries(converters)) {
     const command = commands[name] as Command;

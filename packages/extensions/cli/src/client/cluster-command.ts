@@ -57,7 +57,7 @@ export function withStore<Result>(
     if (!isStoreError(cause, "OCTOPII_STATE_MACHINE_MISMATCH")) throw cause;
     // This fails too if the cluster runs no store at all, which the first error explains.
     const store = await withAdmin(command, io, ({ client, timeoutMs }) =>
-      client.describe({ timeoutMs }),
+      client.describe(timeoutMs === undefined ? {} : { timeoutMs }),
     ).catch(() => Promise.reject(cause));
     const message = `This cluster runs the application "${store.name}", not the key-value store of "octopii node". Use "octopii data" to read and change its tables.`;
     throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause });
