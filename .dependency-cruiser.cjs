@@ -111,8 +111,15 @@ const locate = (name) =>
 /** The folders of packages/core/src, top layer first. A folder may import only lower layers. */
 const coreLayers = [
   ["embedding"],
-  ["server"],
-  // Below the server, because a joining node uses the client to reach the cluster.
+  ["node"],
+  ["admin", "backup"],
+  ["rpc"],
+  ["features"],
+  ["recovery"],
+  ["leadership", "disk"],
+  ["components"],
+  ["permissions", "monitoring", "options"],
+  // Below the features, because a joining node uses the client to reach the cluster.
   ["client"],
   ["machines"],
   ["replication"],
@@ -189,6 +196,18 @@ const coreRules = [
       },
     }));
   }),
+  {
+    name: "core-independent-features",
+    comment: "Features of core must not import each other. Connect them in start-features.ts.",
+    from: { path: "^packages/core/src/features/([^/]+)" },
+    to: { path: "^packages/core/src/features/", pathNot: "^packages/core/src/features/$1/" },
+  },
+  {
+    name: "core-feature-entry",
+    comment: "Import a feature of core through the file that has the name of its folder.",
+    from: { path: "^packages/core/src/", pathNot: "^packages/core/src/features/" },
+    to: { path: "^packages/core/src/features/[^/]+/", pathNot: "/features/([^/]+)/\\1\\.ts$" },
+  },
   {
     name: "core-known-folder",
     comment: "Move the file into a layer of core, or add its folder to .dependency-cruiser.cjs.",

@@ -19,6 +19,7 @@ export {
   type ClientOptions,
   createClient,
 } from "./client/client.js";
+export type { NodeLane } from "./components/node-lane.js";
 export {
   type KeyValueClient,
   keyValueClient,
@@ -31,6 +32,7 @@ export {
   type StateHandlers,
   type StateMachineDefinition,
 } from "./machines/typed/define-state-machine.js";
+export type { NodeEventMap, NodeEvents } from "./monitoring/node-event-emitter.js";
 export {
   createNetworkFaults,
   type MessageTap,
@@ -40,28 +42,26 @@ export {
   type CreateTransportOptions,
   createTransport,
 } from "./network/transport/create-transport.js";
+export { createNode } from "./node/create-node.js";
+export { closeOnSignal } from "./node/io/close-on-signal.js";
+export { type EnvironmentOptions, readEnvironment } from "./node/io/read-environment.js";
+export type { Node } from "./node/node.js";
+export type {
+  MemoryUsage,
+  NodeDependencies,
+} from "./options/dependencies.js";
 export type { ClusterAdmin } from "./protocol/cluster-admin.js";
 export { isRetryable } from "./protocol/error-mapping.js";
 export type { Session, SessionCallOptions } from "./protocol/session.js";
-export type { LogEntry } from "./replication/log-entries.js";
-export type { SalvageInfo } from "./server/backup/node-salvage.js";
+export type { SalvageInfo } from "./recovery/node-salvage.js";
 export {
   inspectNode,
   type RecoveryInfo,
   recoverCluster,
   type StorageDependencies,
-} from "./server/backup/recover-cluster.js";
-export { restoreBackup, verifyBackup } from "./server/backup/restore-backup.js";
-export { createNode } from "./server/create-node.js";
-export { closeOnSignal } from "./server/io/close-on-signal.js";
-export { type EnvironmentOptions, readEnvironment } from "./server/io/read-environment.js";
-export type { NodeEventMap, NodeEvents } from "./server/monitoring/node-event-emitter.js";
-export type { Node } from "./server/node.js";
-export type {
-  MemoryUsage,
-  NodeDependencies,
-} from "./server/options/dependencies.js";
-export type { NodeLane } from "./server/rpc/node-lane.js";
+} from "./recovery/recover-cluster.js";
+export { restoreBackup, verifyBackup } from "./recovery/restore-backup.js";
+export type { LogEntry } from "./replication/log-entries.js";
 export type {
   BackupInfo,
   BackupOptions,

@@ -1,21 +1,18 @@
 /** What members send to each other apart from Raft messages. */
 
+import { idleMethod } from "../../../packages/core/src/features/busy-leader.js";
+import { diskLowMethod } from "../../../packages/core/src/features/disk-monitor/disk-monitor.js";
+import { handoverMethod } from "../../../packages/core/src/leadership/handover.js";
 import {
   revokedCode,
   revokedWhileOpenCode,
   tooManyClientsCode,
 } from "../../../packages/core/src/network/transport/close-codes.js";
+import { memberReportMethod } from "../../../packages/core/src/node/exchange-reports.js";
 import { adminMethod } from "../../../packages/core/src/protocol/admin-request.js";
 import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/envelope.js";
 import { leaderMethod, serialNumbersMethod } from "../../../packages/core/src/protocol/methods.js";
-import { idleMethod } from "../../../packages/core/src/server/busy-leader.js";
-import { diskLowMethod } from "../../../packages/core/src/server/disk/disk-monitor.js";
-import { memberReportMethod } from "../../../packages/core/src/server/exchange-reports.js";
-import { handoverMethod } from "../../../packages/core/src/server/handover.js";
-import {
-  encodeForwarded,
-  getForwardedCaller,
-} from "../../../packages/core/src/server/rpc/forwarder.js";
+import { encodeForwarded, getForwardedCaller } from "../../../packages/core/src/rpc/forwarder.js";
 import {
   handlerTotalsMethod,
   inputLimitMethod,

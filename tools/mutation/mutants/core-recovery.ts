@@ -10,7 +10,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "bootstrap without a report from every initial member",
-    file: "packages/core/src/server/bootstrap/bootstrapper.ts",
+    file: "packages/core/src/components/bootstrapper.ts",
     patches: [
       {
         find: "return report?.membersHash === membersHash && !report.hasHistory;",
@@ -22,13 +22,13 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "bootstrap although an initial member has history",
-    file: "packages/core/src/server/bootstrap/bootstrapper.ts",
+    file: "packages/core/src/components/bootstrapper.ts",
     patches: [{ find: "=== membersHash && !report.hasHistory;", replace: "=== membersHash;" }],
     tests: ["server/bootstrap"],
   },
   {
     name: "bootstrap with another directory than the coordinator counted",
-    file: "packages/core/src/server/bootstrap/bootstrapper.ts",
+    file: "packages/core/src/components/bootstrapper.ts",
     patches: [
       {
         find: "if (bootstrapStorageId === this.#identity.storageId)",
@@ -39,7 +39,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "bootstrap a single initial member without listening",
-    file: "packages/core/src/server/bootstrap/bootstrapper.ts",
+    file: "packages/core/src/components/bootstrapper.ts",
     patches: [
       {
         find: "dependencies.clock.now() < this.#listenUntil",

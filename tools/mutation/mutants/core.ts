@@ -128,7 +128,7 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "serve a linearizable query from local state",
-    file: "packages/core/src/server/rpc/query-runner.ts",
+    file: "packages/core/src/rpc/query-runner.ts",
     patches: [
       {
         find: 'if (consistency === "stale") return;',

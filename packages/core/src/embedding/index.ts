@@ -6,13 +6,13 @@
  */
 
 export { writeFile } from "../client/write-backup.js";
+export { createEmbeddedNode } from "../node/create-node.js";
+export type { EmbeddedNode, LeaderCallOptions } from "../node/node.js";
+export type { EmbeddedNodeDependencies, ReplicatedTime } from "../options/dependencies.js";
+export { nodeOptionNames } from "../options/resolve-options.js";
 export { historyMethod } from "../protocol/methods.js";
-export { BackupReplica, type ReplicaSource } from "../server/backup/backup-replica.js";
-export { readBackupState } from "../server/backup/restore-backup.js";
-export { createEmbeddedNode } from "../server/create-node.js";
-export type { EmbeddedNode, LeaderCallOptions } from "../server/node.js";
-export type { EmbeddedNodeDependencies, ReplicatedTime } from "../server/options/dependencies.js";
-export { nodeOptionNames } from "../server/options/resolve-options.js";
+export { BackupReplica, type ReplicaSource } from "../recovery/backup-replica.js";
+export { readBackupState } from "../recovery/restore-backup.js";
 export type { BackupMoment } from "../types/backup.js";
 export type {
   BackedUpNode,

@@ -9,7 +9,7 @@ import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import { findCredentialProblems } from "../../src/network/certificates/credentials.js";
-import { resolveNodeOptions } from "../../src/server/options/resolve-options.js";
+import { resolveNodeOptions } from "../../src/options/resolve-options.js";
 import {
   hasOpenssl,
   type Issued,

@@ -1,0 +1,119 @@
+import { describeCause } from "@octopii/common";
+import type { PeerIdentity } from "@octopii/interfaces";
+import type { RpcContext } from "@octopii/rpc";
+import type { Components, Settings } from "../components/components.js";
+import type { Joining } from "../features/start-joining/start-joining.js";
+import type { Timekeeper } from "../features/timekeeper/timekeeper.js";
+import { type AuditedCall, audit } from "../permissions/audit.js";
+import {
+  type AdminRequest,
+  adminMethod,
+  findAdminRequestError,
+  isIdempotent,
+} from "../protocol/admin-request.js";
+import { type AttemptLimits, type RetryContext, RetryState } from "../protocol/retry.js";
+import { type Forwarder, getForwardedCaller } from "../rpc/forwarder.js";
+import { CoreError, isCoreError } from "../types/errors.js";
+import { type RevocationParts, revokeOnLeader } from "./revoke-certificate.js";
+import { runOnLeader } from "./run-on-leader.js";
+
+const argumentNames: readonly string[] = ["id", "newId", "address", "index", "serialNumber"];
+
+type Context = Settings<"logger" | "replicatedTime"> & Pick<Components, "permissions">;
+
+interface Parts extends RevocationParts {
+  readonly timekeeper: Timekeeper;
+  readonly forwarder: Forwarder;
+}
+
+/** The parts of a node that {@link runAdminRequest} uses. */
+interface AdminDependencies {
+  readonly node: Context;
+  /** Null until the node has started. */
+  readonly joining: Joining | null;
+  /** @throws {CoreError} `CLOSED`, or `UNAVAILABLE` while the node waits for its data. */
+  expectReady(): Parts;
+}
+
+/**
+ * Checks the caller's permission, writes an audit record, and runs an admin operation on the
+ * leader. The leader checks a forwarded one again, because a follower's membership may be stale.
+ * @param context - The RPC that carries the request; undefined if it comes from this process.
+ */
+export async function runAdminRequest(
+  { node, joining, expectReady }: AdminDependencies,
+  request: AdminRequest,
+  retries: RetryContext,
+  context?: RpcContext,
+): Promise<void> {
+  const { logger } = node.dependencies;
+  const problem = findAdminRequestError(request);
+  if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
+  const { type: operation, ...rest } = request;
+  // A peer can add any field to a request.
+  const known = Object.entries(rest).filter(
+    ([name, value]) => argumentNames.includes(name) && String(value).length <= 300,
+  );
+  const sender = context?.peer;
+  // The sender is responsible until it is known that it may name another caller.
+  let call: AuditedCall = { operation, arguments: Object.fromEntries(known), caller: sender };
+  let isAudited = false;
+  try {
+    const caller = context && node.permissions.getCaller(context.peer, getForwardedCaller(context));
+    if (caller !== sender) call = { ...call, caller, via: sender };
+    const attempt = (limits: AttemptLimits): Promise<void> => {
+      const ready = expectReady();
+      if (caller !== undefined) node.permissions.checkAdminRequest(caller, request);
+      if (!isAudited) audit(logger, "allowed", call);
+      isAudited = true;
+      const runHere = (left: AttemptLimits) => runChange(node, ready, request, caller, left);
+      return ready.forwarder.run(
+        { method: adminMethod, request, runHere, context, onLeaderChange: "wait" },
+        limits,
+      );
+    };
+    const run = (): Promise<void> => retries.run(attempt, new RetryState(isIdempotent(request)));
+    if (context === undefined || caller === undefined || joining === null) return await run();
+    await joining.withReadmission(caller, request, context.signal, run);
+  } catch (error) {
+    const isDenied = isCoreError(error, "OCTOPII_PERMISSION_DENIED");
+    audit(logger, isDenied ? "denied" : "failed", call, error);
+    throw error;
+  }
+}
+
+function runChange(
+  node: Context,
+  running: Parts,
+  request: AdminRequest,
+  caller: PeerIdentity | undefined,
+  limits: AttemptLimits,
+): Promise<void> {
+  if (request.type === "resetTime") return resetTime(node, running, limits);
+  if (request.type === "revoke")
+    return revokeOnLeader(running, request.serialNumber, caller, limits);
+  // A member's request may be queued behind its own removal, and must not undo that.
+  const membersOnly =
+    request.type === "addLearner" &&
+    request.id === caller?.nodeId &&
+    running.group.raft.isMember(request.id);
+  return runOnLeader(running, request, { ...limits, ...(membersOnly && { membersOnly }) });
+}
+
+async function resetTime(
+  { dependencies: { replicatedTime } }: Context,
+  { group, timekeeper }: Parts,
+  limits: AttemptLimits,
+): Promise<void> {
+  if (replicatedTime === null) {
+    const message = "This cluster does not run a store, so it has no time to reset.";
+    throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+  }
+  await group.raft.readIndex(limits);
+  await timekeeper.waitUntilCurrent();
+  await replicatedTime.reset().catch((cause: unknown) => {
+    const outcome = Object(cause).outcome === "failed" ? "failed" : "unknown";
+    const message = `The leader could not reset the time: ${describeCause(cause)}. Retry.`;
+    throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause });
+  });
+}

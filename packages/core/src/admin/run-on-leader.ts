@@ -1,0 +1,246 @@
+import type { NodeId } from "@octopii/interfaces";
+import { type Index, listMembers, type RaftNode, type RaftStatus } from "@octopii/raft";
+import type { AdminRequest } from "../protocol/admin-request.js";
+import { encodeSkip } from "../protocol/envelope.js";
+import type { MemberCalls } from "../protocol/member-calls.js";
+import { statusMethod } from "../protocol/methods.js";
+import { unwrapResult } from "../replication/apply-result.js";
+import type { RaftGroup } from "../replication/raft-group.js";
+import type { ReplicatedStateMachine } from "../replication/replicated-state-machine.js";
+import type { CallOptions } from "../types/call-options.js";
+import { CoreError } from "../types/errors.js";
+import type { Member } from "../types/node-options.js";
+
+/**
+ * How long to wait for another member's status, so that a member that is down does not block a
+ * skip.
+ */
+const statusTimeoutMs = 1_000;
+
+/** The deadline, cancellation and precondition of one step. */
+interface Limits {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+  /** Reject the change if its node is no longer a member when the entry is appended. */
+  readonly membersOnly?: boolean;
+}
+
+/**
+ * Runs an admin operation on the leader. On any other node it fails, usually with Raft's
+ * `NOT_LEADER`.
+ */
+export async function runOnLeader(
+  leader: LeaderContext,
+  request: Exclude<AdminRequest, { type: "revoke" | "resetTime" }>,
+  limits: Limits,
+): Promise<void> {
+  if (request.type === "skip") return skipOnLeader(leader, request.index, limits);
+  if (!("address" in request)) return changeMembers(leader, request, limits);
+  const claim = claimAddress(leader, request);
+  try {
+    await changeMembers(leader, request, limits);
+  } finally {
+    leader.group.addressBook.claims.delete(claim);
+  }
+}
+
+async function changeMembers(
+  leader: LeaderContext,
+  request: Exclude<AdminRequest, { type: "skip" | "revoke" | "resetTime" }>,
+  limits: Limits,
+): Promise<void> {
+  const { raft, addressBook } = leader.group;
+  const { id } = request;
+  switch (request.type) {
+    case "addLearner":
+      await raft.addLearner(id, {
+        ...limits,
+        context: addressBook.encodeChangeContext(request.address),
+        keepVote: true,
+      });
+      return;
+    case "addVoter":
+      await raft.addVoter(id, { ...limits, ...createChangeContext(leader, id, request.address) });
+      return;
+    case "promote":
+      return promote(raft, id, limits);
+    case "demote":
+      await raft.addLearner(id, { ...limits, membersOnly: true });
+      return;
+    case "replace":
+      await raft.replaceMember(id, request.newId, {
+        ...limits,
+        ...createChangeContext(leader, request.newId, request.address),
+      });
+      return;
+    case "remove":
+      await raft.removeMember(id, limits);
+      return;
+    case "updateAddress":
+      return updateAddress(raft, id, request.address, limits);
+    case "transfer":
+      return transfer(raft, id, limits);
+  }
+}
+
+async function promote(raft: RaftNode<unknown>, id: NodeId, limits: Limits): Promise<void> {
+  if (await isAlreadyDone(raft, ({ configuration }) => configuration.voters.includes(id), limits))
+    return;
+  await raft.addVoter(id, { ...limits, membersOnly: true });
+}
+
+async function transfer(raft: RaftNode<unknown>, target: NodeId, limits: Limits): Promise<void> {
+  if (
+    await isAlreadyDone(
+      raft,
+      ({ id, transferTarget }) => id === target && transferTarget === 0,
+      limits,
+    )
+  )
+    return;
+  await raft.transferLeadership(target, limits);
+}
+
+/**
+ * Whether this node is the leader and the operation is already in effect. A quorum confirms the
+ * leadership first, because this node may have been deposed.
+ */
+async function isAlreadyDone(
+  raft: RaftNode<unknown>,
+  isDone: (status: RaftStatus) => boolean,
+  limits: Limits,
+): Promise<boolean> {
+  const appearsDone = (status: RaftStatus): boolean => status.role === "leader" && isDone(status);
+  if (!appearsDone(raft.status())) return false;
+  await raft.readIndex(limits);
+  return appearsDone(raft.status());
+}
+
+async function updateAddress(
+  raft: RaftNode<unknown>,
+  id: NodeId,
+  address: string,
+  limits: Limits,
+): Promise<void> {
+  const change = {
+    type: "updateNode",
+    nodeId: id,
+    context: new TextEncoder().encode(address),
+  } as const;
+  await raft.changeMembership(
+    { transition: "auto", changes: [change] },
+    { ...limits, membersOnly: true },
+  );
+}
+
+/**
+ * Reserves an address for the duration of a membership change. Two members must not share one,
+ * because dialing either would reach the same node. A replacement may take over the address of the
+ * member it replaces.
+ * @returns The claim, which the caller removes when the change has finished.
+ */
+function claimAddress(
+  { group: { raft, addressBook } }: LeaderContext,
+  request: Extract<AdminRequest, { readonly address: string }>,
+): Member {
+  const { id, address } = request;
+  const { role, configuration } = raft.status();
+  const claim = { id: request.type === "replace" ? request.newId : id, address };
+  const allowedHolders = [id, claim.id];
+  const members = listMembers(configuration).map((member) => ({
+    id: member,
+    address: addressBook.getAddress(member),
+  }));
+  const holder = [...members, ...addressBook.claims].find(
+    (other) => !allowedHolders.includes(other.id) && other.address === address,
+  );
+  if (role === "leader" && holder !== undefined) {
+    const message = `Address ${address} belongs to node ${holder.id}. Use another address, or remove or replace node ${holder.id}.`;
+    throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+  }
+  addressBook.claims.add(claim);
+  return claim;
+}
+
+/**
+ * Returns the change context for a node that becomes a voter. An existing member gets none: its
+ * address may change before the promotion, and neither the promotion nor a retry may revert that.
+ */
+function createChangeContext(
+  { group: { raft, addressBook } }: LeaderContext,
+  id: NodeId,
+  address: string,
+): { readonly context?: Uint8Array } {
+  const { role, configuration } = raft.status();
+  const current = listMembers(configuration).includes(id) ? addressBook.getAddress(id) : null;
+  if (current === null) return { context: addressBook.encodeChangeContext(address) };
+  if (role !== "leader" || current === address) return {};
+  const message = `Node ${id} is already a member at ${current}. Change its address first with updateAddress() or "octopii members move", then make it a voter.`;
+  throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+}
+
+/** The components that the leader needs to run an admin operation. */
+interface LeaderContext {
+  readonly group: RaftGroup;
+  readonly memberCalls: MemberCalls;
+}
+
+/**
+ * Appends a skip entry for `index`. The leader must have halted at that entry, and no reachable
+ * member may have applied it: if one member can apply it, the others can be fixed to do so, and no
+ * command needs to be lost.
+ */
+async function skipOnLeader(
+  leader: LeaderContext,
+  index: Index,
+  limits: CallOptions & { readonly timeoutMs: number },
+): Promise<void> {
+  const { raft, stateMachine } = leader.group;
+  const { id, role, configuration } = raft.status();
+  if (role !== "leader")
+    throw new CoreError(
+      "OCTOPII_UNAVAILABLE",
+      "Only the leader can skip an entry, and no leader is known.",
+    );
+  if (stateMachine.hasSkipped(index)) return;
+  if (stateMachine.halt?.index !== index)
+    throw rejectedError(
+      `the leader, node ${id}, has not halted at entry ${index}${describeHalt(stateMachine)}`,
+    );
+  const others = listMembers(configuration).filter((member) => member !== id);
+  const applied = await Promise.all(
+    others.map((member) => fetchAppliedIndex(leader, member, limits)),
+  );
+  const healthy = others.filter((_, i) => (applied[i] as Index) >= index);
+  if (healthy.length > 0) {
+    throw rejectedError(
+      `node ${healthy.join(" and ")} applied entry ${index} successfully. Find out how the halted nodes differ, then restart them`,
+    );
+  }
+  unwrapResult(await raft.propose(encodeSkip(index), limits));
+}
+
+function describeHalt({ halt }: ReplicatedStateMachine): string {
+  return halt === null ? "" : `, but at entry ${halt.index}`;
+}
+
+const rejectedError = (why: string): CoreError =>
+  new CoreError("OCTOPII_CORE_CHANGE_REJECTED", `Cannot skip the entry: ${why}.`);
+
+/** Returns the member's applied index, or 0 if it does not respond. */
+async function fetchAppliedIndex(
+  { memberCalls }: LeaderContext,
+  member: NodeId,
+  { timeoutMs, signal }: CallOptions,
+): Promise<Index> {
+  const options = {
+    timeoutMs: Math.min(statusTimeoutMs, timeoutMs ?? statusTimeoutMs),
+    ...(signal !== undefined && { signal }),
+  };
+  try {
+    return (await memberCalls.callNow(member, statusMethod, undefined, options)).appliedIndex;
+  } catch {
+    signal?.throwIfAborted();
+    return 0;
+  }
+}

@@ -1,0 +1,88 @@
+import { raftDefaults } from "@octopii/raft";
+import type { Components } from "../components/components.js";
+import { expectSpaceForFile } from "../disk/expect-space.js";
+import type { StorageContext } from "../disk/open-storage.js";
+import type { Timekeeper } from "../features/timekeeper/timekeeper.js";
+import { restoreIfEmpty } from "../recovery/restore-if-empty.js";
+import { readIdentity } from "../storage/directory/identity-file.js";
+import type { BackupMoment } from "../types/backup.js";
+import type { BackedUpNode, BackupHost } from "../types/backup-extension.js";
+import {
+  openOldestSnapshot,
+  openSnapshotBackup,
+  type SnapshotParts,
+  type SnapshotSettings,
+  takeSnapshot,
+  waitForConfirmation,
+} from "./snapshot-backup.js";
+
+export type BackupSettings = SnapshotSettings & StorageContext & Pick<BackedUpNode, "dependencies">;
+export interface BackupParts extends SnapshotParts, Pick<Components, "bootstrapper" | "wal"> {
+  readonly timekeeper: Timekeeper;
+  readonly backup: { position: BackupMoment | null };
+}
+
+/** Returns the view that a continuous backup has of a node before its start. */
+export function createBackupHost(context: BackupSettings): BackupHost {
+  const { config, dependencies } = context;
+  return {
+    id: config.id,
+    cluster: config.cluster,
+    memberCount: config.members.length,
+    dependencies,
+    async readClusterId() {
+      // Opening the directory reports a file that cannot be read.
+      const identity = await readIdentity(dependencies.fileSystem, config.directory).catch(
+        () => null,
+      );
+      return identity === null || identity === "corrupt" ? 0 : identity.clusterId;
+    },
+    restoreIfEmpty: (write) => restoreIfEmpty(context, write),
+  };
+}
+
+/** Returns the view that a continuous backup has of a started node. */
+export function createBackedUpNode(context: BackupSettings, running: BackupParts): BackedUpNode {
+  const { config, dependencies } = context;
+  const { group, backup, bootstrapper, timekeeper, wal } = running;
+  const { maxCatchUpBytes = raftDefaults.maxCatchUpBytes } = config.raft;
+  return {
+    id: config.id,
+    cluster: config.cluster,
+    dependencies,
+    get clusterId() {
+      return bootstrapper.clusterId;
+    },
+    get isStopped() {
+      return group.raft.stoppedBy !== null;
+    },
+    get isApplying() {
+      return group.stateMachine.halt === null && group.stateMachine.damage.description === null;
+    },
+    get position() {
+      return backup.position;
+    },
+    set position(position) {
+      backup.position = position;
+    },
+    status: () => group.raft.status(),
+    getClusterTime: () => timekeeper.now(),
+    readEntries: (from, to) => group.history.read(from, to),
+    // Beyond this size, a gap in the backup is better than a full disk.
+    retainLog: (index) =>
+      group.raft.retainLog(wal.status().liveBytes < maxCatchUpBytes ? index : Infinity),
+    expectConsistentLog: () => group.expectConsistentLog(),
+    expectMajorityState: () => group.expectMajorityState(),
+    takeSnapshot: (signal) => takeSnapshot(context, running, signal),
+    openSnapshot: (moment) => openSnapshotBackup(context, running, moment),
+    openOldestSnapshot: (time) => openOldestSnapshot(context, running, time),
+    waitForConfirmation: (index, signal) =>
+      waitForConfirmation(context, running, { index }, signal),
+    expectSpace: (directory, bytes) => expectSpaceForFile(context, directory, bytes),
+    setAlarm(message) {
+      if (message === null) group.alarms.clear("backupLate");
+      else group.alarms.raise({ type: "backupLate", message });
+    },
+    fail: (error) => group.raft.fail(error),
+  };
+}

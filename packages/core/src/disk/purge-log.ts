@@ -1,0 +1,73 @@
+import { entryTopic } from "@octopii/raft-server/internal";
+import type { Components, Settings } from "../components/components.js";
+import type { AttemptLimits } from "../protocol/retry.js";
+import type { BackupMoment } from "../types/backup.js";
+import { CoreError } from "../types/errors.js";
+import { expectSpaceForSnapshot, type SpaceParts, type SpaceSettings } from "./expect-space.js";
+
+const pollMs = 50;
+
+export type PurgeSettings = SpaceSettings & Settings<"clock">;
+export interface PurgeParts extends SpaceParts, Pick<Components, "wal" | "retryTimers"> {
+  readonly backup: { readonly position: BackupMoment | null };
+}
+
+/**
+ * Removes every committed entry and every older snapshot from this node's files, so that they hold
+ * no value that has been deleted. Waits until a continuous backup has those entries.
+ * @param keepsPrevious - Keeps the node's current snapshot and the log after it. A new snapshot is
+ *   still taken, so that the next call removes them.
+ * @returns The last index that was removed.
+ * @throws {CoreError} `TIMEOUT`, `UNAVAILABLE`, or `BACKUP_FAILED` if a snapshot does not fit.
+ */
+export async function purgeLog(
+  context: PurgeSettings,
+  running: PurgeParts,
+  limits: AttemptLimits,
+  keepsPrevious = false,
+): Promise<number> {
+  const { config, dependencies } = context;
+  const { group, wal, snapshots, backup, retryTimers } = running;
+  const { raft } = group;
+  const deadline = dependencies.clock.now() + limits.timeoutMs;
+  const waitUntil = async (isDone: () => Promise<boolean> | boolean, cause: string) => {
+    while (!(await isDone())) {
+      if (dependencies.clock.now() + 2 * pollMs >= deadline)
+        throw new CoreError("OCTOPII_TIMEOUT", `Node ${config.id} kept its log: ${cause}.`);
+      await retryTimers.sleep(pollMs, limits.signal);
+    }
+  };
+  const snapshotsPath = `${config.directory}/snapshots`;
+  const hasOnlySnapshotsFrom = async (index: number): Promise<boolean> => {
+    const current = (await snapshots.list(0)).filter((snapshot) => snapshot.index >= index);
+    // A superseded snapshot is not listed, but its file stays until its last reader has finished.
+    const names = await dependencies.fileSystem.readDirectory(snapshotsPath);
+    return names.filter((name) => name.endsWith(".snapshot")).length === current.length;
+  };
+  const committed = await raft.readIndex(limits);
+  const index = keepsPrevious ? raft.status().snapshotIndex : committed;
+  if (config.backup !== null) {
+    await waitUntil(
+      () => (backup.position?.index ?? 0) >= index,
+      `the continuous backup lacks entry ${index}. Check the destination, and retry`,
+    );
+    raft.retainLog(index);
+  }
+  await expectSpaceForSnapshot(context, running, "purge");
+  const compaction = keepsPrevious ? "previous" : "unretained";
+  // A call may join a snapshot that began before `committed`.
+  for (let taken = 0; taken < committed; ) taken = (await raft.snapshot(limits, compaction)).index;
+  await waitUntil(
+    async () => wal.bounds(entryTopic(0)).first > index && (await hasOnlySnapshotsFrom(index)),
+    "a member that is catching up or a backup is reading it. Retry when that has finished",
+  );
+  const { lastSegment } = wal.status();
+  await wal.sync();
+  await wal.reclaim(true);
+  // Otherwise a power loss could bring the removed files back.
+  for (const path of [snapshotsPath, wal.status().directory])
+    await dependencies.fileSystem.syncDirectory(path);
+  if (wal.status().firstSegment > lastSegment) return index;
+  const message = `Node ${config.id} could not rewrite its log files. Its log messages name the cause. Fix that, and retry.`;
+  throw new CoreError("OCTOPII_UNAVAILABLE", message);
+}

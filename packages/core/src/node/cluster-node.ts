@@ -1,0 +1,511 @@
+import {
+  aNumber,
+  anObject,
+  checkArgument,
+  checkOptions,
+  integer,
+  PendingWork,
+  rule,
+  settlesWithin,
+} from "@octopii/common";
+import type { Metrics, NodeId, Outcome, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
+import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
+import { createShippingLane } from "@octopii/shipping-lane";
+import { serveSerialNumbers } from "../admin/revoke-certificate.js";
+import { runAdminRequest } from "../admin/run-admin-request.js";
+import { createBackedUpNode, createBackupHost } from "../backup/backed-up-node.js";
+import { NodeBackups } from "../backup/node-backups.js";
+import { MemberLane, type NodeLane } from "../components/node-lane.js";
+import { purgeLog } from "../disk/purge-log.js";
+import { Handover, serveHandover } from "../leadership/handover.js";
+import { CommitTimer } from "../monitoring/commit-timer.js";
+import { NodeEventEmitter, type NodeEvents } from "../monitoring/node-event-emitter.js";
+import { Recorders } from "../monitoring/recorders.js";
+import { type EmbeddedNodeDependencies, resolveDependencies } from "../options/dependencies.js";
+import { audit } from "../permissions/audit.js";
+import { anOperation, Permissions } from "../permissions/permissions.js";
+import type { AdminRequest } from "../protocol/admin-request.js";
+import { AdminBase } from "../protocol/cluster-admin.js";
+import { encodePlain } from "../protocol/envelope.js";
+import { leaderMethod, statusMethod } from "../protocol/methods.js";
+import { type AttemptLimits, noOptions, RetryContext, RetryState } from "../protocol/retry.js";
+import { RetryTimers } from "../protocol/retry-timers.js";
+import { openSession, type Session } from "../protocol/session.js";
+import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
+import { authorizeCommand } from "../rpc/authorize-command.js";
+import { Forwarder } from "../rpc/forwarder.js";
+import { LeaderPolls } from "../rpc/leader-polls.js";
+import { type ServedNode, serveNode } from "../rpc/node-service.js";
+import { proposeOnce, validateRemoteEntry } from "../rpc/propose-once.js";
+import { canReadNow, catchUpForQuery, expectRecovered, QueryRunner } from "../rpc/query-runner.js";
+import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
+import type { RunningBackup } from "../types/backup-extension.js";
+import type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
+import type { CommandCall } from "../types/command-call.js";
+import {
+  CoreError,
+  configurationError,
+  findBytesError,
+  findCommandError,
+} from "../types/errors.js";
+import type { NodeConfig } from "../types/node-options.js";
+import type { NodeOperation } from "../types/operation.js";
+import { findAddresseeError } from "../types/state-machine.js";
+import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
+import { drainNode } from "./drain-node.js";
+import { instrumentNode } from "./instrument-node.js";
+import type { EmbeddedNode, LeaderCallOptions } from "./node.js";
+import type { NodeContext, RunningNode } from "./node-context.js";
+import { getPeerProgress, getStatus } from "./node-status.js";
+import { openNode } from "./open-node.js";
+
+type StartedNode = RunningNode & { readonly forwarder: Forwarder };
+
+const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" in Object(value));
+
+/**
+ * Implements the node's lifecycle, and the deadline and retries of each call. `openNode` opens the
+ * components.
+ */
+export class ClusterNode extends AdminBase implements EmbeddedNode {
+  readonly shippingLane: NodeLane;
+  readonly #context: NodeContext;
+  readonly #retryTimers: RetryTimers;
+  readonly #queries: QueryRunner;
+  /** The proposals and queries that `close()` waits for. */
+  readonly #pending = new PendingWork();
+  readonly #leaderPolls: LeaderPolls;
+  readonly #backups: NodeBackups;
+  readonly #closed = new AbortController();
+  #continuousBackup: RunningBackup | undefined;
+  #running: StartedNode | null = null;
+  #isAccepting = true;
+  #isElectionEnabled = true;
+  #starting: Promise<void> | null = null;
+  #closing: Promise<void> | null = null;
+
+  constructor(config: NodeConfig, provided: EmbeddedNodeDependencies) {
+    super();
+    const dependencies = resolveDependencies(provided, config, () => this.close());
+    this.#retryTimers = new RetryTimers(dependencies.scheduler);
+    this.#queries = new QueryRunner(dependencies.clock, dependencies.scheduler);
+    const { clock, scheduler, fileSystem, logger } = dependencies;
+    const lane = createShippingLane(
+      { clock, scheduler, fileSystem, logger, random: dependencies.random.fork("shipping-lane") },
+      config.shippingLane,
+    );
+    const { authorize, onOffer } = dependencies;
+    const permissions = new Permissions(config.cluster, authorize, logger);
+    permissions.showsStatusToRemoved = config.discovery !== null;
+    lane.onOffer = onOffer && permissions.guardOffers(onOffer);
+    this.shippingLane = new MemberLane(lane, (getConnection, options) =>
+      this.#createRetryContext(options).run(async () => getConnection(this.#expectRunning().peers)),
+    );
+    const recorders = new Recorders(clock);
+    this.#context = {
+      config,
+      dependencies,
+      lane,
+      permissions,
+      retryTimers: this.#retryTimers,
+      recorders,
+      commitTimer: new CommitTimer(clock, (latencyMs) => recorders.recordCommit(latencyMs)),
+      events: new NodeEventEmitter(dependencies.scheduler, dependencies.logger),
+    };
+    this.#backups = new NodeBackups(this.#context, {
+      expectReady: () => this.#expectReady(),
+      attempts: (options) => this.#createRetryContext(options),
+    });
+    this.#leaderPolls = new LeaderPolls(() => this.status(), this.events, scheduler);
+  }
+
+  get events(): NodeEvents {
+    return this.#context.events.emitter;
+  }
+
+  get id(): NodeId {
+    return this.#context.config.id;
+  }
+
+  start(): Promise<void> {
+    if (this.#closing !== null)
+      return Promise.reject(
+        new CoreError(
+          "OCTOPII_CLOSED",
+          "The node is closed and cannot be restarted. Create a new one.",
+        ),
+      );
+    this.#starting ??= this.#start();
+    return this.#starting;
+  }
+
+  propose(command: Uint8Array, options: CallOptions = noOptions): Promise<Uint8Array> {
+    const rejection = findCommandError(command, this.#context.config.maxEntryBytes);
+    return rejection === null
+      ? this.#proposeEntry(encodePlain(command), options)
+      : Promise.reject(rejection);
+  }
+
+  proposeAsLeader(command: Uint8Array): Promise<Uint8Array> {
+    const { maxEntryBytes, requestTimeoutMs: timeoutMs } = this.#context.config;
+    const rejection = findCommandError(command, maxEntryBytes);
+    if (rejection !== null) return Promise.reject(rejection);
+    try {
+      const { group } = this.#expectRunning();
+      return group.proposeBatch(encodePlain(command), timeoutMs, this.#pending);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async runOnLeader<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    runHere: (limits: AttemptLimits) => Promise<Response>,
+    options: LeaderCallOptions = {},
+  ): Promise<Response> {
+    checkArgument("runOnLeader()", "options", options, anObject);
+    const { context, idempotent, reserved, ...limits } = options;
+    const onLeaderChange = idempotent ? "abandon" : "drain";
+    const call = { method, request, runHere, context, onLeaderChange, reserved } as const;
+    const isAccepted = this.#isAccepting || (idempotent && this.#running?.forwarder.isResigning);
+    return this.#createRetryContext({ ...limits, retry: false }).run(
+      (attempt) => this.#expectRunning(!!isAccepted).forwarder.run(call, attempt),
+      undefined,
+      this.#pending,
+    );
+  }
+
+  openSession(options: CallOptions = {}): Promise<Session> {
+    const { clock } = this.#context.dependencies;
+    const { maxEntryBytes, requestTimeoutMs } = this.#context.config;
+    const host = {
+      clock,
+      retryTimers: this.#retryTimers,
+      requestTimeoutMs,
+      findCommandError: (command: Uint8Array) => findCommandError(command, maxEntryBytes),
+      send: (bytes: Uint8Array, limits: CallOptions) => this.#proposeEntry(bytes, limits),
+      query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
+    };
+    return openSession(host, options);
+  }
+
+  query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
+    return this.#query(request, options);
+  }
+
+  canReadNow(consistency: Consistency): boolean {
+    return this.#running !== null && this.#isAccepting && canReadNow(this.#running, consistency);
+  }
+
+  /** @param remote - The call, if the query came from another process. */
+  async #query(
+    request: Uint8Array,
+    options: QueryOptions,
+    remote?: RpcContext,
+  ): Promise<Uint8Array> {
+    const invalid = findBytesError("The query", request) ?? this.#findAddresseeError(options);
+    if (invalid !== null) throw invalid;
+    const wasAccepted = this.#isAccepting;
+    const retry = this.#createRetryContext(options);
+    const attempt = async (limits: AttemptLimits): Promise<Uint8Array> => {
+      const running = this.#expectRunning(wasAccepted);
+      await catchUpForQuery(running, options?.consistency, limits, remote);
+      return this.#queries.query(running.group.stateMachine, request, retry, remote);
+    };
+    return retry.run(attempt, undefined, this.#pending);
+  }
+
+  status(): NodeStatus {
+    const lastBackupAt = this.#continuousBackup?.restorableAt ?? null;
+    return getStatus(this.#context, this.#running, this.#isStopped, lastBackupAt);
+  }
+
+  instrument(metrics: Metrics): Instrumentation {
+    const getRunning = (): RunningNode | null => this.#running;
+    return instrumentNode(metrics, this.#context, () => this.status(), getRunning);
+  }
+
+  async memberStatus(member: NodeId, options: CallOptions = {}): Promise<NodeStatus> {
+    return member === this.id ? this.status() : this.call(member, statusMethod, undefined, options);
+  }
+
+  get clusterId(): number {
+    return this.#running?.bootstrapper.clusterId ?? 0;
+  }
+
+  get listenAddress(): string {
+    return (this.#running ?? this.#context.config).listenAddress;
+  }
+
+  get isRestored(): boolean {
+    return this.#running?.bootstrapper.isRestored ?? false;
+  }
+
+  get clusterTime(): number | null {
+    return this.#running?.timekeeper.now() ?? null;
+  }
+
+  get isLeader(): boolean {
+    return !this.#isStopped && this.#running?.group.raft.leaderId === this.id;
+  }
+
+  get leader(): NodeId | null {
+    return this.status().leaderId || null;
+  }
+
+  membership(): readonly MemberStatus[] {
+    return this.status().members;
+  }
+
+  peerProgress(): readonly PeerProgress[] {
+    const raft = this.#running?.group.raft;
+    return raft === undefined || this.#isStopped ? [] : getPeerProgress(raft.status());
+  }
+
+  listRevokedCertificates(options: CallOptions = {}): Promise<readonly string[]> {
+    return this.#createRetryContext(options).run(async (attempt) => {
+      const { raft, stateMachine } = this.#expectReady().group;
+      await raft.readIndex(attempt);
+      return stateMachine.revoked.list();
+    }, new RetryState(true));
+  }
+
+  protected operate(request: AdminRequest, options: CallOptions): Promise<void> {
+    return this.#operate(request, options);
+  }
+
+  snapshot(options: CallOptions = {}): Promise<number> {
+    return this.#createRetryContext(options).run(
+      async (attempt) => (await this.#expectRunning().group.raft.snapshot(attempt)).index,
+    );
+  }
+
+  backup(target: BackupTarget, options: BackupOptions = {}): Promise<BackupInfo> {
+    audit(this.#context.dependencies.logger, "allowed", { operation: "backup", caller: undefined });
+    return this.#backups.write(target, options);
+  }
+
+  campaign(): void {
+    this.#expectRunning().group.raft.campaign();
+  }
+
+  setElectionEnabled(isEnabled: boolean): void {
+    this.#expectRunning().group.raft.setElectionEnabled(isEnabled);
+    this.#isElectionEnabled = isEnabled;
+  }
+
+  async logEntries(from: number, options: LogEntriesOptions = {}): Promise<readonly LogEntry[]> {
+    checkArgument("logEntries()", "from", from, aNumber);
+    checkOptions("logEntries()", options, { to: aNumber, maxBytes: aNumber });
+    return this.#expectRunning().group.readEntries(from, options);
+  }
+
+  async call<Request, Response>(
+    member: NodeId,
+    method: Method<Request, Response>,
+    request: Request,
+    options: CallOptions & { readonly metadata?: RpcMetadata } = {},
+  ): Promise<Response> {
+    checkArgument("call()", "member", member, integer(1));
+    checkArgument("call()", "options", options, anObject);
+    const { metadata, ...limits } = options;
+    const { memberCalls } = this.#expectRunning();
+    return memberCalls.call(
+      member,
+      method,
+      request,
+      this.#createRetryContext(limits),
+      metadata === undefined ? {} : { metadata },
+    );
+  }
+
+  stream: EmbeddedNode["stream"] = (...call) =>
+    this.#expectRunning().memberCalls.streamNow(...call);
+
+  notify<Message>(
+    member: NodeId,
+    method: OneWayMethod<Message>,
+    message: Message,
+    options: NotifyOptions = {},
+  ): boolean {
+    checkArgument("notify()", "member", member, integer(1));
+    return this.#expectRunning().memberCalls.notify(member, method, message, options);
+  }
+
+  checkPermission(peer: PeerIdentity, operation: NodeOperation | "internal"): void {
+    checkArgument("checkPermission()", "peer", peer, aPeer);
+    checkArgument("checkPermission()", "operation", operation, anOperation);
+    this.#expectRunning();
+    const denial = this.#context.permissions.findDenial(peer, operation);
+    if (denial !== null) throw denial;
+  }
+
+  authorizeCommand(call: CommandCall): void {
+    const { context } = call;
+    if (context) checkArgument("authorizeCommand()", "context.peer", context.peer, aPeer);
+    authorizeCommand(this.#context, call);
+  }
+
+  getNoSpaceReason(pendingBytes = 0): string | null {
+    checkArgument("getNoSpaceReason()", "pendingBytes", pendingBytes, aNumber);
+    return this.#running?.diskMonitor.getNoSpaceReason(pendingBytes) ?? null;
+  }
+
+  reportOverload(cause: string): void {
+    this.#running?.alarmMonitor.reportOverload(cause);
+  }
+
+  handOver: EmbeddedNode["handOver"] = async (isEligible, onTransfer) => {
+    if (this.#running === null || !this.#isAccepting) return;
+    const auditTransfer = (id: NodeId): void => {
+      onTransfer(id);
+      const call = { operation: "transferLeadership", arguments: { id }, caller: undefined };
+      audit(this.#context.dependencies.logger, "allowed", call);
+    };
+    const options = { isEligible, onTransfer: auditTransfer, timeoutMs: Infinity };
+    await new Handover(this.#context, this.#running, options).run();
+  };
+
+  get credentials(): TlsCredentials | null {
+    return this.#running?.managedTransport?.credentials ?? null;
+  }
+
+  async replaceCredentials(credentials: TlsCredentials): Promise<void> {
+    const { managedTransport } = this.#expectRunning();
+    if (managedTransport === null)
+      throw configurationError([
+        "this node uses a transport that was passed in, so replace the credentials on that transport",
+      ]);
+    await managedTransport.replaceCredentials(credentials);
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #start(): Promise<void> {
+    const { backup, maxEntryBytes } = this.#context.config;
+    if (backup) await backup.prepare(createBackupHost(this.#context), this.#closed.signal);
+    const running = await openNode(this.#context);
+    this.#continuousBackup = backup?.start(createBackedUpNode(this.#context, running));
+    this.#running = { ...running, forwarder: new Forwarder(this.#context, running) };
+    const served: ServedNode = {
+      propose: async (data, options, context) => {
+        validateRemoteEntry(this.#context, data, context);
+        return this.#proposeEntry(data, options, context);
+      },
+      query: (request, options, context) => this.#query(request, options, context),
+      operate: (request, options, context) => this.#operate(request, options, context),
+      listRevoked: (options) => this.listRevokedCertificates(options),
+      snapshot: (options) => this.snapshot(options),
+      purgeLog: (options) =>
+        this.#createRetryContext(options).run((limits) => purgeLog(this.#context, running, limits)),
+      status: () => this.status(),
+    };
+    serveNode(running.rpc.router, served, maxEntryBytes);
+    this.#backups.start(running.rpc.router);
+    serveSerialNumbers(running);
+    serveHandover(running, () => this.#closing === null && this.#isElectionEnabled);
+    running.rpc.router.handle(leaderMethod, (afterTerm) => this.#leaderPolls.poll(afterTerm));
+  }
+
+  get #isStopped(): boolean {
+    return (
+      this.#running === null || this.#running.group.raft.stoppedBy !== null || !this.#isAccepting
+    );
+  }
+
+  /**
+   * @param data - The entry's bytes, already encoded as an envelope.
+   * @param context - The call, if the entry came from another process.
+   */
+  #proposeEntry(data: Uint8Array, options: CallOptions, context?: RpcContext): Promise<Uint8Array> {
+    const mismatch = this.#findAddresseeError(options);
+    if (mismatch !== null) return Promise.reject(mismatch);
+    const wasAccepted = this.#isAccepting;
+    const attempt = (limits: AttemptLimits): Promise<Uint8Array> =>
+      proposeOnce(this.#context, this.#expectReady(wasAccepted), data, limits, context);
+    return this.#createRetryContext(options).run(attempt, undefined, this.#pending);
+  }
+
+  #findAddresseeError(options: CallOptions | null): CoreError | null {
+    return findAddresseeError(options?.stateMachine, this.#context.dependencies.stateMachine.name);
+  }
+
+  #operate(request: AdminRequest, options: CallOptions, context?: RpcContext): Promise<void> {
+    const expectReady = (): StartedNode => this.#expectReady();
+    const dependencies = {
+      node: this.#context,
+      joining: this.#running?.joining ?? null,
+      expectReady,
+    };
+    return runAdminRequest(dependencies, request, this.#createRetryContext(options), context);
+  }
+
+  async #close(): Promise<void> {
+    const { config, dependencies } = this.#context;
+    if (await settlesWithin(this.#shutDown(), config.closeTimeoutMs, dependencies.scheduler))
+      return;
+    // Stops the timers. The files are closed later, if the disk recovers.
+    void dependencies.closeTasks();
+    const message = `Node ${config.id} did not close within ${config.closeTimeoutMs} ms: the disk or the state machine does not respond. ${config.directory} may still be locked. Check the disk and end the process; acknowledged writes are safe.`;
+    throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });
+  }
+
+  async #shutDown(): Promise<void> {
+    this.#leaderPolls.close();
+    this.#closed.abort(closed());
+    const stopAccepting = (): boolean => (this.#isAccepting = false);
+    if (this.#running === null) stopAccepting();
+    else await drainNode(this.#context, this.#running, this.#pending, stopAccepting);
+    await this.#continuousBackup?.flush(this.#context.config.closeTimeoutMs / 4);
+    this.#retryTimers.close(closed());
+    this.#running?.forwarder.close(closed("unknown"));
+    // Let a start in progress finish, or fail and clean up, before closing anything.
+    await this.#starting?.catch(() => undefined);
+    const { lane, dependencies } = this.#context;
+    await lane.close();
+    await (this.#running?.close() ?? dependencies.closeTasks());
+  }
+
+  /** A node that may not vote yet still forwards requests, if it knows a leader. */
+  #expectReady(isAccepted?: boolean): StartedNode {
+    const running = this.#expectRunning(isAccepted);
+    if (running.group.raft.leaderId === 0) expectRecovered(running);
+    return running;
+  }
+
+  /** @param isAccepted - Stays true for the retries of a call that began before `close()`. */
+  #expectRunning(isAccepted = this.#isAccepting): StartedNode {
+    if (this.#running !== null && isAccepted) return this.#running;
+    throw this.#closing === null
+      ? new CoreError("OCTOPII_CLOSED", "The node has not been started. Await start() first.")
+      : closed();
+  }
+
+  #createRetryContext(options: CallOptions): RetryContext {
+    const { dependencies, config } = this.#context;
+    return new RetryContext(
+      dependencies.clock,
+      this.#retryTimers,
+      options,
+      config.requestTimeoutMs,
+      this.#describeUnreachable,
+    );
+  }
+
+  readonly #describeUnreachable = (): string[] => {
+    if (this.#running === null) return [];
+    const { links, joining } = this.#running;
+    return [...links.describeUnreachable(), joining.getFailure()].filter((cause) => cause !== null);
+  };
+}
+
+const closed = (outcome: Outcome = "failed"): CoreError =>
+  new CoreError("OCTOPII_CLOSED", "The node is closed.", { outcome });

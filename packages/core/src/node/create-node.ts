@@ -1,0 +1,41 @@
+import {
+  type EmbeddedNodeDependencies,
+  type NodeDependencies,
+  validateDependencies,
+} from "../options/dependencies.js";
+import { resolveNodeOptions } from "../options/resolve-options.js";
+import { configurationError } from "../types/errors.js";
+import type { NodeOptions } from "../types/node-options.js";
+import { ClusterNode } from "./cluster-node.js";
+import type { EmbeddedNode, Node } from "./node.js";
+
+/**
+ * Creates a node. It performs no I/O until {@link Node.start} is called.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
+ */
+export function createNode(options: NodeOptions, dependencies: NodeDependencies): Node {
+  return createEmbeddedNode(options, dependencies);
+}
+
+/**
+ * Like `createNode`, with the hooks and members that a layer such as `@octopii/store` needs.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
+ */
+export function createEmbeddedNode(
+  options: NodeOptions,
+  dependencies: EmbeddedNodeDependencies,
+): EmbeddedNode {
+  validateDependencies(dependencies, options?.maxDataBytes !== undefined);
+  const config = resolveNodeOptions(options, dependencies.transport !== undefined);
+  if (options.backup === undefined) return new ClusterNode(config, dependencies);
+  const { stateMachine, continuousBackup } = dependencies;
+  if (stateMachine.snapshot === undefined)
+    throw configurationError(["backup needs a state machine with snapshot() and restore()"]);
+  if (continuousBackup === undefined)
+    throw configurationError([
+      'backup needs the dependency continuousBackup. Run "npm install @octopii/backup", and pass its export of that name beside the stateMachine',
+    ]);
+  const isSingle = config.members.length === 1 && !config.join && config.discovery === null;
+  const backup = continuousBackup.configure(options.backup, isSingle);
+  return new ClusterNode({ ...config, backup }, dependencies);
+}

@@ -1,0 +1,44 @@
+import type { PendingWork } from "@octopii/common";
+import type { Settings } from "../components/components.js";
+import { Handover, type HandoverParts, type HandoverSettings } from "../leadership/handover.js";
+import type { Forwarder } from "../rpc/forwarder.js";
+
+/**
+ * Runs the steps of `close()` that need a running Raft group: the application's `beforeClose`, the
+ * handover, and the wait for pending calls. They share the handover's deadline. Never rejects.
+ */
+export async function drainNode(
+  context: HandoverSettings & Settings<"beforeClose">,
+  parts: HandoverParts & { readonly forwarder: Forwarder },
+  pending: PendingWork,
+  stopAccepting: () => void,
+): Promise<void> {
+  const { id, electionTimeoutMs } = context.config;
+  const { beforeClose, clock, logger } = context.dependencies;
+  const handover = new Handover(context, parts);
+  let leaderlessSince: number | null = null;
+  const canCommit = (): boolean => {
+    const { leaderId } = parts.group.raft;
+    if (leaderId !== 0)
+      return leaderId === id ? handover.hasQuorum() : handover.isConnected(leaderId);
+    // Wait for a transfer, but not for an election: the other members may be closing too.
+    leaderlessSince ??= clock.now();
+    return handover.hasQuorum() && clock.now() - leaderlessSince < electionTimeoutMs / 4;
+  };
+  if (beforeClose !== null) {
+    const controller = new AbortController();
+    const run = async (): Promise<void> => beforeClose(controller.signal);
+    const finished = run().catch((error: unknown) => logger.error({ error }, "beforeClose failed"));
+    // Leave time for the transfer, since this node's disk may be what the application waits for.
+    const until = clock.now() + (handover.deadline - clock.now()) / 3;
+    const isDrained = await handover.wait(finished, () => clock.now() < until && canCommit());
+    // The application serves remote calls until the abort, so they do not wait for the probe.
+    if (isDrained) await handover.prepare();
+    controller.abort();
+  }
+  stopAccepting();
+  parts.forwarder.isResigning = true;
+  await handover.run();
+  parts.forwarder.isResigning = false;
+  await handover.wait(pending.waitUntilIdle(), canCommit);
+}

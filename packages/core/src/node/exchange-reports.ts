@@ -1,0 +1,72 @@
+import type { NodeId } from "@octopii/interfaces";
+import { listMembers } from "@octopii/raft";
+import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
+import type { Components, Feature } from "../components/components.js";
+import type { BusyLeaderRelief } from "../features/busy-leader.js";
+import type { StateChecker } from "../features/state-checker/state-checker.js";
+import type { Timekeeper, TimeReport } from "../features/timekeeper/timekeeper.js";
+import type { HashReport } from "../replication/divergence/divergence-detector.js";
+import type { BackupMoment } from "../types/backup.js";
+import type { NodeConfig } from "../types/node-options.js";
+
+/** The message that each member sends to the others once per round. */
+export interface MemberReport {
+  readonly time: TimeReport;
+  /** Null between rounds, and while the sender has no state to compare. */
+  readonly hashes: HashReport | null;
+  /** How long a turn of the sender's event loop takes, in milliseconds. */
+  readonly turnMs: number;
+  /** The end of the continuous backup, if the sender knows of one. */
+  readonly backup?: BackupMoment;
+}
+
+export const memberReportMethod: OneWayMethod<MemberReport> = defineOneWay(
+  "octopii.report",
+  cborCodec<MemberReport>(),
+);
+
+/** The features that have a field in the report. */
+interface Reporters {
+  readonly timekeeper: Timekeeper;
+  readonly stateChecker: StateChecker;
+  readonly busyLeader: BusyLeaderRelief;
+  readonly backup: { position: BackupMoment | null };
+}
+
+interface ReportExchange extends Feature {
+  send(member: NodeId, time: TimeReport, hashes?: HashReport | null): void;
+}
+
+/**
+ * Sends the features' reports to each other member in one message per round, and passes on the
+ * ones that arrive. A lost report is made up for by the next one.
+ */
+export function exchangeReports(
+  { id, cluster }: NodeConfig,
+  { rpc, memberCalls, group: { raft } }: Pick<Components, "rpc" | "memberCalls" | "group">,
+  { timekeeper, stateChecker, busyLeader, backup }: Reporters,
+): ReportExchange {
+  rpc.router.onOneWay(memberReportMethod, (report, { peer }) => {
+    const from = listMembers(raft.status().configuration).find((member) => member === peer.nodeId);
+    if (from === undefined || (peer.cluster ?? cluster) !== cluster) return;
+    timekeeper.receive(from, report.time);
+    busyLeader.receive(from, report.turnMs);
+    if (from === raft.leaderId) backup.position = report.backup ?? null;
+    if (report.hashes !== null) stateChecker.receive(from, report.hashes);
+  });
+  const send: ReportExchange["send"] = (member, time, hashes = null) => {
+    const report = {
+      time,
+      hashes,
+      turnMs: busyLeader.turnMs,
+      ...(backup.position && { backup: backup.position }),
+    };
+    memberCalls.notify(member, memberReportMethod, report, {});
+  };
+  const runRound = (): void => {
+    for (const member of listMembers(raft.status().configuration))
+      if (member !== id)
+        send(member, timekeeper.createReport(member), stateChecker.createReport(member));
+  };
+  return { send, runRound };
+}

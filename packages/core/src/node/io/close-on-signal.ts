@@ -1,0 +1,136 @@
+import type { ServerResponse } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
+import { checkArgument, checkOptions, describeCause, withMethods } from "@octopii/common";
+import { printToStderr } from "@octopii/system";
+import type { NodeEvents } from "../../monitoring/node-event-emitter.js";
+
+interface Target {
+  close(): unknown;
+  readonly events?: NodeEvents;
+  readonly cluster?: { readonly events: NodeEvents };
+}
+
+const signals = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
+/** A terminal, npm and a supervisor may each send a signal for one stop request. */
+const signalDebounceMs = 500;
+
+/** One entry for each call. The process exits only when all of them have closed. */
+const registrations = new Set<{ readonly target: Target }>();
+let signalledAt: number | null = null;
+let isClosing = false;
+let exitCode = 0;
+
+/**
+ * Closes a node on SIGTERM or SIGINT, and then ends the process with exit code 0. If the node stops
+ * after a fatal error, it does the same with exit code 1, so that a supervisor restarts the
+ * process. The targets of all calls close concurrently. SIGHUP no longer ends the process.
+ *
+ * If closing fails, it prints the error and kills the process. A signal more than 500 ms after the
+ * first ends the process at once.
+ * @param target - A node, or an object whose `close()` also stops the rest of the application. Give
+ *   such an object the node's `events`, or it is not closed after a fatal error.
+ * @param options - `server` is an HTTP server that uses the node. It stops listening first, and the
+ *   node closes once each accepted request has begun its response, or after 15 seconds. Unfinished
+ *   bodies, such as streams of live results, then have 2 seconds to end.
+ * @returns A function that undoes this call.
+ */
+export function closeOnSignal(
+  target: Target,
+  options: { readonly server?: DrainableServer } = {},
+): () => void {
+  checkArgument("closeOnSignal()", "target", target, withMethods("a node", "close"));
+  checkOptions("closeOnSignal()", options, {
+    server: withMethods("an HTTP server", "close", "prependListener"),
+  });
+  const { server } = options;
+  const events = target.cluster?.events ?? target.events;
+  const registration = {
+    target: server ? { close: drainServer(server, () => target.close()) } : target,
+  };
+  const onStopped = ({ error }: { readonly error: unknown }): void => {
+    printToStderr(`Exiting because a node stopped: ${describeCause(error)}`);
+    exitCode = 1;
+    void closeAndExit();
+  };
+  events?.on("node:stopped", onStopped);
+  if (registrations.size === 0) for (const signal of signals) process.on(signal, onSignal);
+  registrations.add(registration);
+  return () => {
+    events?.off("node:stopped", onStopped);
+    registrations.delete(registration);
+    if (registrations.size === 0) for (const signal of signals) process.off(signal, onSignal);
+  };
+}
+
+function onSignal(signal: NodeJS.Signals): void {
+  // Log rotation and renewal hooks send it, and systemd does not restart a process that it ended.
+  if (signal === "SIGHUP") return;
+  const now = performance.now();
+  signalledAt ??= now;
+  if (now - signalledAt > signalDebounceMs) killProcess(signal);
+  void closeAndExit();
+}
+
+async function closeAndExit(): Promise<void> {
+  if (isClosing) return;
+  isClosing = true;
+  let hasFailed = false;
+  const close = async (target: Target): Promise<void> => {
+    try {
+      await target.close();
+    } catch (error) {
+      printToStderr(`Shutdown failed: ${describeCause(error)}`);
+      hasFailed = true;
+    }
+  };
+  await Promise.all([...registrations].map(({ target }) => close(target)));
+  if (hasFailed) killProcess("SIGKILL");
+  process.exit(exitCode);
+}
+
+/** `process.exit()` joins the thread pool, so it would wait for a hung disk forever. */
+function killProcess(signal: NodeJS.Signals): never {
+  process.removeAllListeners(signal);
+  process.kill(process.pid, signal);
+  // The first process of a container ignores its own signals.
+  process.abort();
+}
+
+/** A server of `node:http` or `node:https`, such as the result of Hono's `serve`. */
+interface DrainableServer {
+  close(): unknown;
+  prependListener(event: string, listener: (...args: never[]) => void): unknown;
+}
+
+/** A call to the store takes at most 10 seconds by default, but an HTTP client may stall. */
+const responseTimeoutMs = 15_000;
+const bodyTimeoutMs = 2_000;
+const pollMs = 10;
+
+/**
+ * Starts to track a server's requests.
+ * @returns A function that stops the server, and calls `closeNode` once each accepted request has
+ *   begun its response. A stream of live results ends only then, so the bodies are awaited last.
+ */
+function drainServer(server: DrainableServer, closeNode: () => unknown): () => Promise<void> {
+  const open = new Set<ServerResponse>();
+  let isStopping = false;
+  server.prependListener("request", (_: unknown, response: ServerResponse) => {
+    open.add(response.once("close", () => open.delete(response)));
+    if (isStopping) response.shouldKeepAlive = false;
+  });
+  return async () => {
+    isStopping = true;
+    server.close();
+    // A keep-alive connection would otherwise bring new requests to a stopping server.
+    for (const response of open) response.shouldKeepAlive = false;
+    await waitUntil(() => [...open].every(({ headersSent }) => headersSent), responseTimeoutMs);
+    await closeNode();
+    await waitUntil(() => open.size === 0, bodyTimeoutMs);
+  };
+}
+
+async function waitUntil(isDone: () => boolean, timeoutMs: number): Promise<void> {
+  const deadline = performance.now() + timeoutMs;
+  while (!isDone() && performance.now() < deadline) await sleep(pollMs);
+}

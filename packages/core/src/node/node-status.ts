@@ -1,0 +1,78 @@
+import { listMembers, type RaftStatus } from "@octopii/raft";
+import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
+import type { NodeContext, RunningNode } from "./node-context.js";
+
+/**
+ * Builds a node's status.
+ * @param running - Null if the node has not been started.
+ */
+export function getStatus(
+  { config: { id, cluster, address }, dependencies, commitTimer }: NodeContext,
+  running: RunningNode | null,
+  isStopped: boolean,
+  lastBackupAt: number | null,
+): NodeStatus {
+  const group = running?.group;
+  const raft = group?.raft.status();
+  const halted = group?.stateMachine.halt ?? null;
+  return {
+    id,
+    cluster,
+    address,
+    stateMachine: dependencies.stateMachine.name ?? null,
+    role: isStopped ? "stopped" : (raft?.role ?? "stopped"),
+    term: raft?.currentTerm ?? 0,
+    votedFor: raft?.votedFor ?? 0,
+    leaderId: isStopped ? 0 : (raft?.leaderId ?? 0),
+    lastIndex: raft?.lastIndex ?? 0,
+    commitIndex: raft?.commitIndex ?? 0,
+    // Raft counts the entries that a halted replica ignores as applied.
+    appliedIndex: halted === null ? (raft?.appliedIndex ?? 0) : halted.index - 1,
+    compactedIndex: raft?.compactedIndex ?? 0,
+    snapshotIndex: raft?.snapshotIndex ?? 0,
+    halted,
+    isRecovering: running?.bootstrapper.isRecovering ?? false,
+    waitingFor: running?.bootstrapper.waitingFor ?? [],
+    alarms: group?.alarms.list() ?? [],
+    disk: running?.diskMonitor.usage ?? null,
+    lastBackupAt,
+    commitLatency: commitTimer.latency,
+    members: running === null || raft === undefined ? [] : toMemberStatuses(raft, running),
+  };
+}
+
+function toMemberStatuses(
+  { id: ownId, leaderId, configuration, progress }: RaftStatus,
+  { group, links, removal }: RunningNode,
+): MemberStatus[] {
+  const { voters, learners } = configuration;
+  const isRemoved = removal.isRemoved && leaderId === 0;
+  const members = listMembers(configuration).filter((id) => id !== ownId || !isRemoved);
+  return members.map((id): MemberStatus => {
+    const membership = voters.includes(id)
+      ? "voter"
+      : learners.includes(id)
+        ? "learner"
+        : "leaving";
+    return {
+      id,
+      address: group.addressBook.getAddress(id),
+      membership,
+      matchIndex: progress.find((peer) => peer.id === id)?.matchIndex ?? null,
+      connectionError: links.getConnectionError(id),
+    };
+  });
+}
+
+/** Returns the replication progress of every member except this node. */
+export function getPeerProgress({ id: ownId, lastIndex, progress }: RaftStatus): PeerProgress[] {
+  return progress
+    .filter(({ id }) => id !== ownId)
+    .map(({ id, matchIndex, state, recentlyActive }) => ({
+      id,
+      matchIndex,
+      lag: lastIndex - matchIndex,
+      state,
+      recentlyActive,
+    }));
+}

@@ -1,0 +1,267 @@
+import type { Metrics, NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
+import type {
+  Method,
+  NotifyOptions,
+  OneWayMethod,
+  RpcContext,
+  RpcMetadata,
+  StreamMethod,
+} from "@octopii/rpc";
+import type { NodeLane } from "../components/node-lane.js";
+import type { NodeEvents } from "../monitoring/node-event-emitter.js";
+import type { ClusterAdmin } from "../protocol/cluster-admin.js";
+import type { Session } from "../protocol/session.js";
+import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
+import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
+import type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
+import type { CommandCall } from "../types/command-call.js";
+import type { NodeOperation } from "../types/operation.js";
+import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
+
+/** A cluster member that runs inside your process. Create one with `createNode`. */
+export interface Node extends ClusterAdmin {
+  readonly id: NodeId;
+  /**
+   * A random number that all members share, and that `recoverCluster` and `restoreBackup` change.
+   * It is 0 until the running node has learned it.
+   */
+  readonly clusterId: number;
+  /**
+   * Validates the data directory and certificate, listens, loads the log and starts Raft. If it
+   * fails, no existing file has changed and nothing is left open; create a new node to try again.
+   * @throws {CoreError} `CONFIGURATION_INVALID`, `DATA_DIRECTORY_MISMATCH`, `LOG_MISSING` or
+   *   `ADDRESS_IN_USE`; or the WAL's error if the log is corrupt.
+   */
+  start(): Promise<void>;
+  /**
+   * Replicates a command and resolves with the state machine's result once a quorum has persisted
+   * it. Any node accepts it, and waits for an election if necessary. A follower forwards it to the
+   * leader, then catches up so that its stale queries see the command.
+   *
+   * If an error's `outcome` is `failed`, the command was not applied. If it is `unknown`, the
+   * command may have been applied: retry only if it is idempotent, or use a session.
+   * @param command - Ownership passes to the node. Do not modify it afterwards.
+   * @throws {Rejection} if the state machine rejected the command.
+   * @throws {CoreError} `NOT_MEMBER`, `UNAVAILABLE`, `BUSY`, `TOO_LARGE`, `CLOSED` or
+   *   `TIMEOUT`.
+   */
+  propose(command: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
+  /**
+   * Opens a session, in which a command is applied only once even if it is retried.
+   * @throws {CoreError} as {@link Node.propose}.
+   */
+  openSession(options?: CallOptions): Promise<Session>;
+  /**
+   * Queries this node's state machine. Linearizable by default: the result reflects every write
+   * acknowledged before the call.
+   */
+  query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
+  /**
+   * Takes a snapshot now and compacts the log.
+   * @returns The last index included in the snapshot.
+   * @throws {CoreError} `SNAPSHOT_FAILED`.
+   */
+  snapshot(options?: CallOptions): Promise<number>;
+  /**
+   * Writes a checksummed backup that contains every write acknowledged before the call. Any member
+   * can take one while it serves requests. It needs disk space for a snapshot, and waits up to
+   * 5 seconds for a majority of the voters to confirm that they have the same state.
+   * @throws {CoreError} `BACKUP_FAILED`, `SNAPSHOT_FAILED`, `UNAVAILABLE`, `TIMEOUT`, `HALTED` or
+   *   `CLOSED`.
+   */
+  backup(target: BackupTarget, options?: BackupOptions): Promise<BackupInfo>;
+  /**
+   * Starts an election now. Does nothing on a candidate, a leader or a learner. It also does
+   * nothing while the node replays its log or restores a snapshot, or, with `leaseReads`, within an
+   * election timeout of its start or of the last message from a leader. Call it again later in
+   * those cases.
+   */
+  campaign(): void;
+  /**
+   * Sets whether this node starts an election when its election timeout expires. Disable it on a
+   * distant member or one under maintenance. Elections are enabled again after every restart.
+   *
+   * A node with elections disabled still votes. It can still become leader through
+   * {@link campaign}, {@link transferLeadership}, or the removal of the leader. At least one voter
+   * must have elections enabled, or the cluster cannot elect a leader.
+   */
+  setElectionEnabled(isEnabled: boolean): void;
+  /**
+   * Reads committed entries from this node's log, starting at index `from`. One call returns a
+   * limited amount: continue after the last index until the result is empty. If `from` has been
+   * compacted, the result starts at the first remaining entry.
+   *
+   * Not every command changed the state. The log also contains rejected commands, skipped commands,
+   * commands of expired sessions, and retries within a session.
+   * @returns An empty array if no entry from `from` on is committed on this node yet.
+   * @throws {CoreError} `CLOSED`; or the WAL's error if the log is corrupt.
+   */
+  logEntries(from: number, options?: LogEntriesOptions): Promise<readonly LogEntry[]>;
+  /**
+   * Calls an application method (see `services`) on another member. Waits for a connection if
+   * necessary, then sends the request once.
+   * @throws {RpcError} from the member's handler, or as `RpcClient.call`.
+   * @throws {CoreError} `UNAVAILABLE` or `CLOSED`; the request was not sent.
+   */
+  call<Request, Response>(
+    member: NodeId,
+    method: Method<Request, Response>,
+    request: Request,
+    options?: CallOptions & { readonly metadata?: RpcMetadata },
+  ): Promise<Response>;
+  /**
+   * Sends a one-way message to the application on another member.
+   * @returns False if it will not be sent.
+   */
+  notify<Message>(
+    member: NodeId,
+    method: OneWayMethod<Message>,
+    message: Message,
+    options?: NotifyOptions,
+  ): boolean;
+  /**
+   * Checks the role of `peer` and calls `authorize`, as the node does for its built-in methods. Use
+   * it in a handler of `services` that `serviceOperations` cannot cover, such as a long stream.
+   * @param operation - `internal` permits only voters and learners, and skips `authorize`.
+   * @throws {CoreError} `PERMISSION_DENIED`, or `CLOSED` while the membership is unknown.
+   */
+  checkPermission(peer: PeerIdentity, operation: NodeOperation | "internal"): void;
+  /** Bulk transfer to other members. */
+  readonly shippingLane: NodeLane;
+  /**
+   * The TLS credentials in use, including the private key, for another server with this node's
+   * identity. Null before `start()`, and if a transport was passed in.
+   */
+  readonly credentials: TlsCredentials | null;
+  /**
+   * Rotates the TLS credentials without a restart. New connections, dialed or accepted, use them;
+   * an open connection ends when its certificate expires or loses its authority.
+   * @throws {CoreError} `CONFIGURATION_INVALID` if they are not valid for this node, or if a
+   *   transport was passed in (rotate them on that transport instead).
+   */
+  replaceCredentials(credentials: TlsCredentials): Promise<void>;
+  /** Emits the events listed in `NodeEventMap`. */
+  readonly events: NodeEvents;
+  /**
+   * Returns this node's view of itself and the cluster. Also works before `start()` and after
+   * `close()`.
+   */
+  status(): NodeStatus;
+  /**
+   * Records this node's metrics from now on, before or after `start()`. For Prometheus, use
+   * `collectMetrics` of `@octopii/http`, which calls this.
+   * @param metrics - Its instruments are called synchronously and must not throw.
+   */
+  instrument(metrics: Metrics): Instrumentation;
+  /**
+   * Requests the status of a member, which may be this node.
+   * @throws as {@link Node.call}.
+   */
+  memberStatus(member: NodeId, options?: CallOptions): Promise<NodeStatus>;
+  /** Whether this node believes it is the leader. Another node may have been elected since. */
+  readonly isLeader: boolean;
+  /** The ID of the leader known to this node, or null. */
+  readonly leader: NodeId | null;
+  /** Returns the membership in effect on this node. Empty while the node waits to be added. */
+  membership(): readonly MemberStatus[];
+  /**
+   * Returns the replication progress of the other members. Empty unless this node is the leader.
+   */
+  peerProgress(): readonly PeerProgress[];
+  /**
+   * Stops the node and releases all its resources. New calls reject. A leader first transfers
+   * leadership to the most up-to-date voter that responds. Pending proposals and queries then
+   * finish, unless the leader is unreachable or three election timeouts pass. Repeated calls return
+   * the same promise.
+   * @throws {CoreError} `TIMEOUT` after `closeTimeoutMs`.
+   */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** Options of {@link EmbeddedNode.runOnLeader}. */
+export interface LeaderCallOptions extends Pick<CallOptions, "timeoutMs" | "signal"> {
+  /** The RPC that is being served, if any. The leader checks the permission of its peer again. */
+  readonly context?: RpcContext | undefined;
+  /** Whether a forwarded call fails as soon as the leader changes, for a retry. Default: false. */
+  readonly idempotent?: boolean;
+  /** Whether the call is forwarded ahead of those that wait for their turn. Default: false. */
+  readonly reserved?: boolean;
+}
+
+/** A node with the members that a layer on top of it needs. See `createEmbeddedNode`. */
+export interface EmbeddedNode extends Node {
+  /** Whether `restoreBackup` created the data directory of this running node. */
+  readonly isRestored: boolean;
+  /** The address that the node listens on, with the actual port once it has started. */
+  readonly listenAddress: string;
+  /**
+   * The time by the wall clocks of a majority of the voters, in milliseconds since the epoch. A
+   * minority of wrong clocks does not move it. It can decrease. Null while the node waits for
+   * the clocks of other voters: after its start, a pause, or a step of its own clock.
+   */
+  readonly clusterTime: number | null;
+  /**
+   * Whether the state machine can be read synchronously now, with the given consistency. Other than
+   * `stale`, that needs a cluster of one voter. If it returns false, use {@link Node.query}.
+   */
+  canReadNow(consistency: Consistency): boolean;
+  /**
+   * Like {@link Node.propose}, for an application that builds its commands on the leader, as
+   * `@octopii/store` does. It makes one attempt, forwards nothing and does not check for space.
+   * It does not wait for other proposals, so batch the work of an event loop turn in one command.
+   * @throws {CoreError} `UNAVAILABLE` with the outcome `failed` if this node is not the leader.
+   */
+  proposeAsLeader(command: Uint8Array): Promise<Uint8Array>;
+  /**
+   * Makes one attempt to run an application method (see `services`) on the leader. On a follower it
+   * sends the request to the leader's handler of `method`, which must call `runOnLeader` with its
+   * `context` in turn. Waits up to 200 ms for a leader.
+   * @param runHere - Runs the request on this node, with the remaining time. It is also called if
+   *   no leader is known or the call was forwarded, and must reject unless this node can serve it.
+   * @throws the error of `runHere`, or a `CoreError` if the forwarded call failed. A handler
+   *   converts it with `toRpcError`, so that its caller can tell whether to retry.
+   */
+  runOnLeader<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    runHere: (limits: { readonly timeoutMs: number }) => Promise<Response>,
+    options?: LeaderCallOptions,
+  ): Promise<Response>;
+  /**
+   * Like {@link Node.call}, for a streaming method. It has no deadline, and ends with `signal`.
+   * @throws {CoreError} `UNAVAILABLE` if there is no connection to the member now.
+   */
+  stream<Request, Response>(
+    member: NodeId,
+    method: StreamMethod<Request, Response>,
+    requests: AsyncIterable<Request>,
+    signal: AbortSignal,
+  ): AsyncIterable<Response>;
+  /**
+   * Checks that a caller may run a command of the application, and logs an audit record. For a call
+   * that {@link runOnLeader} has forwarded, that is the original caller.
+   * @throws {CoreError} as {@link Node.checkPermission}, or `NOT_MEMBER` if a learner forwarded it.
+   */
+  authorizeCommand(call: CommandCall): void;
+  /**
+   * Returns why commands that grow the data are rejected now, with the remedy, or null if they are
+   * accepted. For an application that decides about growth itself, as `@octopii/store` does.
+   * @param pendingBytes - Growth that has been accepted but not applied yet. Default: 0.
+   */
+  getNoSpaceReason(pendingBytes?: number): string | null;
+  /**
+   * Raises the alarm `overloaded`. It clears two to three seconds after the last call.
+   * @param cause - Sentences that give the cause and the remedy.
+   */
+  reportOverload(cause: string): void;
+  /**
+   * Transfers the leadership to the most up-to-date eligible voter, and to the next if that fails.
+   * Resolves when this node no longer leads, or has tried every connected one. Failures are logged.
+   * @param onTransfer - Called before each attempt.
+   */
+  handOver(
+    isEligible: (voter: NodeId) => boolean,
+    onTransfer: (target: NodeId) => void,
+  ): Promise<void>;
+}

@@ -1,0 +1,310 @@
+import {
+  adaptLogger,
+  aFunction,
+  anything,
+  boolean,
+  checkOptions,
+  createDefaultLogger,
+  rule,
+  systemRules,
+  withMethods,
+} from "@octopii/common";
+import type {
+  Clock,
+  FileSystem,
+  Logger,
+  NodeId,
+  Random,
+  ResolveHost,
+  Scheduler,
+  Transport,
+} from "@octopii/interfaces";
+import type { RpcRouter } from "@octopii/rpc";
+import type { OfferHandler } from "@octopii/shipping-lane";
+import {
+  nodeFileSystem,
+  printToStderr,
+  systemClock,
+  systemMeasureMemory,
+  systemRandom,
+  systemResolveHost,
+  systemScheduler,
+} from "@octopii/system";
+import type { MessageTap, NetworkFaults } from "../network/raft/network-faults.js";
+import { PollScheduler } from "../runtime/poll-scheduler.js";
+import { createRuntime, type Runtime } from "../runtime/runtime.js";
+import type { TaskGroup } from "../runtime/task-group.js";
+import type { BackupExtension } from "../types/backup-extension.js";
+import type { BaseDependencies } from "../types/base-dependencies.js";
+import { configurationError } from "../types/errors.js";
+import type { Alarm, NodeEvent } from "../types/events.js";
+import type { Authorize } from "../types/operation.js";
+import {
+  type EmbeddedStateMachine,
+  isStateMachineName,
+  type StateMachine,
+} from "../types/state-machine.js";
+
+/** A time that an application derives from `clusterTime` and keeps in its state. */
+export interface ReplicatedTime {
+  /**
+   * Returns by how many milliseconds the time is ahead of the cluster time. The node calls it about
+   * once a second, for the alarm `timeAhead`. Must not throw.
+   */
+  measureLead(): number;
+  /** Implements `resetTime()`. The node calls it while it is the leader. */
+  reset(): Promise<void>;
+}
+
+/** The memory of the process, with the limits at which it is ended. */
+export interface MemoryUsage {
+  /** The JavaScript heap, without its young generation. */
+  readonly heap: { readonly usedBytes: number; readonly limitBytes: number };
+  /** The resident set, which includes buffers. The limit is the container's or the machine's. */
+  readonly resident: { readonly usedBytes: number; readonly limitBytes: number };
+}
+
+/** The objects and callbacks that a node uses. Only `stateMachine` is required. */
+export interface NodeDependencies {
+  readonly stateMachine: StateMachine;
+  /**
+   * Default: the transport named by the `transport` option, loaded at start. The node closes it.
+   */
+  readonly transport?: Transport;
+  readonly fileSystem?: FileSystem;
+  readonly clock?: Clock;
+  readonly scheduler?: Scheduler;
+  readonly random?: Random;
+  /** Resolves host names, also in the default transport. Default: the system's name resolver. */
+  readonly resolveHost?: ResolveHost;
+  /** Called up to once a second, for the alarm `memoryLow`. Default: measures this process. */
+  readonly measureMemory?: () => MemoryUsage;
+  /** A pino logger works unchanged. Default: writes warnings and errors to stderr. */
+  readonly logger?: Logger;
+  /** Called synchronously for every internal event. Must not throw. */
+  readonly onEvent?: (event: NodeEvent) => void;
+  /**
+   * Called synchronously for every Raft message sent or received, for tracing. Must not throw, and
+   * must not keep or modify the message.
+   */
+  readonly onMessage?: MessageTap;
+  /**
+   * The application's RPC handlers, served on the node's port. Each must authorize its caller using
+   * `context.peer`, for example with `node.checkPermission`. Method names starting with `octopii.`
+   * are reserved.
+   */
+  readonly services?: RpcRouter;
+  /**
+   * Names, by method, the operation that a method of `services` performs. The node then checks the
+   * caller's role and calls `authorize` before the handler runs. Default: none.
+   */
+  readonly serviceOperations?: ReadonlyMap<string, "query" | "propose" | "internal">;
+  /**
+   * Accepts (`offer.saveTo`, `offer.toMemory`) or rejects files and bytes offered by members and
+   * clients, based on `offer.peer`, `name`, `size` and `metadata`. Default: rejects every offer.
+   */
+  readonly onOffer?: OfferHandler;
+  /**
+   * Restricts what peers may do. It is called for each operation that the peer's role permits, and
+   * cannot grant more. Anything but `true` denies the operation, including an exception. For a
+   * forwarded admin operation, the leader calls it too, with the original caller. Default: the role
+   * alone decides.
+   *
+   * It is not called for Raft traffic, this node's own methods, or methods of `services` that are
+   * not in `serviceOperations`.
+   */
+  readonly authorize?: Authorize;
+  /**
+   * Whether clients may propose commands and open sessions. Set it to false if only the
+   * application's own code on the members may build commands. Default: true.
+   */
+  readonly remoteProposals?: boolean;
+  /** Implements the option `backup`: pass the export of `@octopii/backup`. Default: none. */
+  readonly continuousBackup?: BackupExtension;
+  /** Network faults to inject in tests; see `createNetworkFaults`. Default: none. */
+  readonly faults?: NetworkFaults;
+  /**
+   * The runtime for background work, which also supplies the clock and scheduler. Several nodes may
+   * share one. Closing the runtime closes its nodes. Default: a private runtime.
+   */
+  readonly runtime?: Runtime;
+  /** Whether closing the node also closes `runtime`. Default: false. */
+  readonly ownsRuntime?: boolean;
+}
+
+/** The dependencies of `createEmbeddedNode`: those of any node, and the hooks of a layer. */
+export interface EmbeddedNodeDependencies extends NodeDependencies {
+  readonly stateMachine: EmbeddedStateMachine;
+  /**
+   * Lets the application finish its own requests. `close()` calls it first, and the node keeps
+   * serving until the promise settles. `signal` aborts when the node stops waiting, at the latest
+   * after an election timeout or when the quorum is lost. It is called only if the node has
+   * started.
+   */
+  readonly beforeClose?: (signal: AbortSignal) => Promise<void>;
+  /**
+   * Set by an application that replicates a time, as `@octopii/store` does. Queries that are not
+   * stale then also wait until `clusterTime` is current. Default: none.
+   */
+  readonly replicatedTime?: ReplicatedTime;
+  /** Whether a leader whose process is busy may hand over to a voter. Default: to any. */
+  readonly mayHandOverTo?: (id: number) => boolean;
+  /** Returns the application's active alarms, one of each type at most. Called once a second. */
+  readonly findAlarms?: () => readonly Alarm[];
+}
+
+/** {@link EmbeddedNodeDependencies} with defaults filled in. */
+export interface ResolvedDependencies extends BaseDependencies {
+  readonly stateMachine: EmbeddedStateMachine;
+  readonly transport: Transport | null;
+  readonly fileSystem: FileSystem;
+  readonly polls: PollScheduler;
+  readonly random: Random;
+  readonly resolveHost: ResolveHost;
+  readonly measureMemory: () => MemoryUsage;
+  readonly onEvent: ((event: NodeEvent) => void) | null;
+  readonly onMessage: MessageTap | null;
+  readonly services: RpcRouter | null;
+  readonly serviceOperations: NonNullable<EmbeddedNodeDependencies["serviceOperations"]>;
+  readonly onOffer: OfferHandler | null;
+  readonly authorize: Authorize | null;
+  readonly remoteProposals: boolean;
+  readonly beforeClose: ((signal: AbortSignal) => Promise<void>) | null;
+  readonly replicatedTime: ReplicatedTime | null;
+  readonly mayHandOverTo: (id: number) => boolean;
+  readonly findAlarms: () => readonly Alarm[];
+  readonly continuousBackup: BackupExtension | null;
+  readonly faults: NetworkFaults | null;
+  /** The node's timers and its background work, such as joining a cluster. */
+  readonly tasks: TaskGroup;
+  /** Cancels the tasks and timers, and closes the runtime if the node owns it. */
+  readonly closeTasks: () => Promise<void>;
+}
+
+/** @throws {CoreError} `CONFIGURATION_INVALID` */
+export function validateDependencies(
+  dependencies: EmbeddedNodeDependencies,
+  hasQuota: boolean,
+): void {
+  const machine: Partial<EmbeddedStateMachine> | undefined = dependencies?.stateMachine;
+  if (typeof machine?.apply !== "function" || typeof machine.query !== "function") {
+    throw configurationError([
+      "the second argument must have a stateMachine with apply() and query() methods, such as the result of a definition's create()",
+    ]);
+  }
+  const problems = validateStateMachine(machine);
+  if (hasQuota && machine.getDataBytes === undefined)
+    problems.push("maxDataBytes requires a stateMachine with a getDataBytes() method");
+  if (problems.length > 0) throw configurationError(problems);
+  checkOptions(
+    "createNode()",
+    dependencies,
+    {
+      stateMachine: anything,
+      resolveHost: aFunction,
+      measureMemory: aFunction,
+      services: rule(
+        "a router created by createRouter() of @octopii/rpc",
+        withMethods("a router", "find").accepts,
+      ),
+      ...systemRules,
+      transport: withMethods("a transport", "connect", "listen", "close"),
+      onEvent: aFunction,
+      onMessage: aFunction,
+      onOffer: aFunction,
+      authorize: aFunction,
+      serviceOperations: withMethods("a Map", "get"),
+      remoteProposals: boolean,
+      beforeClose: aFunction,
+      mayHandOverTo: aFunction,
+      findAlarms: aFunction,
+      replicatedTime: withMethods("a replicated time", "measureLead", "reset"),
+      continuousBackup: withMethods("the export of @octopii/backup", "configure"),
+      faults: withMethods("a fault table", "of"),
+      runtime: withMethods("a runtime", "group"),
+      ownsRuntime: boolean,
+    },
+    "dependencies",
+  );
+}
+
+function validateStateMachine(machine: Partial<EmbeddedStateMachine>): string[] {
+  const problems = (
+    ["digest", "snapshot", "restore", "reset", "getDataBytes", "mayGrow", "screen"] as const
+  )
+    .filter((method) => machine[method] !== undefined && typeof machine[method] !== "function")
+    .map((method) => `stateMachine.${method} must be a function, got ${typeof machine[method]}`);
+  if ((machine.snapshot === undefined) !== (machine.restore === undefined))
+    problems.push("stateMachine must have both snapshot() and restore(), or neither");
+  const { persistence, integrity, batch } = machine;
+  const steps = [batch?.begin, batch?.commit, batch?.rollback];
+  if (batch !== undefined && steps.some((method) => typeof method !== "function"))
+    problems.push("stateMachine.batch needs begin(), commit() and rollback()");
+  if (batch !== undefined && persistence !== undefined)
+    problems.push(
+      "stateMachine cannot have both batch and persistence, because a restart would repeat the commands committed after the checkpoint; commit only in persist()",
+    );
+  const checks = [integrity?.onDamage, integrity?.scrub, machine.restore];
+  if (integrity !== undefined && checks.some((method) => typeof method !== "function"))
+    problems.push(
+      "stateMachine.integrity needs onDamage() and scrub(), and stateMachine.restore()",
+    );
+  const methods = [persistence?.open, persistence?.persist, persistence?.close, machine.reset];
+  if (persistence !== undefined && methods.some((method) => typeof method !== "function"))
+    problems.push(
+      "stateMachine.persistence needs open(), persist() and close(), and stateMachine.reset()",
+    );
+  if (machine.name !== undefined && !isStateMachineName(machine.name)) {
+    problems.push(
+      `stateMachine.name must be 1 to 64 letters, digits and ._-/@: characters, got "${String(machine.name)}"`,
+    );
+  }
+  return problems;
+}
+
+/**
+ * Fills in the default dependencies.
+ * @param closeNode - Called if the runtime closes first.
+ */
+export function resolveDependencies(
+  provided: EmbeddedNodeDependencies,
+  { id }: { id: NodeId },
+  closeNode: () => Promise<void>,
+): ResolvedDependencies {
+  const { clock = systemClock, scheduler = systemScheduler } = provided;
+  const logger = adaptLogger(provided.logger ?? createDefaultLogger(id, printToStderr));
+  // The private runtime has no worker threads, so it needs neither piscina nor closing.
+  const runtime = provided.runtime ?? createRuntime({ workers: 0 }, { clock, scheduler, logger });
+  const tasks = runtime.group(`node ${id}`, { beforeClose: closeNode });
+  return {
+    stateMachine: provided.stateMachine,
+    transport: provided.transport ?? null,
+    fileSystem: provided.fileSystem ?? nodeFileSystem,
+    clock: runtime.clock,
+    scheduler: tasks.scheduler,
+    polls: new PollScheduler(runtime.clock, tasks.scheduler),
+    random: provided.random ?? systemRandom,
+    resolveHost: provided.resolveHost ?? systemResolveHost,
+    measureMemory: provided.measureMemory ?? systemMeasureMemory,
+    logger,
+    onEvent: provided.onEvent ?? null,
+    onMessage: provided.onMessage ?? null,
+    services: provided.services ?? null,
+    serviceOperations: provided.serviceOperations ?? new Map(),
+    onOffer: provided.onOffer ?? null,
+    authorize: provided.authorize ?? null,
+    remoteProposals: provided.remoteProposals ?? true,
+    beforeClose: provided.beforeClose ?? null,
+    replicatedTime: provided.replicatedTime ?? null,
+    mayHandOverTo: provided.mayHandOverTo ?? (() => true),
+    findAlarms: provided.findAlarms ?? (() => []),
+    continuousBackup: provided.continuousBackup ?? null,
+    faults: provided.faults ?? null,
+    tasks,
+    closeTasks: async () => {
+      await tasks.close();
+      // A runtime that is already closing waits for this node, so awaiting it would deadlock.
+      if (provided.ownsRuntime === true && runtime.state === "open") await runtime.close();
+    },
+  };
+}

@@ -1,0 +1,69 @@
+import { integer, OptionValidator, parseAddress, rule } from "@octopii/common";
+import type { NodeId } from "@octopii/interfaces";
+import { systemHostName } from "@octopii/system";
+import type { DirectoryState } from "../storage/directory/data-directory.js";
+import { CoreError } from "../types/errors.js";
+import type {
+  DiscoveryConfig,
+  DiscoveryOptions,
+  Member,
+  NodeConfig,
+} from "../types/node-options.js";
+
+/** The first label of a host name: a prefix and an ordinal. */
+const hostnamePattern = /^([a-z0-9-]+-)(0|[1-9]\d{0,5})(?:\.|$)/i;
+
+const rules = {
+  name: rule("a DNS name and a port, such as octopii.default.svc:7001", (value) => {
+    const host = typeof value === "string" ? parseAddress(value, { minPort: 1 })?.host : undefined;
+    return host !== undefined && !/^[\d.]+$|:/.test(host);
+  }),
+  size: integer(1, 100),
+  hostname: rule(
+    "a host name that ends in an ordinal, such as octopii-0",
+    (value) => typeof value === "string" && hostnamePattern.test(value),
+  ),
+};
+
+/** @throws {CoreError} `CONFIGURATION_INVALID` */
+export function resolveDiscovery(options: DiscoveryOptions): DiscoveryConfig {
+  const values = { ...options, hostname: options?.hostname ?? systemHostName() };
+  new OptionValidator()
+    .rejectUnknown(options, rules, "discovery.")
+    .check(values, rules, "discovery.")
+    .throwIfInvalid(
+      "node",
+      (message, details) =>
+        new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),
+    );
+  const [, prefix = "", ordinal] = hostnamePattern.exec(values.hostname) ?? [];
+  return { name: values.name, size: values.size, prefix, id: Number(ordinal) + 1 };
+}
+
+/** Returns the replica whose ordinal is `id - 1`. */
+export function getReplica({ prefix, name }: DiscoveryConfig, id: NodeId): Member {
+  return { id, address: `${prefix}${id - 1}.${name}` };
+}
+
+/** Returns the options that `discovery` stands for. */
+export function deriveMembers(
+  discovery: DiscoveryConfig,
+): Pick<NodeConfig, "id" | "members" | "join"> {
+  const { id, size } = discovery;
+  const join = id > size;
+  const ids = join ? [id] : Array.from({ length: size }, (_, ordinal) => ordinal + 1);
+  return { id, join, members: ids.map((one) => getReplica(discovery, one)) };
+}
+
+/**
+ * Makes `discovery.size` irrelevant to a directory that has been used. Raft counts quorums among
+ * the initial members until it has applied the first entry, so a changed size could otherwise let
+ * two disjoint sets of replicas elect a leader.
+ */
+export function pinInitialMembers(config: NodeConfig, state: DirectoryState): NodeConfig {
+  const { discovery } = config;
+  if (discovery === null) return config;
+  if (state.bootstrapSize !== undefined)
+    return { ...config, ...deriveMembers({ ...discovery, size: state.bootstrapSize }) };
+  return state.hasHistory ? { ...config, join: true } : config;
+}

@@ -1,0 +1,241 @@
+import {
+  anObject,
+  anything,
+  arrayOf,
+  aTransportChoice,
+  integer,
+  maxTimerMs,
+  type OptionTable,
+  OptionValidator,
+  optional,
+  positive,
+  type Rules,
+  rule,
+  text,
+} from "@octopii/common";
+import { type RaftNodeOptions, raftDefaults } from "@octopii/raft";
+import { resolveRaftNodeOptions } from "@octopii/raft/internal";
+import { rpcDefaults } from "@octopii/rpc";
+import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
+import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
+import { findNonTextFields, pemTextReason } from "../network/certificates/credentials.js";
+import { maxEnvelopeOverheadBytes } from "../protocol/envelope.js";
+import { maxSharedFrameBytes } from "../storage/log/log-limits.js";
+import { CoreError, configurationError } from "../types/errors.js";
+import {
+  isAddress,
+  type Member,
+  type NodeConfig,
+  type NodeOptions,
+  type OwnConfig,
+  raftOptionNames,
+} from "../types/node-options.js";
+import { deriveMembers, resolveDiscovery } from "./discovery.js";
+
+const memberRules: Rules<Member> = {
+  id: integer(1),
+  address: rule("host:port", (value) => isAddress(value, 1)),
+};
+
+const certificatesRule = rule(
+  "a directory, or the paths certificate, privateKey and authorities",
+  (value) => {
+    const { certificate, privateKey, authorities } = Object(value) as Record<string, unknown>;
+    const paths = typeof value === "string" ? [value] : [certificate, privateKey, authorities];
+    return paths.every((path) => typeof path === "string" && path !== "");
+  },
+);
+
+/** The options that are not passed on to Raft. A function below validates those of `anything`. */
+const table: OptionTable<OwnConfig & Pick<NodeOptions, "join" | "discovery" | "backup">> = {
+  id: [undefined, memberRules.id],
+  cluster: [undefined, text("1 to 63 of a-z, 0-9 and -", /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/)],
+  directory: [undefined, text("a path")],
+  members: [[], anything],
+  discovery: [undefined, anything],
+  join: [
+    false,
+    rule(
+      "true, false, or a member's host:port",
+      (value) => typeof value === "boolean" || isAddress(value, 1),
+    ),
+  ],
+  listenAddress: [undefined, optional(rule("host:port", (value) => isAddress(value, 0)))],
+  certificates: [null, certificatesRule],
+  credentials: [null, anything],
+  transport: ["auto", aTransportChoice],
+  transportOptions: [{}, anything],
+  maxDataBytes: [null, integer(1)],
+  minFreeBytes: [null, integer(0)],
+  maxRpcMemoryBytes: [rpcDefaults.maxMemoryBytes, integer(2 ** 20, 2 ** 40)],
+  maxClients: [2_048, integer(1, 500_000)],
+  backup: [undefined, anything],
+  closeTimeoutMs: [8_000, integer(1, maxTimerMs)],
+  tuning: [{}, anObject],
+};
+
+/** The `tuning` options that are not Raft's. Their own packages validate the first two. */
+const tuningTable: OptionTable<
+  Pick<NodeConfig, "logSegmentBytes" | "shippingLane" | "reconnectMaxMs" | "logRetentionMs">
+> = {
+  logSegmentBytes: [walrusDefaults.segmentBytes, anything],
+  shippingLane: [{}, anything],
+  reconnectMaxMs: [500, positive(maxTimerMs)],
+  logRetentionMs: [7 * 24 * 60 * 60 * 1000, positive(Number.MAX_SAFE_INTEGER)],
+};
+
+/** The names of all {@link NodeOptions}, for programs that read them from a configuration file. */
+export const nodeOptionNames: readonly string[] = [...Object.keys(table), ...raftOptionNames];
+
+const raftTuningNames = Object.keys(raftDefaults).filter((name) => !nodeOptionNames.includes(name));
+const tuningNames = [...Object.keys(tuningTable), ...raftTuningNames];
+
+/**
+ * Validates the options and fills in defaults.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, listing every problem.
+ */
+export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): NodeConfig {
+  if (typeof given !== "object" || given === null)
+    throw configurationError(["options must be an object with id, cluster, directory and members"]);
+  const discovery = given.discovery === undefined ? null : resolveDiscovery(given.discovery);
+  const options = { ...given, ...(discovery && deriveMembers(discovery)) };
+  const validator = new OptionValidator();
+  const [, rest] = split(options, [...raftOptionNames, ...tuningNames]);
+  const own = validator.resolve(table, rest);
+  for (const name of ["id", "members", "join"] as const)
+    if (discovery !== null && given[name] !== undefined)
+      validator.add(name, "cannot be combined with discovery, which derives it");
+  validateMembers(own, validator);
+  validateTransportOptions(options, hasTransport, validator);
+  const { raft, ...tuning } = resolveTuning(options, validator);
+  validateCertificateOptions(options, hasTransport, validator);
+  validator.throwIfInvalid(
+    "node",
+    (message, details) => new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),
+  );
+  const raftConfig = { ...raftDefaults, ...raft };
+  const { tickMs, maxEntryBytes } = raftConfig;
+  const electionTimeoutMs = raftConfig.electionTicks * tickMs;
+  const address = own.members.find(({ id }) => id === own.id)?.address ?? "";
+  // Raft's limit includes the envelope, so that `maxEntryBytes` applies to the command alone.
+  const maxEnvelopeBytes = maxEntryBytes + maxEnvelopeOverheadBytes;
+  const maxAppendBytes = Math.min(raftConfig.maxAppendBytes, maxSharedFrameBytes);
+  return {
+    ...own,
+    ...tuning,
+    members: [...own.members].sort((a, b) => a.id - b.id),
+    join: own.join !== false,
+    discovery,
+    seedAddress: typeof own.join === "string" ? own.join : null,
+    address,
+    listenAddress: options.listenAddress ?? address,
+    transportOptions: { ...own.transportOptions },
+    // Only a node that runs has one; see `createEmbeddedNode`.
+    backup: null,
+    requestTimeoutMs: raftConfig.requestTimeoutMs,
+    // An election is usually over by then.
+    nonMemberDelayMs: 5 * electionTimeoutMs,
+    tickMs,
+    electionTimeoutMs,
+    reconnectMinMs: Math.min(100, tuning.reconnectMaxMs),
+    maxEntryBytes,
+    maxAppendBytes,
+    maxQueuedProposals: raftConfig.maxQueuedProposals,
+    maxInflightBytes: raftConfig.maxInflightBytes,
+    raft: {
+      ...raft,
+      maxAppendBytes,
+      maxEntryBytes: maxEnvelopeBytes,
+      maxUncommittedBytes: Math.max(raftConfig.maxUncommittedBytes, maxEnvelopeBytes),
+    },
+  };
+}
+
+/** Returns the options in `names` that are set, and the options that are not in `names`. */
+function split(options: object, names: readonly string[]): [object, object] {
+  const entries = Object.entries(options);
+  return [
+    Object.fromEntries(entries.filter(([name, one]) => names.includes(name) && one !== undefined)),
+    Object.fromEntries(entries.filter(([name]) => !names.includes(name))),
+  ];
+}
+
+/** Resolves `tuning`, and collects Raft's options from both levels. */
+function resolveTuning(options: NodeOptions, validator: OptionValidator) {
+  for (const name of Object.keys(split(options, tuningNames)[0]))
+    validator.add(name, `is an unstable option: set it as tuning.${name}`);
+  const [raftTuning, rest] = split(
+    anObject.accepts(options.tuning) ? { ...options.tuning } : {},
+    raftTuningNames,
+  );
+  const tuning = validator.resolve(tuningTable, rest, "tuning.");
+  const raft: RaftNodeOptions = { ...split(options, raftOptionNames)[0], ...raftTuning };
+  const toPath = (name: string): string => (tuningNames.includes(name) ? `tuning.${name}` : name);
+  validator
+    .include(() => resolveRaftNodeOptions(raft), toPath)
+    .include(
+      () => resolveWalrusOptions({ directory: "log", segmentBytes: tuning.logSegmentBytes }),
+      () => "tuning.logSegmentBytes",
+    )
+    .include(
+      () => resolveShippingLaneOptions(tuning.shippingLane),
+      (name) => `tuning.shippingLane.${name}`,
+    );
+  return { ...tuning, raft };
+}
+
+function validateCertificateOptions(
+  { certificates, credentials }: NodeOptions,
+  hasTransport: boolean,
+  validator: OptionValidator,
+): void {
+  if (!hasTransport && credentials === undefined && certificates === undefined)
+    validator.add(
+      "credentials",
+      "are missing: set certificates to a directory, or pass credentials or a transport",
+    );
+  if (credentials !== undefined && certificates !== undefined)
+    validator.add("certificates", "cannot be combined with credentials: set only one");
+  // A failure to open such a path would put the private key into an error message.
+  if (Object.values(Object(certificates)).some((path) => String(path).includes("-----BEGIN")))
+    validator.add("certificates", "must hold paths: pass PEM text as credentials");
+  if (credentials)
+    for (const name of findNonTextFields(credentials))
+      validator.add(`credentials.${name}`, pemTextReason);
+}
+
+/** The transport validates the rest when it is loaded. */
+function validateTransportOptions(
+  { transportOptions }: NodeOptions,
+  hasTransport: boolean,
+  validator: OptionValidator,
+): void {
+  if (transportOptions === undefined) return;
+  if (hasTransport)
+    validator.add(
+      "transportOptions",
+      "cannot apply to a transport that is passed in: set them when you create it",
+    );
+  if (transportOptions?.maxConnections !== undefined)
+    validator.add(
+      "transportOptions.maxConnections",
+      "is derived from maxClients: set that instead",
+    );
+  const { credentials, identify, transport, ...allowed } = { ...transportOptions };
+  validator.rejectUnknown(transportOptions, allowed, "transportOptions.");
+}
+
+function validateMembers({ id, members }: OwnConfig, validator: OptionValidator): void {
+  if (!arrayOf(anObject).accepts(members) || members.length === 0) {
+    validator.add("members", 'must be a list such as [{ "id": 1, "address": "10.0.0.1:7001" }]');
+    return;
+  }
+  members.forEach((member, i) => {
+    validator.check(member, memberRules, `members[${i}].`);
+    for (const key of ["id", "address"] as const)
+      if (members.findIndex((other) => other[key] === member[key]) !== i)
+        validator.add(`members[${i}].${key}`, `${JSON.stringify(member[key])} is listed twice`);
+  });
+  if (memberRules.id.accepts(id) && !members.some((member) => member.id === id))
+    validator.add("members", `must include this node, ${id}`);
+}

@@ -1,0 +1,300 @@
+import { oneOf, type Rule } from "@octopii/common";
+import type { ClientRole, Connection, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
+import type { OfferHandler } from "@octopii/shipping-lane";
+import { revokedCode, revokedWhileOpenCode } from "../network/transport/close-codes.js";
+import type { AdminRequest } from "../protocol/admin-request.js";
+import type { RaftGroup } from "../replication/raft-group.js";
+import type { RevokedCertificates } from "../replication/revoked-certificates.js";
+import { CoreError } from "../types/errors.js";
+import type { Authorize, NodeOperation } from "../types/operation.js";
+
+/**
+ * A node's role depends on the membership, and a `member` is a voter. A `foreign` peer belongs to
+ * another cluster. A client without a valid role has `none`, which no operation permits
+ * (invariant: absence grants nothing).
+ */
+type Role =
+  | ClientRole
+  | "member"
+  | "learner"
+  | "non-member"
+  | "removed"
+  | "revoked"
+  | "foreign"
+  | "none";
+
+const aClientRole = oneOf("admin", "read-write", "read-only");
+
+const missingSerialNumber =
+  "the cluster has revoked certificates, so the transport must report peer.serialNumber";
+
+/**
+ * The operations that `authorize` does not see:
+ * - `internal`: any unlisted built-in method.
+ * - `service`: an application method, whose handler authorizes the caller.
+ */
+export type AnyOperation = NodeOperation | "internal" | "service";
+
+const admins: readonly Role[] = ["admin", "member"];
+const writers: readonly Role[] = [...admins, "learner", "read-write"];
+const readers: readonly Role[] = [...writers, "read-only"];
+
+/** The roles that may perform each operation. Every other combination is denied. */
+const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
+  service: [...readers, "non-member", "foreign"],
+  // A joining node polls the status to find out whether it has been added.
+  status: [...readers, "non-member"],
+  query: readers,
+  propose: writers,
+  offer: writers,
+  join: ["non-member"],
+  snapshot: admins,
+  backup: ["admin"],
+  edit: admins,
+  revoke: admins,
+  addLearner: admins,
+  addVoter: admins,
+  promote: admins,
+  demote: admins,
+  replace: admins,
+  remove: admins,
+  updateAddress: admins,
+  transfer: admins,
+  skip: admins,
+  resetTime: admins,
+  internal: ["member", "learner"],
+};
+
+/** Whether only administrators and voters may perform `operation`. */
+export const isAdministrative = (operation: AnyOperation): boolean =>
+  permittedRoles[operation].every((role) => admins.includes(role));
+
+/** Accepts the name of an operation. */
+export const anOperation: Rule = oneOf(...Object.keys(permittedRoles));
+
+/**
+ * The changes that a learner may make to itself. Any node certificate can become a learner, which
+ * therefore must not be able to promote itself or remove the voters.
+ */
+const learnerOperations: readonly NodeOperation[] = ["addLearner", "updateAddress", "remove"];
+
+/**
+ * Decides what a peer may do. Nothing is cached per connection, so a membership change takes effect
+ * with the next operation.
+ */
+export class Permissions {
+  /** Null until the group has opened. Until then no node is a member. */
+  group: RaftGroup | null = null;
+  /** With `discovery`, a removed replica needs the status to find the leader and rejoin. */
+  showsStatusToRemoved = false;
+  /** The removed nodes that may join now, because they were found at their replica's address. */
+  readonly readmitted: Set<NodeId> = new Set();
+  readonly gate: RevocationGate;
+  readonly #cluster: string;
+  readonly #authorize: Authorize | null;
+  readonly #logger: Logger;
+
+  constructor(cluster: string, authorize: Authorize | null, logger: Logger) {
+    this.#cluster = cluster;
+    this.#authorize = authorize;
+    this.#logger = logger;
+    this.gate = new RevocationGate(logger);
+  }
+
+  /** Starts to use the membership and the revocations of `group`. */
+  attach(group: RaftGroup): void {
+    this.group = group;
+    this.gate.watch(group.stateMachine.revoked);
+  }
+
+  /** Reports a learner as a `member`, because distinguishing them is too slow for every message. */
+  getNodeRole(id: NodeId): Role {
+    if (this.group?.raft.isMember(id)) return "member";
+    return this.group?.addressBook.removed.has(id) ? "removed" : "non-member";
+  }
+
+  /**
+   * Returns null if `peer` may perform `operation`. Otherwise returns `PERMISSION_DENIED`, or
+   * `UNAVAILABLE` until the node has loaded its revocations.
+   */
+  findDenial(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
+    if (this.group === null)
+      return new CoreError("OCTOPII_UNAVAILABLE", "The node is starting. Retry shortly.");
+    const roles = permittedRoles[operation];
+    const isOpenToLearner = targetsSelf || roles.includes("learner");
+    const role = !isOpenToLearner && this.#isLearner(peer) ? "learner" : this.#getRole(peer);
+    // The sender may be the leader, added by an entry that this node has lost or not received yet.
+    if (role === "non-member" && !roles.includes(role) && this.group?.raft.isRecovering)
+      return new CoreError(
+        "OCTOPII_UNAVAILABLE",
+        `This node has not caught up, and does not know yet whether ${peer.name} is a member. Retry shortly.`,
+      );
+    if (!roles.includes(role) && !(role === "removed" && this.#mayReturn(peer, operation)))
+      return createDeniedError(peer, role, operation, getRemedy(peer, role, operation));
+    if (operation === "internal" || operation === "service" || this.#isAuthorized(peer, operation))
+      return null;
+    const remedy = "The node's authorize() function denied it. Use a certificate that it accepts.";
+    return createDeniedError(peer, role, operation, remedy);
+  }
+
+  /** @throws {CoreError} `PERMISSION_DENIED` unless `caller` may make the request. */
+  checkAdminRequest(caller: PeerIdentity, request: AdminRequest): void {
+    const isJoin =
+      request.type === "addLearner" &&
+      request.id === caller.nodeId &&
+      this.#getRole(caller) !== "member";
+    const targetsSelf =
+      "id" in request && request.id === caller.nodeId && learnerOperations.includes(request.type);
+    const denial = this.findDenial(caller, isJoin ? "join" : request.type, targetsSelf);
+    if (denial !== null) throw denial;
+  }
+
+  /**
+   * Returns the peer whose rights apply to a message from `sender`. Only a voter may name another
+   * caller, except that a learner may forward a join.
+   * @throws {CoreError} `PERMISSION_DENIED`, or `NOT_MEMBER` so that the client of a learner or
+   *   removed node tries another member.
+   */
+  getCaller(sender: PeerIdentity, caller: PeerIdentity | undefined): PeerIdentity {
+    if (caller === undefined) return sender;
+    const denial = this.findDenial(sender, "internal");
+    if (denial === null && (!this.#isLearner(sender) || this.#getRole(caller) === "non-member"))
+      return caller;
+    if (sender.nodeId === null) throw denial;
+    const message = `Node ${sender.nodeId} is not a voter and cannot forward administrative requests. Use the address of a voter.`;
+    throw new CoreError("OCTOPII_NOT_MEMBER", message);
+  }
+
+  /** Wraps `handler` so that it sees only the offers of permitted peers. */
+  guardOffers(handler: OfferHandler): OfferHandler {
+    return (offer) => {
+      const denial = this.findDenial(offer.peer, "offer");
+      return denial === null ? handler(offer) : offer.reject(denial.message);
+    };
+  }
+
+  #getRole(peer: PeerIdentity): Role {
+    const { cluster, nodeId, role = "none" } = peer;
+    const isNode = typeof nodeId === "number";
+    if (!isNode && !aClientRole.accepts(role)) return "none";
+    if (this.group?.stateMachine.revoked.rejects(peer)) return "revoked";
+    if (cluster !== null && cluster !== this.#cluster) return "foreign";
+    return isNode ? this.getNodeRole(nodeId) : role;
+  }
+
+  #mayReturn({ nodeId }: PeerIdentity, operation: AnyOperation): boolean {
+    if (operation === "status") return this.showsStatusToRemoved;
+    return operation === "join" && nodeId !== null && this.readmitted.has(nodeId);
+  }
+
+  #isLearner(peer: PeerIdentity): boolean {
+    if (peer.nodeId === null || this.#getRole(peer) !== "member") return false;
+    return this.group?.raft.status().configuration.learners.includes(peer.nodeId) === true;
+  }
+
+  #isAuthorized(peer: PeerIdentity, operation: NodeOperation): boolean {
+    try {
+      // The promise of an async function is truthy, and must not permit everything.
+      const result: unknown = this.#authorize === null || this.#authorize(peer, operation);
+      if (typeof result === "boolean") return result;
+      throw new TypeError(
+        `authorize() must return a boolean synchronously, got ${String(result)}.`,
+      );
+    } catch (error) {
+      this.#logger.error({ error, peer: peer.name, operation }, "authorize() failed");
+      return false;
+    }
+  }
+}
+
+function getRemedy(
+  { nodeId, cluster, serialNumber }: PeerIdentity,
+  role: Role,
+  operation: AnyOperation,
+): string {
+  if (role === "none")
+    return "Use a certificate with a role, and a transport that reports it in peer.role.";
+  if (role === "revoked" && !serialNumber)
+    return `It has no serial number: ${missingSerialNumber}.`;
+  if (role === "revoked") return 'Issue a new certificate with "octopii certs issue".';
+  if (role === "foreign")
+    return `Its certificate is for cluster ${cluster}. Use one of this cluster.`;
+  if (role === "removed" || role === "non-member")
+    return `An administrator can add the node with addLearner() or "octopii members add ${nodeId} ADDRESS".`;
+  if (role === "learner")
+    return "A learner may only change its own address or remove itself. Make the call on a voter, or with an admin certificate.";
+  const needed = permittedRoles[operation].findLast((one) => one !== "member" && one !== "learner");
+  return needed === undefined
+    ? "Only members may do this."
+    : `Use a certificate with the role ${needed}: "octopii certs issue --client NAME --role ${needed}".`;
+}
+
+function createDeniedError(
+  { name }: PeerIdentity,
+  role: Role,
+  operation: AnyOperation,
+  remedy: string,
+): CoreError {
+  const message = `Permission denied: ${name} (role ${role}) may not perform the operation "${operation}". ${remedy}`;
+  return new CoreError("OCTOPII_PERMISSION_DENIED", message, { details: { role, operation } });
+}
+
+/** Closes the connections of revoked certificates, whichever side dialed. */
+class RevocationGate {
+  readonly #logger: Logger;
+  readonly #open = new Set<Connection>();
+  /** The revoked certificates that have been logged. */
+  readonly #logged = new Set<string | undefined>();
+  #revoked: RevokedCertificates | null = null;
+  #hasLoggedOwn = false;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  /** Enforces `revoked` from now on, also on the connections that were admitted before. */
+  watch(revoked: RevokedCertificates): void {
+    this.#revoked = revoked;
+    revoked.onChange = () => {
+      for (const connection of this.#open)
+        if (revoked.rejects(connection.peer)) this.#close(connection, revokedWhileOpenCode);
+    };
+    revoked.onChange();
+  }
+
+  /** Tracks the connection and returns true, or closes it and returns false. */
+  admit(connection: Connection): boolean {
+    if (this.#revoked?.rejects(connection.peer)) {
+      this.#close(connection, revokedCode);
+      return false;
+    }
+    this.#open.add(connection);
+    void connection.closed.then(({ by, code, reason }) => {
+      this.#open.delete(connection);
+      if (by !== "remote" || code !== revokedCode || connection.peer.nodeId === null) return;
+      if (!this.#hasLoggedOwn)
+        this.#logger.error(
+          { peer: connection.peer.name, reason },
+          "This node's certificate is revoked; give it a new one",
+        );
+      this.#hasLoggedOwn = true;
+    });
+    return true;
+  }
+
+  #close(connection: Connection, code: number): void {
+    const { name, serialNumber } = connection.peer;
+    if (!this.#logged.has(serialNumber))
+      this.#logger.warn(
+        { peer: name, serialNumber, remoteAddress: connection.remoteAddress },
+        serialNumber
+          ? "Closed the connection of a revoked certificate"
+          : "Closed the connection of a peer without a serial number",
+      );
+    this.#logged.add(serialNumber);
+    connection.close(
+      code,
+      serialNumber ? `certificate ${serialNumber} is revoked` : missingSerialNumber,
+    );
+  }
+}

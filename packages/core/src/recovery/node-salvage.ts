@@ -1,0 +1,116 @@
+import { getErrorMessage } from "@octopii/common";
+import { type GroupRecoveryInfo, isRaftError } from "@octopii/raft";
+import { FileSnapshotStorage, type RaftRecoveryInfo } from "@octopii/raft-server";
+import { type SalvagedGroup, salvageGroup } from "@octopii/raft-server/internal";
+import { type LogContents, repairWalrus } from "@octopii/walrus/tools";
+import { createSnapshotStorage, isDamage, type StorageContext } from "../disk/open-storage.js";
+import type { DataDirectory } from "../storage/directory/data-directory.js";
+import { readIdentity } from "../storage/directory/identity-file.js";
+import { CoreError } from "../types/errors.js";
+
+/** What a recovery found in damaged or quarantined files. */
+export interface SalvageInfo {
+  /** The data directory, or the quarantine folder, whose log and snapshot are used. */
+  readonly source: string;
+  /** The last index that the log is known to have reached. Entries after `lastIndex` are lost. */
+  readonly lastWrittenIndex: number;
+  /**
+   * One sentence for each unreadable region, missing file or unusable folder, which may have held
+   * further entries or replaced the last ones. Omits the regions and files
+   * that an earlier `octopii wal repair` reported.
+   */
+  readonly otherLosses: readonly string[];
+}
+
+interface Candidate {
+  readonly found: GroupRecoveryInfo;
+  readonly salvage: SalvageInfo;
+}
+
+/** Rebuilds the storage of a stopped node from its damaged or quarantined files. */
+export class NodeSalvage {
+  readonly #context: StorageContext;
+  readonly #directory: DataDirectory;
+  /** The highest term in any source, so that the choice of one never lowers the term. */
+  #term = 0;
+
+  constructor(context: StorageContext, directory: DataDirectory) {
+    this.#context = context;
+    this.#directory = directory;
+  }
+
+  /** Finds the source with the most recent usable log. Changes nothing. */
+  async findBest(): Promise<Candidate> {
+    const folders = await this.#directory.quarantine.listUnrepaired();
+    const problems: string[] = [];
+    let best: Candidate | null = null;
+    for (const source of [this.#context.config.directory, ...folders]) {
+      if (best !== null && (await this.#isOtherCluster(source))) continue;
+      try {
+        const candidate = await this.#repair(source, { dryRun: true });
+        if (best === null || isAhead(candidate.found, best.found)) best = candidate;
+      } catch (error) {
+        if (folders.length === 0 || !isDamage(error)) throw error;
+        // An empty log, such as the one that a quarantine leaves, is no loss.
+        if (isRaftError(error) && error.details.compactedIndex === 0) continue;
+        problems.push(`The data in ${source} is unusable: ${getErrorMessage(error)}`);
+      }
+    }
+    if (best === null) {
+      const empty = `The log is empty, as are those in ${folders.join(", ")}. Use another survivor, or restore a backup.`;
+      throw new CoreError("OCTOPII_CORE_LOG_MISSING", problems.join(" ") || empty);
+    }
+    const otherLosses = [...best.salvage.otherLosses, ...problems];
+    return { found: best.found, salvage: { ...best.salvage, otherLosses } };
+  }
+
+  /**
+   * Replaces the node's log by the usable part of that in `source`, and copies its snapshot. The
+   * log comes first, because its new ID keeps the node from starting with half of the data.
+   */
+  async restore(source: string): Promise<void> {
+    const { snapshot } = await this.#repair(source, { dryRun: false });
+    if (snapshot === null || source === this.#context.config.directory) return;
+    const writer = await createSnapshotStorage(this.#context).create(0, snapshot);
+    try {
+      for await (const chunk of this.#openSnapshots(source).read(0, snapshot.index))
+        await writer.write(chunk);
+      await writer.commit();
+    } finally {
+      await writer.abort();
+    }
+  }
+
+  async #repair(source: string, { dryRun }: { dryRun: boolean }) {
+    const { fileSystem, random } = this.#context.dependencies;
+    let group!: SalvagedGroup;
+    let found!: RaftRecoveryInfo;
+    const select = async (log: LogContents) => {
+      group = await salvageGroup(log, this.#openSnapshots(source), this.#term);
+      this.#term = group.currentTerm;
+      found = await group.inspect();
+      return group;
+    };
+    const options = { source: `${source}/log`, dryRun, select };
+    const report = await repairWalrus(this.#directory.logPath, options, { fileSystem, random });
+    const { lastWrittenIndex } = found;
+    const otherLosses = [...report.otherLosses, ...found.otherLosses];
+    return { found, snapshot: group.snapshot, salvage: { source, lastWrittenIndex, otherLosses } };
+  }
+
+  #openSnapshots(source: string): FileSnapshotStorage {
+    const { fileSystem, logger } = this.#context.dependencies;
+    return new FileSnapshotStorage(`${source}/snapshots`, fileSystem, logger);
+  }
+
+  /** The terms and indexes of different clusters cannot be compared. */
+  async #isOtherCluster(folder: string): Promise<boolean> {
+    const identity = await readIdentity(this.#context.dependencies.fileSystem, folder);
+    if (identity === null || identity === "corrupt") return false;
+    return identity.clusterId !== this.#directory.state.clusterId;
+  }
+}
+
+function isAhead(a: GroupRecoveryInfo, b: GroupRecoveryInfo): boolean {
+  return (a.lastTerm - b.lastTerm || a.lastIndex - b.lastIndex) > 0;
+}

@@ -1,0 +1,39 @@
+import type { PeerIdentity } from "@octopii/interfaces";
+import type { Components, Settings } from "../components/components.js";
+import { audit } from "../permissions/audit.js";
+import type { CommandCall } from "../types/command-call.js";
+import { CoreError } from "../types/errors.js";
+import { getForwardedCaller, isForwarded } from "./forwarder.js";
+
+/** The ordinary commands that have been logged. Each connection has its own identity object. */
+const loggedCommands = new WeakMap<PeerIdentity, Set<string>>();
+
+/** Implements `EmbeddedNode.authorizeCommand`. */
+export function authorizeCommand(
+  { permissions, dependencies }: Settings<"logger"> & Pick<Components, "permissions">,
+  { context, access, command, details }: CommandCall,
+): void {
+  const peer = context?.peer;
+  if (access === "read-write" && !(peer?.role === "admin" && isFirstCall(peer, command))) return;
+  const named = context && isForwarded(context) ? getForwardedCaller(context) : undefined;
+  if (access === "internal" && (!context || (isForwarded(context) && !named))) return;
+  const caller = peer && access === "admin" ? permissions.getCaller(peer, named) : (named ?? peer);
+  const operation = access === "admin" ? "edit" : "propose";
+  const denial =
+    access === "internal"
+      ? new CoreError(
+          "OCTOPII_PERMISSION_DENIED",
+          "Permission denied: the command is internal, so no client may call it. Use the other commands of its module.",
+        )
+      : caller && permissions.findDenial(caller, operation);
+  const call = { operation, caller, via: named && peer, arguments: { command, ...details } };
+  audit(dependencies.logger, denial ? "denied" : "allowed", call, denial ?? undefined);
+  if (denial) throw denial;
+}
+
+function isFirstCall(peer: PeerIdentity, command: string): boolean {
+  const logged = loggedCommands.get(peer) ?? new Set();
+  if (logged.has(command)) return false;
+  loggedCommands.set(peer, logged.add(command));
+  return true;
+}

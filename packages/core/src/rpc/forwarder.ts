@@ -1,0 +1,223 @@
+import type { NodeId, PeerIdentity, Timer } from "@octopii/interfaces";
+import { isRpcError, type Method, type RpcContext, type RpcMetadata } from "@octopii/rpc";
+import type { Components, Settings } from "../components/components.js";
+import { type AttemptLimits, maxRetryDelayMs } from "../protocol/retry.js";
+import { RetryTimers } from "../protocol/retry-timers.js";
+import { CoreError } from "../types/errors.js";
+
+/**
+ * How long a call waits for a leader. Long enough for a leadership transfer. A node that is cut off
+ * delays its client's failover by this much.
+ */
+const maxHoldMs = 200;
+/**
+ * Further calls wait for their turn. This is below RPC's `maxOutboundCalls`, so that a burst leaves
+ * room for admin operations and the node's other calls to the leader.
+ */
+const maxInFlightCalls = 4_000;
+/** The part of that room that reserved calls may use. */
+const maxReservedCalls = 64;
+
+type Context = Settings<"clock" | "scheduler">;
+type Parts = Pick<Components, "group" | "peers" | "memberCalls" | "events" | "retryTimers">;
+
+/** One attempt of a call that only the leader can run. */
+export interface LeaderCall<Request, Response> {
+  /** Carries the request to the leader, whose handler passes it to {@link Forwarder.run} too. */
+  readonly method: Method<Request, Response>;
+  readonly request: Request;
+  /** Runs the request on this node. It must reject if this node turns out not to lead. */
+  readonly runHere: (limits: AttemptLimits) => Promise<Response>;
+  /** The RPC that this node is serving. Undefined if the call was made in this process. */
+  readonly context: RpcContext | undefined;
+  /**
+   * Says what happens to a forwarded call when the leader changes. A dead leader never responds,
+   * but giving up on a live one leaves the outcome unknown.
+   * - `abandon`: it fails at once. For calls that are safe to retry.
+   * - `drain`: it fails soon after the next leader has committed an entry.
+   * - `wait`: it waits until its deadline.
+   */
+  readonly onLeaderChange: "abandon" | "drain" | "wait";
+  /** Whether the call skips the queue while there is reserved room. */
+  readonly reserved?: boolean | undefined;
+}
+
+/** Whether a member has forwarded the call. The receiver must not forward it again. */
+export const isForwarded = (context: Pick<RpcContext, "metadata"> | undefined): boolean =>
+  context?.metadata["octopii.forwarded"] !== undefined;
+
+/**
+ * Returns the peer that the sender of a forwarded call names as its caller, or undefined if the
+ * call is the sender's own. Only a member's claim can be trusted.
+ * @throws {CoreError} `PERMISSION_DENIED` if the claim is malformed.
+ */
+export function getForwardedCaller({
+  metadata,
+}: Pick<RpcContext, "metadata">): PeerIdentity | undefined {
+  const json = metadata["octopii.forwarded"];
+  try {
+    return json ? (JSON.parse(json) as PeerIdentity) : undefined;
+  } catch {
+    const message = "Permission denied: the forwarded call does not name a valid caller.";
+    throw new CoreError("OCTOPII_PERMISSION_DENIED", message);
+  }
+}
+
+/** Returns the metadata that marks a call as forwarded for `caller`. */
+export function encodeForwarded(caller: PeerIdentity | undefined): RpcMetadata {
+  const fields = ["name", "cluster", "nodeId", "role", "serialNumber"];
+  return { "octopii.forwarded": caller === undefined ? "" : JSON.stringify(caller, fields) };
+}
+
+interface ForwardedCall {
+  readonly leaderId: NodeId;
+  readonly onLeaderChange: "abandon" | "drain" | "wait";
+  readonly reject: (error: CoreError) => void;
+}
+
+/**
+ * Runs a call on this node if it leads, and otherwise forwards it to the leader. Proposals, admin
+ * operations and the calls of a store all pass through it. It sends a call at most once, and never
+ * forwards a forwarded call, which could loop while the nodes disagree about the leader.
+ */
+export class Forwarder {
+  /**
+   * Set while this node transfers its leadership in order to close. Idempotent calls then wait for
+   * the successor, because a rejection would make their callers back off.
+   */
+  isResigning = false;
+  readonly #context: Context;
+  readonly #running: Parts;
+  readonly #inFlight = new Set<ForwardedCall>();
+  /** The calls that wait because of {@link maxInFlightCalls}, oldest first. */
+  readonly #queue: RetryTimers;
+  #drainTimer: Timer | null = null;
+
+  constructor(context: Context, running: Parts) {
+    this.#context = context;
+    this.#running = running;
+    this.#queue = new RetryTimers(context.dependencies.scheduler);
+    running.events.emitter.on("leader:changed", () => void this.#endCallsToOldLeaders());
+  }
+
+  /** Makes one attempt. */
+  async run<Request, Response>(
+    call: LeaderCall<Request, Response>,
+    limits: AttemptLimits,
+  ): Promise<Response> {
+    if (isForwarded(call.context)) return call.runHere(limits);
+    let left = this.#isLeaderReachable() ? limits : await this.waitForLeader(limits, call.context);
+    const skipsQueue =
+      call.onLeaderChange === "wait" ||
+      (call.reserved === true && this.#inFlight.size < maxInFlightCalls + maxReservedCalls);
+    let mustQueue = !skipsQueue && (this.#isFull || this.#queue.size > 0);
+    for (; mustQueue; mustQueue = this.#isFull) left = await this.#waitInQueue(left);
+    const { leaderId, stoppedBy } = this.#running.group.raft;
+    if (leaderId === this.#context.config.id || leaderId === 0 || stoppedBy !== null)
+      return call.runHere(left);
+    return this.#forward(leaderId, call, left);
+  }
+
+  /** Waits briefly for a reachable leader. Resolves with the remaining limits in any case. */
+  async waitForLeader(limits: AttemptLimits, context?: RpcContext): Promise<AttemptLimits> {
+    const { dependencies } = this.#context;
+    const { retryTimers } = this.#running;
+    // A client abandons a node that is in an old term, and the outcome of a held call is then
+    // unknown. A node that has had no leader since its start therefore holds no remote call.
+    if (context !== undefined && retryTimers.wakeCount === 0) return limits;
+    const startedAt = dependencies.clock.now();
+    const holdMs = Math.min(maxHoldMs, limits.timeoutMs / 2);
+    let heldMs = 0;
+    while (heldMs < holdMs && !this.#isLeaderReachable()) {
+      await retryTimers.sleep(Math.ceil(Math.min(holdMs - heldMs, maxRetryDelayMs)), limits.signal);
+      heldMs = dependencies.clock.now() - startedAt;
+    }
+    return { ...limits, timeoutMs: Math.max(0, limits.timeoutMs - heldMs) };
+  }
+
+  /** Fails the forwarded calls that `close()` did not wait for. */
+  close(error: CoreError): void {
+    this.#drainTimer?.cancel();
+    this.#queue.close(new CoreError(error.code, error.message, { outcome: "failed" }));
+    for (const call of this.#inFlight) call.reject(error);
+    this.#inFlight.clear();
+  }
+
+  get #isFull(): boolean {
+    return this.#inFlight.size >= maxInFlightCalls;
+  }
+
+  /** Waits until half of the calls in flight have ended, and returns the remaining limits. */
+  async #waitInQueue(limits: AttemptLimits): Promise<AttemptLimits> {
+    const { config, dependencies } = this.#context;
+    if (limits.timeoutMs <= 0 || this.#queue.size >= config.maxQueuedProposals)
+      throw new CoreError(
+        "OCTOPII_BUSY",
+        "Too many calls are waiting for the leader. Retry later.",
+      );
+    const deadline = dependencies.clock.now() + limits.timeoutMs;
+    await this.#queue.sleep(Math.ceil(limits.timeoutMs), limits.signal);
+    return { ...limits, timeoutMs: Math.max(0, deadline - dependencies.clock.now()) };
+  }
+
+  #isLeaderReachable(): boolean {
+    const { leaderId } = this.#running.group.raft;
+    if (leaderId === this.#context.config.id) return !this.isResigning;
+    return leaderId !== 0 && this.#running.peers.connectionTo(leaderId) !== null;
+  }
+
+  async #forward<Request, Response>(
+    leaderId: NodeId,
+    { method, request, context, onLeaderChange }: LeaderCall<Request, Response>,
+    limits: AttemptLimits,
+  ): Promise<Response> {
+    const options = { ...limits, metadata: encodeForwarded(context?.peer) };
+    const response = this.#running.memberCalls.callNow(leaderId, method, request, options);
+    let call!: ForwardedCall;
+    try {
+      return await new Promise<Response>((resolve, reject) => {
+        call = { leaderId, onLeaderChange, reject };
+        this.#inFlight.add(call);
+        response.then(resolve, reject);
+      });
+    } catch (error) {
+      throw this.#explain(error);
+    } finally {
+      this.#inFlight.delete(call);
+      if (this.#queue.size > 0 && this.#inFlight.size <= maxInFlightCalls / 2) this.#queue.wake();
+    }
+  }
+
+  /** Converts the leader's errors that describe this node or the whole cluster. */
+  #explain(cause: unknown): unknown {
+    if (!isRpcError(cause)) return cause;
+    const { details, message, outcome } = cause;
+    if (details?.code === "OCTOPII_HALTED")
+      return new CoreError("OCTOPII_HALTED", message, { outcome, cause });
+    if (details?.operation !== "internal") return cause;
+    const denial = `The leader does not accept node ${this.#context.config.id} as a member. Use a member, or add the node again.`;
+    return new CoreError("OCTOPII_NOT_MEMBER", denial, { cause });
+  }
+
+  async #endCallsToOldLeaders(): Promise<void> {
+    const { raft } = this.#running.group;
+    const { config, dependencies } = this.#context;
+    this.#fail("abandon");
+    if (raft.leaderId === 0 || this.#inFlight.size === 0) return;
+    // A live predecessor responds once it has applied the new leader's first entry, which a read
+    // waits for too.
+    await raft.readIndex({ timeoutMs: config.electionTimeoutMs }).catch(() => undefined);
+    if (this.#inFlight.size === 0) return;
+    this.#drainTimer?.cancel();
+    const graceMs = config.electionTimeoutMs / 10;
+    this.#drainTimer = dependencies.scheduler.setTimer(graceMs, () => this.#fail("drain"));
+  }
+
+  #fail(onLeaderChange: ForwardedCall["onLeaderChange"]): void {
+    const { leaderId } = this.#running.group.raft;
+    const message = "The leader changed before it responded to the forwarded call.";
+    for (const call of this.#inFlight)
+      if (call.onLeaderChange === onLeaderChange && call.leaderId !== leaderId)
+        call.reject(new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "unknown" }));
+  }
+}

@@ -1,0 +1,127 @@
+import { createRouter, type RpcContext, type RpcRouter } from "@octopii/rpc";
+import type { ResolvedDependencies } from "../options/dependencies.js";
+import { audit } from "../permissions/audit.js";
+import {
+  type AnyOperation,
+  isAdministrative,
+  type Permissions,
+} from "../permissions/permissions.js";
+import { adminMethod } from "../protocol/admin-request.js";
+import { toRpcError } from "../protocol/error-mapping.js";
+import {
+  backupMethod,
+  historyMethod,
+  isOwnMethod,
+  leaderMethod,
+  proposeMethod,
+  purgeLogMethod,
+  queryMethod,
+  revokedMethod,
+  snapshotMethod,
+  staleQueryMethod,
+  statusMethod,
+} from "../protocol/methods.js";
+import { getForwardedCaller, isForwarded } from "./forwarder.js";
+
+/** The operation of each built-in method. Only members may call a method that is not listed. */
+const operations = new Map<string, AnyOperation>([
+  [statusMethod.name, "status"],
+  [leaderMethod.name, "status"],
+  [queryMethod.name, "query"],
+  [staleQueryMethod.name, "query"],
+  [revokedMethod.name, "query"],
+  [proposeMethod.name, "propose"],
+  [snapshotMethod.name, "snapshot"],
+  [purgeLogMethod.name, "snapshot"],
+  [backupMethod.name, "backup"],
+  [historyMethod.name, "backup"],
+]);
+
+type Handler<Input, Result> = (input: Input, context: RpcContext) => Result;
+
+/**
+ * Creates the router for a node's port, which checks the caller's permission before each handler.
+ * The application may add and remove handlers while the node runs.
+ */
+export function createNodeRouter(
+  {
+    services: application,
+    serviceOperations,
+    logger,
+  }: Pick<ResolvedDependencies, "services" | "serviceOperations" | "logger">,
+  permissions: Permissions,
+): RpcRouter {
+  const own = createRouter();
+  const guarded = new WeakMap<Handler<never, unknown>, Handler<never, unknown>>();
+  const getOperation = (method: string): AnyOperation =>
+    isOwnMethod(method)
+      ? (operations.get(method) ?? "internal")
+      : (serviceOperations.get(method) ?? "service");
+  const guard = <Input, Result>(handler: Handler<Input, Result> | undefined, method: string) => {
+    if (handler === undefined) return undefined;
+    const known = guarded.get(handler);
+    if (known !== undefined) return known as Handler<Input, Result>;
+    const operation = getOperation(method);
+    const isAudited = isAdministrative(operation);
+    const wrapped: Handler<Input, Result> = (input, context) => {
+      const denial = findCallDenial(permissions, context, operation);
+      if (isAudited) {
+        const call = { operation, caller: context.peer };
+        audit(logger, denial === null ? "allowed" : "denied", call, denial ?? undefined);
+      }
+      if (denial !== null) throw toRpcError(denial);
+      return handler(input, context);
+    };
+    guarded.set(handler, wrapped);
+    return wrapped;
+  };
+  const handle: RpcRouter["handle"] = (method, handler) => {
+    const { name } = method;
+    if (application?.find(name) !== undefined) {
+      logger.warn(
+        { method: name },
+        `The services handler for "${name}" will never be called: names starting with "octopii." are reserved.`,
+      );
+    }
+    own.handle(method, handler);
+  };
+  const getRouter = (method: string): RpcRouter | null => (isOwnMethod(method) ? own : application);
+  return {
+    handle,
+    handleStream: own.handleStream,
+    onOneWay: own.onOneWay,
+    remove: (method) => own.remove(method),
+    find: (method) => {
+      const handler = getRouter(method)?.find(method);
+      // The operation of an admin call is in its request, so `runAdminRequest` checks it.
+      return method === adminMethod.name ? handler : guard(handler, method);
+    },
+    findOneWay: (method) => {
+      const handler = getRouter(method)?.findOneWay(method);
+      if (handler === undefined || getOperation(method) !== "internal")
+        return guard(handler, method);
+      // A node that is catching up does not know all members yet, so this is not an error.
+      return (message, context) =>
+        permissions.findDenial(context.peer, "internal") === null
+          ? handler(message, context)
+          : logger.debug({ method, peer: context.peer.name }, "Dropped a report from a non-member");
+    },
+    findStream: (method) => {
+      const route = getRouter(method)?.findStream(method);
+      const handler = guard(route?.handler, method);
+      return route && handler && { method: route.method, handler };
+    },
+  };
+}
+
+/**
+ * Only a member may forward a call. The leader also checks the caller that the member names,
+ * because the member's view of the membership and the revocations may be older.
+ */
+function findCallDenial(permissions: Permissions, context: RpcContext, operation: AnyOperation) {
+  if (!isForwarded(context) || isAdministrative(operation))
+    return permissions.findDenial(context.peer, operation);
+  const denial = permissions.findDenial(context.peer, "internal");
+  const caller = denial === null ? getForwardedCaller(context) : undefined;
+  return caller === undefined ? denial : permissions.findDenial(caller, operation);
+}

@@ -1,0 +1,86 @@
+import type { RpcContext } from "@octopii/rpc";
+import type { Components, Settings } from "../components/components.js";
+import type { DiskMonitor } from "../features/disk-monitor/disk-monitor.js";
+import { decodeEnvelope, encodeOpenInCluster, isOpen } from "../protocol/envelope.js";
+import { toCallerError } from "../protocol/error-mapping.js";
+import { proposeMethod } from "../protocol/methods.js";
+import { type AttemptLimits, RetryContext, RetryState } from "../protocol/retry.js";
+import { CoreError, findCommandError, isCoreError } from "../types/errors.js";
+import { isRejection, type Rejection } from "../types/state-machine.js";
+import { type Forwarder, getForwardedCaller, isForwarded } from "./forwarder.js";
+
+interface Parts extends Pick<Components, "group" | "bootstrapper" | "retryTimers"> {
+  readonly diskMonitor: DiskMonitor;
+  readonly forwarder: Forwarder;
+}
+
+/**
+ * Makes one attempt to commit an encoded envelope, here or through the leader.
+ * @param context - The call, if the entry came from another process.
+ */
+export async function proposeOnce(
+  { dependencies: { clock } }: Settings<"clock">,
+  { group, diskMonitor, bootstrapper, forwarder, retryTimers }: Parts,
+  data: Uint8Array,
+  limits: AttemptLimits,
+  context: RpcContext | undefined,
+): Promise<Uint8Array> {
+  group.expectWorking();
+  diskMonitor.checkEntry(data);
+  let isAppliedHere = false;
+  const runHere = (left: AttemptLimits): Promise<Uint8Array> => {
+    isAppliedHere = true;
+    return group.propose(isOpen(data) ? encodeOpenInCluster(bootstrapper.clusterId) : data, left);
+  };
+  const startedAt = clock.now();
+  const call = {
+    method: proposeMethod,
+    request: data,
+    runHere,
+    context,
+    onLeaderChange: "drain",
+  } as const;
+  const result = await forwarder.run(call, limits).catch((error: unknown): Rejection => {
+    const converted = toCallerError(error);
+    if (isRejection(converted)) return converted;
+    throw converted;
+  });
+  if (!isAppliedHere) {
+    // Wait until this follower has applied the entry, so that its stale queries see the command.
+    const timeoutMs = Math.max(0, startedAt + limits.timeoutMs - clock.now());
+    await new RetryContext(clock, retryTimers, { ...limits, timeoutMs }, timeoutMs)
+      .run((left) => group.raft.readIndex(left), new RetryState(true))
+      .catch((cause: unknown) => {
+        if (!isCoreError(cause)) throw cause;
+        const message = `The command was committed, but this node has not applied it: ${cause.message}`;
+        throw new CoreError(cause.code, message, { outcome: "unknown", cause });
+      });
+  }
+  if (isRejection(result)) throw result;
+  // The leader's response is a view of a transport buffer.
+  return isAppliedHere ? result : result.slice();
+}
+
+/** @throws {CoreError} if another process may not propose the entry. */
+export function validateRemoteEntry(
+  { config, dependencies }: Settings<"remoteProposals">,
+  data: Uint8Array,
+  context: RpcContext,
+): void {
+  const isMembersOwn = isForwarded(context) && getForwardedCaller(context) === undefined;
+  if (!dependencies.remoteProposals && !isMembersOwn)
+    throw new CoreError(
+      "OCTOPII_PERMISSION_DENIED",
+      "Permission denied: this node accepts no proposals from clients. Use the client of the application that it runs.",
+    );
+  const envelope = decodeEnvelope(data);
+  const { kind } = envelope;
+  if ("command" in envelope) {
+    const rejection = findCommandError(envelope.command, config.maxEntryBytes);
+    if (rejection !== null) throw rejection;
+  } else if (kind !== "open" && kind !== "close" && kind !== "malformed") {
+    // Every other kind is internal, and would bypass the permission and checks of its operation.
+    const message = `A ${kind} entry cannot be proposed directly. Use an admin operation, such as skipEntry().`;
+    throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+  }
+}

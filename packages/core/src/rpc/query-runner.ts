@@ -1,0 +1,154 @@
+import { andThen, orAborted } from "@octopii/common";
+import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import type { RpcContext } from "@octopii/rpc";
+import type { Components } from "../components/components.js";
+import type { Timekeeper } from "../features/timekeeper/timekeeper.js";
+import type { AttemptLimits } from "../protocol/retry.js";
+import { readIndexForClient } from "../replication/read-index.js";
+import type { ReplicatedStateMachine } from "../replication/replicated-state-machine.js";
+import type { Consistency } from "../types/call-options.js";
+import { CoreError } from "../types/errors.js";
+import type { Forwarder } from "./forwarder.js";
+
+interface Parts extends Pick<Components, "group" | "bootstrapper"> {
+  readonly timekeeper: Timekeeper;
+  readonly forwarder: Forwarder;
+}
+
+/**
+ * Makes one attempt to catch up until this node's state has the given consistency.
+ * @param remote - The call, if the query came from another process.
+ */
+export async function catchUpForQuery(
+  node: Parts,
+  consistency: Consistency | undefined,
+  limits: AttemptLimits,
+  remote: RpcContext | undefined,
+): Promise<void> {
+  const { group, forwarder, timekeeper } = node;
+  const { raft } = group;
+  expectRecovered(node);
+  group.expectConsistentLog();
+  if (consistency === "stale") return;
+  if (remote === undefined) await raft.readIndex({ lease: consistency === "lease", ...limits });
+  else {
+    const left = raft.leaderId === 0 ? await forwarder.waitForLeader(limits, remote) : limits;
+    await readIndexForClient(raft, left);
+  }
+  await timekeeper.waitUntilCurrent();
+}
+
+/** @throws {CoreError} `UNAVAILABLE` while the node waits to be bootstrapped or repaired. */
+export function expectRecovered({ group: { raft }, bootstrapper }: Parts): void {
+  if (raft.isRecovering && raft.stoppedBy === null)
+    throw new CoreError("OCTOPII_UNAVAILABLE", bootstrapper.describeWait());
+}
+
+/** Whether a query of this node would neither wait nor fail before it runs. */
+export function canReadNow({ group, timekeeper }: Parts, consistency: Consistency): boolean {
+  const { raft, stateMachine, alarms } = group;
+  if (raft.isRecovering || !stateMachine.canQuery || alarms.get("logDiverged")) return false;
+  return consistency === "stale" || (raft.isCurrent && timekeeper.isCurrent());
+}
+
+type Response = Uint8Array | Promise<Uint8Array>;
+
+/** How long queries may run before they yield to the event loop. Far below a heartbeat interval. */
+const sliceMs = 10;
+
+/**
+ * Runs the queries of remote callers within the node's memory budget and a time slice. One
+ * confirmed read index releases many queries at once. Without this, they would all allocate their
+ * responses before the first is counted, and delay Raft until the last has run.
+ */
+export class QueryRunner {
+  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
+  /** Bounded by the RPC server's limit on running handlers. */
+  readonly #waiting: (() => void)[] = [];
+  #spentMs = 0;
+
+  constructor(clock: Clock, scheduler: Scheduler) {
+    this.#clock = clock;
+    this.#scheduler = scheduler;
+  }
+
+  /**
+   * Runs a query between two batches of commands.
+   * @param remote - The call, if the query came from another process.
+   * @throws {CoreError} `TIMEOUT` if an asynchronous state machine exceeds the call's deadline.
+   */
+  query(
+    machine: ReplicatedStateMachine,
+    request: Uint8Array,
+    call: { readonly limits: AttemptLimits },
+    remote: RpcContext | undefined,
+  ): Response {
+    const { lock } = machine;
+    const query = (): Response => machine.query(request);
+    const read = (task: () => Response): Response => {
+      const response = lock.read(task);
+      if (!(response instanceof Promise)) return response;
+      return this.#waitFor(response, call.limits).finally(() => lock.cancel(task));
+    };
+    if (remote === undefined) return read(query);
+    // The lock also releases many queries at once, so the budget is checked after waiting for it.
+    return lock.canRead ? this.run(() => read(query), remote) : read(() => this.run(query, remote));
+  }
+
+  #waitFor(response: Promise<Uint8Array>, limits: AttemptLimits): Promise<Uint8Array> {
+    const message = "The query timed out in the state machine. Look for a slow query() or apply().";
+    const { signal, timeoutMs } = limits;
+    let timer: Timer;
+    const limited = new Promise<Uint8Array>((resolve, reject) => {
+      const expire = (): void =>
+        reject(new CoreError("OCTOPII_TIMEOUT", message, { outcome: "failed" }));
+      timer = this.#scheduler.setTimer(timeoutMs, expire);
+      response.then(resolve, reject);
+    });
+    return (signal ? orAborted(limited, signal) : limited).finally(() => timer.cancel());
+  }
+
+  /**
+   * Runs `query` now, or in a later turn if the slice is used up.
+   * @throws {CoreError} `BUSY`, without running it, if the memory budget is used up.
+   */
+  run(query: () => Response, context: RpcContext): Response {
+    if (this.#spentMs < sliceMs) return this.#runNow(query, context);
+    return new Promise((resolve, reject) => {
+      this.#waiting.push(() => {
+        try {
+          context.signal.throwIfAborted();
+          resolve(this.#runNow(query, context));
+        } catch (error) {
+          reject(error);
+        }
+      });
+    });
+  }
+
+  #runNow(query: () => Response, context: RpcContext): Response {
+    if (!context.hasMemory())
+      throw new CoreError(
+        "OCTOPII_BUSY",
+        "The query was not run: the node has used up maxRpcMemoryBytes, or this connection a quarter of it. Send fewer large requests at once, or retry later.",
+      );
+    const startedAt = this.#clock.now();
+    try {
+      return andThen(query(), (response) => {
+        context.reserveMemory(response.length);
+        return response;
+      });
+    } finally {
+      this.#spentMs += this.#clock.now() - startedAt;
+      if (this.#spentMs >= sliceMs) this.#scheduler.nextTurn(() => this.#resume());
+    }
+  }
+
+  #resume(): void {
+    this.#spentMs = 0;
+    let count = 0;
+    while (this.#spentMs < sliceMs && count < this.#waiting.length) this.#waiting[count++]?.();
+    this.#waiting.splice(0, count);
+  }
+}

@@ -1,0 +1,19 @@
+import { noopLogger } from "@octopii/common";
+import { createRouter, type RpcContext } from "@octopii/rpc";
+import { expect, it, vi } from "vitest";
+import { Permissions } from "../../src/permissions/permissions.js";
+import { createNodeRouter } from "../../src/rpc/node-router.js";
+import { bytesOneWay } from "../support/bytes-method.js";
+
+it("drops an internal report from a non-member without an error", () => {
+  const permissions = new Permissions("test", null, noopLogger);
+  const router = createNodeRouter(
+    { services: createRouter(), serviceOperations: new Map(), logger: noopLogger },
+    permissions,
+  );
+  const handler = vi.fn();
+  router.onOneWay(bytesOneWay("octopii.report"), handler);
+  const context = { peer: { name: "node-9", nodeId: 9 } } as RpcContext;
+  expect(router.findOneWay("octopii.report")?.(new Uint8Array(), context)).toBeUndefined();
+  expect(handler).not.toHaveBeenCalled();
+});
