@@ -5,6 +5,8 @@ WORKDIR /source
 COPY . .
 RUN npx -y pnpm@12 install --frozen-lockfile
 RUN npx -y pnpm@12 build --js
+# The CLI does not install the SDK that a backup in S3 needs.
+RUN npx -y pnpm@12 --filter @octopii/cli add --save-prod @aws-sdk/client-s3@catalog:
 RUN npx -y pnpm@12 --filter @octopii/cli deploy --prod /opt/octopii
 
 FROM node:24-bookworm-slim
