@@ -12,11 +12,18 @@ interface DestinationDependencies {
   readonly expectSpace?: (directory: string, bytes: number) => Promise<void>;
 }
 
+/** A source whose path may mean nothing to the user, such as a temporary copy. */
+export interface LabelledSource extends BackupSource {
+  /** Names the source in error messages. Default: its path or URL. */
+  readonly label?: string | undefined;
+}
+
 /** Names a destination in a message, without the parts of a URL that might hold a secret. */
-export const describeDestination = ({ destination }: BackupSource): string =>
-  typeof destination === "string"
+export const describeDestination = ({ destination, label }: LabelledSource): string =>
+  label ??
+  (typeof destination === "string"
     ? destination.replace(/^(s3:\/\/)(?:.*@)?([^?]*).*/s, "$1$2")
-    : "the destination";
+    : "the destination");
 
 /**
  * Returns the storage that a source names. Does not access it yet.

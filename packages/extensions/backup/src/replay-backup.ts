@@ -27,7 +27,7 @@ import {
 import { resolveStorageDependencies } from "./dependencies.js";
 import { limitOperations } from "./limit-operations.js";
 import { unreadableError } from "./list-backups.js";
-import { describeDestination, openDestination } from "./open-destination.js";
+import { describeDestination, openDestination, type LabelledSource } from "./open-destination.js";
 import { aDestination } from "./options.js";
 import { describeMoment, Replay, type ReplayTarget } from "./replay.js";
 import type { BackupSource } from "./types.js";
@@ -88,7 +88,7 @@ export interface ReplayInfo extends BackupInfo {
  *   problem, if there is one. `BACKUP_FAILED` if the file cannot be written.
  */
 export async function replayBackup(
-  source: BackupSource,
+  source: LabelledSource,
   path: string,
   options: ReplayOptions,
   provided: StorageDependencies = {},

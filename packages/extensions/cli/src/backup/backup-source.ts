@@ -122,11 +122,10 @@ export async function withBackupFile<Result>(
         signal,
       };
       // The copy of a node's log is never encrypted, and its temporary path means nothing to users.
-      const source = moment.isFromNode ? { destination: location } : toBackupSource(location);
-      const info = await replayBackup(source, path, options).catch((error: Error) => {
-        if (moment.isFromNode) error.message = error.message.replaceAll(location, "the node's log");
-        throw error;
-      });
+      const source = moment.isFromNode
+        ? { destination: location, label: "the node's log" }
+        : toBackupSource(location);
+      const info = await replayBackup(source, path, options);
       rmSync(stateDirectory, { recursive: true, force: true });
       for (const problem of info.problems) io.stderr.write(`Warning: ${problem}\n`);
       const lastWrite = new Date(info.createdAt).toISOString();
