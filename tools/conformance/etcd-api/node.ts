@@ -10,7 +10,7 @@ import { recordWrites } from "./record-writes.js";
 export interface NodeConfig {
   readonly options: Store.StartOptions;
   readonly usesLmdb: boolean;
-  readonly server: Etcd.ServeEtcdOptions;
+  readonly server: NonNullable<Parameters<typeof Etcd.serveEtcd>[1]>;
   /**
    * An HTTP port. `/writes` returns the committed writes, and `/partition?1,2` cuts the links to
    * exactly those members.

@@ -6,4 +6,14 @@
  */
 
 export { adapters, adaptersStore } from "./adapters.js";
-export type { AdapterBackend, AdapterOptions, AdapterTypes } from "./types.js";
+export type { AdapterBackend, AdapterTypes } from "./types.js";
+
+// The inferred type of a store that includes the module refers to these, so they need names.
+export type {
+  AdapterTables,
+  ExpiryInput,
+  ExtendInput,
+  PageInput,
+  RowKey,
+  SetInput,
+} from "./types.js";

@@ -45,6 +45,7 @@ export interface PageResult<Result> {
   readonly cursor: RowKey | undefined;
 }
 
+/** The tables of the module. */
 export type AdapterTables = { readonly adapterRows: TableDefinition<Row, RowKey> };
 
 type Signature<Input, Result> = (context: never, input: Input) => Result;

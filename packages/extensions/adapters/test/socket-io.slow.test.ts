@@ -6,7 +6,8 @@ import { Server, type Socket as ServerSocket } from "socket.io";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createRealCluster } from "../../../../tools/suite/real-cluster.js";
 import { events } from "../src/events.js";
-import { type AdapterBackend, type AdapterOptions, adapters } from "../src/index.js";
+import { type AdapterBackend, adapters } from "../src/index.js";
+import { type AdapterOptions } from "../src/types.js";
 import { createAdapter } from "../src/socket-io/index.js";
 import { connectClient, type TestClient } from "./connect-client.js";
 

@@ -7,10 +7,9 @@
 export { type Etcd, etcd } from "./module/etcd.js";
 export type {
   DeleteRangeResponse,
-  EtcdOptions,
   KeyValue,
   PutResponse,
   RangeResponse,
   TxnResponse,
 } from "./module/types.js";
-export { type EtcdServer, type ServeEtcdOptions, serveEtcd } from "./server/serve-etcd.js";
+export { type EtcdServer, serveEtcd } from "./server/serve-etcd.js";

@@ -9,7 +9,7 @@ export {
 } from "./dashboard/create-dashboard-handler.js";
 export type { MemberReport } from "./dashboard/member-report.js";
 export { HttpError, isHttpError } from "./errors.js";
-export { type HttpServer, type ServeHttpOptions, serveHttp } from "./io/serve-http.js";
+export { type HttpServer, serveHttp } from "./io/serve-http.js";
 export { collectMetrics, type MetricsCollector } from "./metrics/collect-metrics.js";
 export type { HttpHandler } from "./router.js";
 export { toErrorResponse } from "./to-error-response.js";

@@ -4,4 +4,4 @@
  * @packageDocumentation
  */
 
-export { type TestStore, type TestStoreOptions, testStore } from "./test-store/test-store.js";
+export { type TestStore, testStore } from "./test-store/test-store.js";

@@ -3,7 +3,8 @@ import { noopLogger } from "@octopii/common";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { defineStore, table } from "../src/index.js";
-import { type TestStoreOptions, testStore } from "../src/testing.js";
+import { type TestStoreOptions } from "../src/test-store/test-store.js";
+import { testStore } from "../src/testing.js";
 
 const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;

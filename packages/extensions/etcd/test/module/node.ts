@@ -1,6 +1,7 @@
 import { defineStore, type StoreNodeOptions, table } from "@octopii/store";
 import { defaultTiming, startCluster } from "../../../../../tools/suite/simulated-cluster.js";
-import { type EtcdOptions, etcd, type KeyValue } from "../../src/index.js";
+import { type EtcdOptions } from "../../src/module/types.js";
+import { etcd, type KeyValue } from "../../src/index.js";
 import { Backend } from "../../src/module/backend.js";
 import type { Bytes, RangeRequest, RequestOp } from "../../src/module/types.js";
 

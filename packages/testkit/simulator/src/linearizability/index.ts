@@ -2,7 +2,7 @@
 
 export { checkEvents, checkLinearizability, type LinearizabilityResult } from "./check.js";
 export type { HistoryEvent } from "./history.js";
-export { encodeEdn, encodeJson, type JepsenCodec, toJepsen } from "./jepsen.js";
+export { encodeEdn, encodeJson, toJepsen } from "./jepsen.js";
 export { type Model, partitionBy } from "./model.js";
 export { appendMapModel } from "./models/append-map.js";
 export { registerModel } from "./models/register.js";

@@ -5,13 +5,13 @@ import {
   createHistoryRecorder,
   encodeEdn,
   encodeJson,
-  type JepsenCodec,
   registerModel,
   type StoreInput,
   type StoreOutput,
   storeJepsen,
   toJepsen,
 } from "../../src/linearizability/index.js";
+import { type JepsenCodec } from "../../src/linearizability/jepsen.js";
 import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
 
 function recorder<Input = RegisterInput, Output = RegisterOutput>() {
