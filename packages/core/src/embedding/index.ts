@@ -6,9 +6,10 @@
  */
 
 export { writeFile } from "../client/write-backup.js";
+export type { MessageTap } from "../network/raft/network-faults.js";
 export { createEmbeddedNode } from "../node/create-node.js";
-export type { EmbeddedNode, LeaderCallOptions } from "../node/node.js";
-export type { EmbeddedNodeDependencies, ReplicatedTime } from "../options/dependencies.js";
+export type { EmbeddedNode } from "../node/node.js";
+export type { EmbeddedNodeDependencies } from "../options/dependencies.js";
 export { nodeOptionNames } from "../options/resolve-options.js";
 export { historyMethod } from "../protocol/methods.js";
 export { BackupReplica, type ReplicaSource } from "../recovery/backup-replica.js";

@@ -6,8 +6,7 @@
  */
 export { isRuntimeError, RuntimeError, type RuntimeErrorCode } from "./errors.js";
 export type { RuntimeOptions } from "./options.js";
-export { createRuntime, type Runtime, type RuntimeDependencies } from "./runtime.js";
-export type { RuntimeEvent, Task, TaskContext, TaskOptions } from "./task.js";
+export { createRuntime, type Runtime } from "./runtime.js";
+export type { RuntimeEvent, Task, TaskContext } from "./task.js";
 export type { TaskGroup } from "./task-group.js";
-export type { RunOptions } from "./worker-runs.js";
 export { defineWorkerTask, transferred, type WorkerTask } from "./worker-task.js";

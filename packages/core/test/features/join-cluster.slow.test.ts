@@ -1,12 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { getJoinState } from "../../src/features/start-joining/join-cluster.js";
-import {
-  createNetworkFaults,
-  keyValueClient,
-  keyValueStore,
-  type NetworkFaults,
-} from "../../src/index.js";
+import { createNetworkFaults, keyValueClient, keyValueStore } from "../../src/index.js";
+import type { NetworkFaults } from "../../src/network/raft/network-faults.js";
 import {
   bytes,
   createIdentity,

@@ -7,13 +7,13 @@ import {
 } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createNode,
-  type KeyValueStore,
   keyValueClient,
   keyValueStore,
   type Node,
   Rejection,
   type StateMachine,
 } from "../../src/index.js";
+import type { KeyValueStore } from "../../src/machines/key-value/key-value-store.js";
 import { bytes, createIdentity, createTestNode, text } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
 

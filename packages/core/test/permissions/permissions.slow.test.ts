@@ -16,11 +16,11 @@ import {
   createNetworkFaults,
   keyValueClient,
   keyValueStore,
-  type NetworkFaults,
   type Node,
   type NodeDependencies,
   recoverCluster,
 } from "../../src/index.js";
+import type { NetworkFaults } from "../../src/network/raft/network-faults.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { encodeSkip } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";

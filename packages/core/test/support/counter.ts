@@ -3,8 +3,8 @@ import {
   type CallOptions,
   Rejection,
   type Replicated,
-  type Restorable,
 } from "../../src/index.js";
+import type { Restorable } from "../../src/types/state-machine.js";
 import { bytes, text } from "./nodes.js";
 
 /** A replicated integer. */

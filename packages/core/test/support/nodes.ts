@@ -2,7 +2,6 @@ import type { SimulatedProcess } from "@octopii/testing";
 import { asNode, members, type TestCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   createNode,
-  type KeyValueStore,
   keyValueStore,
   type Node,
   type NodeDependencies,
@@ -10,6 +9,7 @@ import {
   type NodeOptions,
   type StateMachine,
 } from "../../src/index.js";
+import type { KeyValueStore } from "../../src/machines/key-value/key-value-store.js";
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const text = (value: Uint8Array | null): string | null =>

@@ -4,13 +4,13 @@ import {
   type ApplyContext,
   createNode,
   type Member,
-  type MessageTap,
   type Node,
   type NodeEvent,
   type NodeOptions,
   type NodeStatus,
   type StateMachine,
 } from "@octopii/core";
+import type { MessageTap } from "@octopii/core/embedding";
 import type { FileSystem } from "@octopii/interfaces";
 import type { Index, Message } from "@octopii/raft";
 import type { IncomingOffer } from "@octopii/shipping-lane";

@@ -10,7 +10,7 @@ import {
   type Rules,
   rule,
 } from "@octopii/common";
-import type { Consistency } from "@octopii/core/client";
+import type { Consistency } from "@octopii/core";
 import type { Clock } from "@octopii/interfaces";
 import { copyPlain, notPlain } from "../../data/encoding/copy-plain.js";
 import { StoreError, toStoreError } from "../../definition/errors.js";

@@ -20,13 +20,13 @@ import {
   text,
   withMethods,
 } from "@octopii/common";
+import type { TransportName } from "@octopii/core";
 import {
   type Client,
   type ClientDependencies,
   type ClientOptions,
   createClient,
   createTransport,
-  type TransportName,
   toCallerError,
 } from "@octopii/core/client";
 import type { Clock, DuplexTransport, TlsCredentials, Transport } from "@octopii/interfaces";

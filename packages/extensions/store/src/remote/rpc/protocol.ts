@@ -1,4 +1,5 @@
-import { type Consistency, toRpcError } from "@octopii/core/client";
+import type { Consistency } from "@octopii/core";
+import { toRpcError } from "@octopii/core/client";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import type { HandlerStats, HandlerTotals } from "../../definition/operations.js";

@@ -1,7 +1,8 @@
 import { readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { getErrorMessage } from "@octopii/common";
-import { createTransport, type TransportName } from "@octopii/core/client";
+import type { TransportName } from "@octopii/core";
+import { createTransport } from "@octopii/core/client";
 import type {
   DuplexTransport,
   RotatingTransport,
