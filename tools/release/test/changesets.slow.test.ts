@@ -10,13 +10,9 @@ it("raises all packages by one minor version and extends the changelog", async (
   const root = mkdtempSync(join(tmpdir(), "octopii-version-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const manifests = listPackages(repositoryRoot).map((p) => `${p.path}/package.json`);
-  for (const path of [
-    "package.json",
-    "pnpm-workspace.yaml",
-    ".changeset/config.json",
-    ...manifests,
-  ])
-    cpSync(join(repositoryRoot, path), join(root, path));
+  // The pending changesets are included, because one that names a private package stops a release.
+  for (const path of ["package.json", "pnpm-workspace.yaml", ".changeset", ...manifests])
+    cpSync(join(repositoryRoot, path), join(root, path), { recursive: true });
   // rpc has a peer dependency on this package, which by default causes a major release.
   const changeset = '---\n"@octopii/transport-tcp": minor\n---\n\nTwo\nlines.\n';
   writeFileSync(join(root, ".changeset/change.md"), changeset);
