@@ -156,7 +156,7 @@ function fromRpcError(error: RpcError): Error {
   });
 }
 
-/** Returns the details that a remote caller receives: a denial's, a limit, and an outage's causes. */
+/** Returns the details that a remote caller receives: those of a denial, limit or outage. */
 function pickRemoteDetails(details: CoreError["details"] | undefined): Record<string, unknown> {
   const names = ["role", "operation", "limit", "causes"].filter(
     (one) => typeof details?.[one] === "string",

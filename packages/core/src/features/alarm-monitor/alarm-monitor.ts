@@ -7,7 +7,7 @@ const overloadRounds = 3;
 
 type Context = Settings<"logger" | "stateMachine" | "measureMemory" | "findAlarms">;
 
-/** Raises and clears the alarms that no other feature observes: overload, memory and the application's. */
+/** Raises and clears the alarms about overload and memory, and those of the application. */
 export class AlarmMonitor implements Feature {
   readonly #context: Context;
   readonly #alarms: Alarms;
