@@ -23,12 +23,12 @@ export async function downloadHistory(
   const destination = await openDestination({ destination: directory }, dependencies);
   const options = { idempotent: true, ...(signal && { signal }) };
   const pieces: Uint8Array[] = [];
-  for await (const message of client.stream(historyMethod, [], options)) {
-    if (typeof message !== "string") pieces.push(message);
-    else if (objectName.test(message))
-      await destination.put(message, concatBytes(pieces.splice(0)));
+  for await (const item of client.stream(historyMethod, [], options)) {
+    if (typeof item !== "string") pieces.push(item);
+    else if (objectName.test(item))
+      await destination.put(item, concatBytes(pieces.splice(0)));
     else {
-      const problem = `The node sent the invalid object name ${JSON.stringify(message)}. Use the same release as the node.`;
+      const problem = `The node sent the invalid object name ${JSON.stringify(item)}. Use the same release as the node.`;
       throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", problem);
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Continuous backup: a cluster writes its snapshots and its log to a directory or to S3, so that any
- * recent moment can be restored.
+ * Continuous backup: a cluster writes its snapshots and its log to a directory or to S3, so that
+ * any recent moment can be restored.
  *
  * @packageDocumentation
  */
