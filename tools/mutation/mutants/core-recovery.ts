@@ -10,7 +10,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "bootstrap without a report from every initial member",
-    file: "packages/core/src/components/bootstrapper.ts",
+    file: "packages/raft-server/src/bootstrap/decide-bootstrap.ts",
     patches: [
       {
         find: "return report?.membersHash === membersHash && !report.hasHistory;",
@@ -18,32 +18,32 @@ export const coreRecoveryMutants: readonly Mutant[] = [
           "return report === undefined || (report.membersHash === membersHash && !report.hasHistory);",
       },
     ],
-    tests: ["server/bootstrap"],
+    tests: ["bootstrap/decide-bootstrap"],
   },
   {
     name: "bootstrap although an initial member has history",
-    file: "packages/core/src/components/bootstrapper.ts",
+    file: "packages/raft-server/src/bootstrap/decide-bootstrap.ts",
     patches: [{ find: "=== membersHash && !report.hasHistory;", replace: "=== membersHash;" }],
-    tests: ["server/bootstrap"],
+    tests: ["bootstrap/decide-bootstrap"],
   },
   {
     name: "bootstrap with another directory than the coordinator counted",
-    file: "packages/core/src/components/bootstrapper.ts",
+    file: "packages/raft-server/src/bootstrap/decide-bootstrap.ts",
     patches: [
       {
-        find: "if (bootstrapStorageId === this.#identity.storageId)",
-        replace: "if ((bootstrapStorageId ?? 0) !== 0)",
+        find: "report.bootstrapStorageId === storageId ?",
+        replace: "report.bootstrapStorageId !== 0 ?",
       },
     ],
-    tests: ["server/bootstrap"],
+    tests: ["bootstrap/decide-bootstrap"],
   },
   {
     name: "bootstrap a single initial member without listening",
     file: "packages/core/src/components/bootstrapper.ts",
     patches: [
       {
-        find: "dependencies.clock.now() < this.#listenUntil",
-        replace: "dependencies.clock.now() < -this.#listenUntil",
+        find: "clock.now() >= this.#listenUntil",
+        replace: "clock.now() >= -this.#listenUntil",
       },
     ],
     tests: ["server/bootstrap"],
@@ -52,12 +52,6 @@ export const coreRecoveryMutants: readonly Mutant[] = [
     name: "accept a directory that was replaced",
     file: "packages/raft-server/src/network/peers/known-peers.ts",
     patches: [{ find: ".slice(0, -1);", replace: ".slice(0, 0);" }],
-    tests: ["server/raft-server"],
-  },
-  {
-    name: "let a wiped server bootstrap",
-    file: "packages/raft-server/src/server/bootstrapper.ts",
-    patches: [{ find: "?.bootstrapStorageId === storageId", replace: " !== undefined" }],
     tests: ["server/raft-server"],
   },
   {

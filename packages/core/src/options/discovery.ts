@@ -1,7 +1,7 @@
 import { integer, OptionValidator, parseAddress, rule } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { systemHostName } from "@octopii/system";
-import type { DirectoryState } from "../storage/directory/data-directory.js";
+import type { BootstrapState } from "@octopii/raft-server/internal";
 import { CoreError } from "../types/errors.js";
 import type {
   DiscoveryConfig,
@@ -60,7 +60,7 @@ export function deriveMembers(
  * the initial members until it has applied the first entry, so a changed size could otherwise let
  * two disjoint sets of replicas elect a leader.
  */
-export function pinInitialMembers(config: NodeConfig, state: DirectoryState): NodeConfig {
+export function pinInitialMembers(config: NodeConfig, state: BootstrapState): NodeConfig {
   const { discovery } = config;
   if (discovery === null) return config;
   if (state.bootstrapSize !== undefined)

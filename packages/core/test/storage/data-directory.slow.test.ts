@@ -1,4 +1,5 @@
 import { createAuthority } from "@octopii/certificates";
+import { hashFnv1a } from "@octopii/common";
 import {
   createRandom,
   createSimulation,
@@ -15,7 +16,6 @@ import {
   type Node,
   type NodeEvent,
 } from "../../src/index.js";
-import { hashFnv1a } from "../../src/storage/directory/identity-file.js";
 import { createIdentity, createTestNode } from "../support/nodes.js";
 
 const address = "n1:7000";

@@ -106,3 +106,10 @@ export function hashText(seed: number, text: string): number {
   }
   return hashWord(hash, ~text.length);
 }
+
+/** Returns the 32-bit FNV-1a hash of a string. Never returns 0. */
+export function hashFnv1a(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return hash >>> 0 || 1;
+}

@@ -44,7 +44,7 @@ export {
 } from "./errors.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { HappyEyeballs } from "./happy-eyeballs.js";
-export { createFastHashBytes, hashBytes, hashText, hashWord } from "./hash.js";
+export { createFastHashBytes, hashBytes, hashFnv1a, hashText, hashWord } from "./hash.js";
 export { JsonScanner } from "./json-scanner.js";
 export { adaptLogger, createDefaultLogger, formatLogLine, noopLogger } from "./logger.js";
 export { mergeOptions } from "./merge-options.js";

@@ -4,11 +4,7 @@
  * @packageDocumentation
  */
 
-export {
-  KnownPeers,
-  type StorageIdentity,
-  type StorageReport,
-} from "../network/peers/known-peers.js";
+export { BootstrapProtocol, type BootstrapState } from "../bootstrap/bootstrap-protocol.js";
 export { Peers } from "../network/peers/peers.js";
 export { SnapshotTransfers } from "../network/snapshot-transfers.js";
 export { raftProtocol, TransportPeerNetwork } from "../network/transport-peer-network.js";

@@ -1,33 +1,22 @@
-import { hashText } from "@octopii/common";
+import { hashFnv1a } from "@octopii/common";
 import type { NodeId, WriteAheadLog } from "@octopii/interfaces";
 import { inconsistent } from "@octopii/raft/internal";
+import type { BootstrapState } from "../bootstrap/bootstrap-protocol.js";
 import { hasHardState } from "../storage/wal-log-storage.js";
 
 /** The name ends with the version of the format, which is {@link MemberRecord} as JSON. */
 const topic = "raft/member/1";
 
-/** Node IDs, each with the ID of a directory. */
-type StorageIds = readonly (readonly [NodeId, number])[];
-
 /**
  * A server's identity. It shares the WAL with the votes, so it is durable before any later vote and
  * cannot outlive them.
  */
-export interface MemberRecord {
+export interface MemberRecord extends BootstrapState {
   /** The node and the name of its cluster. */
   readonly owner: string;
   readonly logId: string;
-  readonly storageId: number;
-  /** 0 until the node has learned it. The node ignores Raft messages until then. */
-  readonly clusterId: number;
   /** The initial voters, ascending. Fixed once there is a cluster ID. */
   readonly voters: readonly NodeId[];
-  /** Whether this directory has ever been allowed to vote. */
-  readonly hasHistory: boolean;
-  /** The directories with which this node created the cluster, if it did. */
-  readonly bootstrapStorageIds: StorageIds;
-  /** The directories that the peers have used. */
-  readonly peers: StorageIds;
 }
 
 /**
@@ -66,7 +55,7 @@ export function createMemberRecord(
   { owner, voters }: Pick<MemberRecord, "owner" | "voters">,
 ): MemberRecord {
   const { logId } = wal.status();
-  const storageId = hashToId(logId);
+  const storageId = hashFnv1a(logId);
   return {
     owner,
     logId,
@@ -86,6 +75,3 @@ export async function saveMemberRecord(wal: WriteAheadLog, record: MemberRecord)
     { topic, truncateFront: wal.bounds(topic).next },
   ]);
 }
-
-/** Returns a u32 for a handshake. Never returns 0, which means unknown. */
-export const hashToId = (text: string): number => hashText(0, text) >>> 0 || 1;

@@ -21,14 +21,14 @@ import {
 } from "@octopii/raft";
 import { resolveDependencies, resolveRaftNodeOptions } from "@octopii/raft/internal";
 import { printToStderr } from "@octopii/system";
+import { BootstrapProtocol } from "../bootstrap/bootstrap-protocol.js";
 import { closeCodes } from "../network/peers/close-codes.js";
 import type { LinkDependencies } from "../network/peers/link-types.js";
 import { type MemberAddress, Peers } from "../network/peers/peers.js";
 import { TransportPeerNetwork } from "../network/transport-peer-network.js";
 import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
 import { WalLogStorage } from "../storage/wal-log-storage.js";
-import { Bootstrapper } from "./bootstrapper.js";
-import { loadMemberRecord } from "./member-record.js";
+import { loadMemberRecord, type MemberRecord, saveMemberRecord } from "./member-record.js";
 
 /** Options of {@link startRaftServer}. */
 export interface RaftServerOptions extends RaftNodeOptions {
@@ -120,14 +120,17 @@ export async function startRaftServer<Result>(
       config.raft,
       onEvent,
     );
-    const stop = new AbortController();
+    const bootstrap = createBootstrap(id, record, { ...shared, node, peers, wal });
     closers.unshift(
-      () => stop.abort(),
+      () => bootstrap.close(),
       () => node.close(),
       () => peers.close(),
     );
-    const bootstrapper = new Bootstrapper(record, { ...shared, id, node, peers, wal });
-    network.accepts = (from) => bootstrapper.accepts(from);
+    bootstrap.start();
+    // A node without a leader may have missed the entry that added the sender.
+    network.accepts = (from) =>
+      bootstrap.identity.clusterId !== 0 &&
+      (node.isMember(from) || node.leaderId === from || node.leaderId === 0);
     await transport.listen({
       address: config.listenAddress,
       onConnection: (connection) => {
@@ -135,7 +138,7 @@ export async function startRaftServer<Result>(
       },
     });
     peers.setMembers(options.members);
-    bootstrapper.run(stop.signal).catch((error: unknown) => node.fail(error));
+    bootstrap.watch();
     return { node, close };
   } catch (error) {
     // Report the original error, not a failure to close.
@@ -168,6 +171,41 @@ function resolveServerOptions(options: RaftServerOptions, wal: WriteAheadLog) {
     maxQueuedBytes: 2 * raft.maxInflightBytes,
   };
   return { cluster, id, voters, raft, limits, listenAddress: listenAddress ?? own.address };
+}
+
+/** Runs the bootstrap protocol on the member record in the WAL. */
+function createBootstrap(
+  id: NodeId,
+  stored: MemberRecord,
+  dependencies: Pick<LinkDependencies, "clock" | "scheduler" | "logger"> & {
+    readonly node: Omit<RaftNode<unknown>, "propose">;
+    readonly peers: Peers;
+    readonly wal: WriteAheadLog;
+  },
+): BootstrapProtocol {
+  const { node, peers, wal, logger } = dependencies;
+  const { voters } = stored;
+  let record = stored;
+  return new BootstrapProtocol(
+    { id, initialIds: voters, state: stored, stateMachineHash: 0, pollMs: 100 },
+    {
+      ...dependencies,
+      save(changes) {
+        record = { ...record, ...changes };
+        const saving = saveMemberRecord(wal, record);
+        // No later vote may become durable without this record.
+        saving.catch((error: unknown) => node.fail(error));
+        return saving;
+      },
+      redial() {
+        for (const voter of voters) peers.refresh(voter);
+      },
+      warnWaiting: () =>
+        logger.warn({}, "Not voting yet: a new cluster needs all members, and a repair a leader"),
+      onClusterCreated: () =>
+        logger.warn({ voters }, "Created a new cluster, because no member has data"),
+    },
+  );
 }
 
 function createNetwork(

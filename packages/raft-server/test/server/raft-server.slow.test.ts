@@ -128,15 +128,22 @@ describe("a server's storage", () => {
     },
   );
 
-  it("stops the node if a newer directory has replaced it", async () => {
-    const { start, increment, getServer } = await startCluster();
+  it("is repaired before the node votes if a newer directory has replaced it", async () => {
+    const { world, start, crash, increment, findLeader, getServer } = await startCluster();
     await start(3, { directory: "/newer" });
-    await increment();
+    expect(await increment()).toBe(2);
+    crash(1);
     await start(3);
-    await increment();
-    expect(String(getServer(3).node.stoppedBy)).toContain("is outdated");
+    expect(await findLeader()).toBeUndefined();
+    expect(getServer(3).node.isRecovering).toBe(true);
+    // After a restart, the node must not vote for a peer that has not seen the newer directory.
     await start(3);
     expect(getServer(3).node.isRecovering).toBe(true);
+    await start(1);
+    expect(await increment()).toBe(3);
+    await world.runFor(3_000);
+    crash(1);
+    expect(await increment()).toBe(4);
   });
 
   it("is released on close, with the port and all timers", async () => {

@@ -1,10 +1,18 @@
-import { getErrorMessage, ifMissing, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
+import {
+  getErrorMessage,
+  hashFnv1a,
+  ifMissing,
+  readU32,
+  readU64,
+  writeU32,
+  writeU64,
+} from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
+import type { BootstrapState } from "@octopii/raft-server/internal";
 import { CoreError, isCoreError } from "../../types/errors.js";
 import { stateMachineMismatchError } from "../../types/state-machine.js";
 import {
   type DirectoryIdentity,
-  hashFnv1a,
   identityFile,
   mismatchError,
   readIdentity,
@@ -32,18 +40,6 @@ export interface DirectoryOwner {
   /** The storage ID of a directory that is claimed or quarantined. */
   readonly newStorageId: number;
 }
-
-/** The fields of `node.json` that describe the node's place in its cluster. */
-export type DirectoryState = Pick<
-  DirectoryIdentity,
-  | "storageId"
-  | "clusterId"
-  | "hasHistory"
-  | "backup"
-  | "peers"
-  | "bootstrapStorageIds"
-  | "bootstrapSize"
->;
 
 /**
  * A node's data directory. Records which node owns it and which log it contains. The records reveal
@@ -79,7 +75,7 @@ export class DataDirectory {
   }
 
   /** The durable state. Valid after {@link check}. */
-  get state(): DirectoryState {
+  get state(): BootstrapState {
     const storageId = this.#owner.newStorageId;
     return (
       this.#identity ?? {
@@ -211,7 +207,7 @@ export class DataDirectory {
   }
 
   /** Durably changes the state. */
-  update(changes: Partial<DirectoryState>): Promise<void> {
+  update(changes: Partial<BootstrapState>): Promise<void> {
     return this.#write(changes);
   }
 
@@ -271,7 +267,7 @@ export class DataDirectory {
     );
   }
 
-  #write(changes: Partial<DirectoryState & Pick<DirectoryIdentity, "log">>): Promise<void> {
+  #write(changes: Partial<BootstrapState & Pick<DirectoryIdentity, "log">>): Promise<void> {
     const { cluster, nodeId, authorities: trusted } = this.#owner;
     const authorities = trusted ?? this.#identity?.authorities;
     const stateMachine = this.#owner.stateMachine ?? this.#identity?.stateMachine;

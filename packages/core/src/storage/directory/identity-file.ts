@@ -1,5 +1,6 @@
-import { ifMissing } from "@octopii/common";
+import { hashFnv1a, ifMissing } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
+import type { BootstrapState } from "@octopii/raft-server/internal";
 import { CoreError } from "../../types/errors.js";
 
 /** The file that records the owner of a data directory. */
@@ -9,7 +10,7 @@ const formatVersion = 1;
 const maxIdentityBytes = 64 * 1024;
 
 /** The contents of `node.json`. */
-export interface DirectoryIdentity {
+export interface DirectoryIdentity extends BootstrapState {
   readonly cluster: string;
   readonly nodeId: NodeId;
   /**
@@ -21,20 +22,6 @@ export interface DirectoryIdentity {
   readonly stateMachine?: string;
   /** The WAL's ID in hex; absent until the WAL exists. Once it is set, the node may have voted. */
   readonly log?: string;
-  /** A random ID generated with this file. Peers use it to detect a replaced directory. */
-  readonly storageId: number;
-  /** A random ID chosen at bootstrap; 0 until the node has learned it. */
-  readonly clusterId: number;
-  /** Whether the node may have voted or acknowledged entries, with this or an earlier directory. */
-  readonly hasHistory: boolean;
-  /** The checksum of the backup that the directory was restored from, if any. */
-  readonly backup?: string;
-  /** The storage IDs of known peers, as `[nodeId, storageId]`, oldest first. */
-  readonly peers: readonly (readonly [NodeId, number])[];
-  /** On the node that bootstrapped the cluster, the initial members' storage IDs at that time. */
-  readonly bootstrapStorageIds: readonly (readonly [NodeId, number])[];
-  /** On an initial member that has bootstrapped or was restored, the number of initial members. */
-  readonly bootstrapSize?: number;
 }
 
 /**
@@ -61,13 +48,6 @@ export async function readIdentity(
   if (!isIntact) return "corrupt";
   const { format: _, ...identity } = value;
   return identity as unknown as DirectoryIdentity;
-}
-
-/** Returns the 32-bit FNV-1a hash of a string. Never returns 0. */
-export function hashFnv1a(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
-  return hash >>> 0 || 1;
 }
 
 /** Replaces `node.json` atomically and durably. */

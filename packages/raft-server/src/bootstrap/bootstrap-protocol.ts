@@ -1,0 +1,317 @@
+import { hashFnv1a } from "@octopii/common";
+import type { Clock, Logger, NodeId, Scheduler, Timer } from "@octopii/interfaces";
+import type { RaftNode } from "@octopii/raft";
+import {
+  KnownPeers,
+  type KnownPeersDependencies,
+  type StorageIdentity,
+  type StorageReport,
+} from "../network/peers/known-peers.js";
+import type { Peers } from "../network/peers/peers.js";
+import {
+  type BootstrapView,
+  decideBootstrap,
+  findRepairReason,
+  type RepairReason,
+} from "./decide-bootstrap.js";
+
+/** A node's durable place in its cluster. The host decides where it is stored. */
+export interface BootstrapState {
+  /** A random ID of the data directory. Peers use it to detect a replaced directory. */
+  readonly storageId: number;
+  /** A random ID chosen at bootstrap; 0 until the node has learned it. */
+  readonly clusterId: number;
+  /** Whether the node may have voted or acknowledged entries, with this or an earlier directory. */
+  readonly hasHistory: boolean;
+  /** The checksum of the backup that the directory was restored from, if any. */
+  readonly backup?: string;
+  /** The storage IDs of known peers, as `[nodeId, storageId]`, oldest first. */
+  readonly peers: readonly (readonly [NodeId, number])[];
+  /** On the node that bootstrapped the cluster, the initial members' storage IDs at that time. */
+  readonly bootstrapStorageIds: readonly (readonly [NodeId, number])[];
+  /** On an initial member that has bootstrapped or was restored, the number of initial members. */
+  readonly bootstrapSize?: number;
+}
+
+interface BootstrapOptions {
+  readonly id: NodeId;
+  /** Ascending; empty on a joining node. */
+  readonly initialIds: readonly NodeId[];
+  /** The stored state at startup. */
+  readonly state: BootstrapState;
+  /** Peers with another value are rejected. */
+  readonly stateMachineHash: number;
+  readonly pollMs: number;
+}
+
+/** The node that runs a {@link BootstrapProtocol}. Its callbacks can only delay a bootstrap. */
+interface BootstrapHost
+  extends Pick<KnownPeersDependencies, "onRestoringPeerRejected" | "onOtherCluster"> {
+  readonly node: Omit<RaftNode<unknown>, "propose">;
+  readonly peers: Peers;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+  /** Merges changes into the stored state in call order, and resolves when they are durable. */
+  save(changes: Partial<BootstrapState>): Promise<void>;
+  /** Dials the members. A recovering node sends no Raft messages, so nothing else redials. */
+  redial(): void;
+  /** Logs why the node does not vote yet. Called at intervals while it has no leader. */
+  warnWaiting(): void;
+  /** Returns false while a node that is not an initial member may have data. Default: true. */
+  mayCreateCluster?(): boolean;
+  /** Called before the coordinator saves a new cluster. */
+  onCreatingCluster?(): void;
+  /** Called when the new cluster is durable, before the coordinator votes. */
+  onClusterCreated?(): void;
+  /** Called for the first report of each initial member. */
+  onFirstReport?(peer: NodeId, report: StorageReport): void;
+  /** Called when a report shows that this new node needs a leader to repair it. */
+  onRepairNeeded?(peer: NodeId, reason: RepairReason): void;
+  /** Called when the node may vote: at startup, after a bootstrap and after each repair. */
+  onVoting?(): void;
+}
+
+/** The delay before the first warning of a waiting node, and the interval between warnings. */
+const warningDelayMs = { first: 5_000, next: 30_000 };
+
+/**
+ * Decides when a node with an empty data directory may vote. Such a directory may be new or wiped,
+ * so Raft opens it in the recovering state. The node leaves that state when a leader has repaired
+ * it, or when the cluster bootstraps:
+ *
+ * 1. The coordinator, which is the initial member with the lowest ID, waits until every other
+ *    initial member has reported in a handshake that it has no history.
+ * 2. It durably records their storage IDs and a new cluster ID.
+ * 3. Each initial member bootstraps once the coordinator reports its storage ID as one of those.
+ *
+ * Only one member counts the reports, because a report could otherwise be outdated by another
+ * member's bootstrap. Directories that were restored from a backup bootstrap in the same way.
+ */
+export class BootstrapProtocol {
+  readonly #options: BootstrapOptions;
+  readonly #host: BootstrapHost;
+  readonly #reports = new Map<NodeId, StorageReport>();
+  #identity: StorageIdentity;
+  /** Set only once durable, so that a crash cannot revoke a cluster that peers have joined. */
+  #bootstrapStorageIds: BootstrapState["bootstrapStorageIds"];
+  #warnAt = 0;
+  /** A bootstrap or a change of the storage ID is in progress. */
+  #isBusy = false;
+  #isClosed = false;
+  #timer: Timer | null = null;
+
+  constructor(options: BootstrapOptions, host: BootstrapHost) {
+    this.#options = options;
+    this.#host = host;
+    const { initialIds, stateMachineHash, state } = options;
+    const { storageId, clusterId, hasHistory, backup = "" } = state;
+    const isJoining = initialIds.length === 0;
+    // A joining node forgets its cluster until it has entries, so that its seed can be corrected.
+    const isUnbound = isJoining && !hasHistory && this.#isLogEmpty;
+    this.#identity = {
+      storageId,
+      clusterId: isUnbound ? 0 : clusterId,
+      membersHash: isJoining ? 0 : hashFnv1a(initialIds.join(" ") + backup),
+      stateMachineHash,
+      hasHistory,
+    };
+    this.#bootstrapStorageIds = state.bootstrapStorageIds;
+  }
+
+  /** What this node reports in handshakes. */
+  get identity(): StorageIdentity {
+    return this.isRestoring ? { ...this.#identity, isRestoring: true } : this.#identity;
+  }
+
+  /** The other initial members' latest reports. */
+  get reports(): ReadonlyMap<NodeId, StorageReport> {
+    return this.#reports;
+  }
+
+  /** Whether the node was restored and still waits for the other restored members. */
+  get isRestoring(): boolean {
+    return this.#options.state.backup !== undefined && this.#identity.clusterId === 0;
+  }
+
+  /** Whether the node has never been admitted, as far as it knows. */
+  get isNew(): boolean {
+    return this.#host.node.isRecovering && !this.#identity.hasHistory;
+  }
+
+  /** The initial members that this node needs before it can bootstrap. */
+  get waitingFor(): NodeId[] {
+    if (!this.isNew) return [];
+    const { id: ownId, initialIds } = this.#options;
+    const [coordinator] = initialIds;
+    const missing = initialIds.filter((id) => id !== ownId && !this.#reports.has(id));
+    return missing.length > 0 || coordinator === undefined || coordinator === ownId
+      ? missing
+      : [coordinator];
+  }
+
+  /** Enables handshakes. Then give `peers` its members, and call {@link watch}. */
+  start(): void {
+    const host = this.#host;
+    host.peers.start(
+      new KnownPeers(this.#options.state.peers, {
+        getIdentity: () => this.identity,
+        getBootstrapStorageId: (id) => this.#getBootstrapStorageId(id),
+        onReport: (id, report) => this.#onReport(id, report),
+        onRestoringPeerRejected: () => host.onRestoringPeerRejected?.(),
+        onOtherCluster: (id) => host.onOtherCluster?.(id),
+        save: (peers) => this.#saveInBackground({ peers }),
+      }),
+    );
+    host.peers.onRejected = (peer, error) => {
+      // A non-member could otherwise make every voter stop voting, with no leader to repair them.
+      if (!host.node.isMember(peer) && !this.#isLogEmpty) return;
+      if (error === "storageIdMismatch") this.#run(() => this.#replaceStorageId());
+    };
+  }
+
+  /** Polls until the node may vote, and warns meanwhile. Call it when a recovery begins. */
+  watch(): void {
+    this.#warnAt = this.#host.clock.now() + warningDelayMs.first;
+    this.#timer?.cancel();
+    this.#poll();
+  }
+
+  /**
+   * Durably rules out the bootstrap of a new node, so that it votes only after a repair.
+   * @returns False if the node is not new, or is already bootstrapping.
+   */
+  requireRepair(): boolean {
+    if (!this.isNew || this.#isBusy) return false;
+    this.#record({ hasHistory: true });
+    return true;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  get #isLogEmpty(): boolean {
+    return this.#host.node.status().lastIndex === 0;
+  }
+
+  get #view(): BootstrapView {
+    const { id, initialIds } = this.#options;
+    const bootstrapStorageId = this.#getBootstrapStorageId(id);
+    return { id, initialIds, identity: this.#identity, bootstrapStorageId, reports: this.#reports };
+  }
+
+  #poll(): void {
+    const host = this.#host;
+    const { node, peers, clock, scheduler } = host;
+    if (this.#isClosed || node.stoppedBy !== null) return;
+    if (!node.isRecovering && !this.#isBusy) {
+      this.#record({ hasHistory: true });
+      return host.onVoting?.();
+    }
+    host.redial();
+    const [coordinator] = this.#options.initialIds;
+    if (this.isNew && coordinator !== undefined) peers.refresh(coordinator);
+    this.#bootstrapIfAllowed();
+    // The task that joins the cluster reports the problems of a new joining node.
+    const isJoining = this.isNew && coordinator === undefined;
+    if (!isJoining && clock.now() >= this.#warnAt && node.leaderId === 0) {
+      this.#warnAt = clock.now() + warningDelayMs.next;
+      host.warnWaiting();
+    }
+    this.#timer = scheduler.setTimer(this.#options.pollMs, () => this.#poll());
+  }
+
+  #onReport(id: NodeId, report: StorageReport): void {
+    if (this.#options.initialIds.includes(id)) {
+      if (!this.#reports.has(id)) this.#host.onFirstReport?.(id, report);
+      this.#reports.set(id, report);
+    }
+    if (this.#identity.clusterId === 0) this.#record({ clusterId: report.clusterId });
+    this.#bootstrapIfAllowed();
+    const reason = findRepairReason(this.#view, id, report);
+    if (reason !== null && this.requireRepair()) this.#host.onRepairNeeded?.(id, reason);
+  }
+
+  #bootstrapIfAllowed(): void {
+    if (!this.isNew) return;
+    const step = decideBootstrap(this.#view);
+    if (step === "bootstrap") this.#run(() => this.#bootstrap());
+    if (step === "createCluster" && (this.#host.mayCreateCluster?.() ?? true))
+      this.#run(() => this.#createCluster());
+  }
+
+  async #createCluster(): Promise<void> {
+    const { initialIds, state } = this.#options;
+    this.#host.onCreatingCluster?.();
+    const { storageId } = this.#identity;
+    const bootstrapStorageIds = initialIds.map(
+      (id) => [id, this.#reports.get(id)?.storageId ?? storageId] as const,
+    );
+    // Copies of restored directories have the same storage IDs, but each set is another cluster.
+    const salt = state.backup === undefined ? "" : ` ${this.#host.clock.wallTime()}`;
+    const clusterId = hashFnv1a(bootstrapStorageIds.join(" ") + salt);
+    await this.#host.save({ clusterId, bootstrapStorageIds, bootstrapSize: initialIds.length });
+    if (this.#isClosed) return;
+    this.#identity = { ...this.#identity, clusterId };
+    this.#bootstrapStorageIds = bootstrapStorageIds;
+    this.#host.onClusterCreated?.();
+    await this.#bootstrap();
+  }
+
+  async #bootstrap(): Promise<void> {
+    // The cluster ID must be durable before the node votes.
+    await this.#host.save({
+      clusterId: this.#identity.clusterId,
+      bootstrapSize: this.#options.initialIds.length,
+    });
+    await this.#host.node.bootstrap();
+    // From now on the coordinator's report must not admit this node again, even if its log is lost.
+    this.#record({ hasHistory: true });
+    this.#host.logger.info({}, "Cluster bootstrapped");
+  }
+
+  /** Handles a peer that has seen this node with a newer directory. */
+  async #replaceStorageId(): Promise<void> {
+    await this.#host.node.beginRecovery();
+    const storageId = hashFnv1a(`${this.#identity.storageId} ${this.#host.clock.wallTime()}`);
+    await this.#host.save({ storageId });
+    this.#identity = { ...this.#identity, storageId };
+    this.watch();
+  }
+
+  #getBootstrapStorageId(id: NodeId): number {
+    if (this.#identity.clusterId === 0) return 0;
+    return this.#bootstrapStorageIds.find(([member]) => member === id)?.[1] ?? 0;
+  }
+
+  /** Runs one transition at a time. A failure stops the node. */
+  #run(transition: () => Promise<void>): void {
+    if (this.#isBusy || this.#isClosed) return;
+    this.#isBusy = true;
+    transition().then(
+      () => {
+        this.#isBusy = false;
+        if (!this.#host.node.isRecovering) this.watch();
+      },
+      (error: unknown) => this.#host.node.fail(error),
+    );
+  }
+
+  /** Changes the identity now, and persists it in the background. */
+  #record(changes: Partial<Pick<BootstrapState, "clusterId" | "hasHistory">>): void {
+    const { clusterId, hasHistory } = this.#identity;
+    const changed = { clusterId, hasHistory, ...changes };
+    if (changed.clusterId === clusterId && changed.hasHistory === hasHistory) return;
+    this.#identity = { ...this.#identity, ...changes };
+    if (!this.#isClosed) this.#saveInBackground(changed);
+  }
+
+  #saveInBackground(changes: Partial<BootstrapState>): void {
+    const { logger } = this.#host;
+    this.#host
+      .save(changes)
+      .catch((error: unknown) => logger.warn({ error }, "Failed to update the data directory"));
+  }
+}
