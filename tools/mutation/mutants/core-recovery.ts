@@ -6,7 +6,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
     name: "vote with an empty directory",
     file: "packages/core/src/replication/raft-group.ts",
     patches: [{ find: "recoverIfEmpty: true", replace: "recoverIfEmpty: false" }],
-    tests: ["server/bootstrap"],
+    tests: ["components/bootstrap"],
   },
   {
     name: "bootstrap without a report from every initial member",
@@ -46,7 +46,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
         replace: "clock.now() >= -this.#listenUntil",
       },
     ],
-    tests: ["server/bootstrap"],
+    tests: ["components/bootstrap"],
   },
   {
     name: "accept a directory that was replaced",
