@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import type { Server } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
@@ -65,9 +65,11 @@ export async function publishCopy({ url, env }: Registry, cwd: string): Promise<
     });
   }
   await runStep({ cwd }, "changeset", "version");
-  // The prepack script needs tsx.
+  // The prepack script needs the root's dependencies. pnpm's own files describe the original.
   mkdirSync(join(cwd, "node_modules"), { recursive: true });
-  symlinkSync(join(repositoryRoot, "node_modules/tsx"), join(cwd, "node_modules/tsx"));
+  for (const name of readdirSync(join(repositoryRoot, "node_modules")))
+    if (!name.startsWith("."))
+      symlinkSync(join(repositoryRoot, "node_modules", name), join(cwd, "node_modules", name));
   const options = ["--recursive", "--no-git-checks", "--registry", url];
   await runStep({ cwd, env }, "pnpm", "publish", ...options);
   return readJson<{ version: string }>(join(cwd, "packages/core/package.json")).version;
