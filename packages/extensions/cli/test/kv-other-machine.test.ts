@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { createNode } from "@octopii/core";
+import { defineStore, startNode } from "@octopii/store";
 import { expect, it } from "vitest";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { temporaryDirectory } from "./support/directories.js";
@@ -28,4 +29,15 @@ it("changes and halts nothing in a cluster with another state machine", async ()
     });
   }
   expect(node.status()).toMatchObject({ lastIndex, halted: null });
+});
+
+it("names the application if the cluster runs another store", async () => {
+  const files = await createSingleNode(join(directory, "shop"));
+  const options = readNodeConfig(files.configure("node", {}));
+  const config = await writeClient(directory, "lone", files.authority, options.members ?? []);
+  await using _ = await startNode(defineStore({ name: "shop" }), options);
+  expect(await octopii("kv", "get", "a", "--config", config)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('This cluster runs the application "shop"'),
+  });
 });
