@@ -49,4 +49,6 @@ export interface InvalidOption {
   readonly option: string;
   /** Continues a sentence that starts with the name: "must be a positive integer, not 0". */
   readonly reason: string;
+  /** Set if no option has this name. */
+  readonly isUnknown?: true;
 }

@@ -165,7 +165,8 @@ export class OptionValidator {
       return this.add(prefix.slice(0, -1) || "options", `must be an object, not ${given}`);
     }
     for (const name of Object.keys(options))
-      if (!Object.hasOwn(known, name)) this.add(prefix + name, "is not an option");
+      if (!Object.hasOwn(known, name))
+        this.#invalid.push({ option: prefix + name, reason: "is not an option", isUnknown: true });
     return this;
   }
 
@@ -180,7 +181,8 @@ export class OptionValidator {
     } catch (error) {
       const details = (error as { details?: Partial<InvalidOptionsDetails> } | null)?.details;
       if (details?.invalidOptions === undefined) throw error;
-      for (const { option, reason } of details.invalidOptions) this.add(rename(option), reason);
+      for (const invalid of details.invalidOptions)
+        this.#invalid.push({ ...invalid, option: rename(invalid.option) });
     }
     return this;
   }

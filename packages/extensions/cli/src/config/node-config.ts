@@ -88,8 +88,8 @@ function validateInCore(options: NodeOptions, reported: ReadonlySet<string>): st
     if (!isCoreError(error, "OCTOPII_CORE_CONFIGURATION_INVALID")) throw error;
     return (error.details.invalidOptions as readonly InvalidOption[])
       .filter(({ option }) => !reported.has(option))
-      .map(({ option, reason }) =>
-        Object.hasOwn(options, option) && !nodeConfigFields.includes(option)
+      .map(({ option, reason, isUnknown }) =>
+        isUnknown && !option.includes(".")
           ? `unknown option "${option}"${suggest(option, nodeConfigFields)}`
           : `${option} ${reason}`,
       );
