@@ -17,6 +17,7 @@ export function inspectPackages(root: string): string[] {
 function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
   const { folder, path, directory, manifest } = pkg;
   const { license, type, engines } = readJson<Record<string, object>>(join(root, "package.json"));
+  const testOption = existsSync(join(directory, "test")) ? "" : " --passWithNoTests";
   const expected = {
     name: `@octopii/${folder}`,
     license,
@@ -27,7 +28,7 @@ function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
     repository: undefined,
     scripts: {
       ...(manifest.scripts as object),
-      test: `pnpm -w test:unit ${path}/`,
+      test: `pnpm -w test:unit ${path}/${testOption}`,
       ...(manifest.private !== true && {
         prepack: `node --import tsx ${posix.relative(path, "tools/release/prepack.ts")}`,
       }),
