@@ -1,9 +1,10 @@
 import { describeCause } from "@octopii/common";
-import type { PeerIdentity } from "@octopii/interfaces";
+import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { RpcContext } from "@octopii/rpc";
 import type { Components, Settings } from "../components/components.js";
 import type { Joining } from "../features/start-joining/start-joining.js";
 import type { Timekeeper } from "../features/timekeeper/timekeeper.js";
+import { Handover, type HandoverParts, type HandoverSettings } from "../leadership/handover.js";
 import { type AuditedCall, audit } from "../permissions/audit.js";
 import {
   type AdminRequest,
@@ -80,6 +81,21 @@ export async function runAdminRequest(
     audit(logger, isDenied ? "denied" : "failed", call, error);
     throw error;
   }
+}
+
+/** Implements `EmbeddedNode.handOver`. Each transfer is audited, as an operator's is. */
+export function handOver(
+  context: HandoverSettings,
+  parts: HandoverParts,
+  isEligible: (voter: NodeId) => boolean,
+  notify: (target: NodeId) => void,
+): Promise<void> {
+  const onTransfer = (id: NodeId): void => {
+    notify(id);
+    const call = { operation: "transferLeadership", arguments: { id }, caller: undefined };
+    audit(context.dependencies.logger, "allowed", call);
+  };
+  return new Handover(context, parts, { isEligible, onTransfer, timeoutMs: Infinity }).run();
 }
 
 function runChange(

@@ -5,25 +5,24 @@ import {
   checkOptions,
   integer,
   PendingWork,
-  rule,
   settlesWithin,
 } from "@octopii/common";
 import type { Metrics, NodeId, Outcome, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
 import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { serveSerialNumbers } from "../admin/revoke-certificate.js";
-import { runAdminRequest } from "../admin/run-admin-request.js";
+import { handOver, runAdminRequest } from "../admin/run-admin-request.js";
 import { createBackedUpNode, createBackupHost } from "../backup/backed-up-node.js";
 import { NodeBackups } from "../backup/node-backups.js";
 import { MemberLane, type NodeLane } from "../components/node-lane.js";
 import { purgeLog } from "../disk/purge-log.js";
-import { Handover, serveHandover } from "../leadership/handover.js";
+import { serveHandover } from "../leadership/handover.js";
 import { CommitTimer } from "../monitoring/commit-timer.js";
 import { NodeEventEmitter, type NodeEvents } from "../monitoring/node-event-emitter.js";
 import { Recorders } from "../monitoring/recorders.js";
 import { type EmbeddedNodeDependencies, resolveDependencies } from "../options/dependencies.js";
 import { audit } from "../permissions/audit.js";
-import { anOperation, Permissions } from "../permissions/permissions.js";
+import { anOperation, aPeer, Permissions } from "../permissions/permissions.js";
 import type { AdminRequest } from "../protocol/admin-request.js";
 import { AdminBase } from "../protocol/cluster-admin.js";
 import { encodePlain } from "../protocol/envelope.js";
@@ -60,8 +59,6 @@ import { getPeerProgress, getStatus } from "./node-status.js";
 import { openNode } from "./open-node.js";
 
 type StartedNode = RunningNode & { readonly forwarder: Forwarder };
-
-const aPeer = rule("a peer identity, such as context.peer", (value) => "nodeId" in Object(value));
 
 /**
  * Implements the node's lifecycle, and the deadline and retries of each call. `openNode` opens the
@@ -222,7 +219,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   instrument(metrics: Metrics): Instrumentation {
-    const getRunning = (): RunningNode | null => this.#running;
+    const getRunning = () => this.#running;
     return instrumentNode(metrics, this.#context, () => this.status(), getRunning);
   }
 
@@ -357,14 +354,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   handOver: EmbeddedNode["handOver"] = async (isEligible, onTransfer) => {
-    if (this.#running === null || !this.#isAccepting) return;
-    const auditTransfer = (id: NodeId): void => {
-      onTransfer(id);
-      const call = { operation: "transferLeadership", arguments: { id }, caller: undefined };
-      audit(this.#context.dependencies.logger, "allowed", call);
-    };
-    const options = { isEligible, onTransfer: auditTransfer, timeoutMs: Infinity };
-    await new Handover(this.#context, this.#running, options).run();
+    if (this.#running !== null && this.#isAccepting)
+      await handOver(this.#context, this.#running, isEligible, onTransfer);
   };
 
   get credentials(): TlsCredentials | null {
@@ -440,11 +431,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   #operate(request: AdminRequest, options: CallOptions, context?: RpcContext): Promise<void> {
     const expectReady = (): StartedNode => this.#expectReady();
-    const dependencies = {
-      node: this.#context,
-      joining: this.#running?.joining ?? null,
-      expectReady,
-    };
+    const joining = this.#running?.joining ?? null;
+    const dependencies = { node: this.#context, joining, expectReady };
     return runAdminRequest(dependencies, request, this.#createRetryContext(options), context);
   }
 

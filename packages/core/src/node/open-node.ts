@@ -77,23 +77,9 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
       () => group.close(),
     );
     bootstrapper.start();
-    const { permissions, events, retryTimers } = context;
-    const components = {
-      transport,
-      listenAddress: listener.address,
-      managedTransport,
-      peers: { connectionTo },
-      links: peers,
-      rpc,
-      memberCalls,
-      wal,
-      group,
-      snapshots,
-      bootstrapper,
-      permissions,
-      events,
-      retryTimers,
-    };
+    const host = { transport, managedTransport, listenAddress: listener.address, links: peers };
+    const calls = { rpc, memberCalls, peers: { connectionTo } };
+    const components = { ...context, ...host, ...calls, wal, group, snapshots, bootstrapper };
     const features = startFeatures(context, components);
     const { repairer } = features.stateChecker;
     trackAppliedIndex(dependencies, directory, group.raft);

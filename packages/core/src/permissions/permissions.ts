@@ -1,4 +1,4 @@
-import { oneOf, type Rule } from "@octopii/common";
+import { oneOf, type Rule, rule } from "@octopii/common";
 import type { ClientRole, Connection, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { OfferHandler } from "@octopii/shipping-lane";
 import { revokedCode, revokedWhileOpenCode } from "../network/transport/close-codes.js";
@@ -68,6 +68,11 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
 /** Whether only administrators and voters may perform `operation`. */
 export const isAdministrative = (operation: AnyOperation): boolean =>
   permittedRoles[operation].every((role) => admins.includes(role));
+
+export const aPeer: Rule = rule(
+  "a peer identity, such as context.peer",
+  (value) => "nodeId" in Object(value),
+);
 
 /** Accepts the name of an operation. */
 export const anOperation: Rule = oneOf(...Object.keys(permittedRoles));
