@@ -25,7 +25,7 @@ export interface NodeSendOptions extends SendOptions {
 
 /**
  * Bulk transfer to other members over the node's existing connections. Incoming transfers, from
- * members and clients, go to {@link NodeDependencies.onOffer}.
+ * members and clients, go to `NodeDependencies.onOffer`.
  */
 export interface NodeLane {
   /**

@@ -104,7 +104,7 @@ const rpcCodes: Partial<Record<RpcStatus, CoreErrorCode>> = {
 };
 
 /**
- * Converts a Raft or RPC error to a {@link CoreError} or {@link Rejection}. Other errors pass
+ * Converts a Raft or RPC error to a `CoreError` or {@link Rejection}. Other errors pass
  * through.
  */
 export function toCallerError(error: unknown): unknown {

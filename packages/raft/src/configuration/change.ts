@@ -29,7 +29,7 @@ export interface MemberChange {
  *
  * - `auto`: directly if it has a single step, otherwise like `implicit`.
  * - `implicit`: through a joint configuration that the leader leaves automatically.
- * - `explicit`: through a joint configuration that stays until {@link leaveJointChange} is
+ * - `explicit`: through a joint configuration that stays until `leaveJointChange` is
  *   proposed.
  */
 export type Transition = "auto" | "implicit" | "explicit";

@@ -67,7 +67,7 @@ export const operatorFaults = ["staleBackup", "swappedDisks", "duplicateNode"] a
 /** Sequences of precisely timed faults. */
 export const targetedFaults = ["lostResponse", "splitAtJoint", "leaseRace", "staleTail"] as const;
 
-/** Faults that only the nodes of a store have. They are not among {@link faultKinds}. */
+/** Faults that only the nodes of a store have. They are not among `faultKinds`. */
 export const storeFaults = ["rowRot"] as const;
 
 export type FaultKind =
