@@ -1,7 +1,7 @@
 import { integer, OptionValidator, parseAddress, rule } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { systemHostName } from "@octopii/system";
 import type { BootstrapState } from "@octopii/raft-server/internal";
+import { systemHostName } from "@octopii/system";
 import { CoreError } from "../types/errors.js";
 import type {
   DiscoveryConfig,

@@ -6,11 +6,11 @@
  */
 
 export { adapters, adaptersStore } from "./adapters.js";
-export type { AdapterBackend, AdapterTypes } from "./types.js";
-
 // The inferred type of a store that includes the module refers to these, so they need names.
 export type {
+  AdapterBackend,
   AdapterTables,
+  AdapterTypes,
   ExpiryInput,
   ExtendInput,
   PageInput,

@@ -7,8 +7,8 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { createRealCluster } from "../../../../tools/suite/real-cluster.js";
 import { events } from "../src/events.js";
 import { type AdapterBackend, adapters } from "../src/index.js";
-import { type AdapterOptions } from "../src/types.js";
 import { createAdapter } from "../src/socket-io/index.js";
+import type { AdapterOptions } from "../src/types.js";
 import { connectClient, type TestClient } from "./connect-client.js";
 
 const until = (check: () => unknown) => vi.waitFor(check, { timeout: 60_000, interval: 5 });

@@ -25,8 +25,7 @@ export async function downloadHistory(
   const pieces: Uint8Array[] = [];
   for await (const item of client.stream(historyMethod, [], options)) {
     if (typeof item !== "string") pieces.push(item);
-    else if (objectName.test(item))
-      await destination.put(item, concatBytes(pieces.splice(0)));
+    else if (objectName.test(item)) await destination.put(item, concatBytes(pieces.splice(0)));
     else {
       const problem = `The node sent the invalid object name ${JSON.stringify(item)}. Use the same release as the node.`;
       throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", problem);

@@ -27,7 +27,7 @@ import {
 import { resolveStorageDependencies } from "./dependencies.js";
 import { limitOperations } from "./limit-operations.js";
 import { unreadableError } from "./list-backups.js";
-import { describeDestination, openDestination, type LabelledSource } from "./open-destination.js";
+import { describeDestination, type LabelledSource, openDestination } from "./open-destination.js";
 import { aDestination } from "./options.js";
 import { describeMoment, Replay, type ReplayTarget } from "./replay.js";
 import type { BackupSource } from "./types.js";

@@ -2,8 +2,8 @@ import { EventEmitter, once } from "node:events";
 import { initTRPC } from "@trpc/server";
 import { onTestFinished, vi } from "vitest";
 import { z } from "zod";
+import type { LiveClientOptions } from "../src/client/create-live-client.js";
 import { createLiveClient, type LiveState } from "../src/client/index.js";
-import { type LiveClientOptions } from "../src/client/create-live-client.js";
 import { createLiveHandler } from "../src/index.js";
 
 export const url = "http://127.0.0.1/live";

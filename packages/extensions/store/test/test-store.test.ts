@@ -3,7 +3,7 @@ import { noopLogger } from "@octopii/common";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { defineStore, table } from "../src/index.js";
-import { type TestStoreOptions } from "../src/test-store/test-store.js";
+import type { TestStoreOptions } from "../src/test-store/test-store.js";
 import { testStore } from "../src/testing.js";
 
 const minuteMs = 60_000;

@@ -1,9 +1,8 @@
 import { defineStore, type StoreNodeOptions, table } from "@octopii/store";
 import { defaultTiming, startCluster } from "../../../../../tools/suite/simulated-cluster.js";
-import { type EtcdOptions } from "../../src/module/types.js";
 import { etcd, type KeyValue } from "../../src/index.js";
 import { Backend } from "../../src/module/backend.js";
-import type { Bytes, RangeRequest, RequestOp } from "../../src/module/types.js";
+import type { Bytes, EtcdOptions, RangeRequest, RequestOp } from "../../src/module/types.js";
 
 export const toText = (bytes: Bytes): string => Buffer.from(bytes).toString("latin1");
 export const everything = { key: "\0", rangeEnd: "\0" };

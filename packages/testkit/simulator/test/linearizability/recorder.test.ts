@@ -11,7 +11,7 @@ import {
   storeJepsen,
   toJepsen,
 } from "../../src/linearizability/index.js";
-import { type JepsenCodec } from "../../src/linearizability/jepsen.js";
+import type { JepsenCodec } from "../../src/linearizability/jepsen.js";
 import type { RegisterInput, RegisterOutput } from "../../src/linearizability/models/register.js";
 
 function recorder<Input = RegisterInput, Output = RegisterOutput>() {

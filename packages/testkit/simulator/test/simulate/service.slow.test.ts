@@ -1,7 +1,7 @@
 import { type ApplyContext, CoreError, Rejection } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { type SimulateOptions } from "../../src/simulate.js";
 import { simulate } from "../../src/index.js";
+import type { SimulateOptions } from "../../src/simulate.js";
 import { Account, type BankInput, bankWorkload, createRejectingWorkload } from "./bank.js";
 
 const options: SimulateOptions<BankInput, number> = {

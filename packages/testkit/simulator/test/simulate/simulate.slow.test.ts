@@ -1,7 +1,7 @@
 import { Rejection } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { type ClusterRunResult, explain, simulate } from "../../src/index.js";
-import { type SimulateOptions } from "../../src/simulate.js";
+import type { SimulateOptions } from "../../src/simulate.js";
 import { Account, type BankInput, bankWorkload, createRejectingWorkload } from "./bank.js";
 
 /** Snapshots after every third entry, so that they are restored often. */

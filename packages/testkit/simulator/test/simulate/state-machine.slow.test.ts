@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { StateMachine } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { type ClusterRunResult, simulate, sometimes } from "../../src/index.js";
-import { type SimulateOptions } from "../../src/simulate.js";
+import type { SimulateOptions } from "../../src/simulate.js";
 import { Account, type BankInput, bankWorkload } from "./bank.js";
 
 type Overrides = (account: Account) => Partial<StateMachine>;

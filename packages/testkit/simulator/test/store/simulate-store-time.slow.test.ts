@@ -1,8 +1,8 @@
 import { coordination, createCoordinator } from "@octopii/coordination";
 import { defineStore, table } from "@octopii/store";
 import { describe, expect, it } from "vitest";
-import { type SimulateStoreOptions } from "../../src/store/options.js";
 import { simulateStore } from "../../src/index.js";
+import type { SimulateStoreOptions } from "../../src/store/options.js";
 
 const slow = { timeout: 120_000 };
 const plan = { nodes: 3, operations: 20, remoteClients: 1, meanMsBetweenFaults: 200 };

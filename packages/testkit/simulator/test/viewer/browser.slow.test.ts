@@ -1,6 +1,6 @@
 import { beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { explain, simulate } from "../../src/index.js";
-import { type SimulateOptions } from "../../src/simulate.js";
+import type { SimulateOptions } from "../../src/simulate.js";
 import { chromium, visit } from "./chromium.js";
 
 if (chromium === undefined)
