@@ -8,7 +8,8 @@ import {
   issueNodeCertificate,
   readCertificateDirectory,
 } from "@octopii/certificates";
-import { createClient, type NodeStatus, type TransportOptions } from "@octopii/core";
+import { createClient, type NodeStatus } from "@octopii/core";
+import type { TransportOptions } from "@octopii/core/embedding";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import {

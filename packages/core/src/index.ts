@@ -14,10 +14,10 @@ export {
 } from "@octopii/certificates";
 export {
   type Client,
-  type ClientDependencies,
   type ClientOptions,
   createClient,
 } from "./client/client.js";
+export type { NodeLane } from "./components/node-lane.js";
 export { type KeyValueClient, keyValueClient } from "./machines/key-value/key-value-client.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";
 export {
@@ -26,7 +26,7 @@ export {
   type StateMachineDefinition,
 } from "./machines/typed/define-state-machine.js";
 export type { NodeEvents } from "./monitoring/node-event-emitter.js";
-export { createNetworkFaults } from "./network/raft/network-faults.js";
+export { createNetworkFaults, type NetworkFaults } from "./network/raft/network-faults.js";
 export { createTransport } from "./network/transport/create-transport.js";
 export { createNode } from "./node/create-node.js";
 export { closeOnSignal } from "./node/io/close-on-signal.js";
@@ -39,27 +39,32 @@ export {
   inspectNode,
   type RecoveryInfo,
   recoverCluster,
-  type StorageDependencies,
 } from "./recovery/recover-cluster.js";
 export { restoreBackup, verifyBackup } from "./recovery/restore-backup.js";
-export type { BackupInfo, BackupProgress } from "./types/backup.js";
+export type { LogEntry } from "./replication/log-entries.js";
+export type { BackupInfo } from "./types/backup.js";
 export type { CallOptions, Consistency, QueryOptions, Replicated } from "./types/call-options.js";
 export { CoreError, type CoreErrorCode, isCoreError } from "./types/errors.js";
 export type { Alarm, NodeEvent } from "./types/events.js";
 export type {
   Member,
   NodeOptions,
-  NodeTuning,
   TransportName,
-  TransportOptions,
 } from "./types/node-options.js";
 export type { Authorize } from "./types/operation.js";
 export {
   type ApplyContext,
   isRejection,
   Rejection,
+  type Restorable,
   type SnapshotSource,
   type StateMachine,
   type StatePersistence,
 } from "./types/state-machine.js";
-export type { Instrumentation, MemberStatus, MetricSample, NodeStatus } from "./types/status.js";
+export type {
+  Instrumentation,
+  MemberStatus,
+  MetricSample,
+  NodeStatus,
+  PeerProgress,
+} from "./types/status.js";

@@ -13,8 +13,9 @@ export type { EmbeddedNodeDependencies } from "../options/dependencies.js";
 export { nodeOptionNames } from "../options/resolve-options.js";
 export { historyMethod } from "../protocol/methods.js";
 export { BackupReplica, type ReplicaSource } from "../recovery/backup-replica.js";
+export type { StorageDependencies } from "../recovery/recover-cluster.js";
 export { readBackupState } from "../recovery/restore-backup.js";
-export type { BackupMoment } from "../types/backup.js";
+export type { BackupMoment, BackupProgress } from "../types/backup.js";
 export type {
   BackedUpNode,
   BackupExtension,
@@ -22,4 +23,5 @@ export type {
   ConfiguredBackup,
   RunningBackup,
 } from "../types/backup-extension.js";
+export type { NodeTuning, TransportOptions } from "../types/node-options.js";
 export type { EmbeddedStateMachine, StateIntegrity } from "../types/state-machine.js";

@@ -9,4 +9,4 @@ export type { RuntimeOptions } from "./options.js";
 export { createRuntime, type Runtime } from "./runtime.js";
 export type { RuntimeEvent, Task, TaskContext } from "./task.js";
 export type { TaskGroup } from "./task-group.js";
-export { defineWorkerTask, transferred, type WorkerTask } from "./worker-task.js";
+export { defineWorkerTask, type Transferred, transferred, type WorkerTask } from "./worker-task.js";

@@ -2,8 +2,8 @@ import { concatBytes } from "@octopii/common";
 import { describe, expect, it } from "vitest";
 import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
+import type { BackupProgress } from "../../src/embedding/index.js";
 import {
-  type BackupProgress,
   createClient,
   keyValueClient,
   keyValueStore,

@@ -10,13 +10,8 @@ import {
   getErrorMessage,
   integer,
 } from "@octopii/common";
-import {
-  type BackupInfo,
-  CoreError,
-  isCoreError,
-  type StateMachine,
-  type StorageDependencies,
-} from "@octopii/core";
+import { type BackupInfo, CoreError, isCoreError, type StateMachine } from "@octopii/core";
+import type { StorageDependencies } from "@octopii/core/embedding";
 import { type BackupMoment, writeFile } from "@octopii/core/embedding";
 import {
   findNewestHistory,

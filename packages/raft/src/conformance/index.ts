@@ -8,8 +8,11 @@
 export type { ConformanceCase } from "./case.js";
 export type { LogStorageFixture } from "./log-storage/harness.js";
 export { testLogStorage } from "./log-storage/suite.js";
-export { createMemoryLogStorage } from "./memory/memory-log-storage.js";
+export { createMemoryLogStorage, type MemoryLogStorage } from "./memory/memory-log-storage.js";
 export { createMemoryNetwork, type MemoryNetwork } from "./memory/memory-network.js";
-export { createMemorySnapshotStorage } from "./memory/memory-snapshot-storage.js";
+export {
+  createMemorySnapshotStorage,
+  type MemorySnapshotStorage,
+} from "./memory/memory-snapshot-storage.js";
 export type { SnapshotStorageFixture } from "./snapshot-storage/harness.js";
 export { testSnapshotStorage } from "./snapshot-storage/suite.js";

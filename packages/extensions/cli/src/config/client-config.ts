@@ -10,12 +10,8 @@ import {
 } from "@octopii/certificates";
 import { getErrorMessage } from "@octopii/common";
 import { coordinationStore } from "@octopii/coordination";
-import {
-  type Client,
-  type ClientDependencies,
-  type ClientOptions,
-  createClient,
-} from "@octopii/core";
+import { type Client, type ClientOptions, createClient } from "@octopii/core";
+import type { ClientDependencies } from "@octopii/core/client";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { connect as connectToStore } from "@octopii/store";
 import {

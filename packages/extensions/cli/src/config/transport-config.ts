@@ -1,5 +1,6 @@
 import { OptionValidator } from "@octopii/common";
-import { createTransport, type TransportOptions } from "@octopii/core";
+import { createTransport } from "@octopii/core";
+import type { TransportOptions } from "@octopii/core/embedding";
 import type { RotatingTransport, TlsTransportOptions } from "@octopii/interfaces";
 import type { ConfigFile } from "./config-file.js";
 import { selectTransport, type TransportChoice } from "./select-transport.js";

@@ -3,7 +3,7 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
-import type { BackupProgress } from "@octopii/core";
+import type { BackupProgress } from "@octopii/core/embedding";
 import { openBackup, type StoreDescription } from "@octopii/store/admin";
 import { usageError } from "../command/command.js";
 import { Interruption } from "../command/interruption.js";

@@ -4,9 +4,9 @@ import {
   CoreError,
   type NodeOptions,
   restoreBackup,
-  type StorageDependencies,
   verifyBackup,
 } from "@octopii/core";
+import type { StorageDependencies } from "@octopii/core/embedding";
 import type { StoreDefinition } from "../definition/definition.js";
 import { completeOptions } from "./io/environment.js";
 import type { StartOptions } from "./start-node.js";

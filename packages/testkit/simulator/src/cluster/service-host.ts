@@ -1,5 +1,4 @@
 import type {
-  ClientDependencies,
   ClientOptions,
   Node,
   NodeDependencies,
@@ -7,6 +6,7 @@ import type {
   Replicated,
   StateMachine,
 } from "@octopii/core";
+import type { ClientDependencies } from "@octopii/core/client";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom } from "@octopii/testing";
 import type { Calls } from "./calls.js";

@@ -1,4 +1,5 @@
-import type { NodeOptions, NodeTuning } from "@octopii/core";
+import type { NodeOptions } from "@octopii/core";
+import type { NodeTuning } from "@octopii/core/embedding";
 import { type DiskConfig, diskDefaults } from "@octopii/testing";
 import type { ChangeKind, FaultKind } from "./kinds.js";
 

@@ -1,4 +1,5 @@
-import { CoreError, type StorageDependencies, verifyBackup } from "@octopii/core";
+import { CoreError, verifyBackup } from "@octopii/core";
+import type { StorageDependencies } from "@octopii/core/embedding";
 import { readBackupState } from "@octopii/core/embedding";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { decodeKey, encodeKey, getTableName, indexTablePrefix } from "../../data/encoding/keys.js";

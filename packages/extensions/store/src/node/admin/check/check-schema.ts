@@ -5,7 +5,8 @@ import {
   getErrorMessage,
   integer,
 } from "@octopii/common";
-import { type StorageDependencies, verifyBackup } from "@octopii/core";
+import { verifyBackup } from "@octopii/core";
+import type { StorageDependencies } from "@octopii/core/embedding";
 import { readBackupState } from "@octopii/core/embedding";
 import type { Clock } from "@octopii/interfaces";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
