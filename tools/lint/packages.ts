@@ -28,7 +28,7 @@ function inspectManifest(root: string, pkg: WorkspacePackage): string[] {
     repository: undefined,
     scripts: {
       ...(manifest.scripts as object),
-      test: `pnpm -w test:unit ${path}/${testOption}`,
+      test: `pnpm -w run test:unit ${path}/${testOption}`,
       ...(manifest.private !== true && {
         prepack: `node --import tsx ${posix.relative(path, "tools/release/prepack.ts")}`,
       }),

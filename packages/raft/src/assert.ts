@@ -1,7 +1,7 @@
 /**
  * Thrown when the core's state is inconsistent. The node stops, because continuing could lose data.
  */
-export class InvariantError extends Error {
+class InvariantError extends Error {
   readonly code = "OCTOPII_RAFT_INVARIANT" as const;
 
   constructor(message: string) {

@@ -35,8 +35,8 @@ function startsAtOnce({ cluster, members, listenAddress }: NodeConfig): boolean 
  * Runs the {@link BootstrapProtocol} on a node's data directory, and explains its waits.
  *
  * It also delays a new cluster while a member that joined later may hold the only data. With
- * `discovery`, the coordinator needs a probe in which every replica is empty, unless it was restored
- * from a backup. A single initial member first listens for such members.
+ * `discovery`, the coordinator needs a probe in which every replica is empty, unless it was
+ * restored from a backup. A single initial member first listens for such members.
  */
 export class Bootstrapper {
   readonly #context: BootstrapperDependencies;
@@ -108,7 +108,8 @@ export class Bootstrapper {
           if (membersHash !== 0) this.#warnIfNotMember(peer);
         },
         onRepairNeeded: (peer, reason) => {
-          // A replica that was added together with a larger `size` takes itself for an initial member.
+          // A replica that was added together with a larger `size` takes itself for an initial
+          // member.
           if (config.discovery !== null && reason === "notCounted" && !this.#isCoordinator)
             logger.info({ peer }, "The cluster exists already; joining it");
           else this.#logRepair({ peer });

@@ -182,8 +182,8 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
   readonly maxClients?: number;
   /**
    * Makes the cluster write its snapshots and its log to a destination, so that any recent moment
-   * can be restored: a destination, or the `ContinuousBackupOptions` of `@octopii/backup`. Needs the
-   * dependency `continuousBackup`, which validates it. Default: no continuous backup.
+   * can be restored: a destination, or the `ContinuousBackupOptions` of `@octopii/backup`. Needs
+   * the dependency `continuousBackup`, which validates it. Default: no continuous backup.
    */
   // biome-ignore lint/suspicious/noExplicitAny: it must stay assignable to the extension's own type
   readonly backup?: string | { readonly destination: any; readonly [option: string]: any };

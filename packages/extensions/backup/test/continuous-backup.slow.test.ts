@@ -1,52 +1,17 @@
 import { noopLogger } from "@octopii/common";
-import {
-  createNode,
-  keyValueClient,
-  keyValueStore,
-  type NodeOptions,
-  readEnvironment,
-} from "@octopii/core";
+import { createNode, keyValueClient, keyValueStore, readEnvironment } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { createCluster, getSystem } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
-import { type ContinuousBackupOptions, continuousBackup } from "../src/index.js";
+import { continuousBackup } from "../src/index.js";
 import { readBackups } from "./support/backups.js";
+import { start } from "./support/start-cluster.js";
 
 const invalid = (message: string) => ({
   code: "OCTOPII_CORE_BACKUP_INVALID",
   message: expect.stringContaining(message),
 });
-
-async function start(
-  backup: Partial<ContinuousBackupOptions> = {},
-  { size = 3, ...options }: Partial<NodeOptions> & { size?: number } = {},
-) {
-  const destination = new MemoryDestination();
-  const digests = new Map<number, string>();
-  const cluster = withWrites(
-    createCluster(keyValueStore, {
-      size,
-      options: { tickMs: 100, backup: { destination, ...backup }, ...options },
-      dependencies: (id) => ({
-        stateMachine: { ...keyValueStore(), digest: () => digests.get(id) ?? "" },
-      }),
-    }),
-  );
-  const { world, leader } = cluster;
-  await cluster.start();
-  await cluster.write(1);
-  await world.runUntil(() => leader().status().lastBackupAt !== null);
-  /** Writes `count` keys, and waits for the default lag. */
-  const write = async (count = 1): Promise<void> => {
-    await cluster.write(count);
-    await world.runFor(5_000);
-  };
-  const now = () => Math.floor(cluster.leaderProcess().clock.wallTime());
-  const getAlarms = () => leader().status().alarms;
-  const backups = readBackups(cluster, destination);
-  return { ...cluster, ...backups, destination, digests, write, now, getAlarms };
-}
 
 describe("a continuous backup", () => {
   it("is at most 5 s behind, is written once, and is quiet when the cluster is", async () => {

@@ -1,4 +1,3 @@
-export type { DecodeOutcome } from "./bytes.js";
 export {
   type ConfigurationChange,
   findChangeError,

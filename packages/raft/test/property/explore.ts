@@ -28,7 +28,7 @@ export const effort: number =
   process.env.OCTOPII_TEST_LONG === "1" ? 20 : Number(process.env.OCTOPII_TEST_LONG ?? 1) || 1;
 
 /** The first seed. It is 1 unless `OCTOPII_TEST_SEED` is set. */
-export const firstSeed: number = Number(process.env.OCTOPII_TEST_SEED ?? 1) || 1;
+const firstSeed = Number(process.env.OCTOPII_TEST_SEED ?? 1) || 1;
 
 export function createSchedule(seed: number, profile: Profile): Schedule {
   const random = new SeededRandom(seed);

@@ -17,6 +17,11 @@ import type { Call, Method, ServiceContext, StreamCall, UnaryCall } from "./serv
 
 const cleaningPollMs = 50;
 
+interface CompactionRequest {
+  readonly revision: number;
+  readonly physical?: boolean;
+}
+
 export function createKvService({ backend }: ServiceContext, host: CallHost): Method[] {
   const run = async (operation: RequestOp, { signal }: Call): Promise<ResponseOp> =>
     (await backend.txn({ success: [operation] }, { signal })).responses[0] as ResponseOp;
@@ -71,20 +76,7 @@ export function createKvService({ backend }: ServiceContext, host: CallHost): Me
       requestType: "CompactionRequest",
       responseType: "HeaderResponse",
       access: "write",
-      async unary(request: { revision: number; physical?: boolean }, call) {
-        const { signal } = call;
-        call.authorize("write", { revision: request.revision });
-        let state = await backend.compact(request.revision, { signal });
-        while (request.physical && !state.isClean) {
-          await sleep(host.scheduler, cleaningPollMs, signal);
-          // The compaction has already committed. Report any failure as a timeout, because clients
-          // take other errors to mean that nothing changed.
-          state = await backend.readRevisions({ signal }).catch(() => {
-            throw createEtcdError("TIMEOUT");
-          });
-        }
-        return state;
-      },
+      unary: (request: CompactionRequest, call) => compact(backend, host, request, call),
     },
   ];
 }
@@ -161,4 +153,24 @@ async function streamRange(
     const header = end && host.createHeader(end.revision);
     if (end || kvs.length > 0) await call.send({ rangeResponse: { ...end, header, kvs } });
   }
+}
+
+async function compact(
+  backend: Backend,
+  host: CallHost,
+  request: CompactionRequest,
+  call: UnaryCall,
+) {
+  const { signal } = call;
+  call.authorize("write", { revision: request.revision });
+  let state = await backend.compact(request.revision, { signal });
+  while (request.physical && !state.isClean) {
+    await sleep(host.scheduler, cleaningPollMs, signal);
+    // The compaction has already committed. Report any failure as a timeout, because clients
+    // take other errors to mean that nothing changed.
+    state = await backend.readRevisions({ signal }).catch(() => {
+      throw createEtcdError("TIMEOUT");
+    });
+  }
+  return state;
 }

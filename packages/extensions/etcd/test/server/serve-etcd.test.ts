@@ -150,6 +150,7 @@ describe("gRPC", () => {
     ]);
   });
 
+  const nestedSort = Buffer.from("120b22091a070a050a01612809", "hex");
   const manyOperations = Buffer.from("1200".repeat(500_000), "hex");
   it.each([
     ["KV/Put", put(""), 3, "etcdserver: key is not provided"],
@@ -158,12 +159,7 @@ describe("gRPC", () => {
     ["KV/Put", addPrefix(Buffer.from("0a05", "hex")), 13, "error unmarshalling"],
     ["KV/Put", Buffer.from("0000", "hex"), 13, "before a complete message"],
     ["KV/Range", addPrefix(Buffer.from("0a01612809", "hex")), 3, "etcdserver: invalid sort option"],
-    [
-      "KV/Txn",
-      addPrefix(Buffer.from("120b22091a070a050a01612809", "hex")),
-      3,
-      "etcdserver: invalid sort option",
-    ],
+    ["KV/Txn", addPrefix(nestedSort), 3, "etcdserver: invalid sort option"],
     ["KV/Txn", addPrefix(manyOperations), 3, "etcdserver: too many operations in txn request"],
     ["KV/Range", addPrefix(Buffer.from("7800".repeat(500_000), "hex")), 3, "too many operations"],
     ["KV/Range", Buffer.from("0100000000", "hex"), 12, "compressed messages"],

@@ -1,0 +1,37 @@
+import { keyValueStore, type NodeOptions } from "@octopii/core";
+import { MemoryDestination } from "../../../../../tools/suite/memory-destination.js";
+import { createCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { withWrites } from "../../../../../tools/suite/writes.js";
+import type { ContinuousBackupOptions } from "../../src/index.js";
+import { readBackups } from "./backups.js";
+
+/** Starts a simulated cluster with a continuous backup, and waits for the first upload. */
+export async function start(
+  backup: Partial<ContinuousBackupOptions> = {},
+  { size = 3, ...options }: Partial<NodeOptions> & { size?: number } = {},
+) {
+  const destination = new MemoryDestination();
+  const digests = new Map<number, string>();
+  const cluster = withWrites(
+    createCluster(keyValueStore, {
+      size,
+      options: { tickMs: 100, backup: { destination, ...backup }, ...options },
+      dependencies: (id) => ({
+        stateMachine: { ...keyValueStore(), digest: () => digests.get(id) ?? "" },
+      }),
+    }),
+  );
+  const { world, leader } = cluster;
+  await cluster.start();
+  await cluster.write(1);
+  await world.runUntil(() => leader().status().lastBackupAt !== null);
+  /** Writes `count` keys, and waits for the default lag. */
+  const write = async (count = 1): Promise<void> => {
+    await cluster.write(count);
+    await world.runFor(5_000);
+  };
+  const now = () => Math.floor(cluster.leaderProcess().clock.wallTime());
+  const getAlarms = () => leader().status().alarms;
+  const backups = readBackups(cluster, destination);
+  return { ...cluster, ...backups, destination, digests, write, now, getAlarms };
+}
