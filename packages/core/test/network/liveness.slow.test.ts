@@ -220,7 +220,9 @@ describe("refused dials to a healthy leader", () => {
 describe("a snapshot between members with QUIC and TCP", () => {
   /** Restarts a follower that needs a snapshot, and waits until it has installed one. */
   async function catchUp(disturb: (cluster: ReturnType<typeof setUp>, id: number) => void) {
-    const cluster = setUp("dual", { options: { trailingEntries: 0 } });
+    // A stalled transfer of a small snapshot ends after `snapshotSyncMs`, by default ten minutes.
+    const options = { trailingEntries: 0, tuning: { snapshotSyncMs: 10_000 } };
+    const cluster = setUp("dual", { options });
     const leader = await cluster.start();
     const id = (leader.id % 3) + 1;
     cluster.kill(id);
