@@ -267,7 +267,8 @@ async function run(seeds: number, operations: number, errorRate: number): Promis
 /** Seeds, operations per seed, and the fraction of disk operations that fail. */
 type Row = readonly [seeds: number, operations: number, errorRate: number];
 
-const always: readonly Row[] = [
+/** `pnpm test:long` runs these in full. Otherwise they run one seed of each. */
+const short: readonly Row[] = [
   [4, 5_000, 0],
   [8, 1_000, 0],
   [4, 2_000, 0.1],
@@ -289,8 +290,11 @@ const long: readonly Row[] = [
   [20, 8_000, 0.2],
 ];
 const rows = isLong
-  ? [...always, ...long]
-  : [...always, ...long.map(([, operations, rate]): Row => [1, operations / 10, rate])];
+  ? [...short, ...long]
+  : [
+      ...short.map(([, operations, rate]): Row => [1, operations, rate]),
+      ...long.map(([, operations, rate]): Row => [1, operations / 10, rate]),
+    ];
 
 test.each(rows)(
   "loses nothing in %i runs of %i operations with a disk error rate of %f",
