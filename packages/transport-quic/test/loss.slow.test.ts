@@ -66,7 +66,8 @@ describe("a lost CONNECTION_CLOSE", () => {
 });
 
 describe("QUIC over a lossy network", () => {
-  it.each([1, 2, 3])("delivers a large stream intact, seed %i", async (seed) => {
+  // These tests mostly wait for retransmissions, so they wait together.
+  it.concurrent.each([1, 2, 3])("delivers a large stream intact, seed %i", async (seed) => {
     const pair = await badPair(seed);
     const arriving = nextStream(pair.acceptor);
     const stream = pair.dialer.openStream("bulk", { unidirectional: true });
@@ -81,7 +82,7 @@ describe("QUIC over a lossy network", () => {
     expect(pair.logger.errors).toEqual([]);
   });
 
-  it.each([4, 5])(
+  it.concurrent.each([4, 5])(
     "completes every call despite lost stream starts and ends, seed %i",
     async (seed) => {
       const pair = await badPair(seed, { maxIncomingStreams: 16 });
@@ -101,7 +102,7 @@ describe("QUIC over a lossy network", () => {
     },
   );
 
-  it.each([6, 7])("delivers every reset and stop, seed %i", async (seed) => {
+  it.concurrent.each([6, 7])("delivers every reset and stop, seed %i", async (seed) => {
     const pair = await badPair(seed, { maxIncomingStreams: 16 });
     const codes: (number | undefined)[] = [];
     pair.acceptor.onStream = (stream) => {
@@ -178,7 +179,7 @@ describe("QUIC over a lossy network", () => {
 });
 
 describe("QUIC over a corrupting, slow or interrupted link", () => {
-  it.each([11, 12])(
+  it.concurrent.each([11, 12])(
     "survives 10% loss with reordering, duplication and corruption, seed %i",
     async (seed) => {
       const losses: boolean[] = [];
