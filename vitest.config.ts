@@ -19,15 +19,20 @@ const exclude = ["**/node_modules/**", "examples/nextjs/**"];
 const hasQuic = await checkQuic();
 if (!hasQuic) exclude.push("packages/transport-quic/test/{*,namespaces/*}.test.ts");
 
-// Loading extra CA certificates adds 100 ms to each Node.js start. Tests start hundreds of
-// processes, which connect only to this machine. A test that uses the npm registry restores them.
+// Tests start hundreds of Node.js processes.
 const env = {
+  // With Node.js 22 or later, they share their compiled code.
+  NODE_COMPILE_CACHE: join(import.meta.dirname, ".cache/compiled"),
+  // Loading extra CA certificates adds 100 ms to each start, and the processes connect only to this
+  // machine. A test that uses the npm registry restores them.
   NODE_EXTRA_CA_CERTS: "",
   OCTOPII_TEST_EXTRA_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? "",
 };
 
 /** Defines a project of the test files whose names match `files`, but none of `except`. */
 function createProject(name: string, isolate: boolean, files: string, ...except: string[]) {
+  // A slow test may need several seconds of a core that it shares with other tests' processes.
+  const timeout = name.startsWith("slow") ? 120_000 : 30_000;
   const test = {
     name,
     isolate,
@@ -35,8 +40,8 @@ function createProject(name: string, isolate: boolean, files: string, ...except:
     exclude: [...exclude, ...except.map((pattern) => `**/${pattern}.test.ts`)],
     pool: "forks",
     setupFiles: ["./tools/suite/hide-node-logs.ts", "./tools/suite/seed-properties.ts"],
-    testTimeout: 30_000,
-    hookTimeout: 30_000,
+    testTimeout: timeout,
+    hookTimeout: timeout,
     expect: { poll: { timeout: 20_000 } },
     env,
   };

@@ -1,4 +1,5 @@
 import { existsSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
 import { repositoryRoot } from "../shared/root.js";
 import { readJson } from "../shared/workspace.js";
@@ -65,10 +66,12 @@ function listFastParts(directory: string): Part[] {
 
 /** Returns the parts of `pnpm test:full`, which does not repeat those of `pnpm test`. */
 function listFullParts(directory: string): Part[] {
+  // Many slow tests wait for processes and real timeouts. More workers keep the cores busy.
+  const slowWorkers = `--maxWorkers=${availableParallelism() + 3}`;
   return [
     build,
     createCheckPart(listChecks().filter((name) => !fastChecks.includes(name))),
-    createVitestPart(directory, "slow", ["--project=slow*"]),
+    createVitestPart(directory, "slow", ["--project=slow*", slowWorkers]),
     createVitestPart(directory, "root", ["--project=root"]),
     // Five consecutive seeds include one of the store, so its determinism is checked too.
     createSimulationPart(directory, { seeds: 200, repeat: 5 }),

@@ -23,8 +23,11 @@ const commands = 21;
 async function startNodes() {
   const { members, fork, issueClient } = await createRealCluster({ cluster });
   const start = async (id: number) => {
+    const script = new URL("../counted-node.ts", import.meta.url);
+    // V8 may miss the calls of functions that it loads from the compile cache.
+    const env = { ...process.env, NODE_COMPILE_CACHE: undefined };
     // With slow ticks, a busy machine causes no election before time stops.
-    const node = await fork(new URL("../counted-node.ts", import.meta.url), id, { tickMs: 500 });
+    const node = await fork(script, id, { tickMs: 500 }, { env });
     await once(node, "message");
     return node;
   };
