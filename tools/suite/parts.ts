@@ -29,6 +29,7 @@ const longTests = [
   "packages/extensions/etcd/test/simulation",
   "packages/raft/test/fuzz",
   "packages/raft/test/property",
+  "packages/raft-server/test/server/random-faults.slow.test.ts",
   "packages/testkit/simulator/test/nemesis",
   "packages/testkit/simulator/test/octopii",
   "packages/transport-quic/test/abuse.slow.test.ts",
