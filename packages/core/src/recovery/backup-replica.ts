@@ -8,9 +8,8 @@ import {
   type SnapshotSource,
 } from "@octopii/raft";
 import { decodeConfigurationChange } from "@octopii/raft/internal";
-import { encodeSnapshotFile } from "@octopii/raft-server/internal";
+import { AddressBook, encodeSnapshotFile } from "@octopii/raft-server/internal";
 import { decodeEnvelope, encodePlain } from "../protocol/envelope.js";
-import { AddressBook } from "../replication/address-book.js";
 import { ReplicatedStateMachine } from "../replication/replicated-state-machine.js";
 import type { BackupInfo } from "../types/backup.js";
 import {

@@ -1,5 +1,6 @@
 import {
   aPath,
+  ChunkReader,
   checkArgument,
   checkDependencies,
   getErrorMessage,
@@ -9,6 +10,7 @@ import type { File, FileSystem } from "@octopii/interfaces";
 import { emptyConfiguration, encodeConfiguration, type SnapshotMetadata } from "@octopii/raft";
 import { recoveringIndex } from "@octopii/raft/internal";
 import { WalLogStorage } from "@octopii/raft-server";
+import { AddressBook } from "@octopii/raft-server/internal";
 import {
   createDataDirectory,
   createSnapshotStorage,
@@ -16,9 +18,7 @@ import {
   type StorageContext,
 } from "../disk/open-storage.js";
 import { resolveNodeOptions } from "../options/resolve-options.js";
-import { AddressBook } from "../replication/address-book.js";
 import { skipOwnState } from "../replication/replicated-state-machine.js";
-import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
 import type { BackupInfo } from "../types/backup.js";
 import { CoreError, configurationError } from "../types/errors.js";
 import type { NodeOptions } from "../types/node-options.js";

@@ -9,6 +9,7 @@ import {
   type SnapshotStorage,
 } from "@octopii/raft";
 import { WalLogStorage } from "@octopii/raft-server";
+import { AddressBook } from "@octopii/raft-server/internal";
 import type { Walrus } from "@octopii/walrus";
 import { toCallerError } from "../protocol/error-mapping.js";
 import type { AttemptLimits } from "../protocol/retry.js";
@@ -17,7 +18,6 @@ import { CoreError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
 import type { Member, NodeConfig } from "../types/node-options.js";
 import type { StateMachine } from "../types/state-machine.js";
-import { AddressBook } from "./address-book.js";
 import { Alarms } from "./alarms.js";
 import { type ApplyResult, unwrapResult } from "./apply-result.js";
 import { Checkpointer } from "./checkpointer.js";

@@ -1,7 +1,7 @@
-import { andThen } from "@octopii/common";
+import { andThen, ChunkReader } from "@octopii/common";
 import type { Entry, Index, StateMachine as RaftStateMachine, SnapshotSource } from "@octopii/raft";
+import { AddressBook } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
-import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
 import { CoreError, findBytesError } from "../types/errors.js";
 import {
   type EmbeddedStateMachine,
@@ -9,7 +9,6 @@ import {
   haltedError,
   type Restorable,
 } from "../types/state-machine.js";
-import { AddressBook } from "./address-book.js";
 import type { ApplyResult } from "./apply-result.js";
 import type { Checkpointer } from "./checkpointer.js";
 import { type ApplyWork, CommandApplier, emptyResult, plainView } from "./command-applier.js";

@@ -1,7 +1,7 @@
+import type { ChunkReader } from "@octopii/common";
 import { addLengthPrefix, concatBytes, readU32 } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import { parseSerialNumber } from "../protocol/serial-number.js";
-import type { ChunkReader } from "../storage/snapshots/chunk-reader.js";
 
 /**
  * The serial numbers of the revoked certificates. This is replicated state, so a revocation

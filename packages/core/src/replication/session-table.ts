@@ -1,6 +1,12 @@
-import { readU32, readU64, writeU32, writeU64 } from "@octopii/common";
+import {
+  type ChunkReader,
+  encodeListHeader,
+  readU32,
+  readU64,
+  writeU32,
+  writeU64,
+} from "@octopii/common";
 import type { SessionCommand } from "../protocol/envelope.js";
-import { type ChunkReader, encodeListHeader } from "../storage/snapshots/chunk-reader.js";
 
 /** A command's outcome, kept for retries. */
 export type CachedResult = { readonly result: Uint8Array } | { readonly rejection: string };

@@ -1,6 +1,11 @@
-import { concatBytes, readU64, writeU64 } from "@octopii/common";
+import {
+  type ChunkReader,
+  concatBytes,
+  encodeListHeader,
+  readU64,
+  writeU64,
+} from "@octopii/common";
 import type { Index } from "@octopii/raft";
-import { type ChunkReader, encodeListHeader } from "../storage/snapshots/chunk-reader.js";
 
 const formatVersion = 1;
 /** Each skip is a manual decision, so a larger count means corruption. */

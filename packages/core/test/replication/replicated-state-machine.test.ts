@@ -1,7 +1,7 @@
+import { AddressBook } from "@octopii/raft-server/internal";
 import { expect, it } from "vitest";
 import type { StateMachine } from "../../src/index.js";
 import { encodeSkip } from "../../src/protocol/envelope.js";
-import { AddressBook } from "../../src/replication/address-book.js";
 import { ResultHashes } from "../../src/replication/divergence/result-hashes.js";
 import { ReplicatedStateMachine } from "../../src/replication/replicated-state-machine.js";
 import { SessionTable } from "../../src/replication/session-table.js";

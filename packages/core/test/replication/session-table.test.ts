@@ -1,3 +1,4 @@
+import { ChunkReader } from "@octopii/common";
 import { describe, expect, it } from "vitest";
 import {
   decodeEnvelope,
@@ -13,7 +14,6 @@ import {
   maxSessions,
   SessionTable,
 } from "../../src/replication/session-table.js";
-import { ChunkReader } from "../../src/storage/snapshots/chunk-reader.js";
 
 const command = (session: number, sequence: number, lowestPendingSequence = 0) =>
   ({

@@ -1,6 +1,5 @@
-import { concatBytes, hashBytes, hashText, readU32, writeU32 } from "@octopii/common";
+import { ChunkReader, concatBytes, hashBytes, hashText, readU32, writeU32 } from "@octopii/common";
 import { BTreeEx } from "sorted-btree/extended/index.js";
-import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
 import {
   type ApplyContext,
   Rejection,

@@ -1,3 +1,4 @@
+import type { ChunkReader } from "@octopii/common";
 import {
   concatBytes,
   hashBytes,
@@ -9,7 +10,6 @@ import {
   writeU64,
 } from "@octopii/common";
 import type { Index } from "@octopii/raft";
-import type { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
 import type { CachedResult } from "../session-table.js";
 
 /** A hash of a replica after its first `count` commands. The last of them was at `index`. */

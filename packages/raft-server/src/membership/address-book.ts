@@ -2,8 +2,11 @@ import { concatBytes, readU32, readU64, toDataView, writeU32, writeU64 } from "@
 import type { NodeId } from "@octopii/interfaces";
 import { decodeConfiguration, type Entry, listMembers } from "@octopii/raft";
 import { decodeConfigurationChange, maxChangeContextBytes } from "@octopii/raft/internal";
-import { type ChunkReader, encodeListHeader } from "../storage/snapshots/chunk-reader.js";
-import type { Member } from "../types/node-options.js";
+import { type ChunkReader, encodeListHeader } from "../../../internal/common/src/chunk-reader.js";
+import type { MemberAddress } from "../network/peers/peers.js";
+
+/** Structural, because each package bundles its own copy of the class. */
+type FieldReader = Pick<ChunkReader, "expect" | "expectVersion" | "expectCount">;
 
 /** Far more than any address needs. */
 const maxAddressBytes = 1_024;
@@ -21,7 +24,7 @@ const secondhandFlag = 0x8000;
 export class AddressBook {
   readonly #configured: ReadonlyMap<NodeId, string>;
   /** Addresses reserved by membership changes in progress. */
-  readonly claims: Set<Member> = new Set();
+  readonly claims: Set<MemberAddress> = new Set();
   readonly removed: RemovedNodes = new RemovedNodes();
   readonly #replicated = new Map<NodeId, string>();
   /**
@@ -32,7 +35,7 @@ export class AddressBook {
   readonly #secondhand = new Set<NodeId>();
 
   /** @param configured - The `members` option of this node. */
-  constructor(configured: readonly Member[]) {
+  constructor(configured: readonly MemberAddress[]) {
     this.#configured = new Map(configured.map(({ id, address }) => [id, address]));
   }
 
@@ -46,7 +49,7 @@ export class AddressBook {
    * Returns all known members, sorted by ID. Omits a removed node whose address now belongs to a
    * member, because each dial would cost that member a TLS handshake.
    */
-  members(): Member[] {
+  members(): MemberAddress[] {
     const known = sorted(new Map([...this.#configured, ...this.#replicated])).map(
       ({ id, address }) => ({ id, address: this.getAddress(id) ?? address }),
     );
@@ -126,7 +129,7 @@ export class AddressBook {
    * Replaces the replicated addresses with the output of {@link encode}. Configured addresses are
    * kept.
    */
-  async restore(reader: ChunkReader): Promise<void> {
+  async restore(reader: FieldReader): Promise<void> {
     await reader.expectVersion("members", formatVersion);
     const count = await reader.expectCount("members", maxMembers);
     this.#replicated.clear();
@@ -145,7 +148,7 @@ export class AddressBook {
   }
 }
 
-const sorted = (addresses: ReadonlyMap<NodeId, string>): Member[] =>
+const sorted = (addresses: ReadonlyMap<NodeId, string>): MemberAddress[] =>
   [...addresses].map(([id, address]) => ({ id, address })).sort((a, b) => a.id - b.id);
 
 const countBytes = 4;
@@ -196,7 +199,7 @@ class RemovedNodes {
    * Reads the output of {@link encode}. A snapshot names every node of the state that it replaces,
    * so nothing is cleared, and a removed node stays removed during the restore.
    */
-  async restore(reader: ChunkReader): Promise<void> {
+  async restore(reader: FieldReader): Promise<void> {
     const count = readU32(await reader.expect(countBytes), 0);
     for (let i = 0; i < count; i++) {
       const record = await reader.expect(recordBytes);

@@ -1,4 +1,4 @@
-import { readU32, writeU32 } from "@octopii/common";
+import { readU32, writeU32 } from "./bytes.js";
 
 /**
  * The most that is allocated up front for a declared length. Beyond it, the buffer grows as data
