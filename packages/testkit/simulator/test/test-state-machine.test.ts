@@ -1,10 +1,12 @@
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
+import { hostname } from "node:os";
 import { json } from "node:stream/consumers";
 import { setImmediate } from "node:timers/promises";
 import { keyValueClient, keyValueStore, Rejection, type StateMachine } from "@octopii/core";
 import { expect, it } from "vitest";
 import { testStateMachine } from "../src/index.js";
 
+const startedAt = Date.now();
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 
 /** Creates a persistent list that rejects zeros, with one planted bug. */
@@ -86,6 +88,49 @@ it.each([
   ["commits in apply()", "crash"],
 ])("fails a state machine that %s", async (bug, check) => {
   await expect(testList(bug)).rejects.toThrow(`The check "${check}" failed with seed 1`);
+});
+
+/** Tests a list in memory that stores what `getItem` returns. */
+function testBatches(getItem: () => unknown, undoes = true) {
+  const create = (): StateMachine => {
+    const items: unknown[] = [];
+    let committed = 0;
+    return {
+      apply: () => encode(items.push(getItem())),
+      query: () => encode(items),
+      batch: {
+        begin: () => undefined,
+        commit: () => (committed = items.length),
+        rollback: () => undoes && items.splice(committed),
+      },
+    };
+  };
+  const empty = new Uint8Array();
+  return testStateMachine({
+    commands: 20,
+    create,
+    write: (target) => target.propose(empty),
+    read: (target) => target.query(empty),
+  });
+}
+
+it.each<[string, () => unknown]>([
+  ["clock", () => new Date().getUTCFullYear()],
+  ["clock", () => Date.now() > startedAt + 86_400_000],
+  ["time zone", () => new Date(0).getHours()],
+  ["process", () => process.pid],
+  ["process", () => hostname()],
+  ["process", () => process.env.PATH],
+])("fails a state machine that depends on the %s, and restores the globals", async (check, get) => {
+  const before = get();
+  await expect(testBatches(get)).rejects.toThrow(`The check "${check}" failed`);
+  expect(get()).toBe(before);
+});
+
+it("fails a rollback that keeps its batch, and passes one that undoes it", async () => {
+  const getItem = () => new Date(5).toISOString();
+  await expect(testBatches(getItem, false)).rejects.toThrow('The check "rollback" failed');
+  await expect(testBatches(getItem)).resolves.toEqual({ accepted: 20, rejected: 0 });
 });
 
 it("passes the key-value state machine", async () => {

@@ -74,7 +74,10 @@ export class TestReplica {
   }
 
   /** Applies up to `count` recorded commands in one batch, and returns their outcomes. */
-  async apply(count: number): Promise<Recording["outcomes"]> {
+  async apply(
+    count: number,
+    end: "commit" | "rollback" = "commit",
+  ): Promise<Recording["outcomes"]> {
     const { machine } = this;
     const outcomes: Recording["outcomes"] = [];
     await machine.batch?.begin();
@@ -90,7 +93,7 @@ export class TestReplica {
       }
       deepStrictEqual(copy, command, "apply() modified its command, which the log still uses.");
     }
-    await machine.batch?.commit();
+    await machine.batch?.[end]();
     // Copying only after the batch exposes a result whose buffer a later command reuses.
     return outcomes.map((one) => (typeof one === "string" ? one : new Uint8Array(one)));
   }

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { aFunction, checkOptions, getErrorMessage, integer } from "@octopii/common";
 import { isRejection, Rejection, type StateMachine } from "@octopii/core";
 import { createRandom, type SeededRandom } from "@octopii/testing";
+import { differences, withDifference } from "../io/other-environments.js";
 import {
   type Files,
   readFiles,
@@ -17,6 +18,9 @@ import { type Recording, type StateMachineTestOptions, TestReplica } from "./tes
  *
  * - `rejection`: a rejected command changes nothing.
  * - `equal replicas`: other batch boundaries, a later time and `reset` make no difference.
+ * - `clock`, `time zone` and `process`: nor do another date, zone, process ID, host name and
+ *   environment. They are changed for the whole process while commands run.
+ * - `rollback`: `batch.rollback` undoes its batch.
  * - `restore`: a snapshot replaces an older or newer state, whatever its chunk boundaries.
  * - `snapshot during writes`: later commands do not change a `SnapshotView`.
  * - `crash`: the files from before, during and after `persist` match their checkpoint. Without
@@ -56,6 +60,8 @@ class MachineTest {
     try {
       await this.#withReplica((replica) => this.#record(replica));
       await this.#withReplica((replica) => this.#compare(replica));
+      await this.#checkEnvironments();
+      await this.#withReplica((replica) => this.#checkRollbacks(replica));
       for (const writes of [0, maxBatchCommands])
         await this.#withReplica((replica) => this.#checkSnapshots(replica, writes));
       await this.#withReplica((replica) => this.#checkCrashes(replica));
@@ -109,6 +115,32 @@ class MachineTest {
     if (replica.machine.reset === undefined) return;
     await replica.restore(0);
     await replica.advance(Infinity);
+  }
+
+  async #checkEnvironments(): Promise<void> {
+    for (const difference of differences) {
+      this.#check = difference;
+      await this.#withReplica(async (replica) => {
+        while (this.#hasMore(replica)) {
+          const { index } = replica;
+          // Only the commands see the difference, because a query may use the clock.
+          const outcomes = await withDifference(difference, () => replica.apply(maxBatchCommands));
+          deepStrictEqual(outcomes, this.#recording.outcomes.slice(index, replica.index));
+          await replica.expectState();
+        }
+      });
+    }
+  }
+
+  async #checkRollbacks(replica: TestReplica): Promise<void> {
+    this.#check = "rollback";
+    while (replica.machine.batch !== undefined && this.#hasMore(replica)) {
+      const { index } = replica;
+      await replica.apply(1 + this.#random.below(maxBatchCommands), "rollback");
+      replica.index = index;
+      await replica.expectState();
+      await replica.advance(maxBatchCommands);
+    }
   }
 
   async #checkSnapshots(source: TestReplica, writes: number): Promise<void> {

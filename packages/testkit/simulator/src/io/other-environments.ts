@@ -1,0 +1,67 @@
+import { syncBuiltinESMExports } from "node:module";
+import os from "node:os";
+
+/** Changes the year, the month, the day, the weekday, the hour and the minute. */
+const clockShiftMs = ((400 * 24 + 13) * 60 + 31) * 60_000;
+
+/** Each function makes this process resemble another replica's, and returns its own undoing. */
+const changes: Record<Difference, () => () => void> = {
+  clock() {
+    const real = Date;
+    const now = (): number => real.now() + clockShiftMs;
+    const shifted = new Proxy(real, {
+      apply: () => new real(now()).toString(),
+      construct: (_, args, target) => Reflect.construct(real, args.length ? args : [now()], target),
+      get: (_, key) => (key === "now" ? now : Reflect.get(real, key)),
+    });
+    return replace(globalThis, { Date: shifted });
+  },
+  "time zone"() {
+    const { TZ } = process.env;
+    // Both are far from the local zone, and have an offset that is not a whole hour.
+    process.env.TZ = new Date().getTimezoneOffset() < 0 ? "Pacific/Marquesas" : "Pacific/Chatham";
+    return () => {
+      if (TZ === undefined) delete process.env.TZ;
+      else process.env.TZ = TZ;
+    };
+  },
+  process() {
+    const undoProcess = replace(process, { pid: process.pid + 1, env: {} });
+    const undoHost = replace(os, { hostname: () => "another-host" });
+    return () => {
+      undoHost();
+      undoProcess();
+    };
+  },
+};
+
+/** What can differ between the processes of two replicas. */
+type Difference = "clock" | "time zone" | "process";
+export const differences: readonly Difference[] = ["clock", "time zone", "process"];
+
+/** The changes are global, so overlapping ones would undo each other in the wrong order. */
+let queue: Promise<unknown> = Promise.resolve();
+
+/** Runs `work` while this process has another clock, time zone or identity. */
+export function withDifference<T>(difference: Difference, work: () => Promise<T>): Promise<T> {
+  const done = queue.then(() => {
+    const undo = changes[difference]();
+    return work().finally(undo);
+  });
+  queue = done.catch(() => undefined);
+  return done;
+}
+
+/** Replaces properties, also for named imports, and returns a function that restores them. */
+function replace(target: object, values: object): () => void {
+  const before = Object.keys(values).map((key) => [
+    key,
+    Object.getOwnPropertyDescriptor(target, key),
+  ]);
+  const define = (properties: PropertyDescriptorMap): void => {
+    Object.defineProperties(target, properties);
+    syncBuiltinESMExports();
+  };
+  define(Object.getOwnPropertyDescriptors(values) as PropertyDescriptorMap);
+  return () => define(Object.fromEntries(before));
+}
