@@ -54,7 +54,7 @@ describe("the documentation", { timeout }, () => {
       "7301": String(await reservePort()),
     });
     await expectOutput(example, "2");
-    await expectOutput(example, "2");
+    await expectOutput(example, "4");
   });
 
   it("creates the node with custom RPC methods", async () => {

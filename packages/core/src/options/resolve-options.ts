@@ -3,6 +3,7 @@ import {
   anything,
   arrayOf,
   aTransportChoice,
+  boolean,
   integer,
   maxTimerMs,
   type OptionTable,
@@ -20,6 +21,7 @@ import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
 import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { findNonTextFields, pemTextReason } from "../network/certificates/credentials.js";
 import { maxEnvelopeOverheadBytes } from "../protocol/envelope.js";
+import { singleNodeCluster } from "../storage/directory/data-directory.js";
 import { maxSharedFrameBytes } from "../storage/log/log-limits.js";
 import { CoreError, configurationError } from "../types/errors.js";
 import {
@@ -63,6 +65,7 @@ const table: OptionTable<OwnConfig & Pick<NodeOptions, "join" | "discovery" | "b
   listenAddress: [undefined, optional(rule("host:port", (value) => isAddress(value, 0)))],
   certificates: [null, certificatesRule],
   credentials: [null, anything],
+  dev: [false, boolean],
   transport: ["auto", aTransportChoice],
   transportOptions: [{}, anything],
   maxDataBytes: [null, integer(1)],
@@ -84,8 +87,11 @@ const tuningTable: OptionTable<
   logRetentionMs: [7 * 24 * 60 * 60 * 1000, positive(Number.MAX_SAFE_INTEGER)],
 };
 
-/** The names of all {@link NodeOptions}, for programs that read them from a configuration file. */
-export const nodeOptionNames: readonly string[] = [...Object.keys(table), ...raftOptionNames];
+/** The {@link NodeOptions} that a configuration file or a variable may set: all but `dev`. */
+export const nodeOptionNames: readonly string[] = [
+  ...Object.keys(table),
+  ...raftOptionNames,
+].filter((name) => name !== "dev");
 
 const raftTuningNames = Object.keys(raftDefaults).filter((name) => !nodeOptionNames.includes(name));
 const tuningNames = [...Object.keys(tuningTable), ...raftTuningNames];
@@ -185,11 +191,15 @@ function resolveTuning(options: NodeOptions, validator: OptionValidator) {
 }
 
 function validateCertificateOptions(
-  { certificates, credentials }: NodeOptions,
+  { certificates, credentials, dev, cluster, id }: NodeOptions,
   hasTransport: boolean,
   validator: OptionValidator,
 ): void {
-  if (!hasTransport && credentials === undefined && certificates === undefined)
+  if (dev && (cluster !== singleNodeCluster || id !== 1))
+    validator.add("dev", `is only for node 1 of the cluster "${singleNodeCluster}"`);
+  if (dev && (hasTransport || credentials !== undefined || typeof certificates === "object"))
+    validator.add("dev", "cannot be combined with credentials, certificate files or a transport");
+  if (!hasTransport && !dev && credentials === undefined && certificates === undefined)
     validator.add(
       "credentials",
       "are missing: set certificates to a directory, or pass credentials or a transport",

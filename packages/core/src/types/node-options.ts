@@ -143,9 +143,15 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
   readonly certificates?: string | CertificateFiles;
   /**
    * This node's certificate and private key, and the certificate authorities it trusts, as PEM
-   * text. Set either this or `certificates`, unless a transport is passed in.
+   * text. Set either this or `certificates`, unless `dev` is true or a transport is passed in.
    */
   readonly credentials?: TlsCredentials;
+  /**
+   * Creates and reuses development certificates, in the `certificates` directory if given and
+   * otherwise in `~/.octopii/dev-certificates`. They identify node 1 of the cluster `development`,
+   * so they serve only a single node. Default: false.
+   */
+  readonly dev?: boolean;
   /**
    * The protocols to listen on and dial, or a custom transport. Any two nodes need one in common.
    * Ignored if the dependencies have a `transport`. Default: `auto`.

@@ -1,5 +1,6 @@
 import {
   checkValidity,
+  loadDevCertificates,
   readCertificate,
   readCertificateDirectory,
   readCertificateFiles,
@@ -16,7 +17,7 @@ const minExpiryIntervalMs = 10_000;
 const checksPerLifetime = 16;
 
 /**
- * Returns `config` with the credentials that its `certificates` option names, if it has one.
+ * Returns `config` with the credentials that its `certificates` or `dev` option names, if any.
  * @throws {CoreError} `CONFIGURATION_INVALID` if the files cannot be read.
  */
 export async function loadCertificates(
@@ -24,13 +25,23 @@ export async function loadCertificates(
   fileSystem: FileSystem,
 ): Promise<NodeConfig> {
   const { certificates, id: nodeId } = config;
+  const fail = (cause: unknown): never => {
+    throw configurationError([getErrorMessage(cause).replace(/\.$/, "")], cause);
+  };
+  if (config.dev) {
+    const directory = typeof certificates === "string" ? certificates : undefined;
+    // The directory has another layout than the one that the node watches for renewals.
+    return {
+      ...config,
+      certificates: null,
+      credentials: await loadDevCertificates(directory).catch(fail),
+    };
+  }
   if (certificates === null) return config;
   const credentials = await (typeof certificates === "string"
     ? readCertificateDirectory(certificates, { nodeId, fileSystem })
     : readCertificateFiles(certificates, { fileSystem })
-  ).catch((cause: unknown) => {
-    throw configurationError([getErrorMessage(cause).replace(/\.$/, "")], cause);
-  });
+  ).catch(fail);
   return { ...config, credentials };
 }
 

@@ -1,0 +1,43 @@
+import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { expect, it, onTestFinished } from "vitest";
+import { createNode, keyValueClient, keyValueStore, readEnvironment } from "../../src/index.js";
+
+const members = [1, 2].map((id) => ({ id, address: `127.0.0.1:700${id}` }));
+const single = { cluster: "development", id: 1, members: members.slice(0, 1), dev: true };
+const create = (options: object) =>
+  createNode({ ...single, directory: "unused", ...options }, { stateMachine: keyValueStore() });
+
+it("creates development certificates once, and restarts with them", async () => {
+  const root = await mkdtemp(`${tmpdir()}/octopii-dev-`);
+  onTestFinished(() => rm(root, { recursive: true }));
+  const options = {
+    directory: `${root}/data`,
+    certificates: `${root}/tls`,
+    listenAddress: "127.0.0.1:0",
+  };
+  for (const expected of [null, Uint8Array.of(1)]) {
+    const node = create(options);
+    await node.start();
+    try {
+      expect(await keyValueClient(node).get("a")).toEqual(expected);
+      await keyValueClient(node).put("a", Uint8Array.of(1));
+    } finally {
+      await node.close();
+    }
+  }
+  expect(await readdir(`${root}/tls`)).toEqual(["dev-1.pem"]);
+});
+
+it.each([
+  [{ cluster: "shop" }, "only for node 1"],
+  [{ id: 2, members }, "only for node 1"],
+  [{ credentials: { certificate: "", privateKey: "", authorities: "" } }, "cannot be combined"],
+])("refuses dev with %j", (options, message) => {
+  expect(() => create(options)).toThrow(message);
+});
+
+it("does not read dev from the environment", () => {
+  const logger = { warn: () => undefined } as never;
+  expect(readEnvironment({ variables: { OCTOPII_DEV: "true" }, logger })).toEqual({});
+});
