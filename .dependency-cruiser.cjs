@@ -42,7 +42,7 @@ const allowedImports = {
       "transport-quic",
       "transport-tcp",
     ],
-    npm: ["piscina", "sorted-btree"],
+    npm: ["immer", "piscina", "sorted-btree"],
   },
   backup: { packages: ["core", "raft"], npm: ["@aws-sdk/client-s3", "age-encryption"] },
   store: {

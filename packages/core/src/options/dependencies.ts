@@ -229,9 +229,7 @@ export function validateDependencies(
 }
 
 function validateStateMachine(machine: Partial<EmbeddedStateMachine>): string[] {
-  const problems = (
-    ["digest", "snapshot", "restore", "reset", "getDataBytes", "mayGrow", "screen"] as const
-  )
+  const problems = (["digest", "snapshot", "restore", "reset", "getDataBytes", "mayGrow"] as const)
     .filter((method) => machine[method] !== undefined && typeof machine[method] !== "function")
     .map((method) => `stateMachine.${method} must be a function, got ${typeof machine[method]}`);
   if ((machine.snapshot === undefined) !== (machine.restore === undefined))

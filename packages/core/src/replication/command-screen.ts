@@ -1,28 +1,30 @@
-import { concatBytes, orAborted } from "@octopii/common";
+import { concatBytes, orAborted, settlesWithin } from "@octopii/common";
 import type { RaftNode } from "@octopii/raft";
 import { decodeEnvelope } from "../protocol/envelope.js";
-import type { AttemptLimits } from "../protocol/retry.js";
+import { type AttemptLimits, maxCallTimeoutMs } from "../protocol/retry.js";
+import type { BaseDependencies } from "../types/base-dependencies.js";
 import { CoreError } from "../types/errors.js";
+import { type Screened, screenKey } from "../types/screened.js";
 import type { StateMachine } from "../types/state-machine.js";
 import type { ApplyResult } from "./apply-result.js";
 import { plainView } from "./command-applier.js";
 import type { SessionTable } from "./session-table.js";
 
 /**
- * Passes proposals through `StateMachine.screen`, which must see the commands that `apply` will
- * see. After an election or a failed proposal those are unknown, so callers retry until the leader
- * has applied its whole log.
+ * Passes proposals through a {@link Screened} hook, which must see the commands that `apply`
+ * will see. After an election or a failed proposal those are unknown, so callers retry until the
+ * leader has applied its whole log.
  */
 export class CommandScreen {
-  readonly #machine: StateMachine;
+  readonly #screen: Screened[typeof screenKey] | undefined;
   readonly #sessions: SessionTable;
   /** One key for each unsettled proposal. The attempts of a session's command have equal keys. */
   readonly #pending = new Set<unknown>();
   /** The term in which the pending proposals are exactly the unapplied ones; 0 for none. */
   #exactTerm = 0;
 
-  constructor(machine: StateMachine, sessions: SessionTable) {
-    this.#machine = machine;
+  constructor(machine: StateMachine & Partial<Screened>, sessions: SessionTable) {
+    this.#screen = machine[screenKey];
     this.#sessions = sessions;
   }
 
@@ -31,8 +33,9 @@ export class CommandScreen {
     raft: RaftNode<ApplyResult>,
     data: Uint8Array,
     limits: AttemptLimits,
+    { scheduler, logger }: BaseDependencies,
   ): Promise<ApplyResult> {
-    if (this.#machine.screen === undefined) return raft.propose(data, limits);
+    if (this.#screen === undefined) return raft.propose(data, limits);
     const { role, currentTerm, appliedIndex, lastIndex } = raft.status();
     // Raft rejects these. A candidate, however, may lead by the time that Raft takes the proposal.
     if (role === "follower" || role === "preCandidate" || raft.stoppedBy !== null)
@@ -51,13 +54,19 @@ export class CommandScreen {
     let entry = data;
     if (envelope.kind === "plain" || (inSession && this.#sessions.isNew(envelope))) {
       const original = plainView(envelope.command);
-      const command = this.#machine.screen(original, isIdle);
+      const command = this.#screen(original, isIdle, logger);
       if (command !== original)
         entry = concatBytes([data.subarray(0, data.length - original.length), command]);
     }
-    // Raft gets no signal, because it would drop a command that later ones were screened after.
-    const proposed = this.#track(key, raft.propose(entry, { timeoutMs }));
-    return signal === undefined ? proposed : orAborted(proposed, signal);
+    // Raft gets no limits, because it would drop a command that later ones were screened after.
+    const proposed = this.#track(key, raft.propose(entry, { timeoutMs: maxCallTimeoutMs }));
+    const waitMs = Math.min(timeoutMs, maxCallTimeoutMs);
+    const limited = settlesWithin(proposed, waitMs, scheduler).then((isSettled) => {
+      if (isSettled) return proposed;
+      const message = `The command was not applied within ${Math.round(waitMs)} ms, but may still be.`;
+      throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });
+    });
+    return signal === undefined ? limited : orAborted(limited, signal);
   }
 
   async #track(key: unknown, proposed: Promise<ApplyResult>): Promise<ApplyResult> {

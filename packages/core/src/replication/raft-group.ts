@@ -75,6 +75,7 @@ export class RaftGroup {
   readonly alarms: Alarms;
   readonly history: StoredHistory;
   readonly #log: LogStorage;
+  readonly #dependencies: BaseDependencies;
   readonly #checkpointer: Checkpointer | null;
 
   private constructor(
@@ -85,7 +86,9 @@ export class RaftGroup {
     history: StoredHistory,
     log: LogStorage,
     checkpointer: Checkpointer | null,
+    dependencies: BaseDependencies,
   ) {
+    this.#dependencies = dependencies;
     this.#checkpointer = checkpointer;
     this.raft = raft;
     this.stateMachine = stateMachine;
@@ -160,7 +163,16 @@ export class RaftGroup {
       throw error;
     });
     checkDivergence(raft, alarms);
-    return new RaftGroup(raft, replicated, addressBook, alarms, history, storage, checkpointer);
+    return new RaftGroup(
+      raft,
+      replicated,
+      addressBook,
+      alarms,
+      history,
+      storage,
+      checkpointer,
+      deps,
+    );
   }
 
   get isLogEmpty(): boolean {
@@ -170,7 +182,8 @@ export class RaftGroup {
   /** Proposes an encoded envelope once and resolves with the state machine's result. */
   async propose(data: Uint8Array, limits: AttemptLimits): Promise<Uint8Array> {
     this.expectWorking();
-    return unwrapResult(await this.stateMachine.screen.propose(this.raft, data, limits));
+    const { screen } = this.stateMachine;
+    return unwrapResult(await screen.propose(this.raft, data, limits, this.#dependencies));
   }
 
   /**

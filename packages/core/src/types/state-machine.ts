@@ -14,8 +14,8 @@ export interface ApplyContext {
  * randomness, and no I/O except to its own storage.
  *
  * `apply` and `query` may return promises. Commands still run one at a time, and no other method
- * runs during a command, except `getDataBytes`, `mayGrow` and `screen`. A promise that never
- * settles blocks later commands and `close()`; the node then emits `stalled` and steps down.
+ * runs during a command, except `getDataBytes` and `mayGrow`. A promise that never settles
+ * blocks later commands and `close()`; the node then emits `stalled` and steps down.
  */
 export interface StateMachine {
   /**
@@ -39,14 +39,6 @@ export interface StateMachine {
    *   rejection, and later commands are applied as usual.
    */
   apply(command: Uint8Array, context: ApplyContext): Uint8Array | Promise<Uint8Array>;
-  /**
-   * Keeps a command that would halt the replicas out of the log. The leader calls it for each
-   * new command, in log order. It must not throw or modify the state. `simulate` and
-   * `testStateMachine` do not call it, so that they report such commands.
-   * @param isIdle - Whether every earlier return value has been applied or never will be.
-   * @returns `command`, or a short replacement that `apply` rejects.
-   */
-  screen?(command: Uint8Array, isIdle: boolean): Uint8Array;
   /** Lets consecutive commands share one transaction. Cannot be combined with `persistence`. */
   readonly batch?: StateBatch;
   /**

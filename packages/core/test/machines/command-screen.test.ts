@@ -66,3 +66,53 @@ it("runs a session's forwarded command once on the copy, however often it is sen
     expect(outcomes).toEqual([1, "a", "OCTOPII_CORE_REJECTED"]);
   }
 });
+
+it("keeps a command whose caller times out before Raft takes it", async () => {
+  const { run, leader } = await startCluster(stack.create);
+  const client = stack.client(leader());
+  await run(client.all());
+  const calls = Array.from({ length: 200 }, () => [
+    client.push("a", { timeoutMs: 0.001 }),
+    client.pop(),
+  ]);
+  const outcomes = await run(Promise.all(calls.flat().map(settle)));
+  expect(new Set(outcomes)).toEqual(new Set(["OCTOPII_TIMEOUT", "a"]));
+});
+
+it.each([1, 2, 3])("keeps the replicas equal while leaders change, seed %i", async (seed) => {
+  const cluster = await startCluster(stack.create, { seed, options: { snapshotThreshold: 20 } });
+  const { run, leader, nodes, world } = cluster;
+  const popped: unknown[] = [];
+  for (let round = 0; round < 6; round++) {
+    const { id } = await cluster.agreeOnLeader();
+    const client = stack.client(leader());
+    const send = (batch: number) =>
+      Array.from({ length: 12 }, (_, at) =>
+        settle(
+          (at + round) % 5 < 2
+            ? client.push(`${round}/${batch}/${at}`, { timeoutMs: 500 })
+            : client.pop(undefined, { timeoutMs: 500 }).then((item) => popped.push(item)),
+        ),
+      );
+    await run(Promise.all(send(0)));
+    const calls = send(1);
+    await world.runFor(seed - 1);
+    // The isolated leader runs commands that are never committed, and later leads again.
+    cluster.isolateLeader();
+    calls.push(...send(2));
+    await world.runFor(1_500);
+    await run(Promise.all(calls));
+    world.network.heal();
+    await world.runFor(1_500);
+    await run(stack.client(await cluster.agreeOnLeader()).push(`kept ${round}`));
+    if (round % 2 === 1) await cluster.crashLeader();
+    else if (leader().id !== id) await run(leader().transferLeadership(id));
+    const kept = await run(stack.client(await cluster.agreeOnLeader()).all());
+    expect(kept.at(-1)).toBe(`kept ${round}`);
+    await world.runFor(500);
+    for (const node of nodes)
+      expect(await run(stack.client(node).all(undefined, { consistency: "stale" }))).toEqual(kept);
+    expect(new Set([...popped, ...kept]).size).toBe(popped.length + kept.length);
+  }
+  expect(popped.length).toBeGreaterThan(20);
+});

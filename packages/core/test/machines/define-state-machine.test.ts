@@ -1,3 +1,5 @@
+import { noopLogger } from "@octopii/common";
+import type { Immutable } from "immer";
 import { expect, expectTypeOf, it } from "vitest";
 import {
   asClient,
@@ -6,6 +8,7 @@ import {
   startCluster,
 } from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, defineStateMachine, Rejection, type StateMachine } from "../../src/index.js";
+import { type Screened, screenKey } from "../../src/types/screened.js";
 
 type Service = { name: string; ports: number[] };
 
@@ -22,9 +25,12 @@ const registry = defineStateMachine({
   queries: { find: ({ services }, name: string) => services.get(name), all: (state) => state },
 });
 
-const direct = (machine: StateMachine, screen = machine.screen) => ({
+const direct = (
+  machine: StateMachine,
+  screen = (machine as StateMachine & Screened)[screenKey],
+) => ({
   propose: async (command: Uint8Array) =>
-    machine.apply(screen?.(command, true) ?? command, { index: 1, term: 1 }),
+    machine.apply(screen(command, true, noopLogger), { index: 1, term: 1 }),
   query: async (request: Uint8Array) => machine.query(request),
 });
 
@@ -33,7 +39,7 @@ it("serves typed calls on nodes, clients and sessions, and restores its snapshot
   const process = world.process("client", { identity: asClient() });
   const client = createClient({ addresses: [getAddress(1)] }, getSystem(process));
   const remote = registry.client(await run(client.openSession()));
-  expectTypeOf(remote.find).returns.toEqualTypeOf<Promise<Service | undefined>>();
+  expectTypeOf(remote.find).returns.toEqualTypeOf<Promise<Immutable<Service> | undefined>>();
   expectTypeOf(remote.register).parameter(0).toEqualTypeOf<Service>();
   expectTypeOf<keyof typeof remote>().toEqualTypeOf<"register" | "find" | "all">();
   const web = { name: "web", ports: [80] };
@@ -48,7 +54,7 @@ it("shares no object with callers or other replicas", async () => {
   const client = registry.client(direct(registry.create()));
   const input = { name: "web", ports: [80] };
   for (const held of [input, await client.register(input), await client.find("web")])
-    held?.ports.push(1);
+    (held as Service).ports.push(1);
   expect((await client.find("web"))?.ports).toEqual([80]);
   expect(await registry.client(direct(registry.create())).find("web")).toBeUndefined();
 });
@@ -79,7 +85,7 @@ const queue = defineStateMachine({
     },
     pop: ({ items }) => (items.pop() as string).length,
   },
-  queries: { all: (state) => state, sort: ({ items }) => items.sort() },
+  queries: { all: (state) => state, sort: ({ items }) => (items as string[]).sort() },
 });
 
 it("rejects the commands that throw, and applies those around them", async () => {
@@ -103,12 +109,60 @@ it("rejects the commands that throw, and applies those around them", async () =>
   }
 });
 
-it("fails a call that changes the state in a query or before a rejection", async () => {
-  const client = queue.client(direct(queue.create()));
+it("keeps the state when a query modifies it or a command rejects late", async () => {
+  const machine = queue.create();
+  const client = queue.client(direct(machine));
   for (const item of ["b", "a"]) await client.push(item);
-  await expect(client.push("")).rejects.toThrow("push() modified the state and then rejected");
-  await expect(client.sort()).rejects.toThrow("sort() modified the state in a query");
+  for (let calls = 0; calls < 30; calls++) {
+    await expect(client.push("")).rejects.toThrow(new Rejection("empty"));
+    await expect(client.sort()).rejects.toThrow(TypeError);
+  }
+  await expect(queue.client(direct(machine, (command) => command)).push("")).rejects.toThrow(
+    "empty",
+  );
   expect(await client.all()).toEqual({ calls: 2, items: ["b", "a"] });
+});
+
+it("treats an object that is stored twice, or a constant, as a value", async () => {
+  const zero = { count: 0 };
+  const pair = defineStateMachine({
+    name: "pair",
+    state: { a: zero, b: zero },
+    commands: {
+      reset: (state) => void Object.assign(state, { a: zero, b: zero }),
+      add: ({ a }) => ++a.count,
+    },
+    queries: { all: (state) => state },
+  });
+  const client = pair.client(direct(pair.create()));
+  for (let round = 0; round < 2; round++) {
+    await client.reset();
+    await client.add();
+    expect(await client.all()).toEqual({ a: { count: 1 }, b: { count: 0 } });
+  }
+});
+
+it("runs a command once on each replica, and warns once above 10,000 items", async () => {
+  let runs = 0;
+  const list = defineStateMachine({
+    name: "list",
+    state: { items: [] as number[] },
+    commands: {
+      resize(state, length: number) {
+        runs++;
+        state.items = Array.from({ length }, () => 0);
+      },
+    },
+    queries: {},
+  });
+  const { run, leader, logs, world } = await startCluster(list.create);
+  const warnings = [];
+  for (const length of [10_000, 10_001, 10_002]) {
+    await run(list.client(leader()).resize(length));
+    warnings.push(logs.filter((line) => line.includes("nested maps")).length);
+  }
+  await world.runFor(200);
+  expect({ runs, warnings }).toEqual({ runs: 9, warnings: [0, 1, 1] });
 });
 
 it("loses nothing in a deploy and a rollback that change fields and commands", async () => {
@@ -159,17 +213,21 @@ it("gives a replaced object the same fields after a restore as after a replay", 
   }
 });
 
-const shared = {};
+const cycle: unknown[] = [];
+cycle.push(cycle);
 
 it.each<[string, unknown]>([
   ["an instance of URL", new URL("file:///")],
   ["a function", () => 0],
-  ["state.value.1.a is also stored elsewhere", [shared, new Map([["a", shared]])]],
-  ["also stored elsewhere", new Map([[shared, shared]])],
+  ["state.value.0.a is a date", [new Map([["a", new Date(0)]])]],
+  ["a byte array", Uint8Array.of(1)],
+  ["an object as a key", new Map([[{}, 1]])],
+  ["an item of a Set", new Set([{}])],
+  ["a cycle", cycle],
   ["has no prototype", Object.create(null)],
   ["holes", new Array(3)],
   ["getter", Object.defineProperty({}, "a", { get: () => 1, enumerable: true })],
-])("refuses a state that a snapshot would change: %s", async (message, value) => {
+])("refuses a state that is not immutable plain data: %s", async (message, value) => {
   const define = (initial: unknown) =>
     defineStateMachine({
       name: "a",
@@ -178,12 +236,21 @@ it.each<[string, unknown]>([
       queries: {},
     });
   expect(() => define(value)).toThrow(message);
-  const { create, client } = define(new Set([{}]));
+  const { create, client } = define(new Set([1]));
   await expect(client(direct(create())).spoil()).rejects.toThrow(message);
   const old = create();
   await client(direct(old, (command) => command)).spoil();
-  await client(direct(old)).spoil();
   expect(() => old.snapshot()).toThrow(message);
+});
+
+it("refuses a constant whose inner objects a query could modify", async () => {
+  const { create, client } = defineStateMachine({
+    name: "a",
+    state: {},
+    commands: { set: (state) => void Object.assign(state, { a: Object.freeze({ tags: [] }) }) },
+    queries: {},
+  });
+  await expect(client(direct(create())).set()).rejects.toThrow("state.a.tags is in a partly");
 });
 
 it.each<[string, object]>([

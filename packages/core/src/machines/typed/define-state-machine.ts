@@ -1,7 +1,8 @@
 import { anObject, checkArgument, checkOptions, rule } from "@octopii/common";
+import type { Immutable } from "immer";
 import type { CallOptions, QueryOptions, Replicated } from "../../types/call-options.js";
 import { isStateMachineName, type Restorable } from "../../types/state-machine.js";
-import { stateCodec } from "./state-codec.js";
+import { stateCodec, validateState } from "./state-codec.js";
 import { callCodec, createTypedReplica } from "./typed-replica.js";
 
 /** Synchronous functions by name. Each takes the state and at most one input. */
@@ -37,28 +38,28 @@ const aHandler = rule("a synchronous function", (value) => value?.constructor?.n
  * Defines an in-memory state machine with typed commands, queries and snapshots.
  *
  * The state, inputs and results are plain data, as `cborCodec` of `@octopii/rpc` defines it, and
- * callers receive copies. The state must not hold one object in two places. The first 20 calls of
- * each handler fail if they break these rules; later, snapshots fail instead. A snapshot encodes
- * the whole state in one event-loop turn.
+ * callers receive copies. The state is frozen. It cannot hold dates or byte arrays, and the keys of
+ * its maps and sets are primitives. An object that is stored twice becomes two values. A command
+ * copies each collection that it changes, so keep each below 10,000 items. A snapshot encodes the
+ * whole state in one event-loop turn.
  * @throws {TypeError} if the definition or its initial state is invalid.
  */
 export function defineStateMachine<
   State extends object,
   Commands extends StateHandlers<State>,
-  Queries extends StateHandlers<Readonly<State>>,
+  Queries extends StateHandlers<Immutable<State>>,
 >(definition: {
   /** See `StateMachine.name`. The client passes it with each call. */
   readonly name: string;
   /** The initial state. A property that a later release adds also appears in a restored state. */
   readonly state: State;
   /**
-   * Modify the state in place, deterministically. Types are not checked at run time, so validate
-   * the input and throw a `Rejection` before the first change. The leader first tries each command
-   * on a copy of the state, and rejects it if it throws another error there.
+   * Modify a draft of the state, deterministically. Types are not checked at run time. The leader
+   * runs each command before it logs it. If it throws there, it is rejected and changes nothing.
    */
   readonly commands: Commands & StateHandlers<NoInfer<State>>;
-  /** Must not modify the state. */
-  readonly queries: Queries & StateHandlers<Readonly<NoInfer<State>>>;
+  /** Receive the frozen state. */
+  readonly queries: Queries & StateHandlers<Immutable<NoInfer<State>>>;
 }): StateMachineDefinition<Commands, Queries> {
   const caller = "defineStateMachine()";
   const rules = { name: aName, state: aState, commands: anObject, queries: anObject };
@@ -74,6 +75,7 @@ export function defineStateMachine<
     taken.add(key);
   }
   const initial = stateCodec.encode(definition.state);
+  validateState(definition.state);
   return {
     create: () => createTypedReplica(name, initial, commands, queries),
     client(target: Replicated) {

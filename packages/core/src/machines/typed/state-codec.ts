@@ -1,52 +1,53 @@
 import { types } from "node:util";
-import { getErrorMessage } from "@octopii/common";
 import { type Codec, cborCodec } from "@octopii/rpc";
+import { isDraft, original } from "immer";
 
 /** The state has no size limit, and may nest the deepest input of a command. */
-const codec = cborCodec<object>({ maxDepth: 512, maxItems: Number.MAX_SAFE_INTEGER });
+export const stateCodec: Codec<object> = cborCodec({
+  maxDepth: 512,
+  maxItems: Number.MAX_SAFE_INTEGER,
+});
 
-/** Encodes a typed state. `encode` throws a `TypeError` if the copy would behave differently. */
-export const stateCodec: Codec<object> = {
-  decode: (bytes) => codec.decode(bytes),
-  encode(state) {
-    try {
-      const bytes = codec.encode(state);
-      expectTree(state, ["state"], new Set());
-      return bytes;
-    } catch (cause) {
-      const message = `The state would not survive a snapshot: ${getErrorMessage(cause)}`;
-      throw new TypeError(message, { cause });
-    }
-  },
-};
+const isObject = (value: unknown): value is object => typeof value === "object" && value !== null;
 
-/** Rejects the objects that the codec accepts but does not preserve. */
-function expectTree(value: unknown, path: unknown[], seen: Set<object>): void {
-  if (typeof value !== "object" || value === null) return;
+/**
+ * Rejects the objects that {@link stateCodec} accepts, but that cannot be frozen or would behave
+ * differently after a snapshot. Returns the size of the largest collection that it visited.
+ * @param valid - Given for a frozen state. These objects are skipped, and the visited ones added.
+ * @throws {TypeError} that names the object's path.
+ */
+export function validateState(state: object, valid?: WeakSet<object>): number {
+  const path: unknown[] = [];
+  let maxItems = 0;
   const fail = (problem: string): never => {
     throw new TypeError(`${path.join(".")} ${problem}.`);
   };
-  const visit = (child: unknown, key: unknown): void => {
+  const visit = (value: unknown, key: unknown): void => {
+    if (isObject(key)) fail("has an object as a key or as an item of a Set. Use an ID");
+    if (!isObject(value) || valid?.has(value)) return;
     path.push(key);
-    expectTree(key, path, seen);
-    // A set passes each item as its own key.
-    if (!types.isSet(value)) expectTree(child, path, seen);
+    if (types.isDate(value) || ArrayBuffer.isView(value))
+      fail("is a date or a byte array, which cannot be frozen. Store a number or a string");
+    if (Object.getPrototypeOf(value) === null) fail("has no prototype. Use a Map");
+    if (valid && !Object.isFrozen(value)) fail("is in a partly frozen object. Store a deep copy");
+    const isKeyed = types.isMap(value) || types.isSet(value);
+    const size = isKeyed ? value.size : Object.keys(value).length;
+    maxItems = Math.max(maxItems, size);
+    if (Array.isArray(value) && size !== value.length)
+      fail("is an array with holes or named properties. Use a Map");
+    if (Symbol.iterator in value) (value as Map<unknown, unknown>).forEach(visit);
+    else
+      for (const name of Reflect.ownKeys(value)) {
+        const property = Object.getOwnPropertyDescriptor(value, name);
+        if (typeof name === "symbol" || !property?.enumerable || !("value" in property))
+          fail(`has the getter or hidden property ${String(name)}. Use a plain property`);
+        visit(property?.value, name);
+      }
+    valid?.add(value);
     path.pop();
   };
-  if (seen.has(value)) fail("is also stored elsewhere in the state. Store a copy or an ID");
-  seen.add(value);
-  if (Object.getPrototypeOf(value) === null) fail("has no prototype. Use a Map");
-  if (ArrayBuffer.isView(value)) return;
-  if (Array.isArray(value) && Object.keys(value).length !== value.length)
-    fail("is an array with holes or named properties. Use a Map");
-  if (Symbol.iterator in value) (value as Map<unknown, unknown>).forEach(visit);
-  else
-    for (const key of Reflect.ownKeys(value)) {
-      const property = Object.getOwnPropertyDescriptor(value, key);
-      if (typeof key === "symbol" || !property?.enumerable || !("value" in property))
-        fail(`has the getter or hidden property ${String(key)}. Use a plain property`);
-      visit(property?.value, key);
-    }
+  visit(state, "state");
+  return maxItems;
 }
 
 const isRecord = (value: unknown): value is Record<string, unknown> =>
@@ -79,7 +80,8 @@ export function markInitial<T>(value: T): T {
 
 /** Returns the keys of `initial` as a tree, which ends where a command has replaced an object. */
 export function listInitialFields(state: unknown, initial: unknown): object | null {
-  if (!isRecord(state) || !isRecord(initial) || !initialObjects.has(state)) return null;
+  if (!isRecord(state) || !isRecord(initial)) return null;
+  if (!initialObjects.has(isDraft(state) ? (original(state) as object) : state)) return null;
   return Object.fromEntries(
     Object.entries(initial).map(([key, value]) => [key, listInitialFields(state[key], value)]),
   );

@@ -1,17 +1,32 @@
 import { concatBytes, getErrorMessage } from "@octopii/common";
 import { type Codec, cborCodec } from "@octopii/rpc";
+import { enableMapSet, enablePatches, freeze, Immer, type PatchListener } from "immer";
+import { type Screened, screenKey } from "../../types/screened.js";
 import { isRejection, Rejection, type Restorable } from "../../types/state-machine.js";
-import { addNewFields, listInitialFields, markInitial, stateCodec } from "./state-codec.js";
+import {
+  addNewFields,
+  listInitialFields,
+  markInitial,
+  stateCodec,
+  validateState,
+} from "./state-codec.js";
 
 type Handlers = Record<string, (state: never, input: never) => unknown>;
 
 /** Encodes results and calls. A call is `[name, input]`, or `[null, message]` for a rejection. */
 export const callCodec: Codec<unknown> = cborCodec();
 
-/** The state is encoded around the first calls of each handler, so that a mistake shows early. */
-const maxCheckedCalls = 20;
-const maxCheckedBytes = 64 * 1024;
 const maxMessageLength = 500;
+/** Copying a collection of this size limits a cluster to a few hundred commands a second. */
+const largeCollectionItems = 10_000;
+const largeCollectionWarning =
+  "A command copied a large collection, which slows the cluster; split it into nested maps, or use @octopii/store or a plain StateMachine";
+
+/** The state after a command, and the command's encoded result. */
+interface Step {
+  readonly state: object;
+  readonly result: Uint8Array;
+}
 
 /** Creates one replica of a `defineStateMachine` definition. */
 export function createTypedReplica(
@@ -19,131 +34,99 @@ export function createTypedReplica(
   initial: Uint8Array,
   commands: Handlers,
   queries: Handlers,
-): Restorable {
-  let state = markInitial(stateCodec.decode(initial));
-  /** The commands that were screened but not applied yet, in order. */
-  let pending: Uint8Array[] = [];
-  /** The leader's copy of the state, which has also run the pending commands. */
-  let trial: object | null = null;
-  /** False from a failed copy until the next snapshot. Commands still run, so one can repair it. */
-  let isPlainData = true;
-  const runChecked = createCheckedRunner();
-  const dropTrial = (): void => {
-    trial = null;
-    pending = [];
-  };
-  const tryCommand = (command: Uint8Array): Uint8Array => {
-    try {
-      trial ??= predictState(state, commands, pending);
-    } catch {
-      isPlainData = false;
-      return command;
-    }
-    try {
-      runChecked(commands, trial, command, true);
-    } catch (error) {
-      if (isRejection(error)) return command;
-      trial = null;
-      const reason = getErrorMessage(error).slice(0, maxMessageLength);
-      return callCodec.encode([null, `The command failed and changed nothing: ${reason}`]);
-    }
-    return command;
-  };
+): Restorable & Screened {
+  const template = stateCodec.decode(initial);
+  const runCommand = createCommandRunner(commands, template);
+  let state = freeze(markInitial(stateCodec.decode(initial)), true);
+  /** The commands that were screened but not applied yet, in order. A rejection has no result. */
+  let pending: { command: Uint8Array; state: object; result?: Uint8Array }[] = [];
+  const valid = new WeakSet<object>();
+  let hasWarned = false;
   return {
     name,
-    screen(command, isIdle) {
-      // A proposal that failed has changed only the copy.
-      if (isIdle && pending.length > 0) dropTrial();
-      const screened = isPlainData ? tryCommand(command) : command;
-      pending.push(screened);
-      return screened;
+    [screenKey](command, isIdle, logger) {
+      if (isIdle) pending = [];
+      const base = pending.at(-1)?.state ?? state;
+      try {
+        // Encoding the changes refuses class instances, functions and cycles.
+        const next = runCommand(base, command, (changes) => void stateCodec.encode(changes));
+        const items = validateState(next.state, valid);
+        if (items > largeCollectionItems && !hasWarned) {
+          hasWarned = true;
+          logger.warn({ stateMachine: name, items }, largeCollectionWarning);
+        }
+        pending.push({ command, ...next });
+        return command;
+      } catch (error) {
+        const rejection = encodeRejection(error);
+        pending.push({ command: rejection, state: base });
+        return rejection;
+      }
     },
     apply(command) {
       const expected = pending.shift();
-      if (expected === undefined || Buffer.compare(expected, command) !== 0) dropTrial();
-      return run(commands, state, decodeCall(command));
+      const isExpected = expected !== undefined && Buffer.compare(expected.command, command) === 0;
+      if (!isExpected) pending = [];
+      const next = isExpected && expected.result ? (expected as Step) : runCommand(state, command);
+      state = next.state;
+      return next.result;
     },
-    query: (request) => runChecked(queries, state, request, false),
+    query: (request) => callCodec.encode(run(queries, state, decodeCall(request))),
     snapshot() {
       const saved = stateCodec.encode(state);
-      isPlainData = true;
-      const known = listInitialFields(state, stateCodec.decode(initial)) ?? {};
+      // The test tools apply commands that no leader has validated.
+      validateState(state, valid);
+      const known = listInitialFields(state, template) ?? {};
       return { chunks: [callCodec.encode([saved, stateCodec.encode(known)])] };
     },
     async restore(chunks) {
       const parts: Uint8Array[] = [];
       for await (const chunk of chunks) parts.push(chunk);
       const [saved, known] = callCodec.decode(concatBytes(parts)) as [Uint8Array, Uint8Array];
-      state = stateCodec.decode(saved);
-      addNewFields(state, stateCodec.decode(known), stateCodec.decode(initial));
-      dropTrial();
+      const restored = stateCodec.decode(saved);
+      addNewFields(restored, stateCodec.decode(known), stateCodec.decode(initial));
+      state = freeze(restored, true);
+      pending = [];
     },
   };
 }
 
-/** Returns a copy of `state` that has run the pending commands. */
-function predictState(state: object, commands: Handlers, pending: Iterable<Uint8Array>): object {
-  const copy = stateCodec.decode(stateCodec.encode(state));
-  for (const command of pending) {
-    try {
-      run(commands, copy, decodeCall(command));
-    } catch {
-      // apply() reports the outcome.
-    }
-  }
-  return copy;
-}
-
-/** Returns a function that runs a request. It first tries a handler's early calls on a copy. */
-function createCheckedRunner() {
-  const calls = new Map<string, number>();
-  let isChecking = true;
-  return (handlers: Handlers, state: object, request: Uint8Array, mayChange: boolean) => {
-    const call = decodeCall(request);
-    const [key] = call;
-    const count = calls.get(key) ?? 0;
-    if (isChecking && count < maxCheckedCalls && Object.hasOwn(handlers, key)) {
-      const before = encodeIfSmall(state);
-      if (before === null) isChecking = false;
-      else checkCall(handlers, before, decodeCall(request), mayChange);
-      calls.set(key, count + 1);
-    }
-    return run(handlers, state, call);
+/** Returns a function that runs a command on a draft of `base`, which itself never changes. */
+function createCommandRunner(commands: Handlers, template: object) {
+  enableMapSet();
+  enablePatches();
+  // The application may have turned freezing off in immer's shared instance.
+  const immer = new Immer();
+  return (base: object, command: Uint8Array, onChanges?: PatchListener): Step => {
+    const call = decodeCall(command);
+    let known: object | null = null;
+    // The result is part of the draft, so that immer resolves the drafts inside it.
+    const root: { state: object; result?: unknown } = { state: base };
+    const recipe = (draft: typeof root): void => {
+      draft.result = run(commands, draft.state, call);
+      known = listInitialFields(draft.state, template);
+    };
+    const { state, result } = immer.produce(root, recipe, onChanges);
+    // Adds no field, but marks immer's copies of the initial objects as initial.
+    addNewFields(state, known, template);
+    return { state, result: callCodec.encode(result) };
   };
 }
 
-function encodeIfSmall(state: object): Uint8Array | null {
-  try {
-    const bytes = stateCodec.encode(state);
-    return bytes.length <= maxCheckedBytes ? bytes : null;
-  } catch {
-    // An earlier command is at fault, and the next snapshot reports it.
-    return null;
-  }
-}
-
-/** @throws {TypeError} if the call leaves an invalid state, or makes a change that it must not. */
-function checkCall(handlers: Handlers, before: Uint8Array, call: Call, mayChange: boolean): void {
-  const copy = stateCodec.decode(before);
-  let mistake = mayChange ? null : "in a query. Change a copy instead";
-  try {
-    run(handlers, copy, call);
-  } catch (error) {
-    if (!isRejection(error)) throw error;
-    mistake ??= `and then rejected with "${error.message}". Reject before the first change`;
-  }
-  const after = stateCodec.encode(copy);
-  if (mistake !== null && Buffer.compare(before, after) !== 0)
-    throw new TypeError(`${call[0]}() modified the state ${mistake}.`);
+/** Returns the call that the leader logs in place of a command that threw `error`. */
+function encodeRejection(error: unknown): Uint8Array {
+  if (isRejection(error)) return callCodec.encode([null, error.message]);
+  const reason = getErrorMessage(error).slice(0, maxMessageLength);
+  return callCodec.encode([null, `The command failed and changed nothing: ${reason}`]);
 }
 
 type Call = [name: string, input: unknown];
 
-function run(handlers: Handlers, state: object, [key, input]: Call): Uint8Array {
+function run(handlers: Handlers, state: object, [key, input]: Call): unknown {
   // With a Rejection, an older release would drop a command that a newer one has acknowledged.
   if (!Object.hasOwn(handlers, key))
     throw new Error(`This release has no handler ${JSON.stringify(key.slice(0, 64))}`);
-  return callCodec.encode(handlers[key]?.(state as never, input as never));
+  return handlers[key]?.(state as never, input as never);
 }
 
 function decodeCall(request: Uint8Array): Call {

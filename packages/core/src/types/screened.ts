@@ -1,0 +1,16 @@
+import type { Logger } from "@octopii/interfaces";
+
+/** Registered, because a definition and its node may come from different copies of the package. */
+export const screenKey: unique symbol = Symbol.for("octopii.screen");
+
+/** The internal hook of the state machines that `defineStateMachine` creates. */
+export interface Screened {
+  /**
+   * Keeps a command that would halt the replicas out of the log. The leader calls it for each new
+   * command, in log order, and also while another command is applied. It must not modify the state.
+   * `simulate` and `testStateMachine` do not call it, so that they report such commands.
+   * @param isIdle - Whether every earlier return value has been applied or never will be.
+   * @returns `command`, or a replacement that `apply` rejects.
+   */
+  [screenKey](command: Uint8Array, isIdle: boolean, logger: Logger): Uint8Array;
+}
