@@ -18,7 +18,7 @@ import { benchRaft } from "./raft/raft.js";
 import type { Row } from "./row.js";
 import { benchRpc } from "./rpc/rpc.js";
 import { describeRun, type Run } from "./run.js";
-import { benchShippingLane } from "./shipping-lane/shipping-lane.js";
+import { benchShippingLane, benchSmallFiles } from "./shipping-lane/shipping-lane.js";
 import { benchStoreBlocking } from "./store/blocking.js";
 import { benchStoreLarge } from "./store/large.js";
 import { benchStoreSpeed } from "./store/speed.js";
@@ -35,6 +35,7 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   transport: benchTransport,
   rpc: benchRpc,
   "shipping-lane": benchShippingLane,
+  "shipping-lane-small-files": benchSmallFiles,
   busy: benchBusy,
   large: benchLarge,
   backup: benchBackup,

@@ -1,5 +1,6 @@
 /** One side of a transfer. The parent sends a {@link Job} and gets a {@link Report}. */
 import { once } from "node:events";
+import { statSync } from "node:fs";
 import { identifyForCluster } from "@octopii/certificates";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { createShippingLane } from "@octopii/shipping-lane";
@@ -48,7 +49,11 @@ async function measure(transfer: () => Promise<unknown>): Promise<void> {
 }
 
 if (job.address === undefined) {
-  lane.onOffer = (offer) => measure(() => offer.saveTo(job.path));
+  lane.onOffer = async (offer) => {
+    const save = () => offer.saveTo(job.path, { recursive: true });
+    // Only the sender knows when a directory is complete, so the receiver reports just its root.
+    await (offer.relativePath ? save() : measure(save));
+  };
   const { address } = await transport.listen({
     address: `${job.listenIp}:0`,
     onConnection: (connection) => lane.serve(connection),
@@ -56,5 +61,6 @@ if (job.address === undefined) {
   process.send?.(address);
 } else {
   const connection = await transport.connect(job.address);
-  await measure(() => lane.sendFile(connection, job.path));
+  const send = statSync(job.path).isDirectory() ? "sendDirectory" : "sendFile";
+  await measure(() => lane[send](connection, job.path));
 }

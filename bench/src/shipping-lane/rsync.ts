@@ -10,8 +10,8 @@ const run = promisify(execFile);
 
 /** `rsync --fsync` through a private sshd on loopback. */
 export interface Rsync {
-  /** Copies a file and returns the milliseconds that it took, without the SSH login. */
-  copy(from: string, to: string): Promise<number>;
+  /** Copies `from` and returns the milliseconds that it took, without the SSH login. */
+  copy(from: string, to: string, flags?: string[]): Promise<number>;
   close(): void;
 }
 
@@ -26,9 +26,9 @@ export async function startRsync(directory: string): Promise<Rsync> {
   writeFileSync(knownHosts, `[127.0.0.1]:${port} ${readFileSync(`${key}.pub`, "utf8")}`);
   const close = await startSshd(port, key);
   const shell = `ssh -F none -p ${port} -i '${key}' -o BatchMode=yes -o IdentitiesOnly=yes -o 'UserKnownHostsFile=${knownHosts}'`;
-  const time = async (from: string, to: string): Promise<number> => {
+  const time = async (from: string, to: string, flags: string[] = []): Promise<number> => {
     const start = performance.now();
-    await run("rsync", ["--fsync", "-e", shell, from, `127.0.0.1:${to}`]);
+    await run("rsync", ["--fsync", ...flags, "-e", shell, from, `127.0.0.1:${to}`]);
     return performance.now() - start;
   };
   const timeLogin = (): Promise<number> =>
@@ -37,7 +37,7 @@ export async function startRsync(directory: string): Promise<Rsync> {
     );
   try {
     const loginMs = Math.min(await timeLogin(), await timeLogin());
-    return { copy: async (from, to) => (await time(from, to)) - loginMs, close };
+    return { copy: async (from, to, flags) => (await time(from, to, flags)) - loginMs, close };
   } catch (error) {
     close();
     throw error;

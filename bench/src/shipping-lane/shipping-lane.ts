@@ -1,21 +1,24 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createRow, type Row } from "../row.js";
 import { readSize } from "../store/cluster.js";
 import { createIdentities, type Identities } from "../transport/credentials.js";
 import type { Job, Report } from "./lane-process.js";
-import { startRsync } from "./rsync.js";
+import { type Rsync, startRsync } from "./rsync.js";
 
 const mebibyte = 1024 * 1024;
 const fileMebibytes = readSize("OCTOPII_BENCH_FILE_MIB", 1_024);
 const rounds = readSize("OCTOPII_BENCH_ROUNDS", 3);
 const toSpeed = (durationMs: number): number => (fileMebibytes * 1_000) / durationMs;
 
-/** Sends a file between two processes over TCP and QUIC, alternating with rsync over SSH. */
-export async function benchShippingLane(progress: (line: string) => void): Promise<Row[]> {
+/** Runs `measure` with two unused paths on the measured disk, and rsync if it is available. */
+async function withRsync(
+  progress: (line: string) => void,
+  measure: (from: string, to: string, rsync: Rsync | null) => Promise<Row[]>,
+): Promise<Row[]> {
   const parent =
     process.env.OCTOPII_BENCH_DIRECTORY ?? fileURLToPath(new URL("../../.cache", import.meta.url));
   mkdirSync(parent, { recursive: true });
@@ -26,6 +29,46 @@ export async function benchShippingLane(progress: (line: string) => void): Promi
     return null;
   });
   try {
+    return await measure(from, to, rsync);
+  } finally {
+    rsync?.close();
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+/** Sends 3,000 files of 4 KiB in 30 subdirectories over TCP, alternating with rsync over SSH. */
+export function benchSmallFiles(progress: (line: string) => void): Promise<Row[]> {
+  return withRsync(progress, async (from, to, rsync) => {
+    for (let file = 0; file < 3_000; file += 1) {
+      mkdirSync(join(from, `${file % 30}`), { recursive: true });
+      writeFileSync(join(from, `${file % 30}`, `${file}`), randomBytes(4_096), { flush: true });
+    }
+    const identities = await createIdentities();
+    const samples: number[] = [];
+    const peer: number[] = [];
+    for (let round = 1; round <= rounds; round += 1) {
+      progress(`shipping-lane-small-files: round ${round} of ${rounds}`);
+      // Each copy has its own target, so that no round pays for the removal of another's files.
+      const reports = await transfer("tcp", identities, from, `${to}-lane-${round}`);
+      samples.push(Math.max(...reports.map((report) => report.durationMs)));
+      if (rsync !== null) peer.push(await rsync.copy(`${from}/`, `${to}-rsync-${round}`, ["-rpt"]));
+    }
+    return [
+      createRow({
+        name: "shipping-lane/small-files",
+        unit: "ms",
+        better: "less",
+        samples,
+        peer: { name: "rsync --fsync over SSH, in this run", samples: peer },
+        goalRatio: 1.25,
+      }),
+    ];
+  });
+}
+
+/** Sends a file between two processes over TCP and QUIC, alternating with rsync over SSH. */
+export function benchShippingLane(progress: (line: string) => void): Promise<Row[]> {
+  return withRsync(progress, async (from, to, rsync) => {
     for (let left = fileMebibytes; left > 0; left -= 1)
       appendFileSync(from, randomBytes(mebibyte), { flush: left === 1 });
     const identities = await createIdentities();
@@ -42,10 +85,7 @@ export async function benchShippingLane(progress: (line: string) => void): Promi
       rmSync(to, { force: true });
     }
     return [...createRows("tcp", reports.tcp, peer), ...createRows("quic", reports.quic, peer)];
-  } finally {
-    rsync?.close();
-    rmSync(directory, { recursive: true, force: true });
-  }
+  });
 }
 
 /**

@@ -32,6 +32,7 @@ export interface FileAttributes {
 export interface FileStats extends FileAttributes {
   /** True for a regular file, false for a directory, pipe, socket or device. */
   readonly isFile: boolean;
+  readonly isDirectory: boolean;
   /** The size in bytes. */
   readonly size: number;
   /**
@@ -113,8 +114,14 @@ export interface FileLock {
  */
 export interface FileSystem {
   open(path: string, options: OpenOptions): Promise<File>;
-  /** Describes the file at `path` without opening it. Follows symbolic links. */
-  stat(path: string, options?: Pick<OpenOptions, "mayHang">): Promise<FileStats>;
+  /**
+   * Describes the file at `path` without opening it. If `followLinks` is false and `path` is a
+   * symbolic link, describes the link, which is neither a file nor a directory (lstat).
+   */
+  stat(
+    path: string,
+    options?: Pick<OpenOptions, "mayHang"> & { readonly followLinks?: boolean },
+  ): Promise<FileStats>;
   /**
    * Returns the size of the file system that contains `path`, and the bytes that an unprivileged
    * process can still write to it (statfs). Without this method, a node cannot detect a low disk.

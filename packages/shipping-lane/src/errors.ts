@@ -18,7 +18,7 @@ import type {
  * - `REJECTED`: the receiver rejected the offer. The message contains its reason.
  * - `TOO_LARGE`: the size exceeds the receiver's limit. Nothing was allocated.
  * - `EXISTS`: the destination file exists, is being received, or is not a regular file.
- * - `BUSY`: either side has too many concurrent transfers.
+ * - `BUSY`: either side has too many queued transfers.
  * - `CORRUPT`: a checksum did not match. Nothing was published.
  * - `STORAGE_FAILED`: the receiver could not write, fsync or rename the file, or its sink failed.
  *   On the receiver, `cause` is the underlying error.

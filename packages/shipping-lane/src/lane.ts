@@ -10,7 +10,6 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
-  describeCause,
   integer,
   onAbort,
   type Rules,
@@ -26,7 +25,7 @@ import {
   type ShippingLaneDependencies,
 } from "./dependencies.js";
 import { createLocalError, LaneError, withDetails } from "./errors.js";
-import { baseName, checkName, encodeMetadata } from "./name.js";
+import { baseName, checkName, encodeMetadata, runsOnWindows } from "./name.js";
 import {
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
@@ -39,16 +38,26 @@ import { Inbox } from "./receiver/inbox.js";
 import { PartialFileStore } from "./receiver/partial-file-store.js";
 import { Receiver } from "./receiver/receiver.js";
 import { MemoryBudget } from "./receiver/target.js";
+import { listDirectory, type SourceEntry, sendEntries } from "./sender/directory.js";
 import { openFileSource, type SourceLimits } from "./sender/file-source.js";
 import type { Pacing } from "./sender/paced-writer.js";
 import { RateLimit } from "./sender/paced-writer.js";
-import { Sender } from "./sender/sender.js";
-import { createMemorySource, type Source, StreamSource } from "./sender/source.js";
+import { openStream, Sender } from "./sender/sender.js";
+import { computeChecksum, createMemorySource, type Source, StreamSource } from "./sender/source.js";
 import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
-import type { OfferHandler, OnProgress, SendOptions, TransferResult } from "./transfer.js";
+import type {
+  DirectoryResult,
+  OfferHandler,
+  OnProgress,
+  SendOptions,
+  TransferResult,
+} from "./transfer.js";
 
-/** Allows a burst of a thousand files. A queued transfer holds only its options and a promise. */
-const maxWaitingPerConnection = 1_024;
+/** A queued outgoing transfer holds only its options and a few promises. */
+const maxWaitingPerConnection = 65_536;
+/** A queued incoming transfer holds an unread stream, so it costs up to one flow control window. */
+const maxQueuedStreams = 1_024;
+const maxQueuedStreamsPerPeer = 128;
 
 const sendRules: Rules<SendOptions> = {
   name: aString,
@@ -75,6 +84,9 @@ export function createShippingLane(
 interface PendingSource {
   readonly name: string;
   readonly open: (limits: SourceLimits) => Promise<Source>;
+  /** Set for an entry of a directory, whose entries share `rates`. */
+  readonly entry?: SourceEntry;
+  readonly rates?: readonly RateLimit[];
 }
 
 class Lane implements ShippingLane {
@@ -89,6 +101,8 @@ class Lane implements ShippingLane {
   readonly #closing = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
   readonly #receivingFrom = new Map<string, number>();
+  /** The incoming streams that wait for a slot, oldest first. */
+  readonly #queued = new Map<Stream, LaneConnection>();
   #closed: Promise<void> | null = null;
   #sending = 0;
   #receiving = 0;
@@ -121,6 +135,38 @@ class Lane implements ShippingLane {
       },
       options,
     );
+  }
+
+  async sendDirectory(
+    connection: LaneConnection,
+    path: string,
+    options: SendOptions = {},
+  ): Promise<DirectoryResult> {
+    checkArgument("sendDirectory()", "connection", connection, aConnection);
+    checkArgument("sendDirectory()", "path", path, aPath);
+    checkOptions("sendDirectory()", options, sendRules);
+    const name = checkName(options.name ?? baseName(path));
+    const timeoutMs = options.noProgressTimeoutMs ?? this.#config.noProgressTimeoutMs;
+    const entries = await this.#withSignal(options, (signal) =>
+      listDirectory(this.#dependencies, path, { signal, timeoutMs }),
+    );
+    const rates = createRates(options.maxBytesPerSecond ?? 0);
+    const send = (entry: SourceEntry, onProgress: OnProgress): Promise<TransferResult> => {
+      const source = [path, ...entry.names].join("/");
+      const open = async (limits: SourceLimits): Promise<Source> =>
+        entry.size === null
+          ? createMemorySource(new Uint8Array(0))
+          : openFileSource(this.#dependencies, source, { ...limits, followLinks: false });
+      return this.#send(connection, { name, open, entry, rates }, { ...options, onProgress }).catch(
+        (error: unknown) => {
+          throw error === options.signal?.reason
+            ? error
+            : withDetails(error, { relativePath: entry.names.join("/") });
+        },
+      );
+    };
+    const onProgress = this.#guardCallback(options.onProgress);
+    return sendEntries(entries, this.#config.maxSendingPerConnection, onProgress, send);
   }
 
   async sendBytes(
@@ -158,7 +204,11 @@ class Lane implements ShippingLane {
     if (stream.protocol !== laneProtocol) return false;
     const rejection = this.#findRejection(connection.peer);
     if (rejection !== null) this.#rejectStream(stream, connection.peer, rejection);
-    else this.#receive(stream, connection);
+    else if (this.#hasSlotFor(connection.peer)) this.#receive(stream, connection);
+    else {
+      this.#queued.set(stream, connection);
+      stream.onClose = () => void this.#queued.delete(stream);
+    }
     return true;
   }
 
@@ -202,6 +252,9 @@ class Lane implements ShippingLane {
 
   async #close(): Promise<void> {
     this.#closing.abort(createClosedError());
+    for (const [stream, { peer }] of this.#queued)
+      this.#rejectStream(stream, peer, createClosedError());
+    this.#queued.clear();
     await Promise.allSettled(this.#running);
   }
 
@@ -216,7 +269,11 @@ class Lane implements ShippingLane {
     encodeMetadata(options.metadata ?? {});
     this.#sending += 1;
     try {
-      const result = await this.#track(this.#sendWhenReady(connection, pending, options));
+      const result = await this.#track(
+        this.#withSignal(options, (signal) =>
+          this.#sendWhenReady(connection, pending, options, signal),
+        ),
+      );
       this.#sent += 1;
       return result;
     } catch (error) {
@@ -227,26 +284,40 @@ class Lane implements ShippingLane {
     }
   }
 
-  async #sendWhenReady(
-    connection: LaneConnection,
-    pending: PendingSource,
+  /** Runs `work` with a signal that aborts when the caller's does or the lane closes. */
+  async #withSignal<Value>(
     options: SendOptions,
-  ): Promise<TransferResult> {
+    work: (signal: AbortSignal) => Promise<Value>,
+  ): Promise<Value> {
+    options.signal?.throwIfAborted();
+    if (this.#closed !== null) throw createClosedError();
     const controller = new AbortController();
     const unsubscribes = [options.signal, this.#closing.signal].map((signal) =>
       onAbort(signal, () => controller.abort(signal?.reason)),
     );
+    try {
+      return await work(controller.signal);
+    } finally {
+      for (const unsubscribe of unsubscribes) unsubscribe();
+    }
+  }
+
+  async #sendWhenReady(
+    connection: LaneConnection,
+    pending: PendingSource,
+    options: SendOptions,
+    signal: AbortSignal,
+  ): Promise<TransferResult> {
     const slots = this.#getSlots(connection);
     try {
       this.#checkSendQueue(slots);
-      await slots.acquire(controller.signal);
+      await slots.acquire(signal);
       try {
-        return await this.#sendNow(connection, pending, options, controller.signal);
+        return await this.#sendNow(connection, pending, options, signal);
       } finally {
         slots.release();
       }
     } finally {
-      for (const unsubscribe of unsubscribes) unsubscribe();
       if (slots.active === 0 && this.#slots.get(connection) === slots)
         this.#slots.delete(connection);
     }
@@ -262,8 +333,12 @@ class Lane implements ShippingLane {
     const { metadata = {}, noProgressTimeoutMs = this.#config.noProgressTimeoutMs } = options;
     const source = await pending.open({ signal, timeoutMs: noProgressTimeoutMs });
     try {
-      signal.throwIfAborted();
       const { chunkBytes } = this.#config;
+      const entry = pending.entry && {
+        names: pending.entry.names,
+        checksum: pending.entry.size === null ? null : await computeChecksum(source, chunkBytes),
+      };
+      signal.throwIfAborted();
       const transfer = {
         id: this.#dependencies.random.bytes(idBytes),
         name: pending.name,
@@ -271,6 +346,7 @@ class Lane implements ShippingLane {
         attributes: source.attributes,
         chunkBytes,
         metadata,
+        entry,
       };
       const stream = openStream(connection, pending.name);
       const onProgress = this.#guardCallback(options.onProgress);
@@ -280,7 +356,10 @@ class Lane implements ShippingLane {
         stream,
         source,
         transfer,
-        pacing: this.#getPacing(connection, options),
+        pacing: this.#getPacing(
+          connection,
+          pending.rates ?? createRates(options.maxBytesPerSecond ?? 0),
+        ),
         noProgressTimeoutMs,
         onProgress,
       });
@@ -298,9 +377,9 @@ class Lane implements ShippingLane {
     throw new LaneError("OCTOPII_LANE_BUSY", message);
   }
 
-  #getPacing(connection: LaneConnection, { maxBytesPerSecond = 0 }: SendOptions): Pacing {
+  #getPacing(connection: LaneConnection, rates: readonly RateLimit[]): Pacing {
     const window = new TransferWindow(connection, this.#dependencies.clock);
-    return { window, rates: [...this.#rates, ...createRates(maxBytesPerSecond)] };
+    return { window, rates: [...this.#rates, ...rates] };
   }
 
   #getSlots(connection: LaneConnection): Semaphore {
@@ -316,13 +395,20 @@ class Lane implements ShippingLane {
     if (this.#closed !== null) return createClosedError();
     if (this.onOffer === null)
       return new LaneError("OCTOPII_LANE_REJECTED", "The receiver does not accept transfers.");
-    const { maxReceivingPerPeer } = this.#config;
-    const fromPeer = this.#receivingFrom.get(peer.name) ?? 0;
-    if (fromPeer < maxReceivingPerPeer && this.#receiving < 4 * maxReceivingPerPeer) return null;
+    const queued = [...this.#queued.values()];
+    const fromPeer = queued.filter((connection) => connection.peer.name === peer.name).length;
+    const canWait = fromPeer < maxQueuedStreamsPerPeer && queued.length < maxQueuedStreams;
+    if (canWait || this.#hasSlotFor(peer)) return null;
     return new LaneError(
       "OCTOPII_LANE_BUSY",
-      `Too many incoming transfers: ${fromPeer} from this peer and ${this.#receiving} in total. Retry later.`,
+      `Too many queued incoming transfers: ${fromPeer} from this peer and ${queued.length} in total. Retry later.`,
     );
+  }
+
+  #hasSlotFor(peer: PeerIdentity): boolean {
+    const { maxReceivingPerPeer } = this.#config;
+    const fromPeer = this.#receivingFrom.get(peer.name) ?? 0;
+    return fromPeer < maxReceivingPerPeer && this.#receiving < 4 * maxReceivingPerPeer;
   }
 
   #rejectStream(stream: Stream, peer: PeerIdentity, rejection: LaneError): void {
@@ -345,6 +431,7 @@ class Lane implements ShippingLane {
 
   #receive(stream: Stream, connection: LaneConnection): void {
     const { peer } = connection;
+    this.#queued.delete(stream);
     const receiver = new Receiver({
       dependencies: this.#dependencies,
       config: this.#config,
@@ -353,8 +440,7 @@ class Lane implements ShippingLane {
       stream,
       inbox: this.#inbox,
       budget: this.#budget,
-      // oxlint-disable-next-line no-restricted-globals -- The platform never changes.
-      isWindows: process.platform === "win32",
+      isWindows: runsOnWindows,
       guardCallback: (onProgress) => this.#guardCallback(onProgress),
       closing: this.#closing.signal,
     });
@@ -367,6 +453,8 @@ class Lane implements ShippingLane {
         const left = (this.#receivingFrom.get(peer.name) ?? 1) - 1;
         if (left === 0) this.#receivingFrom.delete(peer.name);
         else this.#receivingFrom.set(peer.name, left);
+        for (const [next, from] of this.#queued)
+          if (this.#hasSlotFor(from.peer)) this.#receive(next, from);
       }),
     );
   }
@@ -389,19 +477,6 @@ class Lane implements ShippingLane {
         this.#dependencies.logger.warn({ err: error }, "Progress callback failed");
       }
     };
-  }
-}
-
-function openStream(connection: LaneConnection, name: string): Stream {
-  try {
-    return connection.openStream(laneProtocol);
-  } catch (error) {
-    const message = `Failed to open a stream to ${connection.peer.name}: ${describeCause(error)}.`;
-    throw withDetails(new LaneError("OCTOPII_LANE_INTERRUPTED", message, { cause: error }), {
-      peer: connection.peer.name,
-      name,
-      bytes: 0,
-    });
   }
 }
 

@@ -80,8 +80,9 @@ export function encodeMetadata(
   return fields;
 }
 
+/** Whether this process runs on Windows. */
 // oxlint-disable-next-line no-restricted-globals -- The platform never changes.
-const runsOnWindows: boolean = process.platform === "win32";
+export const runsOnWindows: boolean = process.platform === "win32";
 
 /** Returns the last component of a path. */
 export function baseName(path: string, isWindows: boolean = runsOnWindows): string {

@@ -25,13 +25,14 @@ export interface ShippingLaneOptions {
    */
   readonly maxMemoryTotalBytes?: number;
   /**
-   * The limit on concurrent outgoing transfers per connection. Up to 1,024 more are queued, and
+   * The limit on concurrent outgoing transfers per connection. Up to 65,536 more are queued, and
    * further ones fail with `BUSY`. Default: 16.
    */
   readonly maxSendingPerConnection?: number;
   /**
    * The limit on concurrent incoming transfers per peer. All peers together may have four times as
-   * many. Further ones fail with `BUSY`. Default: 32.
+   * many. Up to 128 more per peer and 1,024 in total are queued, and further ones fail with `BUSY`.
+   * Default: 32.
    */
   readonly maxReceivingPerPeer?: number;
   /** The limit on the total size of partial files per directory. Default: 64 GiB. */

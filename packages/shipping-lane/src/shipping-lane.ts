@@ -1,6 +1,6 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import type { LaneConnection } from "./dependencies.js";
-import type { OfferHandler, SendOptions, TransferResult } from "./transfer.js";
+import type { DirectoryResult, OfferHandler, SendOptions, TransferResult } from "./transfer.js";
 
 /** Gauges and counters of a shipping lane. Counters start when the lane is created. */
 export interface ShippingLaneStats {
@@ -40,6 +40,19 @@ export interface ShippingLane {
     path: string,
     options?: SendOptions,
   ): Promise<TransferResult>;
+  /**
+   * Sends the regular files and subdirectories of a directory, each like
+   * {@link ShippingLane.sendFile}. Skips files whose content the peer has, so call it again to
+   * resume. Progress and the rate limit cover the whole directory. After a failure, the files that
+   * were already published remain, whatever the error's `outcome`.
+   * @throws {LaneError} `SOURCE_FAILED`, before anything is sent, if the directory contains a
+   *   symbolic link or a special file, and the errors of {@link ShippingLane.sendFile}.
+   */
+  sendDirectory(
+    connection: LaneConnection,
+    path: string,
+    options?: SendOptions,
+  ): Promise<DirectoryResult>;
   /**
    * Sends a buffer. Otherwise the same as {@link ShippingLane.sendFile}.
    * @param bytes - Not copied: do not modify it until the promise settles.

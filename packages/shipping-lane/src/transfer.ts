@@ -30,7 +30,17 @@ export interface TransferResult {
   readonly durationMs: number;
 }
 
-/** Options of `sendFile()`, `sendBytes()` and `sendStream()`. */
+/** A directory whose entries are all verified and durable on the receiver. */
+export interface DirectoryResult {
+  /** The number of regular files, including skipped ones. */
+  readonly files: number;
+  /** The total size of the files. */
+  readonly bytes: number;
+  /** The part of `bytes` that was not sent because the receiver already had it. */
+  readonly resumedBytes: number;
+}
+
+/** Options of the send methods. */
 export interface SendOptions {
   /** The name shown to the receiver: a single path component. Default: the file's base name. */
   readonly name?: string;
@@ -86,6 +96,11 @@ export interface SaveOptions extends ReceiveOptions {
    * one lacks. Default: false, which fails the transfer with `EXISTS`.
    */
   readonly replace?: boolean;
+  /**
+   * Whether to accept an entry of a directory, which is then saved at `relativePath` below `path`.
+   * `maxBytes` applies to each file. Default: false, which fails it with `REJECTED`.
+   */
+  readonly recursive?: boolean;
 }
 
 /**
@@ -99,6 +114,11 @@ export interface IncomingOffer {
    * characters, and never `..`.
    */
   readonly name: string;
+  /**
+   * Null unless the offer comes from `sendDirectory()`, which offers each file and subdirectory
+   * under the directory's `name`. Then the entry's path, such as `a/b.txt`, or `""` for the root.
+   */
+  readonly relativePath: string | null;
   /** The exact size of the content in bytes, or null for a stream, whose length is unknown. */
   readonly size: number | null;
   readonly metadata: Readonly<Record<string, string>>;

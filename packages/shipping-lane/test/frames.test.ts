@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toFailureCode, toFailureNumber } from "../src/protocol/failure-codes.js";
+import { featureEntry } from "../src/protocol/frame-format.js";
 import {
   decodeAbort,
   decodeChunk,
@@ -37,7 +38,9 @@ describe("frame encoding", () => {
       metadata: fc.dictionary(text, text, { maxKeys: 8 }),
     });
     fc.assert(
-      fc.property(offer, ({ name, metadata, ...rest }) => {
+      fc.property(offer, text, ({ name, metadata, ...common }, checksum) => {
+        const entry = { names: ["a", "b"], checksum: checksum || null };
+        const rest = (common.features & featureEntry) === 0 ? common : { ...common, entry };
         const fields = Object.entries(metadata).map(
           ([key, value]) => [utf8.encode(key), utf8.encode(value)] as const,
         );

@@ -99,7 +99,7 @@ describe("a slow disk on the receiver", () => {
 });
 
 describe("limits", () => {
-  it("queues transfers above the send limit and rejects them when the queue is full", async () => {
+  it("queues transfers above the send limit, in order", async () => {
     const pair = await Pair.open({ maxSendingPerConnection: 2 });
     const connection = await pair.connect();
     let running = 0;
@@ -112,17 +112,14 @@ describe("limits", () => {
       await offer.toMemory();
       running -= 1;
     };
-    const sending = Array.from({ length: 2 + 1_024 + 1 }, (_, i) =>
+    const sending = Array.from({ length: 1_100 }, (_, i) =>
       captureError(
         pair.sender.sendBytes(connection, content(i < 5 ? 100_000 : 1), { name: `${i}` }),
       ),
     );
     const errors = await pair.settle(Promise.all(sending));
-    expect(errors.filter((error) => error !== null)).toEqual([
-      expect.objectContaining({ code: "OCTOPII_LANE_BUSY", outcome: "failed" }),
-    ]);
-    expect(errors.at(-1)).not.toBeNull();
-    expect(order).toEqual(Array.from({ length: 2 + 1_024 }, (_, i) => `${i}`));
+    expect(errors.filter((error) => error !== null)).toEqual([]);
+    expect(order).toEqual(Array.from({ length: 1_100 }, (_, i) => `${i}`));
     expect(most).toBeLessThanOrEqual(2);
     // The limit applies per connection.
     const other = await pair.connect("other");
@@ -131,7 +128,22 @@ describe("limits", () => {
     ).toBeNull();
   });
 
-  it("limits incoming transfers per peer and in total", async () => {
+  it("rejects incoming transfers once 128 of a peer wait, and the waiting ones on close", async () => {
+    const pair = await Pair.open({ maxSendingPerConnection: 200, maxReceivingPerPeer: 1 });
+    const connection = await pair.connect();
+    pair.receiver.onOffer = () => new Promise(() => undefined);
+    const sending = Array.from({ length: 130 }, () =>
+      captureError(pair.sender.sendBytes(connection, content(1), { name: "x" })),
+    );
+    await pair.idle();
+    await pair.settle(pair.receiver.close());
+    expect(await pair.settle(Promise.all(sending))).toMatchObject([
+      ...Array(129).fill({ code: "OCTOPII_LANE_CLOSED" }),
+      { code: "OCTOPII_LANE_BUSY" },
+    ]);
+  });
+
+  it("queues incoming transfers above the limits per peer and in total", async () => {
     const pair = await Pair.open({ maxReceivingPerPeer: 2 });
     const first = await pair.connect("first");
     const resolvers: (() => void)[] = [];
@@ -149,14 +161,12 @@ describe("limits", () => {
       await pair.idle();
     }
     expect(resolvers).toHaveLength(8);
-    expect(pair.receiver.stats()).toMatchObject({ receiving: 8, rejectedStreams: 2 });
-    for (const resolve of resolvers) resolve();
-    const errors = await pair.settle(Promise.all([...a, ...b]));
-    const busy = expect.objectContaining({ code: "OCTOPII_LANE_BUSY" });
-    expect(errors).toEqual([null, null, busy, ...Array(6).fill(null), busy]);
+    expect(pair.receiver.stats()).toMatchObject({ receiving: 8, rejectedStreams: 0 });
     pair.receiver.onOffer = async (offer) => {
       await offer.toMemory();
     };
+    for (const resolve of resolvers) resolve();
+    expect(await pair.settle(Promise.all([...a, ...b]))).toEqual(Array(10).fill(null));
     expect(await pair.settle(send(first, "6"))).toBeNull();
   });
 });

@@ -35,6 +35,12 @@ export interface NodeLane {
    * @throws {CoreError} `UNAVAILABLE` or `CLOSED`; nothing was sent.
    */
   sendFile(member: NodeId, path: string, options?: NodeSendOptions): Promise<TransferResult>;
+  /** Like {@link NodeLane.sendFile}, for a directory; see `ShippingLane.sendDirectory`. */
+  sendDirectory(
+    member: NodeId,
+    path: string,
+    options?: NodeSendOptions,
+  ): ReturnType<ShippingLane["sendDirectory"]>;
   /**
    * Like {@link NodeLane.sendFile}, for bytes in memory. They are not copied: do not modify them
    * until the promise settles.
@@ -92,6 +98,18 @@ export class MemberLane implements NodeLane {
     checkArgument("sendFile()", "options", options, anObject);
     const { connectTimeoutMs, ...sendOptions } = options;
     return this.#lane.sendFile(await this.#connectionTo(member, options), path, sendOptions);
+  }
+
+  async sendDirectory(
+    member: NodeId,
+    path: string,
+    options: NodeSendOptions = {},
+  ): ReturnType<ShippingLane["sendDirectory"]> {
+    checkArgument("sendDirectory()", "member", member, integer(1));
+    checkArgument("sendDirectory()", "path", path, aPath);
+    checkArgument("sendDirectory()", "options", options, anObject);
+    const { connectTimeoutMs, ...sendOptions } = options;
+    return this.#lane.sendDirectory(await this.#connectionTo(member, options), path, sendOptions);
   }
 
   async sendBytes(

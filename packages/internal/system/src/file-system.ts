@@ -30,7 +30,9 @@ export const nodeFileSystem: FileSystem = {
       ? quota.run(path, async () => quota.wrap(path, await openNodeFile(path, options)))
       : openNodeFile(path, options),
   stat: (path, options) =>
-    options?.mayHang === true ? quota.run(path, () => statPath(path)) : statPath(path),
+    options?.mayHang === true
+      ? quota.run(path, () => statPath(path, options?.followLinks))
+      : statPath(path, options?.followLinks),
   getSpace: async (path) => {
     const { bsize, blocks, bavail, files: totalInodes, ffree: freeInodes } = await statfs(path);
     return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, totalInodes, freeInodes };

@@ -17,6 +17,7 @@ export const frameKinds = {
   have: 8,
   copy: 9,
   receipt: 10,
+  skip: 11,
 } as const;
 
 /**
@@ -43,10 +44,12 @@ export const digestBytes = 32;
 export const hashSha256 = 1;
 
 /**
- * The feature bit for resumption: the sender understands `have` and responds with `copy`. It is the
- * only feature so far. A receiver rejects offers with unknown bits.
+ * The feature bit for resumption: the sender understands `have` and responds with `copy`. A
+ * receiver rejects offers with unknown bits.
  */
 export const featureResume = 1;
+/** The feature bit of an offer for one entry of a directory. The sender understands `skip`. */
+export const featureEntry = 2;
 /**
  * The limit on `have` frames awaiting a response. With the default chunk size, 16 MiB are compared
  * per round trip and the sender buffers 2 KiB of digests.

@@ -2,7 +2,13 @@ import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { sanitizeText, toDataView } from "@octopii/common";
 import type { FileAttributes, Outcome } from "@octopii/interfaces";
-import { chunkHeaderBytes, digestBytes, frameKinds, idBytes } from "./frame-format.js";
+import {
+  chunkHeaderBytes,
+  digestBytes,
+  featureEntry,
+  frameKinds,
+  idBytes,
+} from "./frame-format.js";
 
 const prefixBytes = 4;
 const attributesBytes = 10;
@@ -15,6 +21,14 @@ const maxReasonChars = 512;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** The place of a transfer in a directory that is being sent. */
+export interface Entry {
+  /** The path components below the directory. Empty for the directory itself. */
+  readonly names: readonly string[];
+  /** The SHA-256 of a file in hexadecimal, or null for a directory. */
+  readonly checksum: string | null;
+}
 
 /** Describes a transfer before any content is sent. */
 export interface Offer {
@@ -32,6 +46,7 @@ export interface Offer {
   readonly metadata: Readonly<Record<string, string>>;
   /** Present if the source is a file. */
   readonly attributes?: FileAttributes | undefined;
+  readonly entry?: Entry | undefined;
 }
 
 /** An {@link Offer} whose strings are already encoded. */
@@ -67,11 +82,16 @@ function frame(
 
 /**
  * Encodes `offer`: features u32, hash u8, chunkBytes u32, size u64, ID, field count u16, then the
- * name and the metadata fields, each with a u16 length prefix. The offer of a file ends with its
- * permissions u16 and modification time f64.
+ * name, the metadata fields, and an entry's path and checksum, each with a u16 length prefix. The
+ * offer of a file ends with its permissions u16 and modification time f64.
  */
 export function encodeOffer(offer: OfferToEncode): Uint8Array {
   const texts = [offer.name, ...offer.fields.flat()];
+  if (offer.entry !== undefined)
+    texts.push(
+      encoder.encode(offer.entry.names.join("/")),
+      encoder.encode(offer.entry.checksum ?? ""),
+    );
   let bytes = 4 + 1 + 4 + 8 + idBytes + 2;
   for (const text of texts) bytes += 2 + text.length;
   if (offer.attributes !== undefined) bytes += attributesBytes;
@@ -103,11 +123,14 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
   const size = view.getBigUint64(10, true);
   if (size !== unknownSize && size > BigInt(Number.MAX_SAFE_INTEGER))
     return `the size ${size} is too large`;
-  const decoded = decodeTexts(bytes, fixed, 1 + 2 * view.getUint16(18 + idBytes, true));
+  const isEntry = (view.getUint32(1, true) & featureEntry) !== 0;
+  const count = 1 + 2 * view.getUint16(18 + idBytes, true);
+  const decoded = decodeTexts(bytes, fixed, isEntry ? count + 2 : count);
   if (typeof decoded === "string") return decoded;
   const attributes = decodeAttributes(bytes.subarray(decoded.end));
   if (typeof attributes === "string") return attributes;
-  const [name = "", ...fields] = decoded.texts;
+  const [name = "", ...fields] = decoded.texts.slice(0, count);
+  const [path = "", checksum = ""] = decoded.texts.slice(count);
   const metadata: [string, string][] = [];
   for (let at = 0; at + 1 < fields.length; at += 2)
     metadata.push([fields[at] as string, fields[at + 1] as string]);
@@ -120,6 +143,9 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
     name,
     metadata: Object.freeze(Object.fromEntries(metadata)),
     attributes,
+    ...(isEntry && {
+      entry: { names: path === "" ? [] : path.split("/"), checksum: checksum || null },
+    }),
   };
 }
 
@@ -202,6 +228,11 @@ export function encodeCount(
 /** Decodes a frame whose body is one u64. Returns null if its length is wrong. */
 export function decodeCount(bytes: Uint8Array): bigint | null {
   return bytes.length === 9 ? toDataView(bytes).getBigUint64(1, true) : null;
+}
+
+/** Encodes `skip`, which has no body. */
+export function encodeSkip(): Uint8Array {
+  return frame(frameKinds.skip, 0).frame;
 }
 
 /** Encodes `have`: the digest of the next chunk of the receiver's partial file. */

@@ -2,6 +2,7 @@ import { LaneError, type LaneErrorCode } from "../errors.js";
 import { findNameProblem } from "../name.js";
 import { toFailureNumber } from "./failure-codes.js";
 import {
+  featureEntry,
   featureResume,
   frameKinds,
   hashSha256,
@@ -75,7 +76,7 @@ export class IncomingProtocol {
     const offer = decodeOffer(frame);
     if (typeof offer === "string")
       throw this.#error("OCTOPII_LANE_PROTOCOL", `malformed offer: ${offer}`);
-    const unknown = (offer.features & ~featureResume) >>> 0;
+    const unknown = (offer.features & ~(featureResume | featureEntry)) >>> 0;
     if (unknown !== 0)
       throw this.#error(
         "OCTOPII_LANE_PROTOCOL",
@@ -86,9 +87,11 @@ export class IncomingProtocol {
     if (offer.chunkBytes < 1 || offer.chunkBytes > maxChunkBytes) {
       throw this.#error("OCTOPII_LANE_PROTOCOL", `invalid chunk size ${offer.chunkBytes}`);
     }
-    const problem = findNameProblem(offer.name, isWindows);
-    if (problem !== null)
-      throw this.#error("OCTOPII_LANE_NAME_INVALID", `invalid name: ${problem}`);
+    for (const name of [offer.name, ...(offer.entry?.names ?? [])]) {
+      const problem = findNameProblem(name, isWindows);
+      if (problem !== null)
+        throw this.#error("OCTOPII_LANE_NAME_INVALID", `invalid name: ${problem}`);
+    }
     this.#offer = offer;
     return offer;
   }

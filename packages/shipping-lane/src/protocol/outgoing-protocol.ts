@@ -2,11 +2,18 @@ import type { FileAttributes, Outcome } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 import { checkName, encodeMetadata } from "../name.js";
 import { toFailureCode } from "./failure-codes.js";
-import { featureResume, frameKinds, hashSha256, maxOutstandingHaves } from "./frame-format.js";
+import {
+  featureEntry,
+  featureResume,
+  frameKinds,
+  hashSha256,
+  maxOutstandingHaves,
+} from "./frame-format.js";
 import {
   decodeAbort,
   decodeCount,
   decodeHave,
+  type Entry,
   encodeChunk,
   encodeCount,
   encodeOffer,
@@ -23,6 +30,7 @@ export interface OutgoingTransfer {
   readonly size: number | null;
   readonly chunkBytes: number;
   readonly attributes?: FileAttributes | undefined;
+  readonly entry?: Entry | undefined;
   readonly metadata: Readonly<Record<string, string>>;
 }
 
@@ -35,7 +43,7 @@ export type ReceiverFrame =
   | { readonly type: "ack"; readonly bytes: number }
   /** The number of bytes that the receiver has read from the stream, including frame headers. */
   | { readonly type: "receipt"; readonly bytes: number }
-  /** The receiver has verified and published the content. */
+  /** The receiver has verified and published the content, or already had it. */
   | { readonly type: "done" };
 
 /**
@@ -46,6 +54,7 @@ export class OutgoingProtocol {
   readonly #peer: string;
   readonly #size: number | null;
   #state: "offered" | "accepted" | "ended" | "done" = "offered";
+  #isEntry = false;
   #sent = 0;
   #acked = 0;
   #resumed = 0;
@@ -78,6 +87,11 @@ export class OutgoingProtocol {
     return this.#resumed;
   }
 
+  /** Whether the receiver has confirmed the content. */
+  get isDone(): boolean {
+    return this.#state === "done";
+  }
+
   /** Whether the receiver's basis file covers the next chunk. */
   get isNextKept(): boolean {
     return this.#sent < this.#kept;
@@ -92,7 +106,8 @@ export class OutgoingProtocol {
    * Builds the `offer` frame.
    * @throws `NAME_INVALID`
    */
-  offer({ id, name, chunkBytes, metadata, attributes }: OutgoingTransfer): Uint8Array {
+  offer({ id, name, chunkBytes, metadata, attributes, entry }: OutgoingTransfer): Uint8Array {
+    this.#isEntry = entry !== undefined;
     const fields = encodeMetadata(metadata);
     const bytes = new TextEncoder().encode(checkName(name));
     return encodeOffer({
@@ -100,10 +115,11 @@ export class OutgoingProtocol {
       name: bytes,
       fields,
       attributes,
+      entry,
       size: this.#size,
       chunkBytes,
       hash: hashSha256,
-      features: featureResume,
+      features: featureResume | (this.#isEntry ? featureEntry : 0),
     });
   }
 
@@ -143,6 +159,7 @@ export class OutgoingProtocol {
     if (kind === frameKinds.abort) throw this.#decodeAbort(frame);
     const read = kind === frameKinds.receipt ? decodeCount(frame) : null;
     if (read !== null) return { type: "receipt", bytes: Number(read) };
+    if (kind === frameKinds.skip && this.#state === "offered" && this.#isEntry) return this.#skip();
     if (kind === frameKinds.accept && this.#state === "offered") {
       const kept = decodeCount(frame);
       if (kept !== null && kept <= BigInt(this.#size ?? 0)) {
@@ -170,6 +187,13 @@ export class OutgoingProtocol {
       "OCTOPII_LANE_PROTOCOL",
       `${this.#peer} sent an unexpected or malformed frame (kind ${kind ?? "missing"}).`,
     );
+  }
+
+  #skip(): ReceiverFrame {
+    this.#state = "done";
+    this.#acked = this.#size ?? 0;
+    this.#resumed = this.#acked;
+    return { type: "done" };
   }
 
   #done(frame: Uint8Array, total: Total): ReceiverFrame {

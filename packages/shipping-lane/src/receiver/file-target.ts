@@ -39,6 +39,8 @@ export interface FileTargetOptions {
   readonly logger: Logger;
   /** Whether a regular file at `path` may be replaced. */
   readonly replace: boolean;
+  /** The result of {@link checkDestination} at the start of the transfer. */
+  readonly allowed: number;
   /** The attributes of the source, if it is a file. */
   readonly attributes: FileAttributes | undefined;
   /** Releases the lock on `path`. */
@@ -98,12 +100,12 @@ export class FileTarget implements Target {
     const { file, fileSystem, directories, temporary, path, basis, partials, replace, unlock } =
       this.#options;
     await this.#run("fsync", () => this.#syncing);
-    const allowed = await checkDestination(fileSystem, path, replace);
+    const { allowed } = this.#options;
     await this.#setAttributes(allowed);
     await this.#run("fsync", () => file.sync());
     await basis?.close();
     await basis?.remove();
-    // Another program may have created or changed the destination during the fsync.
+    // Another program may have created or changed the destination meanwhile.
     const stillAllowed = await checkDestination(fileSystem, path, replace);
     if (stillAllowed !== allowed) {
       await this.#setAttributes(allowed & stillAllowed);
@@ -224,6 +226,8 @@ interface Failure {
  */
 export class DirectorySyncer {
   readonly #fileSystem: FileSystem;
+  readonly #running = new Map<string, Promise<void>>();
+  readonly #queued = new Map<string, Promise<void>>();
   #lastFailure: Failure | null = null;
 
   constructor(fileSystem: FileSystem) {
@@ -238,7 +242,23 @@ export class DirectorySyncer {
     };
   }
 
-  async sync(directory: string): Promise<void> {
+  /** Callers that arrive during an fsync of `directory` share the next one (group commit). */
+  sync(directory: string): Promise<void> {
+    const queued = this.#queued.get(directory);
+    if (queued !== undefined) return queued;
+    const start = (): Promise<void> => {
+      this.#queued.delete(directory);
+      const syncing = this.#syncNow(directory).finally(() => this.#running.delete(directory));
+      this.#running.set(directory, syncing);
+      return syncing;
+    };
+    const next = this.#running.get(directory)?.then(start, start);
+    if (next === undefined) return start();
+    this.#queued.set(directory, next);
+    return next;
+  }
+
+  async #syncNow(directory: string): Promise<void> {
     try {
       await this.#fileSystem.syncDirectory(directory);
     } catch (error) {

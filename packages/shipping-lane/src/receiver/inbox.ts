@@ -1,10 +1,15 @@
+import { createHash } from "node:crypto";
 import type { FileAttributes, PeerIdentity } from "@octopii/interfaces";
 import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
-import { createLocalError, createStorageError, LaneError } from "../errors.js";
-import { dirName } from "../name.js";
+import { createLocalError, createStorageError, getSystemCode, LaneError } from "../errors.js";
+import { dirName, runsOnWindows } from "../name.js";
+import type { Entry } from "../protocol/frames.js";
 import { BasisFile } from "./basis-file.js";
 import { checkDestination, DirectorySyncer, FileTarget } from "./file-target.js";
 import type { PartialFileStore } from "./partial-file-store.js";
+
+/** The bytes hashed at a time when an existing file is compared. */
+const compareBytes = 262_144;
 
 /** Creates the {@link FileTarget} of each incoming file. */
 export class Inbox {
@@ -17,6 +22,71 @@ export class Inbox {
     this.#dependencies = dependencies;
     this.#partials = partials;
     this.#directories = new DirectorySyncer(dependencies.fileSystem);
+  }
+
+  /**
+   * Checks that the path of an entry below `root` contains no link, and creates the entry if it is
+   * a directory. The checks are not cached, because a link may be planted between two entries.
+   * @param onRead - Called between the chunks of an existing file. Throws to stop the comparison.
+   * @returns whether the entry is now complete and durable, so that no content is needed.
+   * @throws {LaneError} `EXISTS`, `STORAGE_FAILED`
+   */
+  async prepareEntry(
+    root: string,
+    { names, checksum }: Entry,
+    size: number | null,
+    onRead: () => void,
+  ): Promise<boolean> {
+    const { fileSystem } = this.#dependencies;
+    const throwIfSyncFailed = this.#directories.watch();
+    let path = root;
+    try {
+      for (const name of names) {
+        if (!(await fileSystem.stat(path, { followLinks: false })).isDirectory)
+          throw createObstacleError(path);
+        path += `/${name}`;
+      }
+      const stats = await fileSystem.stat(path, { followLinks: false }).catch((error: unknown) => {
+        if (getSystemCode(error) === "ENOENT") return null;
+        throw error;
+      });
+      if (stats !== null && !(checksum === null ? stats.isDirectory : stats.isFile))
+        throw createObstacleError(path);
+      if (checksum === null) {
+        // Unlike `makeDirectory()`, this fails if the parent of `root` is missing.
+        await fileSystem.stat(dirName(path));
+        await fileSystem.makeDirectory(path);
+      } else if (stats?.size !== size || !(await this.#syncIfEqual(path, checksum, onRead)))
+        return false;
+      // An attempt that crashed may have created the entry without making it durable.
+      await this.#directories.sync(dirName(path));
+      throwIfSyncFailed();
+      return true;
+    } catch (error) {
+      throw error instanceof LaneError ? error : createStorageError(path, "check or create", error);
+    }
+  }
+
+  /** Returns whether the file has the given SHA-256, and fsyncs it if so. */
+  async #syncIfEqual(path: string, checksum: string, onRead: () => void): Promise<boolean> {
+    // Windows cannot fsync a read-only handle.
+    const mode = runsOnWindows ? "readWrite" : "read";
+    const file = await this.#dependencies.fileSystem.open(path, { mode });
+    try {
+      const hash = createHash("sha256");
+      const buffer = Buffer.allocUnsafe(compareBytes);
+      for (let offset = 0; ; offset += compareBytes) {
+        const count = await file.read(buffer, offset);
+        hash.update(buffer.subarray(0, count));
+        if (count < compareBytes) break;
+        onRead();
+      }
+      if (hash.digest("hex") !== checksum) return false;
+      await file.sync();
+      return true;
+    } finally {
+      await file.close();
+    }
   }
 
   /**
@@ -57,6 +127,7 @@ export class Inbox {
         directories,
         logger,
         replace,
+        allowed,
         attributes,
         unlock,
       });
@@ -67,6 +138,13 @@ export class Inbox {
     }
   }
 }
+
+const createObstacleError = (path: string): LaneError =>
+  createLocalError(
+    "OCTOPII_LANE_EXISTS",
+    `${path} is a symbolic link, or has another type than on the sender. Remove it.`,
+    "a symbolic link or a file of another type is in its path",
+  );
 
 /** A transfer that holds or requests the lock on a path. */
 interface LockRequester {

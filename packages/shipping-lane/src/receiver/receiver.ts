@@ -20,7 +20,7 @@ import type { ShippingLaneConfig } from "../options.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
 import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
 import type { Offer } from "../protocol/frames.js";
-import { computeDigest } from "../protocol/frames.js";
+import { computeDigest, encodeCount, encodeSkip } from "../protocol/frames.js";
 import { createAbortFrame, IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
 import { FrameStream, ReceiptSender } from "../stream/frame-stream.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
@@ -42,7 +42,7 @@ const receiveRules: Rules<ReceiveOptions> = {
   signal: aSignal,
   onProgress: aFunction,
 };
-const saveRules: Rules<SaveOptions> = { ...receiveRules, replace: boolean };
+const saveRules: Rules<SaveOptions> = { ...receiveRules, replace: boolean, recursive: boolean };
 
 /** Constructor options of {@link Receiver}. */
 export interface ReceiverOptions {
@@ -153,6 +153,7 @@ export class Receiver {
     return {
       id: toHex(offer.id),
       name: offer.name,
+      relativePath: offer.entry?.names.join("/") ?? null,
       size: offer.size,
       metadata: offer.metadata,
       peer,
@@ -161,10 +162,13 @@ export class Receiver {
         checkArgument("saveTo()", "path", path, aPath);
         checkOptions("saveTo()", options, saveRules);
         return this.#accept(async () => {
-          const open = () =>
-            inbox.open(path, options.replace === true, requester, offer.attributes);
+          const destination = [path, ...(offer.entry?.names ?? [])].join("/");
+          const open = async () =>
+            (await this.#isPresent(offer, path))
+              ? null
+              : inbox.open(destination, options.replace === true, requester, offer.attributes);
           const { result } = await this.#receive(offer, options, config.maxFileBytes, open);
-          return { ...result, path };
+          return { ...result, path: destination };
         });
       },
       toMemory: (options: ReceiveOptions = {}) => {
@@ -193,6 +197,20 @@ export class Receiver {
         this.#reject(reason);
       },
     };
+  }
+
+  /** Returns whether the offer is an entry of a directory, and needs no content. */
+  async #isPresent({ entry, size }: Offer, root: string): Promise<boolean> {
+    if (entry === undefined) return false;
+    const { signal } = this.#controller;
+    const onRead = (): void => {
+      signal.throwIfAborted();
+      // The receipt counts as progress on both sides while a large file is compared.
+      this.#frames.tryWrite(encodeCount("receipt", this.#frames.bytesRead));
+    };
+    return this.#options.inbox
+      .prepareEntry(root, entry, size, onRead)
+      .finally(() => signal.throwIfAborted());
   }
 
   #createSinkTarget(sink: Sink): SinkTarget {
@@ -242,28 +260,33 @@ export class Receiver {
     );
   }
 
-  async #receive<Kind extends Target>(
+  /** @param open - Returns null if the content is already in place. */
+  async #receive<Kind extends Target | null>(
     offer: Offer,
-    options: ReceiveOptions,
+    options: SaveOptions,
     defaultMaxBytes: number,
     open: (maxBytes: number) => Promise<Kind>,
   ): Promise<{ readonly result: TransferResult; readonly target: Kind }> {
     const { signal, maxBytes = defaultMaxBytes, onProgress } = options;
     const cancelled = (): void => this.#abort(signal?.reason);
     const unwatch = onAbort(signal, cancelled);
-    let target: Kind | null = null;
+    let target: Target | null = null;
     try {
       if (signal?.aborted === true) cancelled();
       this.#controller.signal.throwIfAborted();
       if ((offer.size ?? 0) > maxBytes) throw createTooLargeError(offer, maxBytes);
-      target = await open(maxBytes);
+      if (offer.entry !== undefined && options.recursive !== true)
+        throw createDirectoryError(offer);
+      const opened = await open(maxBytes);
+      target = opened;
+      if (target === null) return { result: this.#skip(offer), target: opened };
       const digest = await this.#receiveContent(
         offer,
         target,
         maxBytes,
         this.#options.guardCallback(onProgress),
       );
-      return { result: await this.#publish(offer, target, digest), target };
+      return { result: await this.#publish(offer, target, digest), target: opened };
     } catch (error) {
       this.#abort(error, true);
       await target?.abandon(error, offer.size !== null);
@@ -327,7 +350,6 @@ export class Receiver {
   }
 
   async #publish(offer: Offer, target: Target, digest: Uint8Array): Promise<TransferResult> {
-    const { peer, dependencies } = this.#options;
     const total = this.#protocol.verify(digest);
     this.#controller.signal.throwIfAborted();
     // Ignore aborts from here on, because they would leave the outcome unknown.
@@ -335,16 +357,24 @@ export class Receiver {
     this.#watchdog.stop();
     await target.publish();
     this.#frames.finish(this.#protocol.done(total), 0);
+    return this.#createResult(offer, total.size, this.#protocol.resumed, toHex(digest));
+  }
+
+  #skip(offer: Offer): TransferResult {
+    this.#frames.finish(encodeSkip(), 0);
+    const bytes = offer.size ?? 0;
+    return this.#createResult(offer, bytes, bytes, offer.entry?.checksum ?? "");
+  }
+
+  #createResult(
+    { id, name }: Offer,
+    bytes: number,
+    resumedBytes: number,
+    checksum: string,
+  ): TransferResult {
+    const { peer, dependencies } = this.#options;
     const durationMs = dependencies.clock.now() - this.#startedAt;
-    return {
-      id: toHex(offer.id),
-      name: offer.name,
-      peer,
-      bytes: total.size,
-      resumedBytes: this.#protocol.resumed,
-      checksum: toHex(digest),
-      durationMs,
-    };
+    return { id: toHex(id), name, peer, bytes, resumedBytes, checksum, durationMs };
   }
 
   async #nextFrame(): Promise<Uint8Array> {
@@ -383,6 +413,11 @@ export class Receiver {
 function readBasis({ basis }: Target, { offset, length }: Span): Promise<Uint8Array> {
   if (basis === null) throw new Error("Cannot copy a chunk without a basis file.");
   return basis.read(offset, length);
+}
+
+function createDirectoryError({ name }: Offer): LaneError {
+  const message = `'${name}' is a directory. Accept it with saveTo(path, { recursive: true }).`;
+  return createLocalError("OCTOPII_LANE_REJECTED", message, "it does not accept directories");
 }
 
 function createTooLargeError({ name, size }: Offer, maxBytes: number): LaneError {

@@ -13,6 +13,8 @@ const maxCloseWaitMs = 250;
 export interface SourceLimits {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
+  /** Whether the path may be a symbolic link. Default: true. */
+  readonly followLinks?: boolean;
 }
 
 /**
@@ -35,6 +37,15 @@ export async function openFileSource(
   return source;
 }
 
+/** Describes `path`, and lists it if it is a directory. Fails like {@link openFileSource}. */
+export function inspectPath(
+  dependencies: ResolvedDependencies,
+  path: string,
+  limits: SourceLimits,
+): Promise<{ readonly stats: FileStats; readonly children: string[] }> {
+  return new FileSource(dependencies, path, limits).inspect();
+}
+
 class FileSource implements Source {
   size = 0;
   attributes?: FileAttributes;
@@ -51,6 +62,17 @@ class FileSource implements Source {
     this.#dependencies = dependencies;
     this.#path = path;
     this.#limits = limits;
+  }
+
+  inspect(): ReturnType<typeof inspectPath> {
+    const { fileSystem } = this.#dependencies;
+    return this.#run("open", async () => {
+      const stats = await this.#statPath();
+      return {
+        stats,
+        children: stats.isDirectory ? await fileSystem.readDirectory(this.#path) : [],
+      };
+    });
   }
 
   async open(): Promise<void> {
@@ -107,12 +129,13 @@ class FileSource implements Source {
   }
 
   #statPath(): Promise<FileStats> {
-    return this.#dependencies.fileSystem.stat(this.#path, { mayHang: true });
+    const { followLinks = true } = this.#limits;
+    return this.#dependencies.fileSystem.stat(this.#path, { mayHang: true, followLinks });
   }
 
   #assertRegular({ isFile }: FileStats): void {
     if (isFile) return;
-    const message = `${this.#path} is not a regular file. Send a directory, pipe or device as a stream.`;
+    const message = `${this.#path} is not a regular file. Use sendDirectory() for a directory, and sendStream() for a pipe or device.`;
     throw new LaneError("OCTOPII_LANE_SOURCE_FAILED", message);
   }
 
@@ -177,6 +200,8 @@ class ChunkBuffers {
 
   /** Returns a buffer for the chunk at `offset`. */
   take(offset: number, length: number): Uint8Array {
+    // A second pass over the file must not wait for the offsets of the first.
+    if (offset === 0) this.#used.length = 0;
     const oldest = this.#used[0];
     const isFree = oldest !== undefined && oldest.end <= this.#acked;
     const bytes = isFree && oldest.bytes.length === length ? oldest.bytes : new Uint8Array(length);

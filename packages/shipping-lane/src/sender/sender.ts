@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
-import { toHex } from "@octopii/common";
+import { describeCause, toHex } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
-import type { ResolvedDependencies } from "../dependencies.js";
+import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
 import { LaneError, withDetails } from "../errors.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
-import { maxResponseBytes } from "../protocol/frame-format.js";
+import { laneProtocol, maxResponseBytes } from "../protocol/frame-format.js";
 import { computeDigest } from "../protocol/frames.js";
 import { OutgoingProtocol, type OutgoingTransfer } from "../protocol/outgoing-protocol.js";
 import { FrameStream } from "../stream/frame-stream.js";
@@ -60,7 +60,7 @@ export class Sender {
     );
     this.#frames.onProgress = () => watchdog.recordProgress();
     try {
-      const digest = await this.#send();
+      const checksum = await this.#send();
       this.#frames.release(null);
       const durationMs = dependencies.clock.now() - this.#startedAt;
       return {
@@ -69,7 +69,7 @@ export class Sender {
         peer,
         bytes: this.#protocol.acked,
         resumedBytes: this.#protocol.resumed,
-        checksum: toHex(digest),
+        checksum,
         durationMs,
       };
     } catch (error) {
@@ -82,8 +82,8 @@ export class Sender {
     }
   }
 
-  /** Returns the digest once the peer has confirmed it. */
-  async #send(): Promise<Uint8Array> {
+  /** Returns the checksum once the peer has confirmed it. */
+  async #send(): Promise<string> {
     const responses = this.#readResponses();
     // Once the peer has aborted, wake a writer that is waiting for buffer space.
     responses.catch((error: unknown) => {
@@ -94,12 +94,17 @@ export class Sender {
     });
     await this.#write([this.#protocol.offer(this.#options.transfer)], responses);
     await this.#waitForReceiver(responses);
+    if (this.#protocol.isDone) {
+      await this.#options.source.assertUnchanged();
+      this.#report(this.#protocol.acked);
+      return this.#options.transfer.entry?.checksum ?? "";
+    }
     const digest = await this.#sendContent(responses);
     await this.#write([this.#protocol.end(digest)], responses);
     this.#frames.end();
     await responses;
     this.#report(this.#protocol.acked);
-    return digest;
+    return toHex(digest);
   }
 
   async #sendContent(responses: Promise<void>): Promise<Uint8Array> {
@@ -168,14 +173,14 @@ export class Sender {
     if (!(await this.#writer.write(parts))) await responses;
   }
 
-  /** Resolves once the peer has sent `done`. */
+  /** Resolves once the peer has sent `done` or `skip`. */
   async #readResponses(): Promise<void> {
     for (;;) {
       const frame = await this.#frames.next();
       if (frame === null)
         throw createStreamError(this.#options.peer.name, null, this.#protocol.outcome);
       const response = this.#protocol.handleFrame(frame);
-      if (response.type === "done") return;
+      if (response.type === "done") return this.#wake();
       if (response.type === "ack") this.#report(response.bytes);
       else if (response.type === "receipt") this.#writer.confirm(response.bytes);
       else this.#wake();
@@ -222,5 +227,22 @@ export class Sender {
       bytes: this.#protocol.acked,
       durationMs: dependencies.clock.now() - this.#startedAt,
     };
+  }
+}
+
+/**
+ * Opens the stream of the transfer `name`.
+ * @throws {LaneError} `INTERRUPTED`
+ */
+export function openStream(connection: LaneConnection, name: string): Stream {
+  try {
+    return connection.openStream(laneProtocol);
+  } catch (error) {
+    const message = `Failed to open a stream to ${connection.peer.name}: ${describeCause(error)}.`;
+    throw withDetails(new LaneError("OCTOPII_LANE_INTERRUPTED", message, { cause: error }), {
+      peer: connection.peer.name,
+      name,
+      bytes: 0,
+    });
   }
 }

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { describeCause, formatValue } from "@octopii/common";
 import type { FileAttributes, Scheduler } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
@@ -21,6 +22,18 @@ export interface Source {
   assertUnchanged(): Promise<void>;
   /** Never rejects. */
   close(): Promise<void>;
+}
+
+/** Returns the SHA-256, in hexadecimal, of a source of known size. It can then be read again. */
+export async function computeChecksum(source: Source, chunkBytes: number): Promise<string> {
+  const hash = createHash("sha256");
+  const size = source.size ?? 0;
+  for (let offset = 0; offset < size; offset += chunkBytes) {
+    source.release?.(offset);
+    hash.update(await source.read(offset, Math.min(chunkBytes, size - offset)));
+  }
+  source.release?.(0);
+  return hash.digest("hex");
 }
 
 /** Creates a source that reads from `bytes` without copying. */

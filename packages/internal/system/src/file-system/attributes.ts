@@ -1,4 +1,4 @@
-import { type BigIntStats, stat } from "node:fs";
+import { type BigIntStats, lstat, stat } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FileStats } from "@octopii/interfaces";
 import { callAsync } from "./callbacks.js";
@@ -10,6 +10,7 @@ const permissionMask = process.platform === "win32" ? 0o755 : 0o777;
 export function toFileStats(stats: BigIntStats): FileStats {
   return {
     isFile: stats.isFile(),
+    isDirectory: stats.isDirectory(),
     size: Number(stats.size),
     permissions: Number(stats.mode) & permissionMask,
     modifiedAtMs: Number(stats.mtimeNs / 1_000n) / 1_000,
@@ -19,8 +20,9 @@ export function toFileStats(stats: BigIntStats): FileStats {
 }
 
 /** Implements `FileSystem.stat()`. */
-export async function statPath(path: string): Promise<FileStats> {
-  return toFileStats(await callAsync<BigIntStats>((done) => stat(path, { bigint: true }, done)));
+export async function statPath(path: string, followLinks = true): Promise<FileStats> {
+  const call = followLinks ? stat : lstat;
+  return toFileStats(await callAsync<BigIntStats>((done) => call(path, { bigint: true }, done)));
 }
 
 /**

@@ -37,6 +37,7 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
       if (entry instanceof FileNode) return entry.stat();
       return {
         isFile: false,
+        isDirectory: true,
         size: 0,
         permissions: 0o755,
         modifiedAtMs: 0,

@@ -36,6 +36,7 @@ export class FileNode {
     const { id, revision, permissions, modifiedAtMs, cached } = this;
     return {
       isFile: true,
+      isDirectory: false,
       size: cached.size,
       permissions,
       modifiedAtMs,
