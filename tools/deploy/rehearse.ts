@@ -1,6 +1,6 @@
 /**
  * Rehearses the life of the StatefulSet in deploy/kubernetes, and prints one line per step.
- * test/rehearsal.slow.test.ts runs it in new namespaces, as `rehearse.ts DIRECTORY DNSMASQ`.
+ * test/rehearsal.root.test.ts runs it in new namespaces, as `rehearse.ts DIRECTORY DNSMASQ`.
  */
 import { deepStrictEqual, strictEqual } from "node:assert";
 import { chownSync, cpSync, renameSync, rmSync } from "node:fs";

@@ -56,7 +56,7 @@ describe("mistakes in a workload", { timeout: 120_000 }, () => {
     });
     expect(failure?.oracle).toBe("error");
     expect(failure?.message).toMatch(
-      /^error: seed 3: .*"balance".*TypeError: cannot read the balance\n +at .*service\.test\.ts/,
+      /^error: seed 3: .*"balance".*TypeError: cannot read the balance\n +at .*service\.slow\.test\.ts/,
     );
     expect(seed).toBe(3);
   });
@@ -68,7 +68,7 @@ describe("mistakes in a workload", { timeout: 120_000 }, () => {
     const { failure } = await simulate({ ...options, workload: { ...bankWorkload, next } });
     expect(failure).toMatchObject({
       oracle: "error",
-      message: expect.stringMatching(/seed 1: .*nothing to draw\n.* at .*service\.test\.ts/s),
+      message: expect.stringMatching(/seed 1: .*nothing to draw\n.* at .*service\.slow\.test\.ts/s),
     });
   });
 

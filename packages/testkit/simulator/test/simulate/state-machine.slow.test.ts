@@ -72,7 +72,7 @@ describe("concurrent runs", () => {
       run(() => ({ reset: () => sometimes("tidied up") })),
     ]);
     expect(stray.failure?.message).toMatch(
-      /^unhandled rejection: seed 1: TypeError: oops\n.*state-machine\.test/,
+      /^unhandled rejection: seed 1: TypeError: oops\n.*state-machine\.slow\.test/,
     );
     expect(stray.reached["tidied up"]).toBeUndefined();
     expect(marked.failure).toBeNull();
@@ -125,7 +125,7 @@ describe("state machine checks without a model", () => {
     const { failure } = await run(overrides);
     expect(failure?.message).toMatch(
       new RegExp(
-        `^state machine: ${method} failed on node .: TypeError: oops\n.*state-machine.test`,
+        `^state machine: ${method} failed on node .: TypeError: oops\n.*state-machine.slow.test`,
       ),
     );
   });
