@@ -213,8 +213,13 @@ function createConfig(quiche: Quiche, settings: EngineSettings): Config {
     maxWindowGrowth * settings.streamWindowBytes,
     Math.floor(settings.connectionWindowBytes / minWindowsPerConnection),
   );
-  config.setMaxStreamWindow(Math.max(settings.streamWindowBytes, grownBytes));
-  config.setMaxConnectionWindow(settings.connectionWindowBytes);
+  const maxStreamWindowBytes = Math.max(settings.streamWindowBytes, grownBytes);
+  config.setMaxStreamWindow(maxStreamWindowBytes);
+  // The engine raises the connection's window to 1.5 times a stream's, and later clamps it to this
+  // maximum. A lower maximum would take back credit that the peer may already have used.
+  config.setMaxConnectionWindow(
+    Math.max(settings.connectionWindowBytes, Math.ceil(1.5 * maxStreamWindowBytes)),
+  );
   config.setInitialMaxStreamsBidi(maxEngineStreams);
   config.setInitialMaxStreamsUni(maxEngineStreams);
   config.setDisableActiveMigration(true);

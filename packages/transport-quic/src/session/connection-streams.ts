@@ -1,4 +1,4 @@
-import type { Stream } from "@octopii/interfaces";
+import type { Stream, Timer } from "@octopii/interfaces";
 import {
   BaseConnectionStreams,
   type StreamsOwner,
@@ -24,6 +24,8 @@ export interface QuicStreamsOwner extends StreamsOwner {
 
 /** The most rounds of sending and calling the application in one turn. The rest waits a turn. */
 const maxRounds = 8;
+/** A stream with unread data is idle if the application does not read it for this long. */
+const idleStreamMs = 20;
 
 /** Connects the streams of one connection to the engine, and runs their callbacks. */
 export class ConnectionStreams
@@ -34,11 +36,14 @@ export class ConnectionStreams
   isConfirmed = false;
   readonly sender: StreamSender;
   readonly receiver: StreamReceiver;
+  readonly #engine: EngineConnection;
+  #idleTimer: Timer | null = null;
   #finished: QuicStream[] = [];
   #withPendingEvents: QuicStream[] = [];
 
   constructor(engine: EngineConnection, owner: QuicStreamsOwner) {
     super(owner, new StreamTable(owner.accepted, owner.context.config.maxIncomingStreams));
+    this.#engine = engine;
     this.sender = new StreamSender(engine, this.table, this.sendBufferBytes, (problem) =>
       owner.failProtocol(problem),
     );
@@ -67,6 +72,11 @@ export class ConnectionStreams
       this.#emitCloses();
     }
     return false;
+  }
+
+  override closeAll(code: number): void {
+    this.#idleTimer?.cancel();
+    super.closeAll(code);
   }
 
   /** Emits all pending events without sending anything. */
@@ -100,6 +110,11 @@ export class ConnectionStreams
     this.owner.wake();
   }
 
+  queuePause(stream: QuicStream, isPaused: boolean): void {
+    this.sender.queuePause(stream, isPaused);
+    this.owner.wake();
+  }
+
   receive(stream: QuicStream): Uint8Array | null {
     const bytes = this.receiver.receive(stream);
     this.owner.wake();
@@ -128,6 +143,18 @@ export class ConnectionStreams
     return this.owner.isOpen;
   }
 
+  watchUnread(): void {
+    if (this.#idleTimer !== null || !this.isOpen || !this.#engine.isReadable()) return;
+    const { scheduler, config } = this.owner.context;
+    this.#idleTimer = scheduler.setTimer(idleStreamMs, () => {
+      this.#idleTimer = null;
+      if (!this.isOpen) return;
+      this.receiver.bufferIdleStreams(config.connectionWindowBytes);
+      this.owner.wake();
+      this.watchUnread();
+    });
+  }
+
   createIncoming(unidirectional: boolean): QuicStream {
     this.openCount += 1;
     return new QuicStream(this, "", { send: !unidirectional, receive: true });
@@ -137,6 +164,10 @@ export class ConnectionStreams
     this.isConfirmed = true;
     if (message.type === "credit") {
       this.table.addCredit(message.bidirectional, message.unidirectional);
+      return;
+    }
+    if (message.type === "pause") {
+      this.table.get(message.streamId)?.receivePause(message.isPaused);
       return;
     }
     const { type, streamId, code } = message;

@@ -10,6 +10,8 @@ export interface QuicStreamOwner extends StreamOwner {
    * through the stream's `receive…` methods.
    */
   receive(stream: QuicStream): Uint8Array | null;
+  /** Queues a pause message for the control stream. */
+  queuePause(stream: QuicStream, isPaused: boolean): void;
   /** Releases the stream if nothing remains to be done for it. */
   removeIfDone(stream: QuicStream): void;
 }
@@ -17,13 +19,23 @@ export interface QuicStreamOwner extends StreamOwner {
 const endMarkBytes = Uint8Array.of(endMark);
 const abortMarkBytes = Uint8Array.of(abortMark);
 
-/** A QUIC stream. Received data stays in the engine until the application reads it. */
+/** The smallest stream window. Fewer unread bytes never pause the peer. */
+const pauseAtBytes = 16 * 1024;
+
+/** A QUIC stream. Received data stays in the engine while the application keeps reading. */
 export class QuicStream extends BaseStream<QuicStreamOwner> {
   /** The start of an incoming preamble. Null once the preamble is complete. */
   partialPreamble: Uint8Array | null = null;
-  /** Data that was read from the engine together with the preamble. */
-  #firstChunk: Uint8Array | null = null;
-  #firstChunkIsLast = false;
+  /** The peer has paused the sending direction. */
+  isPaused = false;
+  /** The application has called `read` since the receiver last looked for idle streams. */
+  wasRead = false;
+  /** The size of `#buffered`. */
+  bufferedBytes = 0;
+  /** Data that was taken from the engine with the preamble, or while the stream was idle. */
+  readonly #buffered: Uint8Array[] = [];
+  #isEndBuffered = false;
+  #hasPausedPeer = false;
 
   /**
    * Creates a local stream with its preamble queued.
@@ -51,16 +63,18 @@ export class QuicStream extends BaseStream<QuicStreamOwner> {
 
   /** Whether data or the end of the stream arrived together with the preamble. */
   get hasBufferedInput(): boolean {
-    return this.#firstChunk !== null || this.ended;
+    return this.bufferedBytes > 0 || this.ended;
   }
 
   read(): Uint8Array | null {
-    const firstChunk = this.#firstChunk;
-    if (firstChunk !== null) {
-      this.#firstChunk = null;
-      if (this.#firstChunkIsLast) this.receiveEnd();
-      return firstChunk;
+    this.wasRead = true;
+    const chunk = this.#buffered.shift();
+    this.bufferedBytes -= chunk?.length ?? 0;
+    if (this.bufferedBytes === 0 && !this.isReceiveClosed) {
+      if (this.#isEndBuffered) this.receiveEnd();
+      else this.#pausePeer(false);
     }
+    if (chunk !== undefined) return chunk;
     // The abort mark can arrive before the reset code. By then the engine may have freed the
     // stream.
     const bytes = this.isReceiveClosed || this.isWireReceiveDone ? null : this.owner.receive(this);
@@ -92,11 +106,36 @@ export class QuicStream extends BaseStream<QuicStreamOwner> {
   accept(protocol: string, rest: Uint8Array | null, isLast: boolean): void {
     this.protocol = protocol;
     this.partialPreamble = null;
-    this.#firstChunk = rest;
-    this.#firstChunkIsLast = isLast;
+    if (rest !== null) this.buffer(rest);
     if (!isLast) return;
-    this.isWireReceiveDone = true;
+    this.bufferEnd();
     if (rest === null) this.closeReceive(null);
+  }
+
+  /** Keeps data for a later `read`, and pauses the peer until the application has read it all. */
+  buffer(bytes: Uint8Array): void {
+    this.#buffered.push(bytes);
+    this.bufferedBytes += bytes.length;
+    if (this.bufferedBytes >= pauseAtBytes) this.#pausePeer(true);
+  }
+
+  /** Handles an end mark that the application sees only after the buffered data. */
+  bufferEnd(): void {
+    this.#isEndBuffered = true;
+    this.isWireReceiveDone = true;
+  }
+
+  #pausePeer(isPaused: boolean): void {
+    if (this.#hasPausedPeer === isPaused || this.isWireReceiveDone) return;
+    this.#hasPausedPeer = isPaused;
+    this.owner.queuePause(this, isPaused);
+  }
+
+  /** Handles a pause message. It never holds back the abort mark. */
+  receivePause(isPaused: boolean): void {
+    if (this.sendState === "closed") return;
+    this.isPaused = isPaused;
+    if (!isPaused) this.owner.markSendable(this);
   }
 
   /** Called when the engine has accepted the final mark. */
@@ -149,10 +188,12 @@ export class QuicStream extends BaseStream<QuicStreamOwner> {
   }
 
   protected discardUnread(): void {
-    this.#firstChunk = null;
+    this.#buffered.length = 0;
+    this.bufferedBytes = 0;
   }
 
   #sendAbortMark(error: StreamError): void {
+    this.isPaused = false;
     this.queue.clear();
     this.queue.push(abortMarkBytes);
     this.closeSend(error);

@@ -16,6 +16,8 @@ export interface ReceiverOwner {
   onControl(message: ControlMessage): void;
   /** Applies a stop or reset that arrived before the stream did. */
   applyEarlyAbort(stream: QuicStream, stop: number | undefined, reset: number | undefined): void;
+  /** Schedules `bufferIdleStreams` if the engine holds unread data. */
+  watchUnread(): void;
   /** Closes the connection because the peer violated the protocol. */
   failProtocol(problem: string): void;
   /** Becomes false when the connection starts closing, which must end all processing. */
@@ -78,11 +80,35 @@ export class StreamReceiver {
     }
     // Any remaining data is either unread by the application or on a stream that arrived out of
     // order.
-    if (this.#owner.isOpen && this.#engine.isReadable()) this.#scan();
+    if (!this.#owner.isOpen || !this.#engine.isReadable()) return;
+    this.#scan();
+    this.#owner.watchUnread();
   }
 
-  /** Reads the next data of a stream for the application. */
-  receive(stream: QuicStream): Uint8Array | null {
+  /**
+   * Moves the data of streams that were not read since the last call out of the engine, until
+   * `maxBytes` are buffered. After its first credit, the engine's connection window may be as small
+   * as 48 KiB whatever the configuration, so one unread stream could fill it.
+   */
+  bufferIdleStreams(maxBytes: number): void {
+    let room = maxBytes;
+    for (const stream of this.#table.values()) room -= stream.bufferedBytes;
+    for (const id of this.#engine.readableStreams()) {
+      const stream = this.#table.get(id);
+      if (stream === undefined || stream.isDiscarding || stream.partialPreamble !== null) continue;
+      while (!stream.wasRead && !stream.isWireReceiveDone && room > 0) {
+        const bytes = this.receive(stream, true);
+        if (bytes === null) break;
+        stream.buffer(bytes);
+        room -= bytes.length;
+      }
+      stream.wasRead = false;
+      if (!this.#owner.isOpen) return;
+    }
+  }
+
+  /** Reads the next data of a stream, for the application or else for the stream's buffer. */
+  receive(stream: QuicStream, isForBuffer = false): Uint8Array | null {
     if (stream.id < 0) return null;
     const length = this.#engine.streamReceive(stream.id, shared.room());
     if (!this.#engine.finished) {
@@ -93,7 +119,8 @@ export class StreamReceiver {
     const mark = shared.room()[length - 1];
     if (mark === endMark) {
       const bytes = length > 1 ? shared.take(length - 1) : null;
-      stream.receiveEnd();
+      if (isForBuffer) stream.bufferEnd();
+      else stream.receiveEnd();
       return bytes;
     }
     if (mark === abortMark) stream.receiveAbort();

@@ -84,6 +84,10 @@ export class StreamSender {
     this.#aborts.push({ stream, direction, code });
   }
 
+  queuePause({ id }: QuicStream, isPaused: boolean): void {
+    this.#control.push(encodeControl({ type: "pause", streamId: id, isPaused }));
+  }
+
   /** Retries the blocked streams, because the engine may have capacity again. */
   unblock(): void {
     if (this.#blocked.size === 0) return;
@@ -134,7 +138,7 @@ export class StreamSender {
   /** Sends up to one quantum. Returns false if the engine did not accept all of it. */
   #flushStream(stream: QuicStream): boolean {
     const { queue } = stream;
-    if (stream.isWireSendDone || queue.bytes === 0) return true;
+    if (stream.isWireSendDone || stream.isPaused || queue.bytes === 0) return true;
     const bytes = queue.peek(scratch);
     const last = stream.isQueueFinal && bytes.length === queue.bytes;
     this.hasWritten = true;

@@ -18,11 +18,14 @@ export type ControlMessage =
   /** The total number of streams of each kind that the recipient may open on this connection. */
   | { readonly type: "credit"; readonly bidirectional: number; readonly unidirectional: number }
   /** The sender has stopped reading (`stop`) or writing (`reset`) a stream. */
-  | { readonly type: "stop" | "reset"; readonly streamId: number; readonly code: number };
+  | { readonly type: "stop" | "reset"; readonly streamId: number; readonly code: number }
+  /** The recipient must stop sending on a stream that is not being read, or may continue. */
+  | { readonly type: "pause"; readonly streamId: number; readonly isPaused: boolean };
 
 const creditType = 1;
 const stopType = 2;
 const resetType = 3;
+const pauseType = 4;
 const maxMessageBytes = 1 + 2 * maxVarintBytes;
 
 function encode(type: number, first: number, second: number): Uint8Array {
@@ -35,7 +38,15 @@ function encode(type: number, first: number, second: number): Uint8Array {
 export function encodeControl(message: ControlMessage): Uint8Array {
   if (message.type === "credit")
     return encode(creditType, message.bidirectional, message.unidirectional);
+  if (message.type === "pause")
+    return encode(pauseType, message.streamId, Number(message.isPaused));
   return encode(message.type === "stop" ? stopType : resetType, message.streamId, message.code);
+}
+
+function decode(type: number, first: number, second: number): ControlMessage {
+  if (type === creditType) return { type: "credit", bidirectional: first, unidirectional: second };
+  if (type === pauseType) return { type: "pause", streamId: first, isPaused: second !== 0 };
+  return { type: type === stopType ? "stop" : "reset", streamId: first, code: second };
 }
 
 /** Decodes a control stream that arrives in arbitrary chunks. */
@@ -59,7 +70,7 @@ export class ControlDecoder {
     let start = reader.offset;
     while (start < all.length) {
       const type = reader.byte();
-      if (type < creditType || type > resetType) return `control message of unknown type ${type}`;
+      if (type < creditType || type > pauseType) return `control message of unknown type ${type}`;
       const [first, second] = [reader.varint(), reader.varint()];
       if (reader.failed) {
         if (all.length - start >= maxMessageBytes)
@@ -67,11 +78,7 @@ export class ControlDecoder {
         break;
       }
       start = reader.offset;
-      onMessage(
-        type === creditType
-          ? { type: "credit", bidirectional: first, unidirectional: second }
-          : { type: type === stopType ? "stop" : "reset", streamId: first, code: second },
-      );
+      onMessage(decode(type, first, second));
     }
     this.#rest = all.slice(start);
     return null;

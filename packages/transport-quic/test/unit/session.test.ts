@@ -88,6 +88,7 @@ const owner: QuicStreamOwner = {
   sendBufferBytes: 100,
   markSendable: () => undefined,
   queueAbort: () => undefined,
+  queuePause: () => undefined,
   receive: () => null,
   onFinished: () => undefined,
   removeIfDone: () => undefined,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
 import type { CaseTable, Harness, Pair } from "./harness.js";
 import { withCode } from "./harness.js";
-import { StreamProbe } from "./stream-probe.js";
+import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
 
 /** `openStream()` must throw before more than this many streams are open. */
 const maxOpenStreams = 20_000;
@@ -94,6 +94,27 @@ export const creditCases: CaseTable = {
     await sendBeyondWindows(harness, await harness.pair(), "read", (acceptor) =>
       acceptor.startReading(),
     );
+  },
+
+  async "does not let unread streams block others after much traffic"(harness) {
+    const pair = await harness.pair();
+    await sendBeyondWindows(harness, pair, "read", (acceptor) => acceptor.startReading());
+    const bytes = pattern(8 * piece);
+    const unread = [];
+    for (let count = 0; count < 6; count += 1) {
+      const { opener, acceptor } = await harness.open(pair, { acceptorReads: false });
+      opener.stream.write(bytes);
+      unread.push({ opener, acceptor });
+      await harness.sleep();
+    }
+    const free = await harness.open(pair);
+    free.opener.stream.write(bytes);
+    await harness.end(free.opener, free.acceptor);
+    for (const { opener, acceptor } of unread) {
+      acceptor.startReading();
+      await harness.end(opener, acceptor);
+      assertSameBytes(acceptor.bytes(), bytes, "received after a pause");
+    }
   },
 
   async "returns the credit of unread bytes when a stream is aborted"(harness) {
