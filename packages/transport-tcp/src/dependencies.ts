@@ -81,7 +81,7 @@ export interface TlsSocket {
 
 /** Options of {@link TlsSockets.connect}. */
 export interface TlsDial {
-  /** An IP address. */
+  /** An IP address, or a socket path. */
   readonly host: string;
   readonly port: number;
   readonly context: TlsContext;

@@ -30,8 +30,14 @@ export function parseListenAddress(address: string): HostPort | null {
   return parseAddress(address.replace(/^:?(?=\d+$)/, "127.0.0.1:"), { minPort: 0 });
 }
 
-/** The inverse of {@link parseAddress}. */
+/** Whether `address` is the path of a Unix socket (`/a`, `./a`) or of a Windows named pipe. */
+export function isSocketPath(address: string): boolean {
+  return /^(\.{0,2}\/|\\\\[.?]\\pipe\\)[^\0]+$/.test(address);
+}
+
+/** The inverse of {@link parseAddress}. A socket path as `host` has no port. */
 export function formatAddress(host: string, port: number): string {
+  if (isSocketPath(host)) return host;
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 

@@ -3,6 +3,7 @@ export {
   formatAddress,
   type HostPort,
   isLoopback,
+  isSocketPath,
   parseAddress,
   parseListenAddress,
 } from "./address.js";

@@ -12,6 +12,7 @@ import {
   type HostPort,
   hasTransportCode,
   isLoopback,
+  isSocketPath,
   noopLogger,
   parseAddress,
   TransportError,
@@ -32,6 +33,9 @@ import type { TransportContext } from "./context.js";
 import { validateCredentials } from "./credentials.js";
 import { Dial } from "./dial.js";
 import { TrustStore } from "./trust-store.js";
+
+/** The limit of macOS, which is the lowest. Node.js may silently truncate a longer path. */
+const maxSocketPathBytes = 103;
 
 /** Implements `connect()` and `close()` for both transports. Subclasses manage the sockets. */
 export abstract class BaseTransport<Config extends TlsTransportConfig, C extends BaseConnection> {
@@ -86,13 +90,23 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
   }
 
   async resolve(address: string): Promise<readonly string[]> {
-    const { host, port } = parseSocketAddress(address, 1);
+    const { host, port } = this.#parse(address, 1);
     return (await this.#resolve(host)).map((one) => formatAddress(one.host, port));
+  }
+
+  /** Parses `host:port`. On TCP, a socket path becomes the host, with port 0. */
+  #parse(address: string, minPort: 0 | 1): HostPort {
+    if (this.context.network !== "TCP" || !isSocketPath(address))
+      return parseSocketAddress(address, minPort);
+    const { length } = new TextEncoder().encode(address);
+    if (length <= maxSocketPathBytes) return { host: address, port: 0 };
+    const message = `The socket path '${address}' has ${length} bytes, but the limit is ${maxSocketPathBytes}. Use a shorter or relative path, or a symbolic link to its directory.`;
+    throw new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message);
   }
 
   async #dial(dial: Dial<C>): Promise<void> {
     checkArgument("connect()", "address", dial.address, aString);
-    const { host, port } = parseSocketAddress(dial.address, 1);
+    const { host, port } = this.#parse(dial.address, 1);
     await this.prepare();
     dial.isResolving = true;
     const remotes = await this.#resolve(host);
@@ -113,7 +127,7 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     open: (local: ResolvedHost, port: number) => Promise<T>,
   ): Promise<T> {
     this.checkOpen();
-    const { host, port } = parseSocketAddress(address, 0);
+    const { host, port } = this.#parse(address, 0);
     await this.prepare();
     const rank = (one: ResolvedHost): number => Number(isLoopback(one.host));
     let failure: unknown;
@@ -134,6 +148,7 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
 
   async #resolve(host: string): ReturnType<ResolveHost> {
     this.checkOpen();
+    if (isSocketPath(host)) return [{ host, family: 4 }];
     try {
       const pending = this.#lookups.get(host);
       if (pending !== undefined) return await pending.result;
@@ -224,10 +239,15 @@ export abstract class BaseTransport<Config extends TlsTransportConfig, C extends
     const { code, syscall } = Object(cause) as NodeJS.ErrnoException;
     const options = { cause, details: { address } };
     if (code === "EADDRINUSE") {
-      const message = `${address} is in use by another socket. Stop the process that owns it, or listen on another port (0 picks a free one).`;
+      const message = isSocketPath(host)
+        ? `${address} is in use by another socket or a file. Stop the process that owns it, or use another path.`
+        : `${address} is in use by another socket. Stop the process that owns it, or listen on another port (0 picks a free one).`;
       return new TransportError("OCTOPII_TRANSPORT_ADDRESS_IN_USE", message, options);
     }
-    const message = `Cannot bind to ${address}: ${syscall ? code : describeCause(cause)}. Check that the address belongs to this machine and that the process has permission to use it.`;
+    const check = isSocketPath(host)
+      ? "its directory exists"
+      : "the address belongs to this machine";
+    const message = `Cannot bind to ${address}: ${syscall ? code : describeCause(cause)}. Check that ${check} and that the process has permission to use it.`;
     return new TransportError("OCTOPII_TRANSPORT_INVALID_CONFIGURATION", message, options);
   }
 }

@@ -8,7 +8,7 @@ import {
   type SecureContext,
   type Server as TlsServerSocket,
 } from "node:tls";
-import { checkArgument, formatAddress, rule } from "@octopii/common";
+import { checkArgument, formatAddress, isSocketPath, rule } from "@octopii/common";
 import type { DuplexListener, DuplexTransport } from "@octopii/interfaces";
 import { HandshakeQueue, QueuedSocket, type RawSocket } from "@octopii/system";
 import type {
@@ -21,6 +21,7 @@ import type {
   TlsSockets,
 } from "../dependencies.js";
 import { DuplexSocket } from "./duplex-socket.js";
+import { listenOnPath } from "./listen-on-path.js";
 import { getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
 
 /**
@@ -96,8 +97,7 @@ export class NodeTlsSockets implements TlsSockets {
       custom && new DuplexSocket((signal) => custom.dial({ address, host, port, signal }));
     const tls = connect({
       socket: stream,
-      host,
-      port,
+      ...(isSocketPath(host) ? { path: host } : { host, port }),
       secureContext: secure,
       servername: serverName,
       ALPNProtocols: [applicationProtocol],
@@ -162,15 +162,17 @@ async function listenOnTcp(
   acceptor: TlsAcceptor,
   isBackground: boolean,
 ): Promise<DuplexListener> {
+  const isPath = isSocketPath(host);
   const server = createServer({ noDelay: true }, (tcp) =>
-    acceptor.accept(isBackground ? tcp.unref() : tcp, getRemoteAddress(tcp)),
+    acceptor.accept(isBackground ? tcp.unref() : tcp, isPath ? host : getRemoteAddress(tcp)),
   );
+  if (isPath) await listenOnPath(server, host);
   // Workers of node:cluster may share a fixed port, but port 0 must select a free one.
-  await once(server.listen({ host, port, backlog, exclusive: port === 0 }), "listening");
+  else await once(server.listen({ host, port, backlog, exclusive: port === 0 }), "listening");
   if (isBackground) server.unref();
   // An error such as EMFILE loses one connection. The listener keeps running.
   server.on("error", () => undefined);
-  const bound = server.address() as AddressInfo;
+  const bound = isPath ? { address: host, port } : (server.address() as AddressInfo);
   // The callback of `close` would wait for all open connections.
   return { host: bound.address, port: bound.port, close: () => void server.close() };
 }
