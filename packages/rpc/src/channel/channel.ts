@@ -8,6 +8,7 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  isSocketPath,
   maxTimerMs,
   noopLogger,
   OptionValidator,
@@ -34,13 +35,19 @@ import { UnaryCall } from "./unary-call.js";
 
 const aTransport = withMethods("a transport", "connect", "close");
 const anAddress = rule(
-  "host:port",
-  (value) => typeof value === "string" && parseAddress(value, { minPort: 1 }) !== null,
+  "host:port or a socket path",
+  (value) =>
+    typeof value === "string" &&
+    (isSocketPath(value) || parseAddress(value, { minPort: 1 }) !== null),
 );
 const optionRules = {
   addresses: rule(
-    "a non-empty array of host:port strings",
+    "a non-empty array of host:port strings or socket paths",
     (value) => Array.isArray(value) && value.length > 0 && value.every(anAddress.accepts),
+  ),
+  loadBalancing: rule(
+    '"pick-first" or "round-robin"',
+    (value) => value === "pick-first" || value === "round-robin",
   ),
   connectTimeoutMs: between(1, maxTimerMs),
   maxBackoffMs: between(1, maxTimerMs),
@@ -62,12 +69,18 @@ export function createChannel(options: ChannelOptions, dependencies: ChannelDepe
   checkArgument("createChannel()", "options", options, anObject);
   checkDependencies("createChannel()", dependencies, { transport: aTransport, policy: anObject });
   checkArgument("createChannel()", "dependencies.transport", dependencies?.transport, aTransport);
-  const { addresses, connectTimeoutMs = 2_000, maxBackoffMs = 1_000, ...limits } = options;
+  const {
+    addresses,
+    loadBalancing = "pick-first",
+    connectTimeoutMs = 2_000,
+    maxBackoffMs = 1_000,
+    ...limits
+  } = options;
   new OptionValidator()
-    .check({ addresses, connectTimeoutMs, maxBackoffMs }, optionRules)
+    .check({ addresses, loadBalancing, connectTimeoutMs, maxBackoffMs }, optionRules)
     .include(() => resolveRpcOptions(limits))
     .throwIfInvalid("channel");
-  const own = { addresses: [...new Set(addresses)], connectTimeoutMs, maxBackoffMs };
+  const own = { addresses: [...new Set(addresses)], loadBalancing, connectTimeoutMs, maxBackoffMs };
   return new FailoverChannel(own, resolveRpcOptions(limits), dependencies);
 }
 

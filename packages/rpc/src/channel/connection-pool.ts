@@ -41,6 +41,7 @@ export interface PoolSettings {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly addresses: readonly string[];
+  readonly loadBalancing: "pick-first" | "round-robin";
   readonly connectTimeoutMs: number;
   readonly maxBackoffMs: number;
 }
@@ -72,23 +73,52 @@ export class ConnectionPool {
   readonly #links = new Map<string, Link>();
   readonly #dials = new Map<string, Promise<Link>>();
   readonly #backoffs = new Map<string, Backoff>();
-  /** Until when failover skips each abandoned address. */
+  /** Until when each abandoned address is skipped, or with round robin each failed one. */
   readonly #skippedUntil = new Map<string, number>();
   readonly #moveListeners = new Set<() => void>();
   /** Whether any server has ever accepted a connection. */
   #wasAccepted = false;
+  /** The index of the server that round robin tried last. */
+  #turn: number;
 
   constructor(settings: PoolSettings) {
     this.#settings = settings;
     const { addresses, random } = settings;
     this.#servers = new ServerList(addresses, settings, (address) => this.#release(address));
     // A random start spreads clients with the same list across the servers.
-    this.preferred = addresses[random.uint32() % addresses.length] as string;
+    this.#turn = random.uint32() % addresses.length;
+    this.preferred = addresses[this.#turn] as string;
   }
 
-  /** Returns the open connection to `pinned`, or else to the preferred address. */
+  /** Returns the open connection to `pinned`, or else the one for the next call. */
   find(pinned: string | undefined): Link | undefined {
-    return this.#links.get(pinned ?? this.preferred);
+    if (pinned !== undefined || this.#settings.loadBalancing === "pick-first")
+      return this.#links.get(pinned ?? this.preferred);
+    return this.#rotate() ?? this.#links.get(this.preferred);
+  }
+
+  /** Returns the next usable connection, and dials the unconnected servers that it passes. */
+  #rotate(): Link | undefined {
+    const { servers } = this.#servers;
+    for (let tried = 0; tried < servers.length; tried += 1) {
+      this.#turn = (this.#turn + 1) % servers.length;
+      const address = servers[this.#turn] as string;
+      if (this.#isSkipped(address)) continue;
+      const link = this.#links.get(address);
+      if (link !== undefined && !link.client.hasGoneAway) return link;
+      if (!this.#dials.has(address)) this.#getLink(address, false).catch(() => this.#skip(address));
+    }
+    return undefined;
+  }
+
+  #skip(address: string): void {
+    const { clock, connectTimeoutMs } = this.#settings;
+    this.#skippedUntil.set(address, clock.now() + connectTimeoutMs);
+  }
+
+  #isSkipped(address: string): boolean {
+    const until = this.#skippedUntil.get(address);
+    return until !== undefined && this.#settings.clock.now() < until;
   }
 
   /** The configured addresses, and the records of each name that has several. */
@@ -115,8 +145,7 @@ export class ConnectionPool {
 
   /** Implements `Channel.abandon`. */
   abandon(address: string, reason: string): void {
-    const { clock, connectTimeoutMs } = this.#settings;
-    this.#skippedUntil.set(address, clock.now() + connectTimeoutMs);
+    this.#skip(address);
     this.failOverFrom(address);
     const link = this.#links.get(address);
     if (link === undefined) return;
@@ -134,14 +163,12 @@ export class ConnectionPool {
   /** Prefers a later address, unless another call has already moved on from `address`. */
   failOverFrom(address: string, steps = 1): void {
     const { addresses } = this;
-    const { clock } = this.#settings;
+    if (this.#settings.loadBalancing === "round-robin") this.#skip(address);
     if (this.preferred !== address) return;
     this.#servers.refresh(address);
     const at = (addresses.indexOf(address) + steps) % addresses.length;
     const order = [...addresses.slice(at), ...addresses.slice(0, at)];
-    const isUsable = (one: string): boolean =>
-      clock.now() >= (this.#skippedUntil.get(one) ?? Number.NEGATIVE_INFINITY);
-    this.preferred = order.find(isUsable) ?? (order[0] as string);
+    this.preferred = order.find((one) => !this.#isSkipped(one)) ?? (order[0] as string);
   }
 
   /** Returns the jittered delay after a number of consecutive failures. */
@@ -296,6 +323,8 @@ interface Name {
  */
 class ServerList {
   addresses: readonly string[];
+  /** `addresses` without the names that have records, so that each server appears once. */
+  servers: readonly string[];
   readonly #names: readonly Name[];
   readonly #dependencies: { readonly transport: Transport; readonly clock: Clock };
   readonly #release: (address: string) => boolean;
@@ -307,6 +336,7 @@ class ServerList {
     release: (address: string) => boolean,
   ) {
     this.addresses = configured;
+    this.servers = configured;
     const refreshAt = Number.NEGATIVE_INFINITY;
     this.#names = configured.map((address) => ({ address, records: [], refreshAt }));
     this.#dependencies = dependencies;
@@ -337,6 +367,10 @@ class ServerList {
     const kept = name.records.filter((one) => current.includes(one) || !this.#release(one));
     name.records = [...new Set([...kept, ...current])];
     this.addresses = [...new Set(this.#names.flatMap((one) => [one.address, ...one.records]))];
+    const servers = this.#names.flatMap((one) =>
+      one.records.length > 0 ? one.records : one.address,
+    );
+    this.servers = [...new Set(servers)];
   }
 }
 

@@ -7,10 +7,16 @@ import type { ChannelPolicy } from "./policy.js";
 /** Options of `createChannel`. */
 export interface ChannelOptions extends RpcOptions {
   /**
-   * The `host:port` of each equivalent server. The channel starts with a random one. A name with
-   * several IPv4 or several IPv6 addresses counts as several servers.
+   * The `host:port` or socket path of each equivalent server. The channel starts with a random one.
+   * A name with several IPv4 or several IPv6 addresses counts as several servers.
    */
   readonly addresses: readonly string[];
+  /**
+   * `pick-first` uses one server until it fails. `round-robin` connects to all, and sends each call
+   * or stream to the next connected one; it skips a server for `connectTimeoutMs` after a failure.
+   * Default: `pick-first`.
+   */
+  readonly loadBalancing?: "pick-first" | "round-robin";
   /**
    * The timeout for dialing one server; the next one is dialed in parallel after 250 ms. When a
    * call has had no response for this long, later calls go to the next server. Default: 2,000.
@@ -66,7 +72,8 @@ export interface Channel extends CallTarget<ChannelCallOptions> {
   readonly addresses: readonly string[];
   /**
    * The address that the next call tries first. Assign one of `addresses` to move later calls
-   * there, and the calls that are waiting to connect or retry.
+   * there, and the calls that are waiting to connect or retry. With `round-robin`, it applies only
+   * while no server is usable.
    */
   preferredAddress: string;
   /**

@@ -10,8 +10,13 @@ import { createServiceClient, type ServiceClient } from "./service-client.js";
 
 /** Options of {@link connect}. */
 export interface ConnectOptions extends TransportOptions, ServiceOptions {
-  /** The `host:port` of each server. The client uses one at a time and fails over to the next. */
+  /** The `host:port` or socket path of each server. */
   readonly addresses: readonly string[];
+  /**
+   * `pick-first` uses one server at a time and fails over to the next. `round-robin` sends each
+   * call to the next connected server. Default: `pick-first`.
+   */
+  readonly loadBalancing?: "pick-first" | "round-robin";
   /** Timeouts and resource limits. Default: `rpcDefaults`. */
   readonly limits?: RpcOptions;
 }
@@ -34,12 +39,21 @@ export async function connect<Definition extends Service>(
   service: Definition,
   options: ConnectOptions,
 ): Promise<ConnectedClient<Definition>> {
-  checkEndpointOptions("connect()", options, { addresses: arrayOf(aString) });
-  const { addresses, interceptors = [], logger = errorLogger, limits } = options;
+  checkEndpointOptions("connect()", options, {
+    addresses: arrayOf(aString),
+    loadBalancing: aString,
+  });
+  const {
+    addresses,
+    loadBalancing = "pick-first",
+    interceptors = [],
+    logger = errorLogger,
+    limits,
+  } = options;
   checkArgument("connect()", "options.addresses", addresses, arrayOf(aString));
   const transport = await loadTransport(options);
   try {
-    const channel = createChannel({ ...limits, addresses }, { transport, logger });
+    const channel = createChannel({ ...limits, addresses, loadBalancing }, { transport, logger });
     const close = (closeOptions?: CloseOptions) => channel.close(closeOptions);
     const client = createServiceClient(channel, service, { interceptors });
     return { ...client, close, [Symbol.asyncDispose]: close };

@@ -12,7 +12,7 @@ import { registerService, type ServiceHandlers, type ServiceOptions } from "./re
 
 /** Options of {@link serve}. */
 export interface ServeOptions extends TransportOptions, ServiceOptions {
-  /** The `host:port` to listen on. Port 0 selects a free port. */
+  /** The `host:port` or socket path to listen on. Port 0 selects a free port. */
   readonly address: string;
   /** Timeouts and resource limits. Default: `rpcDefaults`. */
   readonly limits?: RpcOptions;
