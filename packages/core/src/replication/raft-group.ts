@@ -84,18 +84,16 @@ export class RaftGroup {
     addressBook: AddressBook,
     alarms: Alarms,
     history: StoredHistory,
-    log: LogStorage,
-    checkpointer: Checkpointer | null,
-    dependencies: BaseDependencies,
+    own: { log: LogStorage; checkpointer: Checkpointer | null; dependencies: BaseDependencies },
   ) {
-    this.#dependencies = dependencies;
-    this.#checkpointer = checkpointer;
+    this.#dependencies = own.dependencies;
+    this.#checkpointer = own.checkpointer;
     this.raft = raft;
     this.stateMachine = stateMachine;
     this.addressBook = addressBook;
     this.alarms = alarms;
     this.history = history;
-    this.#log = log;
+    this.#log = own.log;
   }
 
   /** Restores `machine` from the latest snapshot and the log, and starts Raft. */
@@ -163,16 +161,8 @@ export class RaftGroup {
       throw error;
     });
     checkDivergence(raft, alarms);
-    return new RaftGroup(
-      raft,
-      replicated,
-      addressBook,
-      alarms,
-      history,
-      storage,
-      checkpointer,
-      deps,
-    );
+    const own = { log: storage, checkpointer, dependencies: deps };
+    return new RaftGroup(raft, replicated, addressBook, alarms, history, own);
   }
 
   get isLogEmpty(): boolean {
