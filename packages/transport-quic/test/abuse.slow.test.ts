@@ -339,8 +339,8 @@ describe("a QUIC listener under attack", () => {
     const piece = new Uint8Array(16 * 1024);
     const streams = Array.from({ length: 100 }, () => connection.openStream("unread"));
     for (const stream of streams) while (stream.write(piece));
+    await until(() => held.length > 10);
     await new Promise((resolve) => setTimeout(resolve, 300));
-    expect(held.length).toBeGreaterThan(10);
     expect(residentBytes() - before).toBeLessThan(96 * mebibyte);
     // The window is per connection, so another peer is not affected.
     const other = await (await nodes.node(3)).connect(address);
