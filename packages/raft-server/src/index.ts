@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export type { Membership } from "./membership/membership.js";
 export type { MemberAddress } from "./network/peers/peers.js";
 export {
   type RaftServer,

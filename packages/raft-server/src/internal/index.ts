@@ -6,6 +6,7 @@
 
 export { BootstrapProtocol, type BootstrapState } from "../bootstrap/bootstrap-protocol.js";
 export { AddressBook } from "../membership/address-book.js";
+export { createMembership } from "../membership/membership.js";
 export { Peers } from "../network/peers/peers.js";
 export { SnapshotTransfers } from "../network/snapshot-transfers.js";
 export { raftProtocol, TransportPeerNetwork } from "../network/transport-peer-network.js";

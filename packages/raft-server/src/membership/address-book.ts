@@ -1,4 +1,13 @@
-import { concatBytes, readU32, readU64, toDataView, writeU32, writeU64 } from "@octopii/common";
+import {
+  concatBytes,
+  type Rule,
+  readU32,
+  readU64,
+  rule,
+  toDataView,
+  writeU32,
+  writeU64,
+} from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { decodeConfiguration, type Entry, listMembers } from "@octopii/raft";
 import { decodeConfigurationChange, maxChangeContextBytes } from "@octopii/raft/internal";
@@ -15,6 +24,12 @@ const formatVersion = 1;
 const memberHeaderBytes = 10;
 /** Set in the length field of a secondhand address. */
 const secondhandFlag = 0x8000;
+
+/** Accepts what a change context can carry. */
+export const anAddress: Rule = rule(
+  `one line of 1 to ${maxAddressBytes} characters`,
+  (value) => typeof value === "string" && /^.+$/.test(value) && value.length <= maxAddressBytes,
+);
 
 /**
  * The address of each member: the one recorded by membership changes, or else the configured one.
@@ -99,7 +114,7 @@ export class AddressBook {
       this.#secondhand.delete(nodeId);
     }
     for (const line of others) {
-      const [word, known] = line.split(" ");
+      const [, word, known] = /^(\d+) (.+)$/.exec(line) ?? [];
       const id = Number(word);
       // An address recorded by the member's own change is newer than a secondhand one.
       if (known === undefined || (this.#replicated.has(id) && !this.#secondhand.has(id))) continue;

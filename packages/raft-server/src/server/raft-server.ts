@@ -22,6 +22,9 @@ import {
 import { resolveDependencies, resolveRaftNodeOptions } from "@octopii/raft/internal";
 import { printToStderr } from "@octopii/system";
 import { BootstrapProtocol } from "../bootstrap/bootstrap-protocol.js";
+import { addAddressBook } from "../membership/add-address-book.js";
+import { AddressBook, anAddress } from "../membership/address-book.js";
+import { createMembership, type Membership } from "../membership/membership.js";
 import { closeCodes } from "../network/peers/close-codes.js";
 import type { LinkDependencies } from "../network/peers/link-types.js";
 import { type MemberAddress, Peers } from "../network/peers/peers.js";
@@ -37,8 +40,8 @@ export interface RaftServerOptions extends RaftNodeOptions {
   /** This node's ID, as in its certificate. */
   readonly id: NodeId;
   /**
-   * Every node that may connect, including this one. They are the voters of a new cluster, which
-   * forms once all of them run with the same IDs.
+   * This node and the members to dial first. They are the voters of a new cluster, which forms once
+   * all of them run with the same IDs. Later changes replicate their addresses.
    */
   readonly members: readonly MemberAddress[];
   /** Default: this node's address in `members`. */
@@ -58,8 +61,10 @@ export interface RaftServerDependencies<Result>
 }
 
 /** A Raft node with its storage and connections. */
-export interface RaftServer<Result> {
+export interface RaftServer<Result> extends Membership {
   readonly node: RaftNode<Result>;
+  /** Returns a node's replicated address, or else the one in `members`, or else null. */
+  getAddress(id: NodeId): string | null;
   /** Closes the node, the transport and the WAL. Repeated calls return the same promise. */
   readonly close: () => Promise<void>;
 }
@@ -69,7 +74,7 @@ const headerBytes = 64 * 1024;
 const call = "startRaftServer()";
 const aMember = rule(
   "{ id, address }",
-  (value) => integer(1).accepts(Object(value).id) && aString.accepts(Object(value).address),
+  (value) => integer(1).accepts(Object(value).id) && anAddress.accepts(Object(value).address),
 );
 
 /**
@@ -114,38 +119,45 @@ export async function startRaftServer<Result>(
     const own = { owner: `node ${id} of ${cluster}`, voters };
     const record = await loadMemberRecord(wal, own, (await snapshots.list(0)).length > 0);
     const { peers, network } = createNetwork(config, { ...shared, transport, warnAfterMs: 3_000 });
+    const book = new AddressBook(config.members);
+    const dialMembers = (): void => peers.setMembers(book.members());
+    const stateMachine = await addAddressBook(given.stateMachine, book, snapshots, dialMembers);
     const node = await openRaftNode(
       { id, configuration: { ...emptyConfiguration, voters: record.voters }, recoverIfEmpty: true },
-      { ...shared, storage, snapshots, network },
+      { ...shared, stateMachine, storage, snapshots, network },
       config.raft,
       onEvent,
     );
-    const bootstrap = createBootstrap(id, record, { ...shared, node, peers, wal });
+    const bootstrap = createBootstrap(id, record, { ...shared, node, peers, wal, book });
     closers.unshift(
       () => bootstrap.close(),
       () => node.close(),
       () => peers.close(),
     );
     bootstrap.start();
-    // A node without a leader may have missed the entry that added the sender.
-    network.accepts = (from) =>
-      bootstrap.identity.clusterId !== 0 &&
-      (node.isMember(from) || node.leaderId === from || node.leaderId === 0);
+    guardPeers(config, { node, peers, network, book, bootstrap });
     await transport.listen({
       address: config.listenAddress,
       onConnection: (connection) => {
         if (peers.admit(connection)) peers.accept(connection);
       },
     });
-    peers.setMembers(options.members);
+    dialMembers();
     bootstrap.watch();
-    return { node, close };
+    return {
+      ...createMembership(node, book),
+      getAddress: (id) => book.getAddress(id),
+      node,
+      close,
+    };
   } catch (error) {
     // Report the original error, not a failure to close.
     await close().catch(() => undefined);
     throw error;
   }
 }
+
+type ServerConfig = ReturnType<typeof resolveServerOptions>;
 
 function resolveServerOptions(options: RaftServerOptions, wal: WriteAheadLog) {
   checkArgument(call, "options", options, anObject);
@@ -170,7 +182,15 @@ function resolveServerOptions(options: RaftServerOptions, wal: WriteAheadLog) {
     maxBatchBytes,
     maxQueuedBytes: 2 * raft.maxInflightBytes,
   };
-  return { cluster, id, voters, raft, limits, listenAddress: listenAddress ?? own.address };
+  return {
+    cluster,
+    id,
+    members,
+    voters,
+    raft,
+    limits,
+    listenAddress: listenAddress ?? own.address,
+  };
 }
 
 /** Runs the bootstrap protocol on the member record in the WAL. */
@@ -181,9 +201,10 @@ function createBootstrap(
     readonly node: Omit<RaftNode<unknown>, "propose">;
     readonly peers: Peers;
     readonly wal: WriteAheadLog;
+    readonly book: AddressBook;
   },
 ): BootstrapProtocol {
-  const { node, peers, wal, logger } = dependencies;
+  const { node, peers, wal, book, logger } = dependencies;
   const { voters } = stored;
   let record = stored;
   return new BootstrapProtocol(
@@ -198,7 +219,7 @@ function createBootstrap(
         return saving;
       },
       redial() {
-        for (const voter of voters) peers.refresh(voter);
+        for (const member of book.members()) peers.refresh(member.id);
       },
       warnWaiting: () =>
         logger.warn({}, "Not voting yet: a new cluster needs all members, and a repair a leader"),
@@ -209,23 +230,45 @@ function createBootstrap(
 }
 
 function createNetwork(
-  { cluster, id, voters, limits }: ReturnType<typeof resolveServerOptions>,
+  config: ServerConfig,
   dependencies: LinkDependencies,
 ): { peers: Peers; network: TransportPeerNetwork } {
   const backoff = { minMs: 100, maxMs: 500 };
-  const peers = new Peers({ cluster, id }, { acceptStream: () => false }, dependencies, backoff);
+  const peers = new Peers(config, { acceptStream: () => false }, dependencies, backoff);
   const network = new TransportPeerNetwork(
     (to) => peers.connectionTo(to),
-    limits,
+    config.limits,
     dependencies.logger,
     dependencies.clock,
   );
   peers.network = network;
+  return { peers, network };
+}
+
+/** Decides which nodes may connect, and whose Raft messages are accepted. */
+function guardPeers(
+  { cluster, voters: listed }: ServerConfig,
+  parts: ReturnType<typeof createNetwork> & {
+    readonly node: Omit<RaftNode<unknown>, "propose">;
+    readonly book: AddressBook;
+    readonly bootstrap: BootstrapProtocol;
+  },
+): void {
+  const { node, peers, network, book, bootstrap } = parts;
+  const hasCluster = (): boolean => bootstrap.identity.clusterId !== 0;
+  peers.isRemoved = (id) => book.removed.has(id) && !node.isMember(id);
   peers.admit = (connection) => {
-    const { peer } = connection;
-    if ((peer.cluster ?? cluster) === cluster && voters.includes(peer.nodeId ?? 0)) return true;
+    const { nodeId, cluster: named } = connection.peer;
+    // A new node adopts the cluster ID of its first peer, so that one must be listed.
+    const isAllowed = nodeId !== null && (hasCluster() || listed.includes(nodeId));
+    if (isAllowed && (named ?? cluster) === cluster) return true;
     connection.close(closeCodes.wrongNode, `not in the members of cluster ${cluster}`);
     return false;
   };
-  return { peers, network };
+  network.accepts = (from) => {
+    if (!hasCluster()) return false;
+    if (node.isMember(from) || node.leaderId === from) return true;
+    // A node without a leader may have missed the entry that added the sender.
+    return node.leaderId === 0 && (!book.removed.has(from) || listed.includes(from));
+  };
 }

@@ -13,7 +13,7 @@ export const asNode = (nodeId: number | null, cluster = "test") => ({
 });
 const command = Buffer.from("increment");
 
-function createCounter(): StateMachine<number> {
+export function createCounter(): StateMachine<number> {
   let count = 0;
   return {
     apply: (commands) => commands.map(() => ++count),

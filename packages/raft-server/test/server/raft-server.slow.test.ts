@@ -249,44 +249,52 @@ describe("recoverRaftServer()", () => {
   });
 });
 
-it.each<[string, PeerIdentity, number, boolean]>([
-  ["a member", asNode(2), 2, true],
-  ["a client", asNode(null), 2, false],
-  ["an unlisted node", asNode(4), 4, false],
-  ["a removed member", asNode(3), 3, false],
-  ["another cluster", asNode(2, "other"), 2, false],
-  ["a member under another ID", asNode(2), 3, false],
-])("accepts Raft traffic only from members: %s", async (_, identity, from, isAccepted) => {
-  const { world, findLeader, getServer, crash } = await startCluster();
-  await world.runUntilSettled(Promise.resolve((await findLeader())?.removeMember(3)));
-  await findLeader();
-  crash(3);
-  // Without a leader, the node can reject a non-member only by its `members` option.
-  if (identity.nodeId !== 3) crash(2);
-  await findLeader();
-  const { transport } = world.process("sender", { identity });
-  const connection = await world.runUntilSettled(transport.connect("n1:7000"));
-  const envelope = { group: 0, from, to: 1, term: 100 };
-  const send = async () => {
-    const stream = connection.openStream(raftProtocol, { unidirectional: true });
-    const frame = encodeMessages([
-      { ...envelope, type: "Heartbeat", commitIndex: 0, readRound: 0 },
+it.each<[string, PeerIdentity, number, boolean, boolean]>([
+  ["a member", asNode(2), 2, false, true],
+  ["a client", asNode(null), 2, false, false],
+  ["an unknown node", asNode(4), 4, true, false],
+  ["a possibly added node, without a leader", asNode(4), 4, false, true],
+  ["a removed member", asNode(3), 3, true, false],
+  ["a removed member, without a leader", asNode(3), 3, false, false],
+  ["another cluster", asNode(2, "other"), 2, false, false],
+  ["a member under another ID", asNode(2), 3, false, false],
+])(
+  "accepts Raft traffic only from members: %s",
+  async (_, identity, from, hasLeader, isAccepted) => {
+    const { world, findLeader, getServer, crash, start } = await startCluster();
+    await world.runUntilSettled(Promise.resolve((await findLeader())?.removeMember(3)));
+    await findLeader();
+    crash(3);
+    if (!hasLeader) {
+      await world.runUntilSettled(getServer(1).close());
+      crash(2);
+      await start(1, {}, { members: toMembers(1, 2) });
+    }
+    await findLeader();
+    const { transport } = world.process("sender", { identity });
+    const connection = await world.runUntilSettled(transport.connect("n1:7000"));
+    const envelope = { group: 0, from, to: 1, term: 100 };
+    const send = async () => {
+      const stream = connection.openStream(raftProtocol, { unidirectional: true });
+      const frame = encodeMessages([
+        { ...envelope, type: "Heartbeat", commitIndex: 0, readRound: 0 },
+      ]);
+      for (const chunk of addLengthPrefix(frame)) stream.write(chunk);
+      await new SnapshotTransfers(noopLogger, systemClock, async () => undefined).send(
+        connection,
+        { ...envelope, type: "InstallSnapshot", snapshot: { ...createMetadata(1), term: 1 } },
+        Readable.from([]),
+        new AbortController().signal,
+      );
+    };
+    const error = await world.runUntilSettled(captureError(send()));
+    await world.runFor(50);
+    expect([error === null, getServer(1).node.status().currentTerm === 100]).toEqual([
+      isAccepted,
+      isAccepted,
     ]);
-    for (const chunk of addLengthPrefix(frame)) stream.write(chunk);
-    await new SnapshotTransfers(noopLogger, systemClock, async () => undefined).send(
-      connection,
-      { ...envelope, type: "InstallSnapshot", snapshot: { ...createMetadata(1), term: 1 } },
-      Readable.from([]),
-      new AbortController().signal,
-    );
-  };
-  const error = await world.runUntilSettled(captureError(send()));
-  await world.runFor(50);
-  expect([error === null, getServer(1).node.status().currentTerm === 100]).toEqual([
-    isAccepted,
-    isAccepted,
-  ]);
-});
+  },
+);
 
 it("ignores a removed member's claim that its directory is outdated", async () => {
   const { world, findLeader, increment, crash } = await startCluster();

@@ -11,6 +11,7 @@ export {
   maxChangeContextBytes,
   maxConfigurationMembers,
 } from "../configuration/index.js";
+export { eagerIterator } from "../node/async-iterables.js";
 export { inconsistent } from "../node/load-node-start.js";
 export { resolveDependencies } from "../node/node-dependencies.js";
 export { resolveRaftNodeOptions } from "../node/node-options.js";

@@ -97,7 +97,7 @@ export class Peers {
    */
   setMembers(members: readonly MemberAddress[]): void {
     const self = this.#self;
-    if (self === null) return;
+    if (self === null || this.#isClosed) return;
     for (const { id, address } of members) {
       if (id === this.#id) continue;
       const link = this.#linkTo(id, self);
@@ -261,7 +261,7 @@ export class Peers {
     if (other !== recorded)
       logger.warn(
         { peer: peerId, recorded, configured: other },
-        'Peer is at its configured address, not its recorded one. Record it with "octopii members move"',
+        'Peer is at its configured address, not its recorded one. Record it with updateAddress() or "octopii members move"',
       );
     link.moveTo(other);
     link.dial();

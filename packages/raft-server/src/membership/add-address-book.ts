@@ -1,0 +1,58 @@
+import { andThen, ChunkReader, isIterable } from "@octopii/common";
+import type { SnapshotSource, SnapshotStorage, StateMachine } from "@octopii/raft";
+import { eagerIterator } from "@octopii/raft/internal";
+import type { AddressBook } from "./address-book.js";
+
+type Chunks = AsyncIterable<Uint8Array>;
+
+/** Returns a state machine that also maintains `book`, and stores it first in each snapshot. */
+export async function addAddressBook<Result>(
+  machine: StateMachine<Result>,
+  book: AddressBook,
+  snapshots: SnapshotStorage,
+  onChange: () => void,
+): Promise<Required<StateMachine<Result>>> {
+  async function read(chunks: Chunks, restore?: (rest: Chunks) => unknown): Promise<void> {
+    const reader = new ChunkReader(chunks);
+    try {
+      await book.restore(reader);
+      await restore?.(reader.remaining());
+    } finally {
+      await reader.end();
+    }
+    onChange();
+  }
+  // Raft restores no snapshot for a state machine that resumes, but the book needs it.
+  const newest = machine.resume && (await snapshots.list(0)).at(-1);
+  if (newest) await read(snapshots.read(0, newest.index));
+  return {
+    apply: (commands, onProgress) => machine.apply(commands, onProgress),
+    onApplied: (index, term) => machine.onApplied?.(index, term),
+    membershipApplied(entries) {
+      if (book.applyChanges(entries)) onChange();
+      machine.membershipApplied?.(entries);
+    },
+    resume() {
+      const point = machine.resume?.() ?? null;
+      for (const entry of point?.membershipEntries ?? [])
+        if (entry.index > (newest?.index ?? 0) && entry.index <= (point?.index ?? 0))
+          book.applyChanges([entry]);
+      return point;
+    },
+    snapshot: (signal) =>
+      andThen(machine.snapshot?.(signal) as SnapshotSource, (source): SnapshotSource => {
+        if (isIterable(source)) return prepend(book.encode(), source);
+        return { chunks: prepend(book.encode(), source.chunks), release: () => source.release?.() };
+      }),
+    restore: (chunks) => read(chunks, (rest) => machine.restore?.(rest)),
+  };
+}
+
+/** Not a generator, which would not close `chunks` if the reader stopped at `head`. */
+const prepend = (head: Uint8Array, chunks: Chunks): Chunks => ({
+  [Symbol.asyncIterator]() {
+    const rest = eagerIterator(chunks);
+    const first = [{ value: head }];
+    return { next: async () => first.pop() ?? rest.next(), return: rest.return };
+  },
+});
