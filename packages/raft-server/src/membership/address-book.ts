@@ -1,5 +1,6 @@
 import {
   concatBytes,
+  encodeListHeader,
   type Rule,
   readU32,
   readU64,
@@ -11,11 +12,14 @@ import {
 import type { NodeId } from "@octopii/interfaces";
 import { decodeConfiguration, type Entry, listMembers } from "@octopii/raft";
 import { decodeConfigurationChange, maxChangeContextBytes } from "@octopii/raft/internal";
-import { type ChunkReader, encodeListHeader } from "../../../internal/common/src/chunk-reader.js";
 import type { MemberAddress } from "../network/peers/peers.js";
 
-/** Structural, because each package bundles its own copy of the class. */
-type FieldReader = Pick<ChunkReader, "expect" | "expectVersion" | "expectCount">;
+/** Part of `ChunkReader`, of which each package bundles its own copy. */
+interface FieldReader {
+  expect(length: number): Promise<Uint8Array>;
+  expectVersion(items: string, expected: number): Promise<void>;
+  expectCount(items: string, max: number): Promise<number>;
+}
 
 /** Far more than any address needs. */
 const maxAddressBytes = 1_024;
