@@ -33,11 +33,10 @@ const billing = log.cursor("orders", "billing", { mode: "at-most-once" });
 console.log(`peek: ${texts(await billing.peek({ maxEntries: 2 }))}`); // does not advance the cursor
 console.log(`billing: ${texts(await billing.consume({ maxEntries: 2 }))}`);
 
-// At least once (the default): the position is saved every `persistEvery` entries. After a crash,
-// later entries are delivered again.
-const shipping = log.cursor("orders", "shipping", { persistEvery: 100 });
+// At least once (the default): entries are delivered again until `checkpoint()` acknowledges them.
+const shipping = log.cursor("orders", "shipping");
 console.log(`shipping: ${texts(await shipping.consume({ maxEntries: 3 }))}`);
-await shipping.checkpoint(); // saves the position now
+await shipping.checkpoint();
 
 // Entries and cursor positions survive a restart.
 await log.close();

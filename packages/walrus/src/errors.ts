@@ -17,6 +17,8 @@ export type WalrusErrorCode =
   | "OCTOPII_WALRUS_WRONG_LOG"
   /** A repair was interrupted while it replaced the files. Run it again. Nothing was changed. */
   | "OCTOPII_WALRUS_REPAIR_INTERRUPTED"
+  /** A repair may have lost entries of `details.topic`, and the loss has not been accepted. */
+  | "OCTOPII_WALRUS_DATA_LOSS"
   /** The directory is locked by another process, or by another open log in this one. */
   | "OCTOPII_WALRUS_LOCKED"
   /**

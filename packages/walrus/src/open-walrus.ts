@@ -23,6 +23,7 @@ import {
 } from "./recovery/directory.js";
 import { recoverTail, restoreMissingBits } from "./recovery/recover-tail.js";
 import { recover } from "./recovery/recovery.js";
+import { readLoss, type UnacceptedLoss } from "./recovery/unaccepted-loss.js";
 import { LogState } from "./state/log-state.js";
 import { Replayer } from "./tools/replay.js";
 import type { Corruption, Walrus, WalrusDependencies, WalrusStatus } from "./types.js";
@@ -118,6 +119,7 @@ interface Opened {
   readonly id: string;
   readonly segments: SegmentWriter;
   readonly active: ActiveSegment;
+  readonly loss: UnacceptedLoss | null;
   readonly recovery: WalrusStatus["recovery"];
 }
 
@@ -133,6 +135,7 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
     context.config.verifyOnOpen === "all" ? await verifyAll(files, context.logger) : [];
   const found = await recover(files);
   checkLogId(context, found && toHex(found.logId), files.contents.hasRepairMarker);
+  const loss = await readLoss(files);
   await lock.confirm();
   await removeTemporaries(files);
   const log = await restoreMissingBits(files, found, context.logger);
@@ -149,6 +152,7 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
       id: toHex(logId),
       segments,
       active,
+      loss,
       recovery: { clean: true, tornBytes: 0, deadCorruption },
     };
   }
@@ -174,6 +178,7 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
     id: toHex(logId),
     segments,
     active,
+    loss,
     recovery: { clean, tornBytes, deadCorruption },
   };
 }

@@ -191,5 +191,4 @@ export const readRules: Rules<ReadOptions> = { maxEntries: integer(1), maxBytes:
 export const tailRules: Rules<TailOptions> = { ...readRules, signal: aSignal };
 export const cursorRules: Rules<CursorOptions> = {
   mode: oneOf("at-most-once", "at-least-once"),
-  persistEvery: integer(1, 1e9),
 };

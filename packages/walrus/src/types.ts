@@ -75,20 +75,12 @@ export interface CursorOptions {
   /**
    * The delivery guarantee. Default `at-least-once`.
    *
-   * - `at-most-once`: `consume()` stores the new position durably before it returns the entries. No
-   *   entry is delivered twice, and a crash between the two steps skips those entries.
-   * - `at-least-once`: calling `consume()` acknowledges the previous batch. The position is stored
-   *   by the first `consume()` after `persistEvery` entries, sooner if a full log needs their
-   *   space, and by `checkpoint()`. `close()` stores the position before the last batch, which the
-   *   consumer may not have processed. After a restart, entries from the stored position are
-   *   redelivered.
+   * - `at-least-once`: reading acknowledges nothing. `consume()` returns the same entries again
+   *   until `checkpoint()` acknowledges them.
+   * - `at-most-once`: `consume()` acknowledges the entries durably before it returns them. No entry
+   *   is delivered twice, and a crash or an error in the consumer skips the rest of the batch.
    */
   readonly mode?: "at-most-once" | "at-least-once" | undefined;
-  /**
-   * For `at-least-once`: how many entries are delivered between stores. 1 to 1,000,000,000. Default
-   * 1,000.
-   */
-  readonly persistEvery?: number | undefined;
 }
 
 /**
@@ -99,21 +91,23 @@ export interface CursorOptions {
 export interface Cursor {
   readonly topic: string;
   readonly name: string;
-  /** The index of the next entry to deliver. */
+  /** The index of the first unacknowledged entry, at which the next read starts. */
   readonly position: number;
   /**
-   * Returns the next entries without advancing the position.
+   * Returns the entries from the position on. Unlike `consume()`, it affects no later call.
    * @throws {WalrusError} as {@link Walrus.read}
    */
   peek(options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
-   * Returns the next entries and advances the position past them. Returns an empty array if there
-   * are none, or if back truncations keep replacing all of them.
+   * Returns the entries from the position on, as the batch for `checkpoint()` to acknowledge. Only
+   * an `at-most-once` cursor advances by itself. Returns an empty array if there are no entries, or
+   * if back truncations keep replacing all of them.
    * @throws {WalrusError} as {@link Walrus.read} and {@link Walrus.append}
    */
   consume(options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
-   * Stores the current position durably.
+   * Acknowledges the batch that the last `consume()` returned, and stores the position durably.
+   * Call it after processing the whole batch. Concurrent consumers must not share a cursor.
    * @throws {WalrusError} as {@link Walrus.append}
    */
   checkpoint(): Promise<void>;
@@ -242,7 +236,7 @@ export interface Walrus extends WriteAheadLog {
    * Reads entries starting at `from`, oldest first, and verifies their checksums. Returns at least
    * one entry if any exists.
    * @throws {WalrusError} `OCTOPII_WALRUS_TRUNCATED` if `from` is below the topic's first,
-   *   `OCTOPII_WALRUS_CORRUPT`, `_IO_FAILED`, `_POISONED`, `_CLOSED`
+   *   `OCTOPII_WALRUS_CORRUPT`, `_DATA_LOSS`, `_IO_FAILED`, `_POISONED`, `_CLOSED`
    */
   read(topic: string, from: number, options?: ReadOptions): Promise<WalrusEntry[]>;
   /**

@@ -9,6 +9,7 @@ import { SegmentFiles } from "./read/segment-files.js";
 import { ChangeNotifier, TailIterator } from "./read/tail-iterator.js";
 import { Reclaimer } from "./reclaim/reclaimer.js";
 import { Rewriter } from "./reclaim/rewriter.js";
+import { checkNoLoss, type UnacceptedLoss } from "./recovery/unaccepted-loss.js";
 import type { LogState } from "./state/log-state.js";
 import type { LiveCursor } from "./state/topic-index.js";
 import type {
@@ -50,6 +51,7 @@ export interface WalrusLogDependencies extends DirectoryDependencies {
   readonly id: string;
   readonly segments: SegmentWriter;
   readonly active: ActiveSegment;
+  readonly loss: UnacceptedLoss | null;
   readonly recovery: WalrusStatus["recovery"];
 }
 
@@ -196,6 +198,7 @@ export class WalrusLog implements Walrus {
     checkArgument("get()", "topic", topic, aString);
     this.#checkOpen();
     checkIndex(index);
+    checkNoLoss(this.#context.loss, topic, index);
     const known = this.#context.state.topic(topic);
     if (known === undefined || index < known.first) return null;
     const [entry] = await this.#reader.read(topic, index, { maxEntries: 1 });
@@ -207,6 +210,7 @@ export class WalrusLog implements Walrus {
     checkOptions("read()", options, readRules);
     this.#checkOpen();
     checkIndex(from);
+    checkNoLoss(this.#context.loss, topic, from);
     return this.#reader.read(topic, from, options);
   }
 
@@ -219,6 +223,7 @@ export class WalrusLog implements Walrus {
     checkOptions("readReverse()", options, readRules);
     this.#checkOpen();
     checkIndex(from);
+    checkNoLoss(this.#context.loss, topic, this.bounds(topic).first);
     return this.#reader.readReverse(topic, from, options);
   }
 
@@ -413,9 +418,6 @@ export class WalrusLog implements Walrus {
   /** Waits until every admitted call is durable or rejected. */
   async #drain(): Promise<void> {
     await this.#syncAll();
-    const checkpoints = this.#cursors.checkpointAll();
-    this.#writer.wakeWriter();
-    await checkpoints;
     await this.#reclaimer.settled();
     // Sync the records of the last reclaim step.
     await this.#syncAll();

@@ -67,7 +67,7 @@ class Traffic {
     disk.onIo = () => turns(Math.floor(this.#random() * 3));
     const writers = [1, 2, 3].map(() => this.#write(log));
     const readers = this.#topics.map((topic) =>
-      this.#read(log, log.cursor(topic, "reader", { mode: "at-least-once", persistEvery: 10 })),
+      this.#read(log, log.cursor(topic, "reader", { mode: "at-least-once" })),
     );
     for (let turn = 0; this.#writing > 0 && turn < maxTurns; turn++) await turns(1);
     if (this.#writing > 0) this.problems.add(`writers are stuck: ${JSON.stringify(log.status())}`);
@@ -127,6 +127,13 @@ class Traffic {
           number > appended + 3
         )
           this.problems.add(`${cursor.topic} ${index} holds the wrong payload ${number}`);
+      }
+      try {
+        if (entries?.length) await cursor.checkpoint();
+      } catch (error) {
+        this.#checkExpectedError(error);
+        // The batch is unacknowledged, so it is delivered again.
+        next = entries?.[0]?.index ?? next;
       }
       if (this.#options.retention === "manual")
         await log

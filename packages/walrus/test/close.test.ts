@@ -23,13 +23,13 @@ async function closeAndWatch(log: Walrus, disk: CrashDisk): Promise<string[]> {
   return late;
 }
 
-test("closes cleanly with a full queue and unstored cursor positions", async () => {
+test("closes cleanly with a full queue and an open cursor", async () => {
   const disk = new CrashDisk();
   const log = await openWalrus(options, { fileSystem: disk });
   await log.append("a", new Uint8Array(1));
   const cursor = log.cursor("a", "c", { mode: "at-least-once" });
   expect(await cursor.consume()).toHaveLength(1);
-  expect(await cursor.consume()).toEqual([]);
+  await cursor.checkpoint();
   const appended = Promise.all(
     [976, 976, 976].map((length) => log.append("a", new Uint8Array(length))),
   );
@@ -84,9 +84,7 @@ async function crowd(
       acknowledged.set(topic, Math.max(acknowledged.get(topic) ?? 0, index + 1));
     } else if (dice < 0.6) await log.truncateFront(topic, Math.max(first, next - 3));
     else if (dice < 0.8)
-      await log
-        .cursor(topic, "c", { mode: "at-least-once", persistEvery: 7 })
-        .consume({ maxEntries: 3 });
+      await log.cursor(topic, "c", { mode: "at-least-once" }).consume({ maxEntries: 3 });
     else if (dice < 0.9) await log.cursor(topic, "d", { mode: "at-most-once" }).consume();
     else await log.read(topic, first);
   };

@@ -64,6 +64,7 @@ describe("while a writer keeps replacing the last entry of a topic", () => {
     const log = await begin();
     const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
     await cursor.consume({ maxEntries: lasting.length });
+    await cursor.checkpoint();
     const calls = [follow(cursor.consume()), follow(cursor.checkpoint().then(() => "stored"))];
     await keepReplacingTheLast(log);
     expect(calls.map(({ outcome }) => outcome)).toEqual([[], "stored"]);

@@ -255,7 +255,7 @@ test("repairs any bit flip, drops only affected entries and keeps a backup", {
     if (random() > 0.25) return;
     const what = `${path} flipped at ${at}`;
     const disk = new CrashDisk(files);
-    const report = await repairWalrus("/log", {}, { fileSystem: disk });
+    const report = await repairWalrus("/log", { acceptLoss: true }, { fileSystem: disk });
     expect(disk.isLocked).toBe(false);
     const kept = disk.files().get(`${report.backup}${path.slice("/log".length)}`);
     if (kept !== undefined && Buffer.compare(kept, files.get(path) ?? kept) !== 0)

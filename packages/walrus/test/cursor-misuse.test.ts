@@ -77,6 +77,7 @@ describe("a cursor delivers the entries that replace those it was reading", () =
     ]);
     const given = texts(await consuming);
     await replacing;
+    await cursor.checkpoint();
     expect([...given, ...texts(await cursor.consume())]).toEqual(
       expect.arrayContaining(["new3", "new4", "new5"]),
     );
@@ -102,6 +103,7 @@ describe("a cursor delivers the entries that replace those it was reading", () =
       { topic: "a", append: ["new3", "new4", "new5"].map(bytes) },
     ]);
     go();
+    await cursor.checkpoint();
     expect([...texts(await consuming), ...texts(await cursor.consume())]).toEqual(
       expect.arrayContaining(["new3", "new4", "new5"]),
     );
@@ -283,7 +285,5 @@ test("rejects reopening an open cursor with another delivery mode", async () => 
   const cursor = log.cursor("a", "worker", { mode: "at-most-once" });
   expect(log.cursor("a", "worker", { mode: "at-most-once" })).toBe(cursor);
   expect(() => log.cursor("a", "worker")).toThrow("open as at-most-once, not at-least-once");
-  log.cursor("a", "other");
-  expect(() => log.cursor("a", "other", { persistEvery: 1 })).toThrow("1000, not at-least-once");
   await log.close();
 });

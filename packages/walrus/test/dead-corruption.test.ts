@@ -71,7 +71,7 @@ describe("corruption of truncated entries", () => {
         problem: expect.stringContaining("checksum"),
       },
     ]);
-    expect(await repairWalrus("/log", {}, { fileSystem: disk })).toMatchObject({
+    expect(await repairWalrus("/log", { acceptLoss: true }, { fileSystem: disk })).toMatchObject({
       changed: false,
       lost: [],
       newLogId: null,
@@ -126,7 +126,7 @@ describe("corruption of live entries", () => {
       code: "OCTOPII_WALRUS_CORRUPT",
       details: { file: path },
     });
-    const report = await repairWalrus("/log", {}, { fileSystem: disk });
+    const report = await repairWalrus("/log", { acceptLoss: true }, { fileSystem: disk });
     const isRaft = fill === 20;
     expect(report.lost).toEqual([
       isRaft ? { topic: "raft", first: 20, next: 21 } : { topic: "idle", first: 2, next: 3 },
@@ -146,7 +146,7 @@ describe("corruption of live entries", () => {
     const size = files.get(segment(2))?.length ?? 0;
     for (let at = 64; at < size; at += 37) {
       const disk = flip(files, segment(2), at);
-      await repairWalrus("/log", {}, { fileSystem: disk });
+      await repairWalrus("/log", { acceptLoss: true }, { fileSystem: disk });
       const log = await open(disk, { verifyOnOpen: "all" });
       const { raft = [] } = await readContents(log);
       expect(raft).toEqual(upTo(log.bounds("raft").first, 60));
@@ -173,7 +173,7 @@ describe("corruption in the last segment", () => {
     await log.close();
     const files = disk.files();
     const corrupted = flip(files, segment(1), findPayload(files, segment(1), 9, 50));
-    const report = await repairWalrus("/log", {}, { fileSystem: corrupted });
+    const report = await repairWalrus("/log", { acceptLoss: true }, { fileSystem: corrupted });
     expect(report.lost).toEqual([{ topic: "t0", first: 2, next: 3 }]);
     const again = await openWalrus(
       { directory: "/log", verifyOnOpen: "all" },

@@ -75,7 +75,9 @@ test("rewrites the tail during repair, in case the writer's last fsync failed", 
   await sealed.write([Uint8Array.of(0x15)], 700);
   await sealed.sync();
   await sealed.close();
-  expect((await repairWalrus("/log", {}, { fileSystem: disk })).lost).not.toEqual([]);
+  expect((await repairWalrus("/log", { acceptLoss: true }, { fileSystem: disk })).lost).not.toEqual(
+    [],
+  );
   const repaired = await openWalrus(smallLog, { fileSystem: disk });
   await repaired.append("b", payload("after", 100), { sync: true });
   const acknowledged = await describeLog(repaired);

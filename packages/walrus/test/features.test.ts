@@ -143,26 +143,25 @@ test("redelivers unprocessed entries after a crash by default", async () => {
   expect(indexes(await crashed.cursor("a", "worker").consume())).toEqual(jobs);
 });
 
-test("stores an at-least-once position periodically, on demand and on close", async () => {
+test("stores an at-least-once position only on checkpoint()", async () => {
   const disk = new CrashDisk();
   const log = await filled(30, {}, disk);
-  const cursor = log.cursor("a", "worker", { mode: "at-least-once", persistEvery: 10 });
+  const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
   const after = async (): Promise<number | undefined> =>
     (await open({}, new CrashDisk(disk.files()))).cursors("a").get("worker");
   await cursor.consume({ maxEntries: 9 });
+  // A consumer that caught an error receives the entries again, and acknowledges only these.
+  expect(indexes(await cursor.consume({ maxEntries: 2 }))).toEqual([1, 2]);
+  await cursor.peek();
   expect(await after()).toBe(undefined);
-  await cursor.consume({ maxEntries: 1 });
-  // The consumer may crash before it has processed the tenth entry.
-  expect(await after()).toBe(undefined);
-  await cursor.consume({ maxEntries: 5 });
-  expect(await after()).toBe(11);
   await cursor.checkpoint();
-  expect(await after()).toBe(16);
-  await cursor.consume({ maxEntries: 2 });
-  await cursor.consume({ maxEntries: 3 });
+  expect(await after()).toBe(3);
+  await cursor.consume();
+  await expect(cursor.consume({ maxEntries: -1 })).rejects.toThrow("maxEntries");
+  await cursor.checkpoint();
+  expect(indexes(await cursor.consume({ maxEntries: 2 }))).toEqual([3, 4]);
   await log.close();
-  // The last three were delivered but never acknowledged.
-  expect(await after()).toBe(18);
+  expect(await after()).toBe(3);
 });
 
 test("redelivers the batch that an at-least-once consumer failed on", async () => {
@@ -175,6 +174,7 @@ test("redelivers the batch that an at-least-once consumer failed on", async () =
     for (;;) {
       for (const { index } of await cursor.consume({ maxEntries: 4 }))
         if (index === 6) throw new Error("cannot do 6");
+      await cursor.checkpoint();
     }
   };
   await expect(consume()).rejects.toThrow("cannot do 6");
@@ -184,14 +184,14 @@ test("redelivers the batch that an at-least-once consumer failed on", async () =
   ]);
 });
 
-test("adjusts the position stored on close for later truncations", async () => {
+test("adjusts the batch to acknowledge for later truncations", async () => {
   const disk = new CrashDisk();
   const log = await filled(10, {}, disk);
   const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
   await cursor.consume({ maxEntries: 6 });
-  await cursor.consume({ maxEntries: 2 });
   await log.truncateBack("a", 4);
   for (let i = 0; i < 9; i++) await log.append("a", payload("replacement"));
+  await cursor.checkpoint();
   await log.close();
   expect((await open({}, new CrashDisk(disk.files()))).cursors("a").get("worker")).toBe(4);
 });
@@ -246,14 +246,15 @@ test.each(["at-most-once", "at-least-once"] as const)(
       some = await slow.consume({ maxEntries: 9 })
     ) {
       given.push(...indexes(some));
+      // Delivered entries are dropped only once a crash could not redeliver them.
+      if (mode === "at-least-once")
+        expect(log.bounds("a").first).toBeLessThanOrEqual(some[0]?.index ?? 0);
+      await slow.checkpoint();
       await log.append("a", payload("more", 300));
       await quick.consume();
       if (given.length > 60) break;
     }
     expect(given.slice(0, 60)).toEqual(Array.from({ length: 60 }, (_, at) => at + 1));
-    // Delivered entries are dropped only once a crash could not redeliver them.
-    if (mode === "at-least-once") expect(log.bounds("a").first).toBe(1);
-    await slow.checkpoint();
     await expect.poll(() => log.bounds("a").first).toBeGreaterThan(20);
     await log.close();
   },

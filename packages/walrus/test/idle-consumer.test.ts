@@ -19,11 +19,14 @@ const open = (whenFull: "wait" | "reject", disk = new CrashDisk()): Promise<Walr
     { fileSystem: disk },
   );
 
-/** Appends twelve entries, then calls `consume()` once for each count. */
+/** Appends twelve entries, consumes a batch of each size, and acknowledges all but the last. */
 async function consumeOfTwelve(log: Walrus, ...counts: number[]): Promise<void> {
   for (let i = 0; i < 12; i++) await log.append("a", payload);
   const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
-  for (const maxEntries of counts) await cursor.consume({ maxEntries });
+  for (const maxEntries of counts) {
+    await cursor.checkpoint();
+    await cursor.consume({ maxEntries });
+  }
 }
 
 async function appendLong(log: Walrus): Promise<unknown> {
@@ -55,7 +58,7 @@ describe("a log that fills up while its consumer is idle", () => {
     await consumeOfTwelve(log, 7, 5);
     expect(await appendLong(log)).toBe(13);
     expect([log.bounds("a").first, log.cursors("a").get("worker")]).toEqual([8, 8]);
-    expect(await log.cursor("a", "worker").consume()).toMatchObject([{ index: 13 }]);
+    expect(await log.cursor("a", "worker").consume()).toHaveLength(6);
     await log.close();
   });
 
@@ -81,6 +84,7 @@ describe("a log that has rejected an append", () => {
       disk.onIo = () => rest(1);
       const cursor = log.cursor("a", "worker", { mode });
       expect(await cursor.consume()).toHaveLength(4);
+      if (mode === "at-least-once") await cursor.checkpoint();
       expect(await cursor.consume()).toEqual([]);
       // Neither a rejection nor an empty batch waits for I/O, so a retry loop of the two could
       // starve the truncation.

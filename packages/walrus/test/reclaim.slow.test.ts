@@ -244,7 +244,7 @@ describe("a full log with retention consumed", () => {
   };
   /** Consumes until the cursor returns an empty batch. */
   const consumeAll = async (cursor: Cursor): Promise<void> => {
-    while ((await cursor.consume()).length > 0);
+    while ((await cursor.consume()).length > 0) await cursor.checkpoint();
     await rest();
   };
 

@@ -61,7 +61,7 @@ describe("a repair of a closed log", () => {
         spoil(files);
         corruptLastSegment(files);
         const fileSystem = new CrashDisk(files);
-        const { lost } = await repairWalrus("/log", {}, { fileSystem });
+        const { lost } = await repairWalrus("/log", { acceptLoss: true }, { fileSystem });
         expect(lost.map(({ topic }) => topic).sort()).toEqual(["a", "corrupt"]);
         expect(await readContents(fileSystem)).toEqual(kept);
       },
@@ -78,7 +78,9 @@ describe("a repair of a closed log", () => {
     const files = disk.files();
     expect(files.delete(segment(2))).toBe(true);
     const fileSystem = new CrashDisk(files);
-    expect((await repairWalrus("/log", {}, { fileSystem })).newLogId).not.toBeNull();
+    expect(
+      (await repairWalrus("/log", { acceptLoss: true }, { fileSystem })).newLogId,
+    ).not.toBeNull();
     const again = await openWalrus({ directory: "/log" }, { fileSystem });
     expect(Buffer.from((await again.get("a", 2))?.payload ?? []).toString()).toContain("old2");
     await again.close();
@@ -92,7 +94,9 @@ describe("a repair of a closed log", () => {
       const fileSystem = new CrashDisk(
         new Map(files).set(segment(1), whole.slice(0, whole.length - gone)),
       );
-      expect((await repairWalrus("/log", {}, { fileSystem })).newLogId).not.toBeNull();
+      expect(
+        (await repairWalrus("/log", { acceptLoss: true }, { fileSystem })).newLogId,
+      ).not.toBeNull();
       const log = await openWalrus({ directory: "/log" }, { fileSystem });
       expect(log.bounds("a")).toEqual({ first: 1, next: 61 - Math.ceil(gone / 472) });
       await log.close();
@@ -110,7 +114,11 @@ it("reports a lost torn write but keeps the log ID, as recovery would", async ()
   last.fill(0, -472, -424).fill(1, -400);
   const head = files.get(segment(2)) as Uint8Array;
   head[30] = (head[30] as number) ^ 1;
-  const report = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
+  const report = await repairWalrus(
+    "/log",
+    { acceptLoss: true },
+    { fileSystem: new CrashDisk(files) },
+  );
   expect(report).toMatchObject({ changed: true, newLogId: null });
   expect(report.otherLosses).toEqual([expect.stringContaining("A torn write of 472 bytes")]);
 });
@@ -121,16 +129,22 @@ it.each<[string, (files: Map<string, Uint8Array>) => unknown]>([
 ])("stops a repair of %s on a read error, and loses nothing extra on retry", async (_, spoil) => {
   const files = await replacedLog("never");
   spoil(files);
-  const { lost, newLogId } = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
+  const { lost, newLogId } = await repairWalrus(
+    "/log",
+    { acceptLoss: true },
+    { fileSystem: new CrashDisk(files) },
+  );
   for (let failing = 1; ; failing++) {
     const fileSystem = new CrashDisk(files);
     let reads = 0;
     fileSystem.fault = (operation) =>
       operation === "read" && ++reads === failing ? new Error("EIO") : null;
-    const report = await repairWalrus("/log", {}, { fileSystem }).catch((error: unknown) => {
-      expect(error).toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
-      return repairWalrus("/log", {}, { fileSystem });
-    });
+    const report = await repairWalrus("/log", { acceptLoss: true }, { fileSystem }).catch(
+      (error: unknown) => {
+        expect(error).toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+        return repairWalrus("/log", { acceptLoss: true }, { fileSystem });
+      },
+    );
     if (reads < failing) return;
     expect(await readContents(fileSystem)).toEqual(kept);
     expect(report).toMatchObject({

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { openWalrus, type Walrus } from "../src/index.js";
 import { repairWalrus, verifyWalrus } from "../src/tools/index.js";
+import type { RepairOptions } from "../src/tools/repair/types.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { repairWithCrashes } from "./support/repair-with-crashes.js";
 
@@ -28,12 +29,17 @@ async function repaired(
   distance: number,
   length = 1,
   topic = "a",
+  select?: RepairOptions["select"],
 ) {
   const bytes = files.get(segment) as Uint8Array;
   const at = Buffer.from(bytes).indexOf(words) - distance;
   for (let i = at; i < at + length; i++) bytes[i] = (bytes[i] as number) ^ 0x15;
   const disk = new CrashDisk(files);
-  const { lost, moved } = await repairWalrus("/log", {}, { fileSystem: disk });
+  const { lost, moved } = await repairWalrus(
+    "/log",
+    { acceptLoss: true, select },
+    { fileSystem: disk },
+  );
   const log = await openWalrus({ directory: "/log", verifyOnOpen: "all" }, { fileSystem: disk });
   const entries = await log.read(topic, log.bounds(topic).first);
   await log.close();
@@ -64,7 +70,7 @@ describe("the head of a segment", () => {
       const disk = new CrashDisk(
         new Map(files).set(second, valid.with(at, (valid[at] as number) ^ 1)),
       );
-      expect(await repairWalrus("/log", {}, { fileSystem: disk })).toMatchObject({
+      expect(await repairWalrus("/log", { acceptLoss: true }, { fileSystem: disk })).toMatchObject({
         changed: true,
         lost: [],
         newLogId: null,
@@ -90,7 +96,11 @@ describe("the head of a segment", () => {
     const head = files.get(second) as Uint8Array;
     head[30] = (head[30] as number) ^ 1;
     const disk = new CrashDisk(files);
-    const { lost, newLogId } = await repairWalrus("/log", {}, { fileSystem: disk });
+    const { lost, newLogId } = await repairWalrus(
+      "/log",
+      { acceptLoss: true },
+      { fileSystem: disk },
+    );
     expect([lost.length, newLogId]).toEqual([1, expect.any(String)]);
     const old = openWalrus({ directory: "/log", expectedLogId: logId }, { fileSystem: disk });
     await expect(old).rejects.toMatchObject({ code: "OCTOPII_WALRUS_WRONG_LOG" });
@@ -101,7 +111,7 @@ describe("the head of a segment", () => {
     for (const name of [segment, second]) files.get(name)?.fill(0, 0, 600);
     files.delete("/log/closed.mark");
     const disk = new CrashDisk(files);
-    await expect(repairWalrus("/log", {}, { fileSystem: disk })).rejects.toThrow(
+    await expect(repairWalrus("/log", { acceptLoss: true }, { fileSystem: disk })).rejects.toThrow(
       "Nothing was changed. Restore the directory from a backup",
     );
     expect(disk.files()).toEqual(files);
@@ -127,8 +137,15 @@ describe("a repair", () => {
     expect(lost).toEqual([]);
   });
 
-  it("sets aside entries that unreadable records may have replaced", async () => {
-    const { moved, entries } = await repaired(await replaced(), "new5", 48, 24 + 28 * 4);
+  it("sets aside entries that unreadable records may have replaced, for select", async () => {
+    const { moved, entries } = await repaired(
+      await replaced(),
+      "new5",
+      48,
+      24 + 28 * 4,
+      "a",
+      async (log) => log,
+    );
     expect(entries).toEqual(range("new", 9, 12));
     expect(moved[0]).toMatchObject({ topic: "a", first: 1, next: 9, mayBeReplaced: true });
   });
@@ -175,7 +192,7 @@ describe("a repair", () => {
         { topic: "a", first: expect.any(Number), next: expect.any(Number) },
       ]);
       for (const state of new Map(states.map((one) => [one.fingerprint(), one])).values()) {
-        const again = await repairWalrus("/log", {}, { fileSystem: state });
+        const again = await repairWalrus("/log", { acceptLoss: true }, { fileSystem: state });
         if (again.changed)
           expect(again).toMatchObject({ lost: whole.lost, otherLosses: whole.otherLosses });
         const opened = await openWalrus(
@@ -208,7 +225,7 @@ describe("a repair", () => {
     disk.onIo = async (operation) => {
       if (operation === "read") reads++;
     };
-    await repairWalrus("/log", {}, { fileSystem: disk });
+    await repairWalrus("/log", { acceptLoss: true }, { fileSystem: disk });
     expect(reads).toBeLessThan(1_000);
     const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
     expect([log.bounds("a"), log.bounds("b")]).toEqual([

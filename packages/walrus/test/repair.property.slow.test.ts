@@ -92,12 +92,22 @@ test("repairs random corruption without leaving gaps or replaced entries", {
       continue;
     }
     const again = await openWalrus({ ...options, verifyOnOpen: "all" }, { fileSystem });
-    // If the end is lost, an earlier state is valid, but all entries must be from the same step.
+    // All readable entries must be from the same step.
     let from = 0;
     let to = Number.POSITIVE_INFINITY;
     for (const topic of topics) {
       const { first, next } = again.bounds(topic);
-      const entries = await again.read(topic, first, { maxEntries: 1000 });
+      const entries = await again
+        .read(topic, first, { maxEntries: 1000 })
+        .catch((error: unknown) => {
+          expect(error, `seed ${seed}`).toMatchObject({ code: "OCTOPII_WALRUS_DATA_LOSS" });
+          expect(report.newLogId, `seed ${seed}`).not.toBeNull();
+          return null;
+        });
+      if (entries === null) continue;
+      // A replay that succeeds is complete.
+      expect(first, `seed ${seed}`).toBeLessThanOrEqual(log.bounds(topic).first);
+      expect(next, `seed ${seed}`).toBe(log.bounds(topic).next);
       expect(entries.length, `seed ${seed}`).toBe(next - first);
       for (const { index, payload } of entries) {
         const current = currentAt(history, `${topic} ${index}`, hex(payload));

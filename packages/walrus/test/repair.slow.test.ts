@@ -13,7 +13,7 @@ type Files = Map<string, Uint8Array>;
 const open = (fileSystem: CrashDisk) =>
   openWalrus({ directory: "/log", segmentBytes: 4096, verifyOnOpen: "all" }, { fileSystem });
 const repair = (fileSystem: CrashDisk, options: RepairOptions = {}) =>
-  repairWalrus("/log", options, { fileSystem });
+  repairWalrus("/log", { acceptLoss: true, ...options }, { fileSystem });
 const range = (first: number, next: number): number[] =>
   Array.from({ length: next - first }, (_, at) => first + at);
 
@@ -24,11 +24,10 @@ function flip(files: Files, path: string, at: number): Files {
 
 /** Returns the indexes of the readable entries of each topic. */
 async function readIndexes(disk: CrashDisk): Promise<Record<string, number[]>> {
-  const log = await open(disk);
+  await using log = await open(disk);
   const topics: Record<string, number[]> = {};
   for (const topic of log.topics())
     topics[topic] = (await log.read(topic, log.bounds(topic).first)).map(({ index }) => index);
-  await log.close();
   return topics;
 }
 
@@ -210,9 +209,9 @@ describe("a repair", () => {
     for (const disk of new Map(states.map((one) => [one.fingerprint(), one])).values()) {
       expect(await containsWalrus("/log", { fileSystem: disk })).toBe(true);
       const outcome = await readIndexes(disk).catch(({ code }) => String(code));
-      outcomes.add(typeof outcome === "string" ? outcome : "opened");
-      if (typeof outcome === "string")
-        expect(await repair(disk)).toEqual({ ...report, newLogId: expect.any(String) });
+      outcomes.add(outcome);
+      if (outcome === "OCTOPII_WALRUS_DATA_LOSS") await repair(disk);
+      else expect(await repair(disk)).toEqual({ ...report, newLogId: expect.any(String) });
       expect(await readIndexes(disk)).toEqual(salvaged);
       // Eight segments, the marker and the report.
       expect(await disk.readDirectory("/log/repair-backup-1")).toHaveLength(10);
@@ -220,7 +219,7 @@ describe("a repair", () => {
     expect([...outcomes]).toEqual([
       "OCTOPII_WALRUS_CORRUPT",
       "OCTOPII_WALRUS_REPAIR_INTERRUPTED",
-      "opened",
+      "OCTOPII_WALRUS_DATA_LOSS",
     ]);
   });
 

@@ -51,9 +51,10 @@ test.each(["checkpoint", "consume", "close"] as const)(
       const options = { directory: "/log", retention } as const;
       let log = await openWalrus(options, { fileSystem: disk });
       for (let i = 0; i < 10; i++) await log.append("a", new Uint8Array(100));
-      const placement = { mode: "at-least-once", persistEvery: 5 } as const;
+      const placement = { mode: "at-least-once" } as const;
       let cursor = log.cursor("a", "reader", placement);
       await cursor.consume({ maxEntries: 9 });
+      await cursor.checkpoint();
       await cursor.consume();
       const replaced = [
         log.truncateBack("a", 5),

@@ -98,8 +98,13 @@ describe("octopii wal", () => {
     expect((await octopii("wal", "repair", directory)).stdout).toMatch(
       /^The log is intact; nothing was changed\.$/m,
     );
+    expect(repaired.stdout).toMatch(/^suspect: topic "jobs".*--accept-loss/ms);
+    expect((await octopii("wal", "repair", directory, "--accept-loss")).stdout).toContain(
+      "accepted",
+    );
     const log = await openWalrus({ directory });
     expect(log.bounds("jobs")).toEqual({ first: 6, next: 13 });
+    expect(await log.read("jobs", 6)).toHaveLength(7);
     await log.close();
   });
 

@@ -1,6 +1,7 @@
 import { hashFnv1a } from "@octopii/common";
 import type { NodeId, WriteAheadLog } from "@octopii/interfaces";
 import { inconsistent } from "@octopii/raft/internal";
+import { isWalrusError } from "@octopii/walrus";
 import type { BootstrapState } from "../bootstrap/bootstrap-protocol.js";
 import { hasHardState } from "../storage/wal-log-storage.js";
 
@@ -30,7 +31,14 @@ export async function loadMemberRecord(
 ): Promise<MemberRecord> {
   const { directory } = wal.config;
   const { logId } = wal.status();
-  const [entry] = await wal.read(topic, wal.bounds(topic).first);
+  const rejectLostData = (): never => {
+    const message = `The log in ${directory} has lost data, or was not written by a Raft server. Move the directory away and start again, so that the leader repairs this node. If the other voters have no quorum, keep it and call recoverRaftServer() instead.`;
+    throw inconsistent(message, { directory });
+  };
+  const [entry] = await wal.read(topic, wal.bounds(topic).first).catch((error: unknown) => {
+    if (isWalrusError(error, "OCTOPII_WALRUS_DATA_LOSS")) return rejectLostData();
+    throw error;
+  });
   if (entry === undefined && !hasSnapshots && !hasHardState(wal, 0)) {
     const record = createMemberRecord(wal, { owner, voters });
     await saveMemberRecord(wal, record);
@@ -38,10 +46,7 @@ export async function loadMemberRecord(
   }
   const record: MemberRecord | undefined =
     entry && JSON.parse(Buffer.from(entry.payload).toString());
-  if (record?.logId !== logId) {
-    const message = `The log in ${directory} has lost data, or was not written by a Raft server. Move the directory away and start again, so that the leader repairs this node. If the other voters have no quorum, keep it and call recoverRaftServer() instead.`;
-    throw inconsistent(message, { directory });
-  }
+  if (record?.logId !== logId) return rejectLostData();
   if (record.owner !== owner) {
     const message = `${directory} belongs to ${record.owner}, not to ${owner}. Give each node its own directory.`;
     throw inconsistent(message, { directory });

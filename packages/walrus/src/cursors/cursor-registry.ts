@@ -1,6 +1,7 @@
 import { limitError, WalrusError } from "../errors.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogReader } from "../read/log-reader.js";
+import { checkNoLoss, type UnacceptedLoss } from "../recovery/unaccepted-loss.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
 import type { CursorOptions, ReadOptions, WalrusEntry } from "../types.js";
@@ -9,14 +10,13 @@ import { checkName } from "../write/batch-plan.js";
 import type { DiskBudget } from "../write/disk-budget.js";
 import { type CursorOwner, LogCursor, type OnEntries } from "./log-cursor.js";
 
-const defaultPersistEvery = 1000;
-
 export interface CursorRegistryDependencies {
   readonly config: WalrusConfig;
   readonly state: LogState;
   readonly admission: AppendAdmission;
   readonly budget: DiskBudget;
   readonly reader: LogReader;
+  readonly loss: UnacceptedLoss | null;
   readonly checkOpen: () => void;
   readonly wakeWriter: () => void;
 }
@@ -37,7 +37,7 @@ export class CursorRegistry {
 
   constructor(context: CursorRegistryDependencies) {
     this.#context = context;
-    const { state, budget } = context;
+    const { state } = context;
     for (const { name: topic, cursors } of state.topics()) {
       for (const name of cursors.keys()) this.#keys.add(toCursorKey(topic, name));
     }
@@ -45,7 +45,6 @@ export class CursorRegistry {
       state.topic(topic)?.clamp(position) ?? 1;
     this.#owner = {
       read: (cursor, options, onEntries) => this.#read(cursor, options, onEntries),
-      isSpaceNeeded: () => context.config.retention === "consumed" && budget.lacksSpace,
       store: (cursor, getPosition) => this.#store(cursor, getPosition),
       watch: (topic, location) => state.watch(topic, location),
       unwatch: (topic, location) => state.unwatch(topic, location),
@@ -53,26 +52,24 @@ export class CursorRegistry {
     };
   }
 
-  open(
-    topic: string,
-    name: string,
-    { mode = "at-least-once", persistEvery = defaultPersistEvery }: CursorOptions,
-  ): LogCursor {
+  open(topic: string, name: string, { mode = "at-least-once" }: CursorOptions): LogCursor {
     checkName("cursor", name);
 
     const key = toCursorKey(topic, name);
     const known = this.#open.get(key);
-    const interval = mode === "at-most-once" ? 0 : persistEvery;
-    if (known?.persistEvery === interval) return known;
-    if (known !== undefined) throw createMismatchError(known, interval);
+    if (known?.mode === mode) return known;
+    if (known !== undefined) {
+      const message = `Cursor ${name} of topic ${topic} is already open as ${known.mode}, not ${mode}. Pass the same mode, or reopen the log to change it.`;
+      throw new WalrusError("OCTOPII_INVALID_ARGUMENT", message, { outcome: "failed" });
+    }
     const index = this.#context.state.topic(topic);
     if (index === undefined) checkName("topic", topic);
     this.#checkLimit(key);
     const stored = this.#dropping.has(key) ? undefined : index?.cursors.get(name);
     const position = stored ?? index?.first ?? 1;
-    const cursor = new LogCursor(this.#owner, topic, name, position, interval);
+    const cursor = new LogCursor(this.#owner, topic, name, position, mode);
     this.#open.set(key, cursor);
-    for (const location of [cursor, cursor.handled]) this.#context.state.watch(topic, location);
+    for (const location of [cursor, cursor.delivered]) this.#context.state.watch(topic, location);
     return cursor;
   }
 
@@ -99,7 +96,8 @@ export class CursorRegistry {
     const key = toCursorKey(topic, name);
     const cursor = this.#open.get(key);
     if (cursor !== undefined)
-      for (const location of [cursor, cursor.handled]) this.#context.state.unwatch(topic, location);
+      for (const location of [cursor, cursor.delivered])
+        this.#context.state.unwatch(topic, location);
     this.#open.delete(key);
     this.#keys.delete(key);
     const dropped = this.#context.admission.dropCursor(topic, name, true);
@@ -115,20 +113,6 @@ export class CursorRegistry {
   }
 
   /**
-   * Stores the processed position of every cursor that is ahead of its stored position. All calls
-   * admitted earlier must have been applied.
-   */
-  checkpointAll(): Promise<unknown> {
-    const { admission } = this.#context;
-    const ahead = [...this.#open.values()].filter((cursor) => cursor.isAhead);
-    return Promise.allSettled(
-      ahead.map(({ topic, name, handled }) =>
-        admission.cursor(topic, name, handled.position, true),
-      ),
-    );
-  }
-
-  /**
    * Drops consumed entries without waiting for the next `consume()`. A consumer may itself be
    * waiting for the append that needs the space.
    */
@@ -136,13 +120,9 @@ export class CursorRegistry {
     const { config, state } = this.#context;
     if (config.retention !== "consumed") return;
     for (const { name } of state.topics()) this.#dropConsumed(name);
-    for (const cursor of this.#open.values()) {
-      // On failure, the cursor's next `consume()` retries and reports the error.
-      if (cursor.isAhead) this.#release(cursor.storeHandled());
-    }
   }
 
-  /** Whether a truncation of consumed entries, or a position stored to allow one, is pending. */
+  /** Whether a truncation of consumed entries is pending. */
   get isReleasing(): boolean {
     return this.#releases > 0;
   }
@@ -181,7 +161,9 @@ export class CursorRegistry {
       if (Number.isFinite(admission.truncations.lowest(topic))) await this.#waitForApplied();
       const watch = admission.truncations.watch(topic);
       try {
-        const read = await reader.read(topic, this.#owner.clamp(topic, cursor.position), options);
+        const from = this.#owner.clamp(topic, cursor.position);
+        checkNoLoss(this.#context.loss, topic, from);
+        const read = await reader.read(topic, from, options);
         const isTruncated = Number.isFinite(watch.lowest);
         const entries = isTruncated ? read.filter(({ index }) => index < watch.lowest) : read;
         // Retry only once: a writer may replace these entries continuously, and all other calls on
@@ -244,16 +226,6 @@ export class CursorRegistry {
     // The position is already stored, whether or not this truncation succeeds.
     this.#release(admission.dropFront([{ topic: name, index: passed }], false));
   }
-}
-
-function createMismatchError(
-  { topic, name, persistEvery }: LogCursor,
-  wanted: number,
-): WalrusError {
-  const describe = (interval: number): string =>
-    interval === 0 ? "at-most-once" : `at-least-once with persistEvery ${interval}`;
-  const message = `Cursor ${name} of topic ${topic} is already open as ${describe(persistEvery)}, not ${describe(wanted)}. Pass the same options, or reopen the log to change them.`;
-  return new WalrusError("OCTOPII_INVALID_ARGUMENT", message, { outcome: "failed" });
 }
 
 function toCursorKey(topic: string, name: string): string {

@@ -1,7 +1,9 @@
 import { checkOptions, formatValue } from "@octopii/common";
 import { readRules } from "../options.js";
 import type { LiveCursor } from "../state/topic-index.js";
-import type { Cursor, ReadOptions, WalrusEntry } from "../types.js";
+import type { Cursor, CursorOptions, ReadOptions, WalrusEntry } from "../types.js";
+
+type CursorMode = NonNullable<CursorOptions["mode"]>;
 
 /** Called with entries as soon as they are read, before a truncation can replace them. */
 export type OnEntries = (entries: readonly WalrusEntry[]) => Promise<void>;
@@ -16,8 +18,6 @@ export interface CursorOwner {
     options: ReadOptions,
     onEntries?: OnEntries,
   ) => Promise<WalrusEntry[]>;
-  /** Whether an append lacks space that dropping consumed entries would free. */
-  readonly isSpaceNeeded: () => boolean;
   /**
    * Stores the cursor's position durably. Like `read`, rejects if the cursor was dropped.
    * @param getPosition - called again until no back truncation below the position is pending. A
@@ -38,38 +38,21 @@ export class LogCursor implements Cursor, LiveCursor {
   /** Also updated by the topic when it is truncated. */
   position: number;
   readonly #owner: CursorOwner;
+  readonly mode: CursorMode;
   /**
-   * How many entries may be delivered before the position is stored. 0 stores it before delivery.
+   * The end of the batch that the last `consume()` returned, which `checkpoint()` makes the
+   * position. Truncations adjust it like `position`.
    */
-  readonly persistEvery: number;
-  /**
-   * The position before the last delivered batch, which the consumer may still be processing.
-   * Truncations adjust it like `position`.
-   */
-  readonly handled: LiveCursor;
-  #unstored = 0;
-  /** How many of the `#unstored` entries are in the last delivered batch. */
-  #unhandled = 0;
+  readonly delivered: LiveCursor;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(
-    owner: CursorOwner,
-    topic: string,
-    name: string,
-    position: number,
-    persistEvery: number,
-  ) {
+  constructor(owner: CursorOwner, topic: string, name: string, position: number, mode: CursorMode) {
     this.#owner = owner;
     this.topic = topic;
     this.name = name;
     this.position = position;
-    this.handled = { position };
-    this.persistEvery = persistEvery;
-  }
-
-  /** Whether entries have been processed since the position was last stored. */
-  get isAhead(): boolean {
-    return this.#unstored > this.#unhandled;
+    this.delivered = { position };
+    this.mode = mode;
   }
 
   peek(options: ReadOptions = {}): Promise<WalrusEntry[]> {
@@ -81,27 +64,15 @@ export class LogCursor implements Cursor, LiveCursor {
 
   consume(options: ReadOptions = {}): Promise<WalrusEntry[]> {
     return this.#enqueue(async () => {
+      // A `checkpoint()` after a failed or empty read must not acknowledge an earlier batch.
+      this.delivered.position = this.position;
       checkOptions("consume()", options, readRules);
-      // Calling `consume()` again acknowledges the previous batch, but not the one returned now.
-      this.handled.position = this.position;
-      this.#unhandled = 0;
-      if (this.isAhead && (this.#unstored >= this.persistEvery || this.#owner.isSpaceNeeded()))
-        await this.#store();
       return this.#owner.read(this, options, (entries) => this.#advance(entries));
     });
   }
 
   checkpoint(): Promise<void> {
-    return this.#enqueue(() => this.#store());
-  }
-
-  /** Stores the position before the last delivered batch, if it is ahead of the stored one. */
-  storeHandled(): Promise<void> {
-    return this.#enqueue(async () => {
-      if (!this.isAhead) return;
-      await this.#owner.store(this, () => this.handled.position);
-      this.#unstored = this.#unhandled;
-    });
+    return this.#enqueue(() => this.#store(this.delivered));
   }
 
   async seek(index: number): Promise<void> {
@@ -120,35 +91,26 @@ export class LogCursor implements Cursor, LiveCursor {
     }
   }
 
-  /**
-   * Advances the position immediately, so that later truncations adjust it. Moves it back if it
-   * cannot be stored.
-   */
+  /** Records the end of a batch immediately, so that later truncations adjust it. */
   async #advance(entries: readonly WalrusEntry[]): Promise<void> {
     const last = entries.at(-1);
     if (last === undefined) return;
-    const next = last.index + 1;
-    const before = this.position;
-    this.position = this.#owner.clamp(this.topic, next);
-    if (this.persistEvery > 0) {
-      this.#unstored += entries.length;
-      this.#unhandled = entries.length;
-      return;
-    }
+    this.delivered.position = this.#owner.clamp(this.topic, last.index + 1);
+    if (this.mode === "at-least-once") return;
     try {
-      await this.#owner.store(this, () => next);
+      // The caller receives the whole batch, even if a truncation replaces it meanwhile.
+      await this.#owner.store(this, () => last.index + 1);
+      this.position = this.delivered.position;
     } catch (error) {
-      this.position = Math.min(this.position, before);
+      this.delivered.position = this.position;
       throw error;
     }
   }
 
-  async #store(location: LiveCursor = this): Promise<void> {
+  async #store(location: LiveCursor): Promise<void> {
     await this.#owner.store(this, () => location.position);
     this.position = location.position;
-    this.handled.position = location.position;
-    this.#unstored = 0;
-    this.#unhandled = 0;
+    this.delivered.position = location.position;
   }
 
   #enqueue<T>(step: () => Promise<T>): Promise<T> {

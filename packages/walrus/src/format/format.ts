@@ -99,6 +99,9 @@ export const shutdownMarkerName = "closed.mark";
 /** The file name of the marker left by a repair that lost data. */
 export const repairMarkerName = "repaired.mark";
 
+/** Lists where a repair may have lost entries, until the operator accepts that. */
+export const unacceptedLossName = "unaccepted-loss.json";
+
 /** Appended to a file's name until it is complete and durable. */
 export const temporarySuffix = ".tmp";
 
@@ -110,7 +113,10 @@ export const pendingRepairName = "repair.pending";
 
 /** Whether `name` is that of a segment or a marker. */
 export function isLogFileName(name: string): boolean {
-  return name === shutdownMarkerName || name === repairMarkerName || segmentNumber(name) !== null;
+  return (
+    [shutdownMarkerName, repairMarkerName, unacceptedLossName].includes(name) ||
+    segmentNumber(name) !== null
+  );
 }
 
 /** Whether `name` is a temporary or staged file of the log, which a crash may leave incomplete. */

@@ -9,6 +9,7 @@ import {
   segmentPath,
   shutdownMarkerName,
   temporarySuffix,
+  unacceptedLossName,
 } from "../format/format.js";
 import { type Hasher, openHasher } from "../format/hasher.js";
 
@@ -20,6 +21,7 @@ interface DirectoryContents {
   readonly hasShutdownMarker: boolean;
   /** Whether the repair marker exists. */
   readonly hasRepairMarker: boolean;
+  readonly hasUnacceptedLoss: boolean;
   /** Whether a repair has started to replace the files, and has not finished. */
   readonly hasPendingRepair: boolean;
 }
@@ -32,6 +34,7 @@ function classifyFiles(names: readonly string[]): DirectoryContents {
     temporaries: names.filter(isTemporaryName),
     hasShutdownMarker: names.includes(shutdownMarkerName),
     hasRepairMarker: names.includes(repairMarkerName),
+    hasUnacceptedLoss: names.includes(unacceptedLossName),
     hasPendingRepair: names.includes(pendingRepairName),
   };
 }

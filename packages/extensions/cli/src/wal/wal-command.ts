@@ -45,6 +45,7 @@ interface Call {
   readonly directory: string;
   readonly json: boolean;
   readonly dryRun: boolean;
+  readonly acceptLoss: boolean;
   readonly io: Io;
 }
 
@@ -70,16 +71,21 @@ export function addWalCommand(program: Command, context: CommandContext): void {
     .addHelpText("after", help);
   for (const { name, description, action } of subcommands) {
     const command = wal.command(name);
-    if (name === "repair") command.option("--dry-run", "report the losses and change nothing");
+    if (name === "repair") {
+      command
+        .option("--dry-run", "report the losses and change nothing")
+        .option("--accept-loss", "allow reading the topics that may have lost entries");
+    }
     command
       .description(description)
       .argument("<dir>", "directory of the log", parsePath)
-      .action(async (directory: string, { dryRun = false }: { dryRun?: boolean }) => {
+      .action(async (directory: string, { dryRun = false, acceptLoss = false }: Partial<Call>) => {
         try {
           context.exitCode = await action({
             directory,
             json: wal.opts().json === true,
             dryRun,
+            acceptLoss,
             io,
           });
         } catch (error) {
@@ -189,15 +195,20 @@ async function verify({ directory, json, io }: Call): Promise<number> {
   return report.valid ? 0 : 1;
 }
 
-async function repair({ directory, json, dryRun, io }: Call): Promise<number> {
+async function repair({ directory, json, dryRun, acceptLoss, io }: Call): Promise<number> {
   validateDirectoryOwner(directory);
   if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
-  const report = await repairWalrus(directory, { dryRun, onProgress: createProgressPrinter(io) });
+  const report = await repairWalrus(directory, {
+    dryRun,
+    acceptLoss,
+    onProgress: createProgressPrinter(io),
+  });
   if (json) {
     io.stdout.write(`${JSON.stringify(report)}\n`);
     return 0;
   }
-  if (!report.changed) io.stdout.write("The log is intact; nothing was changed.\n");
+  const accepts = acceptLoss && !dryRun;
+  if (!report.changed && !accepts) io.stdout.write("The log is intact; nothing was changed.\n");
   if (report.problem !== null) io.stdout.write(`found: ${report.problem}\n`);
   for (const { topic, first, next } of report.lost)
     io.stdout.write(`lost: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)}\n`);
@@ -208,6 +219,11 @@ async function repair({ directory, json, dryRun, io }: Call): Promise<number> {
       `moved: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)} to topic ${JSON.stringify(movedTo)}${caution}\n`,
     );
   }
+  for (const topic of report.suspectTopics)
+    io.stdout.write(`suspect: topic ${JSON.stringify(topic)} may be incomplete\n`);
+  if (accepts) io.stdout.write("Any loss is accepted; every topic can be read.\n");
+  else if (report.suspectTopics.length > 0)
+    io.stdout.write("Reading a suspect topic fails until you run this again with --accept-loss.\n");
   if (dryRun && report.changed) io.stdout.write("This was a dry run; nothing was changed.\n");
   if (report.newLogId !== null)
     io.stdout.write(

@@ -10,6 +10,7 @@ import type { SegmentFiles } from "../../read/segment-files.js";
 import type { LogDirectory } from "../../recovery/directory.js";
 import { readShutdownMarker } from "../../recovery/recovery.js";
 import { readHeader, readSegmentMetadata } from "../../recovery/segment-metadata.js";
+import { readLoss, type UnacceptedLoss } from "../../recovery/unaccepted-loss.js";
 import { EntryTable } from "../../state/entry-table.js";
 import { findLogId } from "./find-log-id.js";
 import { readCorruptSegment, type SegmentEnd, type Unread } from "./read-corrupt-segment.js";
@@ -23,14 +24,22 @@ const defaultReadEntries = 1024;
 /** What remains of a log. */
 interface DamagedLog extends Pick<RepairReport, "lost" | "moved" | "otherLosses"> {
   readonly contents: LogContents;
+  readonly loss: UnacceptedLoss;
   /** The log's ID if every durable record was read, otherwise null. */
   readonly intactLogId: Uint8Array | null;
   /** The size of the largest segment, as an estimate of the log's `segmentBytes` option. */
   readonly segmentBytes: number;
 }
 
-/** Reads every valid record of a log. Its entries are readable until `files` is closed. */
-export async function readDamagedLog(log: LogDirectory, files: SegmentFiles): Promise<DamagedLog> {
+/**
+ * Reads every valid record of a log. Its entries are readable until `files` is closed.
+ * @param separates - see {@link Salvage.finish}.
+ */
+export async function readDamagedLog(
+  log: LogDirectory,
+  files: SegmentFiles,
+  separates: boolean,
+): Promise<DamagedLog> {
   const { fileSystem, contents, path, hasher } = log;
   const marker = contents.hasShutdownMarker
     ? await readShutdownMarker(log).catch(nullIfCorrupt)
@@ -53,7 +62,7 @@ export async function readDamagedLog(log: LogDirectory, files: SegmentFiles): Pr
     // A segment of another log counts as missing.
     if (header === null || isSame(header.logId, logId)) await scan.readSegment(number, header);
   }
-  return { ...scan.finish(marker), segmentBytes };
+  return { ...scan.finish(marker, await readLoss(log), separates), segmentBytes };
 }
 
 /** Feeds the segments of one log to a {@link Salvage}, and records what is unreadable. */
@@ -94,6 +103,7 @@ class DamageScan {
       this.#losses.push(
         `Any other records in the ${next - at} unreadable bytes at offset ${at} of ${segmentName(number)}.`,
       );
+      this.#salvage.suspectAll(records);
       if (sealed === null) this.#salvage.skipUnreadable(records);
     };
     const end = await withFile(fileSystem, path, (file, size) =>
@@ -115,7 +125,11 @@ class DamageScan {
     }
   }
 
-  finish(marker: CleanShutdownMarker | null): Omit<DamagedLog, "segmentBytes"> {
+  finish(
+    marker: CleanShutdownMarker | null,
+    earlier: UnacceptedLoss | null,
+    separates: boolean,
+  ): Omit<DamagedLog, "segmentBytes"> {
     const { number = 0, checksum = null, tornBytes = 0, isSealed } = this.#previous ?? {};
     const last = marker?.segment ?? this.#log.contents.segments.at(-1) ?? 1;
     // A closed log never ends with a seal, which is evidence even if its marker is corrupt.
@@ -123,7 +137,7 @@ class DamageScan {
       marker === null ? isSealed && this.#log.contents.hasShutdownMarker : checksum !== marker.last;
     if (number < last) this.#reportMissing(number + 1, last);
     else if (checksum === null || isCut) this.#reportEnd(number);
-    const { topics, lost, moved } = this.#salvage.finish();
+    const { topics, lost, moved, loss } = this.#salvage.finish(earlier, separates);
     const isIntact =
       this.#losses.length + lost.length === 0 && !this.#salvage.hasInferredTruncation;
     if (tornBytes > 0)
@@ -144,6 +158,7 @@ class DamageScan {
     return {
       contents: { topics: [...topics.values()], read },
       intactLogId: isIntact ? this.#logId : null,
+      loss,
       lost,
       moved,
       otherLosses: this.#losses,
@@ -164,10 +179,12 @@ class DamageScan {
   }
 
   #reportEnd(segment: number): void {
+    this.#salvage.suspectAll(Number.POSITIVE_INFINITY);
     this.#losses.push(`Any records after the last readable one in ${segmentName(segment)}.`);
   }
 
   #reportMissing(first: number, last: number): void {
+    this.#salvage.suspectAll(Number.POSITIVE_INFINITY);
     const files = first === last ? "file" : `files ${segmentName(first)} to`;
     this.#losses.push(`Everything in the missing ${files} ${segmentName(last)}.`);
   }

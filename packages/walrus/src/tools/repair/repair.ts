@@ -10,22 +10,30 @@ import {
 import type { FileLock } from "@octopii/interfaces";
 import { systemRandom } from "@octopii/system";
 import { asWalrusError, type WalrusError } from "../../errors.js";
-import { logIdBytes } from "../../format/format.js";
+import { logIdBytes, unacceptedLossName } from "../../format/format.js";
 import { SegmentFiles } from "../../read/segment-files.js";
 import { checkNoPendingRepair, lockLog } from "../../recovery/directory.js";
+import { removeIfExists } from "../../write/atomic-file.js";
 import { listLog } from "../log-directory.js";
 import { Replayer } from "../replay.js";
 import { readDamagedLog } from "./read-damaged-log.js";
 import { replaceLog, resumeReplacement } from "./replace-log.js";
 import type { RepairDependencies, RepairOptions, RepairReport } from "./types.js";
 
-const optionRules = { dryRun: boolean, source: aPath, select: aFunction, onProgress: aFunction };
+const optionRules = {
+  dryRun: boolean,
+  acceptLoss: boolean,
+  source: aPath,
+  select: aFunction,
+  onProgress: aFunction,
+};
 
 const unchanged: RepairReport = {
   changed: false,
   problem: null,
   lost: [],
   moved: [],
+  suspectTopics: [],
   otherLosses: [],
   backup: null,
   newLogId: null,
@@ -39,7 +47,8 @@ const unchanged: RepairReport = {
  * a new topic, `NAME.salvaged-N`. A log whose end is missing reverts to that point, so entries that
  * were truncated or replaced later reappear.
  *
- * If data may be lost, the log gets a new ID, so opening it with the old `expectedLogId` fails.
+ * Reading a topic that may have lost entries fails with `OCTOPII_WALRUS_DATA_LOSS` until a call
+ * with `acceptLoss`. The log also gets a new ID, so opening it with the old `expectedLogId` fails.
  * After a crash or an error, call this function again. Run it as the user who owns the log.
  * @throws {WalrusError} `OCTOPII_WALRUS_LOCKED` if the log is in use, `OCTOPII_WALRUS_CORRUPT` if
  *   nothing can be salvaged, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`, or
@@ -56,7 +65,17 @@ export async function repairWalrus(
   const { fileSystem } = await listLog(directory, dependencies);
   const lock = await lockLog(fileSystem, directory);
   try {
-    return await repairLocked(directory, options, dependencies, lock);
+    const report = await repairLocked(directory, options, dependencies, lock);
+    if (options.acceptLoss && !options.dryRun) {
+      await lock
+        .confirm()
+        .then(() => removeIfExists(fileSystem, `${directory}/${unacceptedLossName}`))
+        .then(() => fileSystem.syncDirectory(directory))
+        .catch((error: unknown) => {
+          throw asWalrusError(error, "accept the loss in", directory);
+        });
+    }
+    return report;
   } finally {
     await lock.release();
   }
@@ -92,14 +111,19 @@ async function repairLocked(
       contents: salvaged,
       intactLogId,
       segmentBytes,
+      loss: found,
       ...losses
-    } = await readDamagedLog(log, files);
+    } = await readDamagedLog(log, files, select !== undefined);
     const isUnreadable = intactLogId === null && salvaged.topics.length === 0;
     if (problem !== null && isUnreadable && select === undefined) throw problem;
     const contents = (await select?.(salvaged)) ?? salvaged;
+    const suspectTopics = [...found.places].flatMap(([name, at]) => (at.length > 0 ? [name] : []));
+    const isSuspect = suspectTopics.length > 0 || found.mayLackTopics;
+    const loss = isSuspect && select === undefined ? found : null;
     const report = {
       ...unchanged,
       ...losses,
+      suspectTopics,
       changed: true,
       problem: problem && describeProblem(problem),
     };
@@ -111,7 +135,11 @@ async function repairLocked(
     const lostData = !keepsId || log.contents.hasRepairMarker;
     const newLogId = keepsId ? null : toHex(logId);
     return await modify(() =>
-      replaceLog(target, { contents, logId, lostData, segmentBytes }, { ...report, newLogId }),
+      replaceLog(
+        target,
+        { contents, logId, lostData, loss, segmentBytes },
+        { ...report, newLogId },
+      ),
     );
   } finally {
     await files.close();

@@ -1,5 +1,6 @@
 import { RecordType } from "../../format/format.js";
 import type { CursorRecord, TopicDeclaration } from "../../format/record-codec.js";
+import { getPlaces, type UnacceptedLoss } from "../../recovery/unaccepted-loss.js";
 import { LogState } from "../../state/log-state.js";
 import type { TopicIndex } from "../../state/topic-index.js";
 import type { IndexRange } from "../../types.js";
@@ -12,9 +13,10 @@ interface SalvagedTopic {
   name: string;
   /** How many unreadable records may have changed the topic since its end was last known. */
   unread: number;
+  /** False from an unreadable region until a record shows the topic's next index. */
+  isEndKnown: boolean;
   /**
-   * Ascending indexes. Unreadable records may have replaced the entries below each, so the entries
-   * on its two sides must not be joined.
+   * Ascending indexes. Unreadable records may have replaced the entries below each.
    */
   splits: number[];
   /** The entries that were rewritten after the last unreadable region, which confirms them. */
@@ -27,6 +29,7 @@ interface Layout {
   readonly topics: Map<string, TopicSummary & { readonly source: string }>;
   readonly lost: LostEntries[];
   readonly moved: MovedEntries[];
+  readonly loss: UnacceptedLoss;
 }
 
 /**
@@ -46,6 +49,14 @@ export class Salvage {
   hasInferredTruncation = false;
   readonly #topics: SalvagedTopic[] = [];
   #unread = 0;
+  /** The unreadable records, less one for each gap that shows which topic a record belonged to. */
+  #unexplained = 0;
+
+  /** Notes that any topic may have had entries among up to `records` unreadable records. */
+  suspectAll(records: number): void {
+    this.#unexplained += records;
+    for (const salvaged of this.#topics) salvaged.isEndKnown = false;
+  }
 
   /**
    * Accounts for an unreadable region that held at most `records` records. It counts only once a
@@ -80,21 +91,37 @@ export class Salvage {
     this.#getTopic(id).topic.forget(index);
   }
 
-  /** Gives each topic the entries after its last gap, and each earlier range a new topic. */
-  finish(): Layout {
-    const layout: Layout = { topics: new Map(), lost: [], moved: [] };
+  /**
+   * Gives each topic the entries after its last gap, and each earlier range a new topic.
+   * @param earlier - the unaccepted loss of an earlier repair.
+   * @param separates - whether a place where entries may be lost or replaced counts as a gap.
+   */
+  finish(earlier: UnacceptedLoss | null, separates: boolean): Layout {
+    const places = new Map<string, number[]>();
+    const mayLackTopics = this.#unexplained > 0 || earlier?.mayLackTopics === true;
+    const layout: Layout = {
+      topics: new Map(),
+      lost: [],
+      moved: [],
+      loss: { places, mayLackTopics },
+    };
     const names = new Set(this.#topics.map(({ name }) => name));
     for (const salvaged of this.#topics) {
       const { topic, name } = salvaged;
-      const splits = getFinalSplits(salvaged);
-      const ranges = findRanges(topic, splits);
+      const splits = [...getPlaces(earlier, name), ...getFinalSplits(salvaged)].sort(ascending);
+      const ranges = findRanges(topic, separates ? splits : []);
+      const suspect = splits.filter((split) => split > 0);
+      if (!salvaged.isEndKnown && this.#unexplained > 0) suspect.push(topic.next);
       const cursors = Object.fromEntries(topic.cursors);
       for (const [at, range] of ranges.entries()) {
         const expected = ranges[at - 1]?.next ?? topic.first;
-        if (range.first > expected)
+        if (range.first > expected) {
           layout.lost.push({ topic: name, first: expected, next: range.first });
+          suspect.push(range.first);
+        }
         const movedTo = at === ranges.length - 1 ? name : reserveName(names, name, at + 1);
         layout.topics.set(movedTo, { name: movedTo, ...range, cursors, source: topic.name });
+        places.set(movedTo, movedTo === name ? suspect.sort(ascending) : []);
         const mayBeReplaced = range.first < (splits.at(-1) ?? 0);
         if (movedTo !== name) layout.moved.push({ topic: name, ...range, movedTo, mayBeReplaced });
       }
@@ -110,7 +137,7 @@ export class Salvage {
     switch (records.types[at]) {
       case RecordType.append:
         this.hasInferredTruncation ||= index < topic.next;
-        setNextIndex(salvaged, index);
+        this.#setNextIndex(salvaged, index);
         return Math.max(0, topic.appendAll(records, at, segment) - 1);
       case RecordType.move:
         if (index < topic.first) return 0;
@@ -119,7 +146,7 @@ export class Salvage {
         if (salvaged.unread > 0 || salvaged.splits.length > 0) salvaged.rewritten.add(index);
         return 0;
       case RecordType.truncateBack:
-        setNextIndex(salvaged, index);
+        this.#setNextIndex(salvaged, index);
         return 0;
       case RecordType.truncateFront:
         if (index > topic.first) topic.truncateFront(index);
@@ -137,7 +164,7 @@ export class Salvage {
     salvaged.name = name;
     if (first > salvaged.topic.first) salvaged.topic.truncateFront(first);
     this.hasInferredTruncation ||= next < salvaged.topic.next;
-    setNextIndex(salvaged, next);
+    this.#setNextIndex(salvaged, next);
   }
 
   #setCursor(type: number, cursor: CursorRecord | undefined): void {
@@ -153,22 +180,35 @@ export class Salvage {
       const name = `(topic ${next})`;
       this.state.declare({ id: next, name, first: 1, next: 1 });
       const topic = this.state.topic(name) as TopicIndex;
-      this.#topics.push({ topic, name, unread: 0, splits: [], rewritten: new Set() });
+      this.#topics.push({
+        topic,
+        name,
+        unread: 0,
+        isEndKnown: true,
+        splits: [],
+        rewritten: new Set(),
+      });
     }
     return this.#topics[id - 1] as SalvagedTopic;
   }
+
+  /** Makes `index` the topic's next index. */
+  #setNextIndex(salvaged: SalvagedTopic, index: number): void {
+    const { topic } = salvaged;
+    if (index > topic.next && !salvaged.isEndKnown) this.#unexplained--;
+    if (index < topic.next) {
+      topic.truncateBack(Math.max(index, topic.first));
+      salvaged.splits = salvaged.splits.map((split) => Math.min(split, index));
+    }
+    topic.skipTo(index);
+    if (salvaged.unread >= replacingRecords) salvaged.splits.push(index);
+    salvaged.unread = 0;
+    salvaged.isEndKnown = true;
+  }
 }
 
-/** Makes `index` the topic's next index. */
-function setNextIndex(salvaged: SalvagedTopic, index: number): void {
-  const { topic } = salvaged;
-  if (index < topic.next) {
-    topic.truncateBack(Math.max(index, topic.first));
-    salvaged.splits = salvaged.splits.map((split) => Math.min(split, index));
-  }
-  topic.skipTo(index);
-  if (salvaged.unread >= replacingRecords) salvaged.splits.push(index);
-  salvaged.unread = 0;
+function ascending(a: number, b: number): number {
+  return a - b;
 }
 
 /** Returns the splits at the end of the log, lowered past the entries that a rewrite confirmed. */

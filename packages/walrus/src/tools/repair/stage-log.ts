@@ -6,9 +6,11 @@ import {
   repairMarkerName,
   shutdownMarkerName,
   stagedSuffix,
+  unacceptedLossName,
 } from "../../format/format.js";
 import { encodeCleanShutdownMarker } from "../../format/marker.js";
 import type { LogDirectory } from "../../recovery/directory.js";
+import { encodeLoss, type UnacceptedLoss } from "../../recovery/unaccepted-loss.js";
 import { LogState } from "../../state/log-state.js";
 import { DirectorySyncer } from "../../write/atomic-file.js";
 import { FrameBuilder } from "../../write/frame-builder.js";
@@ -24,6 +26,7 @@ export interface NewLog {
   readonly logId: Uint8Array;
   /** Whether the log gets the repair marker. */
   readonly lostData: boolean;
+  readonly loss: UnacceptedLoss | null;
   readonly segmentBytes: number;
 }
 
@@ -36,7 +39,7 @@ class StagedSegmentWriter extends SegmentWriter {
 /** Writes and fsyncs the files of a cleanly closed log, under their staged names. */
 export async function stageLog(
   log: LogDirectory,
-  { contents, logId, lostData, segmentBytes }: NewLog,
+  { contents, logId, lostData, loss, segmentBytes }: NewLog,
 ): Promise<void> {
   const { fileSystem, directory, hasher } = log;
   const directorySyncer = new DirectorySyncer(fileSystem, directory);
@@ -73,6 +76,7 @@ export async function stageLog(
   const end = { logId, segment: active.number, end: active.end, last: active.previous };
   await stage(shutdownMarkerName, encodeCleanShutdownMarker(end, hasher));
   if (lostData) await stage(repairMarkerName, Buffer.from("This log lost data in a repair.\n"));
+  if (loss !== null) await stage(unacceptedLossName, encodeLoss(loss));
 }
 
 /** Yields the entries of each topic, and then its cursors. */

@@ -13,15 +13,20 @@ export interface RepairOptions {
   /** Reports what a repair would do, and changes nothing. Default false. */
   readonly dryRun?: boolean | undefined;
   /**
+   * Accepts what this and earlier repairs lost or may have lost, so that every topic can be read.
+   * Default false.
+   */
+  readonly acceptLoss?: boolean | undefined;
+  /**
    * The directory of a log to copy from, which is only read and must not be in use. The copy
    * replaces even a valid log, and gets a new ID. Default: the log that is repaired.
    */
   readonly source?: string | undefined;
   /**
    * Chooses the contents of the new log, for an application that knows which side of a gap it
-   * needs. Receives the contents that would otherwise be written, which are readable until the
-   * repair ends. The result replaces even a valid log, and gets a new ID. If the function rejects,
-   * nothing is changed.
+   * needs. Receives the salvaged contents, which are readable until the repair ends. In them, a
+   * place where entries may have been replaced also counts as a gap. The result replaces even a
+   * valid log, gets a new ID and implies `acceptLoss`. If the function rejects, nothing is changed.
    */
   readonly select?: ((salvaged: LogContents) => Promise<LogContents>) | undefined;
   /** Called periodically with the number of bytes verified. */
@@ -57,6 +62,8 @@ export interface RepairReport {
   /** The lost entries, as far as the remaining data identifies them. */
   readonly lost: readonly LostEntries[];
   readonly moved: readonly MovedEntries[];
+  /** The topics that lost entries or may have. Reading them needs `acceptLoss`. */
+  readonly suspectTopics: readonly string[];
   /** One sentence for each unreadable region or missing file that may have held other records. */
   readonly otherLosses: readonly string[];
   /** The directory with the old log and this report. Null if nothing was written. */
