@@ -3,6 +3,8 @@ import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { build } from "tsup";
 import { expect, it, onTestFinished, vi } from "vitest";
 import {
   createAuthority,
@@ -29,8 +31,32 @@ async function kill(child: ChildProcess | undefined): Promise<void> {
   if (child?.kill("SIGKILL")) await once(child, "exit");
 }
 
+/** Compiles the node against the built packages, which start several times faster than sources. */
+async function buildNode(outDir: string): Promise<string> {
+  await build({
+    config: false,
+    silent: true,
+    entry: { node: join(import.meta.dirname, "shop-node.ts") },
+    outDir,
+    format: "esm",
+    outExtension: () => ({ js: ".mjs" }),
+    esbuildPlugins: [
+      {
+        name: "built-packages",
+        setup: (bundle) =>
+          bundle.onResolve({ filter: /\/src\/index\.js$/ }, ({ path, resolveDir }) => ({
+            path: pathToFileURL(join(resolveDir, path, "../../dist/index.js")).href,
+            external: true,
+          })),
+      },
+    ],
+  });
+  return join(outDir, "node.mjs");
+}
+
 async function startShop() {
   const root = await mkdtemp(join(tmpdir(), "octopii-deploy-"));
+  const program = await buildNode(root);
   const addresses = (await reservePorts(ids.length)).map((port) => `127.0.0.1:${port}`);
   const members = addresses.map((address, i) => ({ id: i + 1, address }));
   const cluster = "shop";
@@ -55,9 +81,7 @@ async function startShop() {
       directory: join(root, `${id}`),
       tickMs: 50,
     };
-    const child = fork(new URL("./shop-node.ts", import.meta.url), [JSON.stringify(options)], {
-      execArgv: ["--import", "tsx"],
-    });
+    const child = fork(program, [JSON.stringify(options)], { execArgv: [] });
     children.set(id, child);
     await receive(child);
   };
