@@ -214,9 +214,9 @@ async function corrupt(context: FaultContext): Promise<void> {
 }
 
 /**
- * A node that resumes from LMDB does not read its older entries or its snapshot. It would find
- * their damage in a later round, stop, and exceed the number of damaged nodes that a quorum allows.
- * So once it has started, it starts again without its state, and reads them all.
+ * A node that resumes from LMDB does not read its older entries or its snapshot, and keeps running
+ * if it finds their damage as leader. A later start would quarantine them, and exceed the number of
+ * damaged nodes that a quorum allows. So it starts again now without its state, and reads them all.
  */
 async function exposeDamage({ cluster }: FaultContext, node: ChaosNode): Promise<void> {
   await retry(`start node ${node.id}`, async () => {

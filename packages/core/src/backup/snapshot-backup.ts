@@ -27,7 +27,7 @@ export async function takeSnapshot(
 ): Promise<number> {
   const { raft } = running.group;
   const { appliedIndex } = raft.status();
-  // `snapshotStallMs` limits a snapshot that makes no progress.
+  // `snapshotStallMs` limits each chunk, and a slow capture raises an alarm.
   const limits = { timeoutMs: maxCallTimeoutMs, ...(signal && { signal }) };
   await expectSpaceForSnapshot(context, running);
   let { index } = await raft.snapshot(limits);

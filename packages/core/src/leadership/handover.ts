@@ -16,22 +16,22 @@ const checkIntervalMs = 5;
 const maxPreferenceMs = 20;
 
 /** A member with one of these alarms declines the leadership. */
-const disqualifyingAlarms: readonly Alarm["type"][] = ["stateDamaged"];
+const disqualifyingAlarms: readonly Alarm["type"][] = ["stateDamaged", "snapshotSlow"];
+
+/** Whether this node is able to apply commands now. */
+export function canApply({ stateMachine, alarms }: Components["group"]): boolean {
+  return stateMachine.halt === null && !disqualifyingAlarms.some((type) => alarms.get(type));
+}
 
 /** @param isWilling - Whether this node stays up and has elections enabled. */
 export function serveHandover(
   { rpc, group }: Pick<Components, "rpc" | "group">,
   isWilling: () => boolean,
 ): void {
-  const { raft, stateMachine, alarms } = group;
+  const { raft } = group;
   rpc.router.handle(
     handoverMethod,
-    () =>
-      isWilling() &&
-      !raft.isRecovering &&
-      !raft.status().isDiverged &&
-      stateMachine.halt === null &&
-      !disqualifyingAlarms.some((type) => alarms.get(type)),
+    () => isWilling() && !raft.isRecovering && !raft.status().isDiverged && canApply(group),
   );
 }
 

@@ -7,6 +7,7 @@ import { RemovalDetector } from "../features/removal-detector.js";
 import { type Joining, startJoining } from "../features/start-joining/start-joining.js";
 import { StateChecker } from "../features/state-checker/state-checker.js";
 import { Timekeeper } from "../features/timekeeper/timekeeper.js";
+import { UnfitLeaderRelief } from "../features/unfit-leader.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
 import type { BackupMoment } from "../types/backup.js";
 import { exchangeReports } from "./exchange-reports.js";
@@ -50,6 +51,7 @@ export function startFeatures(
     removal,
     timekeeper,
     busyLeader,
+    new UnfitLeaderRelief(context, parts),
     reports,
     alarmMonitor,
   ];

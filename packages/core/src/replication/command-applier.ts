@@ -141,7 +141,7 @@ export class CommandApplier {
   #haltAt({ index, term }: Entry, error: unknown, signal: AbortSignal): ApplyResult {
     // The fault is this node's, not the entry's.
     if (signal.aborted) return { damage: this.#damage.description as string };
-    const reason = `${describeForStatus(error)}. Every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
+    const reason = `${describeForStatus(error)}. If the command is the cause, every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
     this.halt = { index, term, reason, needsRestart: false };
     this.#onHalt(this.halt, error);
     return { halted: this.halt };

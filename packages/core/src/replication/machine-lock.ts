@@ -9,6 +9,10 @@ type Task<Result> = () => Result | Promise<Result>;
  */
 export class MachineLock {
   readonly #waiting = new Map<Task<unknown>, { weight: number; start(): void }>();
+  /** Frees the slot of a running asynchronous task early. */
+  readonly #running = new Map<Task<unknown>, () => void>();
+  /** Cancelled readers that are still running, without a slot. */
+  readonly #abandoned = new Set<Promise<unknown>>();
   /** A reader takes one of these slots, and a writer takes all of them. */
   #freeSlots = maxReaders;
   #isWriting = false;
@@ -24,6 +28,11 @@ export class MachineLock {
     return this.#waiting.size === 0 && this.#freeSlots > 0;
   }
 
+  /** Whether so many cancelled readers are still running that no more should start. */
+  get isCongested(): boolean {
+    return this.#abandoned.size >= maxReaders;
+  }
+
   /** @param task - Identifies the call to {@link cancel}, so pass a new function each time. */
   read<Result>(task: Task<Result>): Result | Promise<Result> {
     return this.#acquire(task, 1);
@@ -33,14 +42,16 @@ export class MachineLock {
     return this.#acquire(task, maxReaders);
   }
 
-  /** Resolves when all earlier tasks have ended. */
+  /** Resolves when all earlier tasks have ended, including cancelled ones. */
   async drain(): Promise<void> {
     await this.write(() => undefined);
+    if (this.#abandoned.size > 0) await Promise.allSettled(this.#abandoned);
   }
 
-  /** Drops a reader unless it has started. Its promise then never settles. */
+  /** Drops a waiting reader, whose promise never settles, or lets writers pass a running one. */
   cancel(task: Task<unknown>): void {
     this.#waiting.delete(task);
+    this.#running.get(task)?.();
   }
 
   #acquire<Result>(task: Task<Result>, weight: number): Result | Promise<Result> {
@@ -57,10 +68,25 @@ export class MachineLock {
     let result: Result | Promise<Result> | undefined;
     try {
       result = task();
-      return result instanceof Promise ? result.finally(() => this.#release(weight)) : result;
+      return result instanceof Promise
+        ? (this.#hold(task, result, weight) as Promise<Result>)
+        : result;
     } finally {
       if (!(result instanceof Promise)) this.#release(weight);
     }
+  }
+
+  #hold(task: Task<unknown>, result: Promise<unknown>, weight: number): Promise<unknown> {
+    const held: Promise<unknown> = result.finally(() => {
+      this.#running.delete(task);
+      if (!this.#abandoned.delete(held)) this.#release(weight);
+    });
+    this.#running.set(task, () => {
+      this.#running.delete(task);
+      this.#abandoned.add(held);
+      this.#release(weight);
+    });
+    return held;
   }
 
   #release(weight: number): void {

@@ -6,13 +6,14 @@ import {
   openRaftNode,
   type PeerNetwork,
   type RaftNode,
+  type RaftNodeEvent,
   type SnapshotStorage,
 } from "@octopii/raft";
 import { WalLogStorage } from "@octopii/raft-server";
 import { AddressBook } from "@octopii/raft-server/internal";
 import type { Walrus } from "@octopii/walrus";
 import { toCallerError } from "../protocol/error-mapping.js";
-import type { AttemptLimits } from "../protocol/retry.js";
+import { type AttemptLimits, maxCallTimeoutMs } from "../protocol/retry.js";
 import type { BaseDependencies } from "../types/base-dependencies.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeEvent } from "../types/events.js";
@@ -25,6 +26,7 @@ import { StoredHistory } from "./history.js";
 import { type LogEntriesOptions, type LogEntry, readCommittedEntries } from "./log-entries.js";
 import { ReplicatedStateMachine, type StateMachineObserver } from "./replicated-state-machine.js";
 import { StateLoader } from "./state-loader.js";
+import { StorageAlarms } from "./storage-alarms.js";
 
 /** A node runs one group, under Raft's default group ID. */
 const groupId: GroupId = 0;
@@ -73,6 +75,7 @@ export class RaftGroup {
   readonly stateMachine: ReplicatedStateMachine;
   readonly addressBook: AddressBook;
   readonly alarms: Alarms;
+  readonly storageAlarms: StorageAlarms;
   readonly history: StoredHistory;
   readonly #log: LogStorage;
   readonly #dependencies: BaseDependencies;
@@ -83,6 +86,7 @@ export class RaftGroup {
     stateMachine: ReplicatedStateMachine,
     addressBook: AddressBook,
     alarms: Alarms,
+    storageAlarms: StorageAlarms,
     history: StoredHistory,
     own: { log: LogStorage; checkpointer: Checkpointer | null; dependencies: BaseDependencies },
   ) {
@@ -92,6 +96,7 @@ export class RaftGroup {
     this.stateMachine = stateMachine;
     this.addressBook = addressBook;
     this.alarms = alarms;
+    this.storageAlarms = storageAlarms;
     this.history = history;
     this.#log = own.log;
   }
@@ -119,15 +124,7 @@ export class RaftGroup {
     const loader = new StateLoader(deps, groupId, checkpointer);
     const storage: WalLogStorage = new WalLogStorage(deps.wal, {
       findPrefix: (log) => loader.findCheckpoint(log),
-      onCorrupt() {
-        checkpointer?.reportCorruptLog();
-        // The WAL's own error advises a backup, because it knows of no other copy.
-        if (raft !== null)
-          logger.error(
-            {},
-            "The log is corrupt; the next start quarantines it, and the other voters repair this node if they have a quorum",
-          );
-      },
+      onCorrupt: () => reportCorruptLog(checkpointer, raft === null ? null : logger),
       onEntry: (entry) => loader.read(entry),
       onLoaded: (stored) => loader.load(stored, replicated),
     });
@@ -146,8 +143,14 @@ export class RaftGroup {
     await (checkpointer?.open(deps.stateDirectory, logger) ?? replicated.initialize());
     const { onTick = () => undefined } = deps;
     const stateMachine = { ...replicated.forRaft(), resume: () => loader.resumePoint };
-    const onEvent = (event: NodeEvent): void => {
+    const storageAlarms = new StorageAlarms(alarms, scheduler, {
+      snapshot: () => raft?.snapshot({ timeoutMs: maxCallTimeoutMs }),
+      read: (index) => history.read(index, raft?.status().lastIndex ?? index),
+    });
+    const onEvent = (event: RaftNodeEvent): void => {
       observer.onEvent(event);
+      // A halted or damaged state refuses snapshots, and has an alarm of its own.
+      if (event.type !== "snapshotFailed" || replicated.isWorking) storageAlarms.observe(event);
       if (event.type === "logDiverged") checkDivergence(raft, alarms);
     };
     raft = await openRaftNode(
@@ -162,7 +165,7 @@ export class RaftGroup {
     });
     checkDivergence(raft, alarms);
     const own = { log: storage, checkpointer, dependencies: deps };
-    return new RaftGroup(raft, replicated, addressBook, alarms, history, own);
+    return new RaftGroup(raft, replicated, addressBook, alarms, storageAlarms, history, own);
   }
 
   get isLogEmpty(): boolean {
@@ -229,6 +232,7 @@ export class RaftGroup {
   }
 
   async close(): Promise<void> {
+    this.storageAlarms.close();
     try {
       await this.raft.close();
     } finally {
@@ -236,6 +240,16 @@ export class RaftGroup {
       await this.#checkpointer?.close(this.raft.stoppedBy === null);
     }
   }
+}
+
+/** @param logger - Null during the start, which fails with an error of its own. */
+function reportCorruptLog(checkpointer: Checkpointer | null, logger: Logger | null): void {
+  checkpointer?.reportCorruptLog();
+  // The WAL's own error advises a backup, because it knows of no other copy.
+  logger?.error(
+    {},
+    "The log is corrupt; the next start quarantines it, and the other voters repair this node if they have a quorum",
+  );
 }
 
 function checkDivergence(raft: RaftNode<ApplyResult> | null, alarms: Alarms): void {
@@ -277,9 +291,12 @@ function forwardEvents(
         `The state machine halted at entry ${index} of term ${term}: ${reason}`,
       );
       observer.onEvent({ type: "halted", ...halt, error });
+      const message = `The state machine halted at entry ${index}. See the node's log for the cause.`;
+      alarms.raise({ type: "halted", message });
     },
     resumed: () => {
       logger.info({}, "State machine resumed");
+      alarms.clear("halted");
       observer.onResumed();
     },
   };

@@ -101,6 +101,10 @@ export class ReplicatedStateMachine {
     return this.#applier.halt;
   }
 
+  get isWorking(): boolean {
+    return this.damage.description === null && this.halt === null;
+  }
+
   get #isWhole(): boolean {
     return !this.#isRestoring && this.damage.description === null;
   }
@@ -114,7 +118,7 @@ export class ReplicatedStateMachine {
   /** Whether {@link query} would run now, without waiting or throwing. */
   get canQuery(): boolean {
     if (this.#isClosed || this.#isRestoring || this.#applier.isInTransaction) return false;
-    return this.damage.description === null && this.halt === null && this.lock.canRead;
+    return this.isWorking && this.lock.canRead;
   }
 
   hasSkipped(index: Index): boolean {
@@ -183,7 +187,10 @@ export class ReplicatedStateMachine {
    * Runs a query. The caller must hold {@link lock} as a reader.
    * @throws {CoreError} `HALTED`, or `UNAVAILABLE` if the state is being restored or is closed.
    */
-  query(request: Uint8Array): Uint8Array | Promise<Uint8Array> {
+  query(
+    request: Uint8Array,
+    context?: { readonly signal: AbortSignal },
+  ): Uint8Array | Promise<Uint8Array> {
     if (this.#isClosed || this.#applier.isInTransaction)
       throw new CoreError("OCTOPII_UNAVAILABLE", "This node is stopping. Use another node.");
     if (this.#isRestoring)
@@ -192,7 +199,7 @@ export class ReplicatedStateMachine {
         "This node is restoring its state. Retry shortly.",
       );
     this.expectWorking();
-    return andThen(this.#machine.query(plainView(request)), (result) => {
+    return andThen(this.#machine.query(plainView(request), context), (result) => {
       const invalid = findBytesError("The return value of query()", result);
       if (invalid !== null) throw invalid;
       return result;

@@ -85,11 +85,28 @@ export class QueryRunner {
     remote: RpcContext | undefined,
   ): Response {
     const { lock } = machine;
-    const query = (): Response => machine.query(request);
+    if (lock.isCongested)
+      throw new CoreError(
+        "OCTOPII_BUSY",
+        "The query was not run: too many queries that timed out are still running. Make query() stop when its signal aborts.",
+      );
+    // The controller creates its signal on first use, so a query that ignores it pays nothing.
+    const controller = new AbortController();
+    let isAbandoned = false;
+    const query = (): Response => {
+      // A query that waited for a later turn may have lost the lock meanwhile.
+      if (isAbandoned) throw controller.signal.reason;
+      return machine.query(request, controller);
+    };
     const read = (task: () => Response): Response => {
       const response = lock.read(task);
       if (!(response instanceof Promise)) return response;
-      return this.#waitFor(response, call.limits).finally(() => lock.cancel(task));
+      return this.#waitFor(response, call.limits).catch((error: unknown) => {
+        isAbandoned = true;
+        controller.abort(error);
+        lock.cancel(task);
+        throw error;
+      });
     };
     if (remote === undefined) return read(query);
     // The lock also releases many queries at once, so the budget is checked after waiting for it.

@@ -14,8 +14,8 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  * - `CLOSED`: the node or client is closed, is not started yet, or has stopped on the error in
  *   `cause`.
  * - `NOT_MEMBER`: this node was removed from the cluster. Use a member, or add the node again.
- * - `HALTED`: the state machine halted at entry `details.index`. Every replica will halt there
- *   until the state machine is fixed or the entry is skipped with `skipEntry`.
+ * - `HALTED`: the state machine halted at entry `details.index`. Fix the cause and restart the
+ *   node, or skip the entry with `skipEntry` if every replica has halted there.
  * - `IDENTITY_REJECTED`: authentication between the client and the members failed
  *   (`details.rejections` lists each failure). Retrying does not help.
  * - `PERMISSION_DENIED`: the caller's role (`details.role`) or the member's `authorize` does not

@@ -30,6 +30,7 @@ export type Alarm =
   | StateDamagedAlarm
   | StateDivergedAlarm
   | DigestFailedAlarm
+  | ReplicaAlarm
   | SpaceAlarm
   | MemoryAlarm
   | OverloadAlarm
@@ -72,6 +73,19 @@ export interface StateDivergedAlarm {
    * Empty while no majority is known to agree.
    */
   readonly minorityNodes: readonly NodeId[];
+}
+
+/**
+ * This node cannot do all of a leader's work, and hands the leadership to a voter that can.
+ * - `halted`: see `status().halted`. Clears when the state machine resumes.
+ * - `snapshotSlow`: commands have waited a second for a capture. Clears when it ends.
+ * - `snapshotFailed`, `logUnreadable`: taking a snapshot, or reading entries for a follower,
+ *   failed. The node retries every 30 seconds, and a success clears the alarm.
+ */
+export interface ReplicaAlarm {
+  readonly type: "halted" | "snapshotSlow" | "snapshotFailed" | "logUnreadable";
+  /** The cause and the remedy. */
+  readonly message: string;
 }
 
 /** The state machine's `digest()` threw or returned an invalid value. Clears when it succeeds. */

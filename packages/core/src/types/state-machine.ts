@@ -55,8 +55,13 @@ export interface StateMachine {
   /**
    * Runs a read-only query. The request is never a Buffer. Up to 64 asynchronous queries run at
    * once, also during `snapshot` and `persist`. Commands wait for them.
+   * @param context - Its `signal` aborts when the caller times out or cancels. Commands then no
+   *   longer wait, and the result is discarded. `restore`, `reset` and closing still wait.
    */
-  query(request: Uint8Array): Uint8Array | Promise<Uint8Array>;
+  query(
+    request: Uint8Array,
+    context?: { readonly signal: AbortSignal },
+  ): Uint8Array | Promise<Uint8Array>;
   /**
    * Returns a short summary of the state, such as a checksum. Replicas compare it after the same
    * commands, which detects a divergence that the results of `apply` do not show.
@@ -72,7 +77,8 @@ export interface StateMachine {
    * - for an array or a {@link SnapshotView}, when it is returned or its promise resolves;
    * - for a generator or a stream, when its last chunk has been read. It may read the live state.
    *
-   * The snapshot fails if the promise or a chunk takes longer than `tuning.snapshotStallMs`.
+   * A capture that lasts a second raises the `snapshotSlow` alarm. The promise has no time limit,
+   * but the snapshot fails if a chunk takes longer than `tuning.snapshotStallMs`.
    *
    * Return `[bytes]` for a single chunk. A value or a chunk of another type is a `TypeError`:
    * it fails `start()` for the initial state, and otherwise fails the snapshot and keeps the log.

@@ -163,6 +163,24 @@ describe("an asynchronous state machine", () => {
     await expect(run(query)).rejects.toThrow("timed out in the state machine");
   });
 
+  it("aborts a query that has timed out, applies commands, and bounds such queries", async () => {
+    const signals: (AbortSignal | undefined)[] = [];
+    const { run, write, node, world } = await start((_db, sleep) => ({
+      query(_: Uint8Array, context?: { signal: AbortSignal }) {
+        signals.push(context?.signal);
+        return sleep(20_000).then(() => bytes("0"));
+      },
+    }));
+    const query = () => getOutcome(node.query(bytes("1"), { timeoutMs: 100 }));
+    const startedAt = world.now();
+    await run(times(64, query));
+    expect(signals.map((signal) => signal?.aborted)).toEqual(Array(64).fill(true));
+    expect(await run(write())).toBe("1");
+    expect(world.now() - startedAt).toBeLessThan(500);
+    await run(query());
+    expect(signals).toHaveLength(64);
+  });
+
   it("closes only after a query that has outlived its caller", async () => {
     const { db, run, node } = await start();
     await run(getOutcome(node.query(bytes("5000"), { timeoutMs: 100 })));
@@ -237,7 +255,7 @@ describe("a snapshot during writes", () => {
     expect(db.overlaps).toEqual([]);
   });
 
-  it.each(["succeeds", "fails", "hangs", "arrives too late"])(
+  it.each(["succeeds", "fails", "hangs"])(
     "releases a view that %s once, and applies commands meanwhile",
     async (fate) => {
       let releases = 0;
@@ -248,11 +266,11 @@ describe("a snapshot during writes", () => {
           yield bytes("1");
         }
         const view = { chunks: read(), release: () => void releases++ };
-        return { snapshot: () => sleep(fate === "arrives too late" ? 11_000 : 1).then(() => view) };
+        return { snapshot: () => sleep(1).then(() => view) };
       });
       await run(write());
       const taken = getOutcome(node.snapshot());
-      await world.runFor(fate === "arrives too late" ? 10_100 : 100);
+      await world.runFor(100);
       expect([await run(write()), releases]).toEqual(["2", 0]);
       await world.runFor(11_000);
       expect([(await taken) instanceof Error, releases]).toEqual([fate !== "succeeds", 1]);

@@ -132,7 +132,17 @@ export class SnapshotDirectory {
     await this.#load();
     await this.prepare();
     const path = this.#getPath(this.#nextName(group, metadata, true));
-    return { path, file: await this.#fileSystem.open(path, { mode: "create" }) };
+    const open = (): Promise<File> => this.#fileSystem.open(path, { mode: "create" });
+    const file = await open().catch(ifMissing(null));
+    return { path, file: file ?? (await this.#recreate().then(open)) };
+  }
+
+  /** Replaces a deleted directory. Throws if its parent is gone too, as after an unmount. */
+  async #recreate(): Promise<void> {
+    await this.#fileSystem.readDirectory(getParentDirectory(this.#path) ?? this.#path);
+    this.#logger.warn({ path: this.#path }, "Snapshot directory is missing; creating it again");
+    this.#preparing = null;
+    await this.prepare();
   }
 
   /**

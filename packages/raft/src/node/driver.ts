@@ -43,6 +43,8 @@ export interface DriverCallbacks {
   onApplierIdle(): void;
   /** A turn has ended. */
   onTurnEnd(): void;
+  /** Reading the entries from `index` for a follower failed. */
+  unreadable(index: Index, error: unknown): void;
   /** A fatal error occurred. The node must not acknowledge anything more. */
   failed(error: unknown): void;
 }
@@ -352,7 +354,8 @@ export class Driver<Result> {
         this.#inbox.fetched.push({ peer, from, entries });
         this.wake();
       },
-      (error: unknown) => this.#callbacks.failed(error),
+      // The core repeats a read that gets no result, with a growing delay.
+      (error: unknown) => this.#callbacks.unreadable(from, error),
     );
   }
 

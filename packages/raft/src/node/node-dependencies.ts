@@ -78,4 +78,8 @@ export type RaftNodeEvent =
   | { readonly type: "restored"; readonly snapshot: SnapshotMetadata }
   /** Taking a snapshot failed. The log grows until one succeeds. */
   | { readonly type: "snapshotFailed"; readonly error: unknown }
+  /** Commands began to wait for the capture of a snapshot, or no longer do. */
+  | { readonly type: "capture"; readonly isActive: boolean }
+  /** A leader failed to read entries from `index` for a follower. It retries. */
+  | { readonly type: "logUnreadable"; readonly index: number; readonly error: unknown }
   | { readonly type: "stopped"; readonly error: unknown };

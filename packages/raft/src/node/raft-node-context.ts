@@ -162,6 +162,7 @@ export class RaftNodeContext<Result> {
         // The core accepts one change per turn.
         if (calls.changes.hasNext) this.driver.wake();
       },
+      unreadable: (index, error) => this.#replaceUnreadable(index, error),
       failed: (error) => this.fail(error),
     };
     return new Driver({
@@ -174,6 +175,34 @@ export class RaftNodeContext<Result> {
       applier: this.#applier,
       snapshots: this.#snapshots,
     });
+  }
+
+  /** Compacts the log, so that the follower receives a snapshot in place of the entries. */
+  #replaceUnreadable(index: Index, error: unknown): void {
+    if (this.#stopped) return;
+    this.dependencies.logger?.error({ error, index }, "Failed to read entries for a follower");
+    this.#emit({ type: "logUnreadable", index, error });
+    if (this.dependencies.stateMachine.snapshot === undefined) return;
+    this.#snapshots?.dropTrailingOnce(false);
+    this.snapshotCalls.due();
+    this.driver.wake();
+  }
+
+  #pauseApplying(): () => void {
+    let resume: (() => void) | null = this.#applier.pause();
+    this.#emit({ type: "capture", isActive: true });
+    return () => {
+      if (resume === null) return;
+      resume();
+      resume = null;
+      if (!this.#stopped) this.#emit({ type: "capture", isActive: false });
+    };
+  }
+
+  /** Spreads the voters evenly over [1, 2), so that their snapshots are due at different times. */
+  #getStagger(): number {
+    const { voters } = this.core.status().configuration;
+    return 1 + voters.filter((id) => id < this.id).length / (voters.length || 1);
   }
 
   #createApplier(group: GroupId): Applier<Result> {
@@ -229,7 +258,8 @@ export class RaftNodeContext<Result> {
       this.config,
       lastIndex,
       {
-        pauseApplying: () => this.#applier.pause(),
+        pauseApplying: () => this.#pauseApplying(),
+        getStagger: () => this.#getStagger(),
         taken: (snapshot, compactTo) => {
           this.inbox.snapshot = snapshot;
           // Older snapshots can be removed even if no entries can.

@@ -87,6 +87,9 @@ class Recorder {
         return this.#to.appliedIndex.set(event.snapshot.index);
       case "snapshotFailed":
         return this.#to.snapshots.failed.add(1);
+      case "capture":
+      case "logUnreadable":
+        return;
       case "stopped":
         return this.#to.stopped.set(1);
       case "invalidMessage":

@@ -16,3 +16,16 @@ it("retries a log read for a follower when the first read hangs", async () => {
   expect(hung).toBeGreaterThan(1);
   await group.close();
 });
+
+it("sends a snapshot, and keeps leading, when entries for a follower are unreadable", async () => {
+  const group = await Group.open({ options: { maxCacheBytes: 1 } });
+  const leader = await group.elect(1);
+  await group.member(3).crash();
+  await group.write(leader, 5);
+  leader.log.read = () => Promise.reject(new Error("EIO"));
+  await group.start(3);
+  await group.until(() => group.member(3).machine.get("key 4") !== null, 500);
+  expect(group.member(3).count("restored")).toBe(1);
+  expect([leader.node.stoppedBy, leader.node.status().role]).toEqual([null, "leader"]);
+  await group.close();
+});

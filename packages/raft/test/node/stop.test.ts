@@ -127,18 +127,6 @@ describe("failing storage (invariant: a failed fsync is fatal)", () => {
     await expectStopped(group, member);
   });
 
-  it("stops the node when a read for a follower fails", async () => {
-    const group = await Group.open({ options: { maxCacheBytes: 1 } });
-    const leader = await group.elect(1);
-    await group.member(3).crash();
-    await group.write(leader, 5);
-    leader.log.read = rejects;
-    await group.start(3);
-    await group.until(() => leader.node.stoppedBy !== null);
-    await expectStopped(group, leader);
-    await group.close();
-  });
-
   it("stops the node when compaction or snapshot removal fails", async () => {
     for (const fault of ["compact", "removeBelow"] as const) {
       const group = await Group.open({ voters: [1], options: { trailingEntries: 1 } });

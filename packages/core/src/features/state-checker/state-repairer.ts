@@ -3,7 +3,6 @@ import { type Index, listMembers, type SnapshotMetadata, type SnapshotWriter } f
 import { cborCodec, defineStream, type StreamMethod } from "@octopii/rpc";
 import type { Components, Settings } from "../../components/components.js";
 import { isDamage } from "../../disk/open-storage.js";
-import { Handover, type HandoverParts, type HandoverSettings } from "../../leadership/handover.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { DivergenceDetector } from "../../replication/divergence/divergence-detector.js";
@@ -25,8 +24,11 @@ const attemptWindowMs = 3_600_000;
 /** Fits in an RPC message, however small `maxEntryBytes` is. */
 const maxMessageBytes = 32 * 1024;
 
-export type RepairSettings = HandoverSettings & Settings<"stateMachine">;
-export type RepairParts = HandoverParts & Pick<Components, "rpc" | "snapshots" | "events">;
+export type RepairSettings = Settings<"clock" | "logger" | "stateMachine">;
+export type RepairParts = Pick<
+  Components,
+  "group" | "memberCalls" | "rpc" | "snapshots" | "events"
+>;
 
 /**
  * Repairs the state of a state machine with `integrity`, while the node keeps voting and
@@ -42,7 +44,6 @@ export class StateRepairer {
   /** The members to copy a snapshot from, in order. Empty if this node's own is usable. */
   #sources: NodeId[] = [];
   #repairing: Promise<void> | null = null;
-  #isHandingOver = false;
   #isExhausted = false;
 
   constructor(context: RepairSettings, parts: RepairParts, detector: DivergenceDetector) {
@@ -86,12 +87,6 @@ export class StateRepairer {
     const isRunning = raft.stoppedBy === null && !this.#closing.signal.aborted;
     if (stateMachine.damage.description === null || !isRunning) return;
     this.#detector.reset();
-    if (raft.leaderId === this.#context.config.id && !this.#isHandingOver) {
-      this.#isHandingOver = true;
-      void new Handover(this.#context, this.#parts).run().then(() => {
-        this.#isHandingOver = false;
-      });
-    }
     this.#repairing ??= this.#repair().finally(() => {
       this.#repairing = null;
     });

@@ -223,6 +223,14 @@ export class Watchdog {
     );
   }
 
+  /** Suspends the timer during `work`, which cannot report its progress. */
+  async exempt<Value>(work: PromiseLike<Value>): Promise<Value> {
+    this.#timer?.cancel();
+    const value = await work;
+    this.#resetStallTimer();
+    return value;
+  }
+
   /** Stops the timer and aborts anything still waiting on the transfer. */
   end(): void {
     this.#timer?.cancel();

@@ -25,6 +25,8 @@ const minLogShare = 1 / 5;
 export interface SnapshotEvents {
   /** Keeps the state unchanged until the returned function is called. */
   pauseApplying(): () => void;
+  /** The factor by which this member's thresholds differ from the configured ones; at least 1. */
+  getStagger(): number;
   /** A local snapshot is stored. Entries up to `compactTo` may be compacted. */
   taken(snapshot: SnapshotMetadata, compactTo: Index): void;
   /** Entries up to `compactTo` may be compacted, and superseded snapshots removed. */
@@ -120,13 +122,16 @@ export class Snapshots {
     this.#retained.applied(bytes);
     if (this.#taking !== null || this.#context.dependencies.stateMachine.snapshot === undefined)
       return false;
-    if (this.#lastBytes >= largeSnapshotBytes && this.#bytesSince < minLogShare * this.#lastBytes)
-      return false;
     const { snapshotThreshold, snapshotBytes } = this.#context.config;
-    return (
-      (snapshotThreshold > 0 && this.#entriesSince >= snapshotThreshold) ||
-      (snapshotBytes > 0 && this.#bytesSince >= snapshotBytes)
-    );
+    const entriesShare = snapshotThreshold > 0 ? this.#entriesSince / snapshotThreshold : 0;
+    const bytesShare = snapshotBytes > 0 ? this.#bytesSince / snapshotBytes : 0;
+    // The stagger is below 2, so most batches need not compute it.
+    if (entriesShare < 1 && bytesShare < 1 / 2) return false;
+    const stagger = this.#events.getStagger();
+    const minBytes = this.#lastBytes >= largeSnapshotBytes ? minLogShare * this.#lastBytes : 0;
+    if (this.#bytesSince < minBytes * stagger) return false;
+    // `snapshotBytes` bounds the disk usage, so the stagger lowers it.
+    return entriesShare >= stagger || bytesShare >= 1 / stagger;
   }
 
   /**
@@ -178,7 +183,7 @@ export class Snapshots {
         stored = this.#context.track(this.#store(source, metadata, watchdog, resume));
       };
       // A source that arrives after an abort is also passed on, so that it is released.
-      if (isThenable(result)) await orAborted(result.then(store), watchdog.signal);
+      if (isThenable(result)) await orAborted(watchdog.exempt(result).then(store), watchdog.signal);
       else store(result);
       await stored;
     } catch (error) {

@@ -69,7 +69,8 @@ export function guardStateMachine(machine: StateMachine, observer: MachineObserv
     ...wrapMethods(machine, (name, call) => guard.call(name, call)),
     apply: (command, context) =>
       guard.apply(context.index, quoteBytes(command), () => machine.apply(command, context)),
-    query: (request) => guard.call("query", () => andThen(machine.query(request), asBytes)),
+    query: (request, context) =>
+      guard.call("query", () => andThen(machine.query(request, context), asBytes)),
     ...(batch && {
       batch: {
         begin: () => guard.call("batch.begin", () => batch.begin()),
