@@ -58,10 +58,13 @@ export class UnfitLeaderRelief implements Feature {
   async #isFitter(voter: NodeId, isApplying: boolean): Promise<boolean> {
     const { group, memberCalls } = this.#parts;
     const options = { timeoutMs: this.#context.config.electionTimeoutMs / 2 };
-    const fitness = await memberCalls.callNow(voter, fitnessMethod, undefined, options);
-    // A voter that has not reached the failing entry may still halt there too.
-    if (fitness.appliedIndex < (group.stateMachine.halt?.index ?? 0)) return false;
-    if (isApplying && fitness.isImpaired) return false;
+    const { halt } = group.stateMachine;
+    if (isApplying || halt !== null) {
+      const fitness = await memberCalls.callNow(voter, fitnessMethod, undefined, options);
+      // A voter that has not reached the failing entry may still halt there too.
+      if (fitness.appliedIndex < (halt?.index ?? 0)) return false;
+      if (isApplying && fitness.isImpaired) return false;
+    }
     return memberCalls.callNow(voter, handoverMethod, undefined, options);
   }
 }
