@@ -156,7 +156,7 @@ class Lane implements ShippingLane {
       const open = async (limits: SourceLimits): Promise<Source> =>
         entry.size === null
           ? createMemorySource(new Uint8Array(0))
-          : openFileSource(this.#dependencies, source, { ...limits, followLinks: false });
+          : openFileSource(this.#dependencies, source, limits, entry.version);
       return this.#send(connection, { name, open, entry, rates }, { ...options, onProgress }).catch(
         (error: unknown) => {
           throw error === options.signal?.reason
@@ -224,7 +224,7 @@ class Lane implements ShippingLane {
 
   async cleanUp(directory: string): Promise<number> {
     checkArgument("cleanUp()", "directory", directory, aPath);
-    return this.#partials.clear(directory);
+    return this.#partials.clearTree(directory);
   }
 
   stats(): ShippingLaneStats {

@@ -87,8 +87,8 @@ export interface ShippingLane {
    */
   serve(connection: Connection): void;
   /**
-   * Removes the partial files of interrupted transfers from a directory, so that they cannot be
-   * resumed. Transfers in progress are not affected.
+   * Removes the partial files of interrupted transfers from a directory and its subdirectories, so
+   * that they cannot be resumed. This lane's transfers in progress are not affected.
    * @returns the number of files removed.
    * @throws the file system's error if the directory cannot be read.
    */

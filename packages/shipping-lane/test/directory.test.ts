@@ -49,6 +49,17 @@ describe("on simulated disks", () => {
     await expectDurable();
   });
 
+  it("cleans up the partial files in subdirectories", async () => {
+    const { harness, send } = await setUp();
+    const onProgress = ({ transferredBytes }: { transferredBytes: number }): void => {
+      if (transferredBytes > 100_000) void harness.sender.close();
+    };
+    await captureError(send({ onProgress }));
+    await harness.wait(harness.receiver.close());
+    expect(await harness.wait(harness.receiver.cleanUp("/in"))).toBe(1);
+    expect(await harness.wait(harness.b.fileSystem.readDirectory("/in/out/s/t"))).toEqual([]);
+  });
+
   it("fsyncs a file that it skips", async () => {
     const { harness, send, expectDurable } = await setUp();
     await harness.wait(harness.b.fileSystem.makeDirectory("/in/out/s/t"));
@@ -79,7 +90,8 @@ describe("on a real disk", () => {
       await offer.saveTo(at(`in/${offer.name}`), options);
     };
     const connection = await harness.dial();
-    return { at, send: () => captureError(harness.lane().sendDirectory(connection, at("d"))) };
+    const send = () => captureError(harness.lane().sendDirectory(connection, at("d")));
+    return { at, send, receiver: harness.receiver };
   }
 
   it("compares content, not size and time, and leaves an equal file in place", async () => {
@@ -108,6 +120,32 @@ describe("on a real disk", () => {
     fs.symlinkSync(at("outside"), at("d/link"), "junction");
     expect(await send()).toMatchObject({ code: "OCTOPII_LANE_SOURCE_FAILED" });
     expect(fs.readdirSync(at("in"))).toEqual([]);
+  });
+
+  it("does not read through a link that replaces a subdirectory after the listing", async () => {
+    const { at, send, receiver } = await setUp();
+    fs.writeFileSync(at("outside/f"), "key");
+    const save = receiver.onOffer;
+    receiver.onOffer = (offer) => {
+      if (offer.relativePath === "") {
+        fs.renameSync(at("d/s"), at("moved"));
+        fs.symlinkSync(at("outside"), at("d/s"), "junction");
+      }
+      return save?.(offer);
+    };
+    expect(await send()).toMatchObject({
+      code: "OCTOPII_LANE_SOURCE_CHANGED",
+      details: { relativePath: "s/f" },
+    });
+    expect(fs.readdirSync(at("in/d/s"))).toEqual([]);
+  });
+
+  it("keeps a different file unless the receiver sets replace", async () => {
+    const { at, send } = await setUp({ recursive: true, replace: false });
+    expect(await send()).toBeNull();
+    fs.writeFileSync(at("in/d/s/f"), "old");
+    expect(await send()).toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
+    expect(fs.readFileSync(at("in/d/s/f"), "utf8")).toBe("old");
   });
 
   it("is rejected unless the receiver sets recursive", async () => {

@@ -110,6 +110,23 @@ export class PartialFileStore {
     return removed;
   }
 
+  /** Like {@link clear}, including subdirectories. Does not follow links. */
+  async clearTree(directory: string): Promise<number> {
+    const { fileSystem } = this.#dependencies;
+    let removed = await this.clear(directory);
+    for (const name of await fileSystem.readDirectory(directory)) {
+      const path = `${directory}/${name}`;
+      try {
+        if ((await fileSystem.stat(path, { followLinks: false })).isDirectory)
+          removed += await this.clearTree(path);
+      } catch (error) {
+        // The entry was renamed meanwhile, or belongs to another user, as `lost+found` does.
+        if (!["ENOENT", "EACCES", "EPERM"].includes(getSystemCode(error))) throw error;
+      }
+    }
+    return removed;
+  }
+
   /**
    * Removes the files that exceed the limits and returns the rest. Sweeps of a directory run
    * serially.

@@ -14,6 +14,8 @@ export interface SourceEntry {
   readonly names: readonly string[];
   /** Null for a directory. */
   readonly size: number | null;
+  /** Identifies the listed file, in case it or a parent is replaced by a link before it is sent. */
+  readonly version: string;
 }
 
 /**
@@ -29,13 +31,13 @@ export async function listDirectory(
   const visit = async (names: readonly string[]): Promise<void> => {
     const path = [root, ...names].join("/");
     const followLinks = names.length === 0;
-    const { stats, children } = await inspectPath(dependencies, path, { ...limits, followLinks });
+    const { stats, children } = await inspectPath(dependencies, path, limits, followLinks);
     const problem =
       entries.length === maxEntries
         ? `${root} has more than ${maxEntries} entries. Send its subdirectories separately.`
         : findTypeProblem(path, stats, followLinks);
     if (problem !== null) throw new LaneError("OCTOPII_LANE_SOURCE_FAILED", problem);
-    entries.push({ names, size: stats.isFile ? stats.size : null });
+    entries.push({ names, size: stats.isFile ? stats.size : null, version: stats.version });
     checkSiblings(path, children);
     for (const child of children) await visit([...names, child]);
   };

@@ -13,23 +13,23 @@ const maxCloseWaitMs = 250;
 export interface SourceLimits {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
-  /** Whether the path may be a symbolic link. Default: true. */
-  readonly followLinks?: boolean;
 }
 
 /**
  * Opens a regular file as a source.
- * @throws {LaneError} `SOURCE_FAILED`, `INTERRUPTED`
+ * @param version - The version that the file must have, if it was inspected earlier.
+ * @throws {LaneError} `SOURCE_FAILED`, `SOURCE_CHANGED`, `INTERRUPTED`
  * @throws the signal's reason if it aborts.
  */
 export async function openFileSource(
   dependencies: ResolvedDependencies,
   path: string,
   limits: SourceLimits,
+  version?: string,
 ): Promise<Source> {
   const source = new FileSource(dependencies, path, limits);
   try {
-    await source.open();
+    await source.open(version);
   } catch (error) {
     await source.close();
     throw error;
@@ -42,8 +42,9 @@ export function inspectPath(
   dependencies: ResolvedDependencies,
   path: string,
   limits: SourceLimits,
+  followLinks: boolean,
 ): Promise<{ readonly stats: FileStats; readonly children: string[] }> {
-  return new FileSource(dependencies, path, limits).inspect();
+  return new FileSource(dependencies, path, limits).inspect(followLinks);
 }
 
 class FileSource implements Source {
@@ -57,6 +58,8 @@ class FileSource implements Source {
   readonly #buffers = new ChunkBuffers();
   #file!: File;
   #version = "";
+  /** The content of a file that fits in one chunk, so that a second pass need not read it. */
+  #whole: Uint8Array | null = null;
 
   constructor(dependencies: ResolvedDependencies, path: string, limits: SourceLimits) {
     this.#dependencies = dependencies;
@@ -64,10 +67,10 @@ class FileSource implements Source {
     this.#limits = limits;
   }
 
-  inspect(): ReturnType<typeof inspectPath> {
+  inspect(followLinks: boolean): ReturnType<typeof inspectPath> {
     const { fileSystem } = this.#dependencies;
     return this.#run("open", async () => {
-      const stats = await this.#statPath();
+      const stats = await this.#statPath(followLinks);
       return {
         stats,
         children: stats.isDirectory ? await fileSystem.readDirectory(this.#path) : [],
@@ -75,7 +78,7 @@ class FileSource implements Source {
     });
   }
 
-  async open(): Promise<void> {
+  async open(version: string | undefined): Promise<void> {
     const { fileSystem } = this.#dependencies;
     // Check the path first, because opening a pipe or a device has side effects.
     this.#assertRegular(await this.#run("open", () => this.#statPath()));
@@ -84,6 +87,7 @@ class FileSource implements Source {
     });
     const stats = await this.#run("read", () => this.#file.stat());
     this.#assertRegular(stats);
+    if (version !== undefined && stats.version !== version) throw this.#createChangedError();
     this.size = stats.size;
     this.attributes = { permissions: stats.permissions, modifiedAtMs: stats.modifiedAtMs };
     this.#version = stats.version;
@@ -91,9 +95,11 @@ class FileSource implements Source {
   }
 
   async read(offset: number, length: number): Promise<Uint8Array> {
+    if (this.#whole?.length === length) return this.#whole;
     const bytes = this.#buffers.take(offset, length);
     const count = await this.#run("read", () => this.#file.read(bytes, offset));
     if (count < length) throw this.#createChangedError();
+    if (length === this.size) this.#whole = bytes;
     return bytes;
   }
 
@@ -128,8 +134,7 @@ class FileSource implements Source {
     });
   }
 
-  #statPath(): Promise<FileStats> {
-    const { followLinks = true } = this.#limits;
+  #statPath(followLinks = true): Promise<FileStats> {
     return this.#dependencies.fileSystem.stat(this.#path, { mayHang: true, followLinks });
   }
 
