@@ -143,6 +143,34 @@ describe("limits", () => {
     ]);
   });
 
+  it("frees the places of queued incoming transfers that the sender cancels", async () => {
+    const pair = await Pair.open({ maxSendingPerConnection: 200, maxReceivingPerPeer: 1 });
+    const connection = await pair.connect();
+    const names: string[] = [];
+    let proceed = (): void => undefined;
+    const gate = new Promise<void>((resolve) => {
+      proceed = resolve;
+    });
+    pair.receiver.onOffer = async (offer) => {
+      names.push(offer.name);
+      await gate;
+      await offer.toMemory();
+    };
+    const send = (name: string, options = {}) =>
+      captureError(pair.sender.sendBytes(connection, content(1), { name, ...options }));
+    const first = send("first");
+    const controller = new AbortController();
+    for (let i = 0; i < 128; i += 1) void send("cancelled", { signal: controller.signal });
+    await pair.idle();
+    controller.abort();
+    await pair.idle();
+    const last = send("last");
+    await pair.idle();
+    proceed();
+    expect(await pair.settle(Promise.all([first, last]))).toEqual([null, null]);
+    expect(names).toEqual(["first", "last"]);
+  });
+
   it("queues incoming transfers above the limits per peer and in total", async () => {
     const pair = await Pair.open({ maxReceivingPerPeer: 2 });
     const first = await pair.connect("first");

@@ -74,6 +74,21 @@ describe("a node's shipping lane", () => {
     expect(world.now()).toBeLessThan(60_000);
   });
 
+  it("sends a directory", async () => {
+    const onOffer: OfferHandler = async (offer) => {
+      await offer.saveTo(`/inbox/${offer.name}`, { recursive: true });
+    };
+    const { processes, node, nodes, run } = await start(1, { onOffer });
+    const [{ fileSystem }] = processes as [SimulatedProcess];
+    await run(fileSystem.makeDirectory("/reports/may"));
+    const file = await run(fileSystem.open("/reports/may/a", { mode: "create" }));
+    await run(file.write([pattern(10)], 0));
+    const sending = node(1).shippingLane.sendDirectory(3, "/reports", { connectTimeoutMs: 5_000 });
+    expect(await run(sending)).toEqual({ files: 1, bytes: 10, resumedBytes: 0 });
+    expect(processes[2]?.disk.readCached("/inbox/reports/may/a")).toEqual(pattern(10));
+    await run(Promise.all(nodes.map((one) => one.close())));
+  });
+
   it("does not block writes or cause an election during a large transfer", async () => {
     const { world, nodes, node, run } = await start(2);
     world.network.configure({ bytesPerSecond: 10 * MiB });
