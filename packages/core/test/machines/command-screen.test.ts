@@ -79,6 +79,15 @@ it("keeps a command whose caller times out before Raft takes it", async () => {
   expect(new Set(outcomes)).toEqual(new Set(["OCTOPII_TIMEOUT", "a"]));
 });
 
+it("applies no command that depends on one that was too large", async () => {
+  const { run, leader } = await startCluster(stack.create, { options: { maxEntryBytes: 2048 } });
+  const client = stack.client(leader());
+  await run(client.all());
+  const calls = [client.push("a".repeat(4096)), client.pop()];
+  expect((await run(Promise.all(calls.map(settle))))[1]).toBe("OCTOPII_CORE_REJECTED");
+  expect(await run(client.all())).toEqual([]);
+});
+
 it.each([1, 2, 3])("keeps the replicas equal while leaders change, seed %i", async (seed) => {
   const cluster = await startCluster(stack.create, { seed, options: { snapshotThreshold: 20 } });
   const { run, leader, nodes, world } = cluster;

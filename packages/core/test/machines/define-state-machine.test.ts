@@ -226,6 +226,7 @@ it.each<[string, unknown]>([
   ["a cycle", cycle],
   ["has no prototype", Object.create(null)],
   ["holes", new Array(3)],
+  ["named properties", Object.assign(new Map(), { count: 1 })],
   ["getter", Object.defineProperty({}, "a", { get: () => 1, enumerable: true })],
 ])("refuses a state that is not immutable plain data: %s", async (message, value) => {
   const define = (initial: unknown) =>
@@ -241,6 +242,67 @@ it.each<[string, unknown]>([
   const old = create();
   await client(direct(old, (command) => command)).spoil();
   expect(() => old.snapshot()).toThrow(message);
+});
+
+it("refuses the command that nests the state too deeply for a snapshot", async () => {
+  type Tree = Map<string, Tree>;
+  const { create, client } = defineStateMachine({
+    name: "a",
+    state: new Map() as Tree,
+    commands: {
+      grow(root) {
+        let node = root;
+        while (node.size > 0) node = node.get("child") as Tree;
+        for (let level = 0; level < 83; level++)
+          node = node.set("child", new Map()).get("child") as Tree;
+      },
+    },
+    queries: {},
+  });
+  const machine = create();
+  const tree = client(direct(machine));
+  for (let round = 0; round < 3; round++) await tree.grow();
+  await expect(tree.grow()).rejects.toThrow("deeper than 250 levels");
+  expect(() => machine.snapshot()).not.toThrow();
+});
+
+it("refuses a handler that returns a promise, whose failure crashes nothing", async () => {
+  const { create, client } = defineStateMachine({
+    name: "a",
+    state: { count: 0 },
+    commands: { add: (state) => Promise.resolve().then(() => state.count++) },
+    queries: {},
+  });
+  await expect(client(direct(create())).add()).rejects.toThrow("add() returned a promise");
+});
+
+it("keeps few copies of a large collection for pending commands", async () => {
+  let runs = 0;
+  const { create, client } = defineStateMachine({
+    name: "a",
+    state: { items: new Array<number>(20_000).fill(0) },
+    commands: {
+      add({ items }) {
+        runs++;
+        return items.push(0);
+      },
+    },
+    queries: {},
+  });
+  const machine = create() as StateMachine & Screened;
+  const list = client({
+    async propose(command) {
+      const entry = await machine[screenKey](command, false, noopLogger);
+      return machine.apply(entry, { index: 1, term: 1 });
+    },
+    query: async (request) => machine.query(request),
+  });
+  const lengths = Array.from({ length: 30 }, (_, at) => 20_001 + at);
+  expect(await Promise.all(lengths.map(() => list.add()))).toEqual(lengths);
+  // The states of 24 commands fit the limit, so the other 6 run again.
+  expect(runs).toBe(36);
+  await list.add();
+  expect(runs).toBe(37);
 });
 
 it("refuses a constant whose inner objects a query could modify", async () => {

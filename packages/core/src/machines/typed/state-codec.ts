@@ -8,23 +8,32 @@ export const stateCodec: Codec<object> = cborCodec({
   maxItems: Number.MAX_SAFE_INTEGER,
 });
 
+/** A map, a set or an object can take two of the codec's levels. */
+const maxLevels = 250;
+
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null;
 
 /**
  * Rejects the objects that {@link stateCodec} accepts, but that cannot be frozen or would behave
  * differently after a snapshot. Returns the size of the largest collection that it visited.
- * @param valid - Given for a frozen state. These objects are skipped, and the visited ones added.
+ * @param valid - Given for a frozen state: the levels of nesting in each object that has passed.
+ *   These objects are skipped, and the visited ones added.
  * @throws {TypeError} that names the object's path.
  */
-export function validateState(state: object, valid?: WeakSet<object>): number {
+export function validateState(state: object, valid?: WeakMap<object, number>): number {
   const path: unknown[] = [];
   let maxItems = 0;
   const fail = (problem: string): never => {
     throw new TypeError(`${path.join(".")} ${problem}.`);
   };
-  const visit = (value: unknown, key: unknown): void => {
+  /** Returns the levels of nesting in `value`. */
+  const visit = (value: unknown, key: unknown): number => {
     if (isObject(key)) fail("has an object as a key or as an item of a Set. Use an ID");
-    if (!isObject(value) || valid?.has(value)) return;
+    if (!isObject(value)) return 0;
+    const knownLevels = valid?.get(value);
+    if (path.length + (knownLevels ?? 1) > maxLevels)
+      throw new TypeError(`The state is nested deeper than ${maxLevels} levels. Link by ID.`);
+    if (knownLevels !== undefined) return knownLevels;
     path.push(key);
     if (types.isDate(value) || ArrayBuffer.isView(value))
       fail("is a date or a byte array, which cannot be frozen. Store a number or a string");
@@ -35,16 +44,22 @@ export function validateState(state: object, valid?: WeakSet<object>): number {
     maxItems = Math.max(maxItems, size);
     if (Array.isArray(value) && size !== value.length)
       fail("is an array with holes or named properties. Use a Map");
-    if (Symbol.iterator in value) (value as Map<unknown, unknown>).forEach(visit);
+    if (isKeyed && Object.keys(value).length > 0) fail("is a Map or a Set with named properties");
+    let levels = 1;
+    const visitChild = (child: unknown, name: unknown): void => {
+      levels = Math.max(levels, 1 + visit(child, name));
+    };
+    if (Symbol.iterator in value) (value as Map<unknown, unknown>).forEach(visitChild);
     else
       for (const name of Reflect.ownKeys(value)) {
         const property = Object.getOwnPropertyDescriptor(value, name);
         if (typeof name === "symbol" || !property?.enumerable || !("value" in property))
           fail(`has the getter or hidden property ${String(name)}. Use a plain property`);
-        visit(property?.value, name);
+        visitChild(property?.value, name);
       }
-    valid?.add(value);
+    valid?.set(value, levels);
     path.pop();
+    return levels;
   };
   visit(state, "state");
   return maxItems;

@@ -21,11 +21,45 @@ const maxMessageLength = 500;
 const largeCollectionItems = 10_000;
 const largeCollectionWarning =
   "A command copied a large collection, which slows the cluster; split it into nested maps, or use @octopii/store or a plain StateMachine";
+/** Bounds the copies of collections that the leader keeps for commands that it has yet to apply. */
+const maxPendingItems = 500_000;
 
 /** The state after a command, and the command's encoded result. */
 interface Step {
   readonly state: object;
   readonly result: Uint8Array;
+}
+
+/** The commands that the leader has screened but not applied yet, in order. */
+class PendingCommands {
+  /** The state after all of them, or null if they change nothing. */
+  state: object | null = null;
+  #queue: { command: Uint8Array; step: Step | undefined; items: number }[] = [];
+  #items = 0;
+
+  /** @param items - The size of the largest collection that `step` has copied. */
+  push(command: Uint8Array, step?: Step, items = 0): void {
+    this.state = step?.state ?? this.state;
+    if (this.#queue.length === 0 || this.#items + items <= maxPendingItems) {
+      this.#queue.push({ command, step, items });
+      this.#items += items;
+    } else this.#queue.push({ command, step: undefined, items: 0 });
+  }
+
+  /** Returns the step of `command`, if it is the expected one and its step was kept. */
+  take(command: Uint8Array): Step | undefined {
+    const expected = this.#queue.shift();
+    const isExpected = expected !== undefined && Buffer.compare(expected.command, command) === 0;
+    if (isExpected && this.#queue.length > 0) this.#items -= expected.items;
+    else this.clear();
+    return isExpected ? expected.step : undefined;
+  }
+
+  clear(): void {
+    this.state = null;
+    this.#queue = [];
+    this.#items = 0;
+  }
 }
 
 /** Creates one replica of a `defineStateMachine` definition. */
@@ -38,15 +72,14 @@ export function createTypedReplica(
   const template = stateCodec.decode(initial);
   const runCommand = createCommandRunner(commands, template);
   let state = freeze(markInitial(stateCodec.decode(initial)), true);
-  /** The commands that were screened but not applied yet, in order. A rejection has no result. */
-  let pending: { command: Uint8Array; state: object; result?: Uint8Array }[] = [];
-  const valid = new WeakSet<object>();
+  const pending = new PendingCommands();
+  const valid = new WeakMap<object, number>();
   let hasWarned = false;
   return {
     name,
     [screenKey](command, isIdle, logger) {
-      if (isIdle) pending = [];
-      const base = pending.at(-1)?.state ?? state;
+      if (isIdle) pending.clear();
+      const base = pending.state ?? state;
       try {
         // Encoding the changes refuses class instances, functions and cycles.
         const next = runCommand(base, command, (changes) => void stateCodec.encode(changes));
@@ -55,19 +88,16 @@ export function createTypedReplica(
           hasWarned = true;
           logger.warn({ stateMachine: name, items }, largeCollectionWarning);
         }
-        pending.push({ command, ...next });
+        pending.push(command, next, items);
         return command;
       } catch (error) {
         const rejection = encodeRejection(error);
-        pending.push({ command: rejection, state: base });
+        pending.push(rejection);
         return rejection;
       }
     },
     apply(command) {
-      const expected = pending.shift();
-      const isExpected = expected !== undefined && Buffer.compare(expected.command, command) === 0;
-      if (!isExpected) pending = [];
-      const next = isExpected && expected.result ? (expected as Step) : runCommand(state, command);
+      const next = pending.take(command) ?? runCommand(state, command);
       state = next.state;
       return next.result;
     },
@@ -86,7 +116,7 @@ export function createTypedReplica(
       const restored = stateCodec.decode(saved);
       addNewFields(restored, stateCodec.decode(known), stateCodec.decode(initial));
       state = freeze(restored, true);
-      pending = [];
+      pending.clear();
     },
   };
 }
@@ -126,7 +156,11 @@ function run(handlers: Handlers, state: object, [key, input]: Call): unknown {
   // With a Rejection, an older release would drop a command that a newer one has acknowledged.
   if (!Object.hasOwn(handlers, key))
     throw new Error(`This release has no handler ${JSON.stringify(key.slice(0, 64))}`);
-  return handlers[key]?.(state as never, input as never);
+  const result = handlers[key]?.(state as never, input as never);
+  if (!(result instanceof Promise)) return result;
+  // Its later use of the draft fails, and an unhandled rejection would end the process.
+  result.catch(() => undefined);
+  throw new TypeError(`${key}() returned a promise. A handler must be synchronous.`);
 }
 
 function decodeCall(request: Uint8Array): Call {
