@@ -176,6 +176,12 @@ export class QuicStream extends BaseStream<QuicStreamOwner> {
     this.owner.removeIfDone(this);
   }
 
+  /** Schedules {@link emitReadable} for the connection's next turn. */
+  scheduleReadable(): void {
+    this.isReadablePending = true;
+    this.owner.scheduleEvents(this);
+  }
+
   /** Calls `onReadable`, unless the application has yet to finish reading after the last call. */
   emitReadable(): void {
     if (this.wantsReadable) this.callOnReadable();

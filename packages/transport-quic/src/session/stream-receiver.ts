@@ -102,6 +102,8 @@ export class StreamReceiver {
         stream.buffer(bytes);
         room -= bytes.length;
       }
+      // The data may have arrived since the last `process`, which will no longer find it.
+      if (!stream.wasRead) stream.scheduleReadable();
       stream.wasRead = false;
       if (!this.#owner.isOpen) return;
     }

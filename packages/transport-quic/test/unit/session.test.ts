@@ -5,6 +5,7 @@ import { ClosedConnections } from "../../src/session/endpoint.js";
 import { getEngineClose } from "../../src/session/quic-connection.js";
 import { QuicStream, type QuicStreamOwner } from "../../src/session/quic-stream.js";
 import { ReceiveBuffer } from "../../src/session/receive-buffer.js";
+import { StreamReceiver } from "../../src/session/stream-receiver.js";
 import { StreamSender } from "../../src/session/stream-sender.js";
 import { StreamTable } from "../../src/session/stream-table.js";
 
@@ -95,6 +96,36 @@ const owner: QuicStreamOwner = {
   scheduleEvents: () => undefined,
   call: (callback) => callback(),
 };
+
+describe("an idle stream whose peer ignores the pause", () => {
+  function start() {
+    const scheduled: QuicStream[] = [];
+    const scheduleEvents = (one: QuicStream) => void scheduled.push(one);
+    const stream = QuicStream.createOutgoing({ ...owner, scheduleEvents }, "p", false);
+    const table = new StreamTable(false, 10);
+    table.enqueue(stream, false);
+    table.addCredit(1, 0);
+    table.openWaiting(() => undefined);
+    const engine = { readableStreams: () => [stream.id], streamReceive: () => 1_000 };
+    const receiver = new StreamReceiver(engine as never, table, { isOpen: true } as never);
+    return { stream, receiver, scheduled };
+  }
+
+  it("buffers no more than the limit", () => {
+    const { stream, receiver } = start();
+    for (let round = 0; round < 3; round++) receiver.bufferIdleStreams(50_000);
+    expect(stream.bufferedBytes).toBe(50_000);
+  });
+
+  it("tells a waiting reader of data that was buffered before it was announced", () => {
+    const { stream, receiver, scheduled } = start();
+    let calls = 0;
+    stream.onReadable = () => void calls++;
+    receiver.bufferIdleStreams(2_000);
+    for (const one of scheduled) one.emitPendingEvents();
+    expect(calls).toBe(1);
+  });
+});
 
 describe("StreamTable", () => {
   const opened = (table: StreamTable) => {
