@@ -26,6 +26,25 @@ function closeLater<T extends { close(): Promise<void> }>(resource: T): T {
   return resource;
 }
 
+it("balances calls over socket paths, and continues when a server closes", async () => {
+  const dev = { dev: true, certificates: createDirectory() };
+  const sockets = createDirectory();
+  const start = async (name: string) =>
+    closeLater(
+      await serve(service, { whoami: () => name }, { ...dev, address: join(sockets, name) }),
+    );
+  const [a, b] = [await start("a"), await start("b")];
+  const addresses = [a.address, b.address];
+  const client = closeLater(
+    await connect(service, { ...dev, addresses, loadBalancing: "round-robin" }),
+  );
+  const callFour = async () =>
+    (await Promise.all([1, 2, 3, 4].map(() => client.whoami()))).sort().join("");
+  await expect.poll(callFour, { timeout: 20_000 }).toBe("aabb");
+  await b.close();
+  expect(await callFour()).toBe("aaaa");
+});
+
 describe.each(["tcp", "quic"] as const)("serve and connect on %s", (transport) => {
   it("uses certificate directories, and finishes a running call on close", async () => {
     const cluster = "shop";
