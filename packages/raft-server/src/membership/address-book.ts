@@ -1,10 +1,8 @@
 import {
   concatBytes,
   encodeListHeader,
-  type Rule,
   readU32,
   readU64,
-  rule,
   toDataView,
   writeU32,
   writeU64,
@@ -13,6 +11,7 @@ import type { NodeId } from "@octopii/interfaces";
 import { decodeConfiguration, type Entry, listMembers } from "@octopii/raft";
 import { decodeConfigurationChange, maxChangeContextBytes } from "@octopii/raft/internal";
 import type { MemberAddress } from "../network/peers/peers.js";
+import { maxAddressBytes } from "./address-rule.js";
 
 /** Part of `ChunkReader`, of which each package bundles its own copy. */
 interface FieldReader {
@@ -21,19 +20,11 @@ interface FieldReader {
   expectCount(items: string, max: number): Promise<number>;
 }
 
-/** Far more than any address needs. */
-const maxAddressBytes = 1_024;
 const maxMembers = 65_536;
 const formatVersion = 1;
 const memberHeaderBytes = 10;
 /** Set in the length field of a secondhand address. */
 const secondhandFlag = 0x8000;
-
-/** Accepts what a change context can carry. */
-export const anAddress: Rule = rule(
-  `one line of 1 to ${maxAddressBytes} characters`,
-  (value) => typeof value === "string" && /^.+$/.test(value) && value.length <= maxAddressBytes,
-);
 
 /**
  * The address of each member: the one recorded by membership changes, or else the configured one.

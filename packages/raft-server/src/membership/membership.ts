@@ -1,7 +1,8 @@
 import { checkArgument } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers, RaftError, type RaftNode } from "@octopii/raft";
-import { type AddressBook, anAddress } from "./address-book.js";
+import type { AddressBook } from "./address-book.js";
+import { anAddress } from "./address-rule.js";
 
 /**
  * Membership changes that replicate an address. Call them on the leader. They wait and fail like

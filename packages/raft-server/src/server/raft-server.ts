@@ -23,7 +23,8 @@ import { resolveDependencies, resolveRaftNodeOptions } from "@octopii/raft/inter
 import { printToStderr } from "@octopii/system";
 import { BootstrapProtocol } from "../bootstrap/bootstrap-protocol.js";
 import { addAddressBook } from "../membership/add-address-book.js";
-import { AddressBook, anAddress } from "../membership/address-book.js";
+import { AddressBook } from "../membership/address-book.js";
+import { anAddress } from "../membership/address-rule.js";
 import { createMembership, type Membership } from "../membership/membership.js";
 import { closeCodes } from "../network/peers/close-codes.js";
 import type { LinkDependencies } from "../network/peers/link-types.js";
