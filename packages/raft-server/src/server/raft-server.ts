@@ -10,7 +10,7 @@ import {
   rule,
   withMethods,
 } from "@octopii/common";
-import type { FileSystem, NodeId, Transport, WriteAheadLog } from "@octopii/interfaces";
+import type { Clock, FileSystem, NodeId, Transport, WriteAheadLog } from "@octopii/interfaces";
 import {
   emptyConfiguration,
   openRaftNode,
@@ -136,7 +136,7 @@ export async function startRaftServer<Result>(
       () => peers.close(),
     );
     bootstrap.start();
-    guardPeers(config, { node, peers, network, book, bootstrap });
+    guardPeers(config, { node, peers, network, book, bootstrap, clock: shared.clock });
     await transport.listen({
       address: config.listenAddress,
       onConnection: (connection) => {
@@ -248,14 +248,18 @@ function createNetwork(
 
 /** Decides which nodes may connect, and whose Raft messages are accepted. */
 function guardPeers(
-  { cluster, voters: listed }: ServerConfig,
+  { cluster, voters: listed, raft }: ServerConfig,
   parts: ReturnType<typeof createNetwork> & {
     readonly node: Omit<RaftNode<unknown>, "propose">;
     readonly book: AddressBook;
     readonly bootstrap: BootstrapProtocol;
+    readonly clock: Clock;
   },
 ): void {
-  const { node, peers, network, book, bootstrap } = parts;
+  const { node, peers, network, book, bootstrap, clock } = parts;
+  // An election is usually over by then.
+  const nonMemberDelayMs = 5 * raft.electionTicks * raft.tickMs;
+  let leaderlessSince: number | null = clock.now();
   const hasCluster = (): boolean => bootstrap.identity.clusterId !== 0;
   peers.isRemoved = (id) => book.removed.has(id) && !node.isMember(id);
   peers.admit = (connection) => {
@@ -268,8 +272,12 @@ function guardPeers(
   };
   network.accepts = (from) => {
     if (!hasCluster()) return false;
+    leaderlessSince = node.leaderId === 0 ? (leaderlessSince ?? clock.now()) : null;
     if (node.isMember(from) || node.leaderId === from) return true;
-    // A node without a leader may have missed the entry that added the sender.
-    return node.leaderId === 0 && (!book.removed.has(from) || listed.includes(from));
+    if (leaderlessSince === null || (book.removed.has(from) && !listed.includes(from)))
+      return false;
+    // A node that finds no leader among its members may have missed the entry that added the
+    // sender. One with an empty log does not know the members at all.
+    return clock.now() - leaderlessSince >= nonMemberDelayMs || node.status().lastIndex === 0;
   };
 }

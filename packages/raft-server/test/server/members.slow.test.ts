@@ -46,15 +46,26 @@ it.each([false, true])("replaces and moves members, with compaction: %s", async 
 });
 
 it("follows a leader that was added while the node was down", async () => {
-  const { start, crash, onLeader, compact, increment, getServer } = await startCluster([1, 2, 3]);
+  const cluster = await startCluster([1, 2, 3]);
+  const { world, start, crash, onLeader, compact, increment, getServer } = cluster;
   crash(1);
   await start(4, toMembers(2, 4));
   await onLeader((leader) => leader.replaceMember(3, 4, "n4:7000"));
   await compact();
   for (const id of [2, 3]) crash(id);
   await start(1);
+  // Node 1 accepts only the members that it knows for five election timeouts.
+  await world.runFor(5_000);
   expect(await increment()).toBe(2);
   expect([getServer(1).node.leaderId, getServer(1).getAddress(4)]).toEqual([4, "n4:7000"]);
+});
+
+it("adds a node that has just started and does not list the leader", async () => {
+  const { world, start, findLeader, getServer } = await startCluster([1, 2, 3]);
+  const leaderId = (await findLeader())?.leaderId ?? 0;
+  await start(4, toMembers((leaderId % 3) + 1, 4));
+  await world.runUntilSettled(getServer(leaderId).addVoter(4, "n4:7000"));
+  expect(getServer(4).node.leaderId).toBe(leaderId);
 });
 
 it("keeps the addresses in a recovery, and grows again", async () => {

@@ -249,28 +249,30 @@ describe("recoverRaftServer()", () => {
   });
 });
 
-it.each<[string, PeerIdentity, number, boolean, boolean]>([
-  ["a member", asNode(2), 2, false, true],
-  ["a client", asNode(null), 2, false, false],
-  ["an unknown node", asNode(4), 4, true, false],
-  ["a possibly added node, without a leader", asNode(4), 4, false, true],
-  ["a removed member", asNode(3), 3, true, false],
-  ["a removed member, without a leader", asNode(3), 3, false, false],
-  ["another cluster", asNode(2, "other"), 2, false, false],
-  ["a member under another ID", asNode(2), 3, false, false],
+it.each<[string, PeerIdentity, number, number | null, boolean]>([
+  ["a member", asNode(2), 2, 0, true],
+  ["a client", asNode(null), 2, 6_000, false],
+  ["an unknown node", asNode(4), 4, null, false],
+  ["an unknown node, during an election", asNode(4), 4, 0, false],
+  ["a possibly added node, long without a leader", asNode(4), 4, 6_000, true],
+  ["a removed member", asNode(3), 3, null, false],
+  ["a removed member that is still listed, during an election", asNode(3), 3, 0, false],
+  ["a removed member, long without a leader", asNode(3), 3, 6_000, false],
+  ["another cluster", asNode(2, "other"), 2, 6_000, false],
+  ["a member under another ID", asNode(2), 3, 6_000, false],
 ])(
   "accepts Raft traffic only from members: %s",
-  async (_, identity, from, hasLeader, isAccepted) => {
+  async (_, identity, from, leaderlessMs, isAccepted) => {
     const { world, findLeader, getServer, crash, start } = await startCluster();
     await world.runUntilSettled(Promise.resolve((await findLeader())?.removeMember(3)));
     await findLeader();
     crash(3);
-    if (!hasLeader) {
+    if (leaderlessMs !== null) {
       await world.runUntilSettled(getServer(1).close());
       crash(2);
-      await start(1, {}, { members: toMembers(1, 2) });
+      await start(1, {}, leaderlessMs === 0 ? {} : { members: toMembers(1, 2) });
     }
-    await findLeader();
+    await world.runFor(leaderlessMs ?? 6_000);
     const { transport } = world.process("sender", { identity });
     const connection = await world.runUntilSettled(transport.connect("n1:7000"));
     const envelope = { group: 0, from, to: 1, term: 100 };
