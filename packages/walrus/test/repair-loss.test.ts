@@ -100,6 +100,20 @@ describe("after a repair", () => {
     expect(await repair(disk, { select, dryRun: true })).toMatchObject({ changed: true });
   });
 
+  it("the entries before a gap stay separated where some may have been replaced", async () => {
+    const fileSystem = new CrashDisk();
+    const log = await open(fileSystem);
+    for (const name of ["a 1", "b 1", "b 2", "b 3", "b 4", "a 2", "a 3", "a 4"])
+      await log.append(name.charAt(0), Buffer.from(`<${name}>`.padEnd(300)));
+    await log.close();
+    const disk = damage(damage(fileSystem, "<b 2>", 600), "<a 3>", 1);
+    const { moved } = await repair(disk);
+    expect(moved.filter(({ topic }) => topic === "a")).toMatchObject([
+      { first: 1, next: 2, mayBeReplaced: true },
+      { first: 2, next: 3 },
+    ]);
+  });
+
   it("a malformed record of the loss blocks every topic", async () => {
     const repaired = await createDamaged(1);
     await repair(repaired);

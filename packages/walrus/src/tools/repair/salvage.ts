@@ -109,7 +109,14 @@ export class Salvage {
     for (const salvaged of this.#topics) {
       const { topic, name } = salvaged;
       const splits = [...getPlaces(earlier, name), ...getFinalSplits(salvaged)].sort(ascending);
-      const ranges = findRanges(topic, separates ? splits : []);
+      // Moved ranges are readable without an acceptance, so none of them may span a split.
+      const kept = separates
+        ? Number.POSITIVE_INFINITY
+        : (findRanges(topic, []).at(-1)?.first ?? 0);
+      const ranges = findRanges(
+        topic,
+        splits.filter((split) => split < kept),
+      );
       const suspect = splits.filter((split) => split > 0);
       if (!salvaged.isEndKnown && this.#unexplained > 0) suspect.push(topic.next);
       const cursors = Object.fromEntries(topic.cursors);
