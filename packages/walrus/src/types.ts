@@ -107,7 +107,8 @@ export interface Cursor {
   consume(options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
    * Acknowledges the batch that the last `consume()` returned, and stores the position durably.
-   * Call it after processing the whole batch. Concurrent consumers must not share a cursor.
+   * Call it only after processing the whole batch; `seek(index + 1)` acknowledges a part of it.
+   * Concurrent consumers must not share a cursor, or one acknowledges the batch of another.
    * @throws {WalrusError} as {@link Walrus.append}
    */
   checkpoint(): Promise<void>;

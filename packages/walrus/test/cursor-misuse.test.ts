@@ -44,6 +44,16 @@ describe("rejects cursor misuse and stays usable", () => {
   });
 });
 
+test("seek() acknowledges part of a batch, and a checkpoint adds nothing to that", async () => {
+  await using log = await open();
+  for (const text of ["1", "2", "3"]) await log.append("a", bytes(text));
+  const cursor = log.cursor("a", "c");
+  await cursor.consume();
+  await cursor.seek(2);
+  await cursor.checkpoint();
+  expect(texts(await cursor.consume())).toEqual(["2", "3"]);
+});
+
 test.each([
   ["empty", ""],
   ["too long", "x".repeat(70_000)],
