@@ -32,11 +32,12 @@ export function findProblems(status: NodeStatus): Problem[] {
   if (isRecovering) add("recovering", "The node lost data and is being repaired by the leader.");
   if (halted !== null)
     add("halted", `The state machine halted at entry ${halted.index}. See the node's log.`);
-  for (const alarm of alarms) add("alarm", describeAlarm(alarm));
+  for (const alarm of alarms) if (alarm.type !== "halted") add("alarm", describeAlarm(alarm));
   return problems;
 }
 
 /** Returns an alarm's type and message, without text from application code. */
 export function describeAlarm({ type, message }: Alarm): string {
-  return `${type}: ${type === "digestFailed" ? "digest() failed. See the node's log." : message}`;
+  const quotesApplication = type === "digestFailed" || type === "snapshotFailed";
+  return `${type}: ${quotesApplication ? "See the node's log for the error." : message}`;
 }

@@ -1,5 +1,6 @@
 import type { NodeStatus, StateMachine } from "@octopii/core";
 import { describe, expect, it, vi } from "vitest";
+import { describeAlarm } from "../src/problems.js";
 import { createHosts } from "./hosts.js";
 
 describe("/livez and /readyz", () => {
@@ -75,7 +76,11 @@ describe("/livez and /readyz", () => {
     const { start, run } = createHosts(() => failing);
     const [{ node, get }] = await start();
     await expect(run(node.propose(new Uint8Array(1)))).rejects.toThrow("hunter2");
-    const alarms = [{ type: "digestFailed", message: "cannot hash hunter2" }] as const;
+    const alarms = [
+      { type: "digestFailed", message: "cannot hash hunter2" },
+      { type: "snapshotFailed", message: "cannot encode hunter2" },
+    ] as const;
+    for (const alarm of alarms) expect(describeAlarm(alarm)).not.toContain("hunter2");
     vi.spyOn(node, "status").mockReturnValue({ ...node.status(), alarms });
     expect(await get("/readyz")).toMatch(/^503 halted: .*\nalarm: digestFailed/);
     for (const path of ["/readyz", "/livez", "/metrics", "/dashboard.json", "/"])
