@@ -214,6 +214,15 @@ groups:
             Node {{ $labels.node }} of {{ $labels.cluster }} failed to take a snapshot.
           runbook: docs/operations.md#octopiisnapshotsfailing
 
+      - alert: OctopiiReplicaImpaired
+        expr: octopii_alarm_active{type=~"snapshotSlow|logUnreadable"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} of {{ $labels.cluster }} has the alarm {{ $labels.type }}.
+          runbook: docs/operations.md#octopiireplicaimpaired
+
       - alert: OctopiiCertificateExpiring
         expr: |
           octopii_certificate_expiration_timestamp_seconds - time()
