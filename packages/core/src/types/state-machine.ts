@@ -77,8 +77,8 @@ export interface StateMachine {
    * - for an array or a {@link SnapshotView}, when it is returned or its promise resolves;
    * - for a generator or a stream, when its last chunk has been read. It may read the live state.
    *
-   * A capture that lasts a second raises the `snapshotSlow` alarm. The promise has no time limit,
-   * but the snapshot fails if a chunk takes longer than `tuning.snapshotStallMs`.
+   * A capture that lasts a second raises the `snapshotSlow` alarm. The snapshot fails if the
+   * promise takes longer than `tuning.snapshotSyncMs`, or a chunk than `tuning.snapshotStallMs`.
    *
    * Return `[bytes]` for a single chunk. A value or a chunk of another type is a `TypeError`:
    * it fails `start()` for the initial state, and otherwise fails the snapshot and keeps the log.

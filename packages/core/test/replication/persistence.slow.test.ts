@@ -127,7 +127,7 @@ it("resumes with its members and sessions, without restoring or applying anythin
 
 it("does not read the snapshot's data when it resumes", async () => {
   const { cluster, world, disk, write, expectRows, resume, corrupt, follower } = await setUp();
-  await write(15);
+  await write(20);
   await world.runFor(500);
   corrupt(follower, ".snapshot");
   await resume(follower);

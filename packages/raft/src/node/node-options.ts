@@ -48,8 +48,8 @@ export interface RaftNodeOptions extends RaftOptions {
   readonly snapshotStallMs?: number;
   /**
    * How long storage, local or on the receiving follower, may take to sync a fully written
-   * snapshot. The node accepts no other snapshot meanwhile. Default 600,000, enough for many
-   * gigabytes on a slow disk.
+   * snapshot. The node accepts no other snapshot meanwhile. It also limits the promise of the state
+   * machine's `snapshot()`. Default 600,000, enough for many gigabytes on a slow disk.
    */
   readonly snapshotSyncMs?: number;
   /**

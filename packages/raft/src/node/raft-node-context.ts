@@ -182,8 +182,10 @@ export class RaftNodeContext<Result> {
     if (this.#stopped) return;
     this.dependencies.logger?.error({ error, index }, "Failed to read entries for a follower");
     this.#emit({ type: "logUnreadable", index, error });
-    if (this.dependencies.stateMachine.snapshot === undefined) return;
-    this.#snapshots?.dropTrailingOnce(false);
+    if (this.#snapshots === null || this.dependencies.stateMachine.snapshot === undefined) return;
+    // Retained entries would stay, so every retry of the read would take a snapshot in vain.
+    if (index > this.#snapshots.retainedIndex) return;
+    this.#snapshots.dropTrailingOnce(false);
     this.snapshotCalls.due();
     this.driver.wake();
   }
@@ -199,10 +201,13 @@ export class RaftNodeContext<Result> {
     };
   }
 
-  /** Spreads the voters evenly over [1, 2), so that their snapshots are due at different times. */
+  /**
+   * Spreads the voters over [1, 2), so that their snapshots are due at different times. The ratios
+   * are irrational, because periods of 3, 4 and 5 would all end together at every multiple of 60.
+   */
   #getStagger(): number {
     const { voters } = this.core.status().configuration;
-    return 1 + voters.filter((id) => id < this.id).length / (voters.length || 1);
+    return 2 ** (voters.filter((id) => id < this.id).length / (voters.length || 1));
   }
 
   #createApplier(group: GroupId): Applier<Result> {

@@ -29,3 +29,18 @@ it("sends a snapshot, and keeps leading, when entries for a follower are unreada
   expect([leader.node.stoppedBy, leader.node.status().role]).toEqual([null, "leader"]);
   await group.close();
 });
+
+it("takes no snapshot for unreadable entries while they are retained", async () => {
+  const group = await Group.open({ options: { maxCacheBytes: 1 } });
+  const leader = await group.elect(1);
+  leader.node.retainLog(0);
+  await group.member(3).crash();
+  await group.write(leader, 5);
+  leader.log.read = () => Promise.reject(new Error("EIO"));
+  await group.start(3);
+  await group.until(() => leader.count("logUnreadable") > 1, 500);
+  expect(leader.node.status().snapshotIndex).toBe(0);
+  leader.node.retainLog(Infinity);
+  await group.until(() => group.member(3).machine.get("key 4") !== null, 2_000);
+  await group.close();
+});

@@ -223,9 +223,10 @@ export class Watchdog {
     );
   }
 
-  /** Suspends the timer during `work`, which cannot report its progress. */
-  async exempt<Value>(work: PromiseLike<Value>): Promise<Value> {
-    this.#timer?.cancel();
+  /** Gives `work` as long as a sync, because it cannot report its progress either. */
+  async capture<Value>(work: PromiseLike<Value>): Promise<Value> {
+    const { syncMs } = this.#timeouts;
+    this.#rearm(syncMs, `snapshot() did not settle within snapshotSyncMs, ${syncMs} ms.`);
     const value = await work;
     this.#resetStallTimer();
     return value;

@@ -60,6 +60,8 @@ export class Snapshots {
   #bytesSince = 0;
   /** The size of the last snapshot that this process has taken. */
   #lastBytes = 0;
+  /** Null until it is needed in the current configuration. */
+  #stagger: number | null = null;
   #isDroppingTrailing = false;
   #isDroppingRetained = false;
   /** The snapshot at which the next compaction stops, or null to follow the configuration. */
@@ -123,15 +125,15 @@ export class Snapshots {
     if (this.#taking !== null || this.#context.dependencies.stateMachine.snapshot === undefined)
       return false;
     const { snapshotThreshold, snapshotBytes } = this.#context.config;
-    const entriesShare = snapshotThreshold > 0 ? this.#entriesSince / snapshotThreshold : 0;
-    const bytesShare = snapshotBytes > 0 ? this.#bytesSince / snapshotBytes : 0;
-    // The stagger is below 2, so most batches need not compute it.
-    if (entriesShare < 1 && bytesShare < 1 / 2) return false;
-    const stagger = this.#events.getStagger();
+    this.#stagger ??= this.#events.getStagger();
+    const stagger = this.#stagger;
     const minBytes = this.#lastBytes >= largeSnapshotBytes ? minLogShare * this.#lastBytes : 0;
     if (this.#bytesSince < minBytes * stagger) return false;
-    // `snapshotBytes` bounds the disk usage, so the stagger lowers it.
-    return entriesShare >= stagger || bytesShare >= 1 / stagger;
+    return (
+      (snapshotThreshold > 0 && this.#entriesSince >= snapshotThreshold * stagger) ||
+      // `snapshotBytes` bounds the disk usage, so the stagger lowers it.
+      (snapshotBytes > 0 && this.#bytesSince >= snapshotBytes / stagger)
+    );
   }
 
   /**
@@ -183,7 +185,8 @@ export class Snapshots {
         stored = this.#context.track(this.#store(source, metadata, watchdog, resume));
       };
       // A source that arrives after an abort is also passed on, so that it is released.
-      if (isThenable(result)) await orAborted(watchdog.exempt(result).then(store), watchdog.signal);
+      if (isThenable(result))
+        await orAborted(watchdog.capture(result).then(store), watchdog.signal);
       else store(result);
       await stored;
     } catch (error) {
@@ -290,8 +293,10 @@ export class Snapshots {
     this.receiver.observe(event);
     if (event.type === "role" && event.role !== "leader")
       this.#sender.abortAll("this node is no longer the leader");
-    else if (event.type === "configuration")
+    else if (event.type === "configuration") {
+      this.#stagger = null;
       this.#sender.keepOnly(new Set(listMembers(event.configuration)));
+    }
   }
 
   /** Records that the leader's snapshot at `index` replaced the log. */
