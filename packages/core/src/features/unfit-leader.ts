@@ -1,6 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
-import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
 import type { Components, Feature } from "../components/components.js";
 import {
   canApply,
@@ -9,19 +8,10 @@ import {
   type HandoverSettings,
   handoverMethod,
 } from "../leadership/handover.js";
+import { statusMethod } from "../protocol/methods.js";
+import { isImpaired } from "../replication/storage-alarms.js";
 
-interface Fitness {
-  readonly appliedIndex: Index;
-  /** The member serves calls, but may be unable to bring a follower up to date. */
-  readonly isImpaired: boolean;
-}
-
-const fitnessMethod: Method<void, Fitness> = defineMethod("octopii.fitness", {
-  request: voidCodec,
-  response: cborCodec<Fitness>(),
-});
-
-type Parts = HandoverParts & Pick<Components, "rpc" | "events">;
+type Parts = HandoverParts & Pick<Components, "events">;
 
 /**
  * Moves the leadership from a node that cannot do the work to a voter that can. Without such a
@@ -35,10 +25,6 @@ export class UnfitLeaderRelief implements Feature {
   constructor(context: HandoverSettings, parts: Parts) {
     this.#context = context;
     this.#parts = parts;
-    parts.rpc.router.handle(fitnessMethod, () => ({
-      appliedIndex: parts.group.history.appliedIndex,
-      isImpaired: parts.group.storageAlarms.isImpaired,
-    }));
     parts.events.emitter.on("alarm", () => this.runRound());
   }
 
@@ -46,25 +32,28 @@ export class UnfitLeaderRelief implements Feature {
     const { group } = this.#parts;
     if (this.#isRunning || group.raft.leaderId !== this.#context.config.id) return;
     const isApplying = canApply(group);
-    if (isApplying && !group.storageAlarms.isImpaired) return;
+    if (isApplying && !isImpaired(group.alarms.list())) return;
     this.#isRunning = true;
-    const isEligible = (voter: NodeId): Promise<boolean> => this.#isFitter(voter, isApplying);
+    const own = { isApplying, appliedIndex: group.history.appliedIndex };
+    const isEligible = (voter: NodeId): Promise<boolean> => this.#isFitter(voter, own);
     void new Handover(this.#context, this.#parts, { isEligible }).run().then(() => {
       this.#isRunning = false;
     });
   }
 
-  /** @param isApplying - Whether this node could apply commands when the handover began. */
-  async #isFitter(voter: NodeId, isApplying: boolean): Promise<boolean> {
+  /** @param own - This node's condition when the handover began. */
+  async #isFitter(
+    voter: NodeId,
+    own: { readonly isApplying: boolean; readonly appliedIndex: Index },
+  ): Promise<boolean> {
     const { group, memberCalls } = this.#parts;
     const options = { timeoutMs: this.#context.config.electionTimeoutMs / 2 };
-    const { halt } = group.stateMachine;
-    if (isApplying || halt !== null) {
-      const fitness = await memberCalls.callNow(voter, fitnessMethod, undefined, options);
-      // A voter that has not reached the failing entry may still halt there too.
-      if (fitness.appliedIndex < (halt?.index ?? 0)) return false;
-      if (isApplying && fitness.isImpaired) return false;
-    }
+    const status = await memberCalls.callNow(voter, statusMethod, undefined, options);
+    // A transfer refuses proposals while its target catches up, which this node may never achieve.
+    if (status.lastIndex < own.appliedIndex) return false;
+    // A voter that has not reached the failing entry may still halt there too.
+    if (status.appliedIndex < (group.stateMachine.halt?.index ?? 0)) return false;
+    if (own.isApplying && isImpaired(status.alarms)) return false;
     return memberCalls.callNow(voter, handoverMethod, undefined, options);
   }
 }

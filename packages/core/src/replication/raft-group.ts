@@ -75,7 +75,7 @@ export class RaftGroup {
   readonly stateMachine: ReplicatedStateMachine;
   readonly addressBook: AddressBook;
   readonly alarms: Alarms;
-  readonly storageAlarms: StorageAlarms;
+  readonly #storageAlarms: StorageAlarms;
   readonly history: StoredHistory;
   readonly #log: LogStorage;
   readonly #dependencies: BaseDependencies;
@@ -96,7 +96,7 @@ export class RaftGroup {
     this.stateMachine = stateMachine;
     this.addressBook = addressBook;
     this.alarms = alarms;
-    this.storageAlarms = storageAlarms;
+    this.#storageAlarms = storageAlarms;
     this.history = history;
     this.#log = own.log;
   }
@@ -232,7 +232,7 @@ export class RaftGroup {
   }
 
   async close(): Promise<void> {
-    this.storageAlarms.close();
+    this.#storageAlarms.close();
     try {
       await this.raft.close();
     } finally {

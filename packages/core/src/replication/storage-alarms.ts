@@ -1,5 +1,6 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { Index, RaftNodeEvent } from "@octopii/raft";
+import type { Alarm } from "../types/events.js";
 import type { Alarms } from "./alarms.js";
 import { describeForStatus } from "./divergence/digest-samples.js";
 
@@ -14,6 +15,10 @@ interface Operations {
   read(index: Index): Promise<unknown>;
 }
 
+/** Whether a member with these alarms may be unable to bring a follower up to date. */
+export const isImpaired = (alarms: readonly Alarm[]): boolean =>
+  alarms.some(({ type }) => type === "snapshotFailed" || type === "logUnreadable");
+
 /** Raises and clears the alarms about a group's snapshots and old entries. */
 export class StorageAlarms {
   readonly #alarms: Alarms;
@@ -26,10 +31,6 @@ export class StorageAlarms {
     this.#alarms = alarms;
     this.#scheduler = scheduler;
     this.#operations = operations;
-  }
-
-  get isImpaired(): boolean {
-    return (this.#alarms.get("snapshotFailed") ?? this.#alarms.get("logUnreadable")) !== undefined;
   }
 
   observe(event: RaftNodeEvent): void {

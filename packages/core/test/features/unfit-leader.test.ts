@@ -86,3 +86,64 @@ it("takes the voters' snapshots at different entries", async () => {
   await world.runFor(500);
   expect(nodes.map((node) => Math.round(node.status().snapshotIndex / 10))).toEqual([3, 4, 5]);
 });
+
+it("gives up a capture after snapshotSyncMs, and applies commands again", async () => {
+  const { leader, slow, write, world } = await start({ tuning: { snapshotSyncMs: 2_000 } });
+  slow.add(leader.id);
+  void getOutcome(leader.snapshot());
+  await world.runFor(2_500);
+  const { appliedIndex, alarms } = leader.status();
+  expect(alarms).toEqual([
+    { type: "snapshotFailed", message: expect.stringContaining("snapshotSyncMs") },
+  ]);
+  await write();
+  expect(leader.status().appliedIndex).toBeGreaterThan(appliedIndex);
+});
+
+it("replaces a deleted snapshot folder", async () => {
+  const { leader, write, getProcess, run } = await start();
+  const { fileSystem } = getProcess(leader.id);
+  await run(leader.snapshot());
+  await run(fileSystem.rename("/data/snapshots", "/deleted"));
+  await write();
+  await run(leader.snapshot());
+  expect(await run(fileSystem.readDirectory("/data/snapshots"))).toHaveLength(1);
+});
+
+/** Starts a follower that needs entries which the leader cannot read. */
+async function startWithUnreadableLog() {
+  const cluster = await start({ tuning: { maxCacheBytes: 1 } });
+  const [behind, current] = [1, 2, 3].filter((id) => id !== cluster.leader.id) as [number, number];
+  cluster.crash(behind);
+  await cluster.run(cluster.leader.propose(bytes("rotten")));
+  for (let count = 0; count < 5; count++) await cluster.write();
+  const { disk } = cluster.getProcess(cluster.leader.id);
+  for (const [path, content] of disk.durableImage()) {
+    const offset = Buffer.from(content).indexOf("rotten");
+    if (offset >= 0) disk.flipByte(path, offset);
+  }
+  return { ...cluster, behind, current };
+}
+
+it("raises an alarm for an unreadable entry, and the follower still catches up", async () => {
+  const { leader, behind, startNode, listAlarms, world } = await startWithUnreadableLog();
+  const { appliedIndex } = leader.status();
+  const follower = await startNode(behind);
+  await world.runFor(3_000);
+  expect([leader.status().role, listAlarms()]).toEqual(["follower", ["logUnreadable"]]);
+  expect(follower.status().appliedIndex).toBeGreaterThanOrEqual(appliedIndex);
+  await world.runFor(30_000);
+  expect(listAlarms()).toEqual([]);
+});
+
+it("keeps serving, and does not hand over to a voter that it cannot bring up to date", async () => {
+  const cluster = await startWithUnreadableLog();
+  const { leader, failing, current, world, run } = cluster;
+  failing.add(leader.id).add(current);
+  await run(getOutcome(cluster.node(current).snapshot()));
+  await cluster.startNode(cluster.behind);
+  await world.runFor(5_000);
+  expect(cluster.listAlarms()).toContain("logUnreadable");
+  expect(cluster.logs.filter((line) => line.includes("handover failed"))).toEqual([]);
+  await run(leader.propose(bytes("add")));
+});
