@@ -71,9 +71,13 @@ async function waitForAlarms({ world, nodes }: TestCluster): Promise<Alarm[]> {
   return nodes.flatMap((node) => node.status().alarms);
 }
 
-/** Returns `isActive` of every alarm event so far, including those of earlier processes. */
+/** Returns `isActive` of every alarm event but `halted`, including those of earlier processes. */
 const listAlarmEvents = ({ events }: TestCluster): boolean[] =>
-  events.flat().flatMap((event) => (event.type === "alarm" ? event.isActive : []));
+  events
+    .flat()
+    .flatMap((event) =>
+      event.type === "alarm" && event.alarm.type !== "halted" ? event.isActive : [],
+    );
 
 describe("replicas that diverge", () => {
   it("reports Math.random() in apply() on every node, and blames none", async () => {
@@ -283,7 +287,9 @@ describe("replicas that agree", () => {
     await restart(cluster, id, createFragile(true));
     const index = await write(cluster, "1", "13");
     await world.runFor(detectionMs);
-    world.process(`n${id}`).crash();
+    // The replica has become the leader, because only it could apply the entry.
+    cluster.crash(id);
+    await cluster.elect();
     await world.runUntilSettled(leader().skipEntry(index));
     await write(cluster, "2");
     // The replica reports its hashes for several rounds before it reaches the skip entry.
