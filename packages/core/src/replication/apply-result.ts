@@ -9,12 +9,13 @@ import {
 } from "./session-table.js";
 
 /**
- * The outcome of one command: a result, a rejection, a session error, or a state machine that has
- * halted or is damaged.
+ * The outcome of one command: a result, a rejection, a session error, a refusal of a command
+ * that was screened after a dropped one, or a state machine that has halted or is damaged.
  */
 export type ApplyResult =
   | CachedResult
   | { readonly sessionError: SessionError }
+  | { readonly isOrphan: true }
   | { readonly halted: Halt }
   | { readonly damage: string };
 
@@ -24,6 +25,10 @@ export function unwrapResult(outcome: ApplyResult): Uint8Array {
   if ("rejection" in outcome) throw new Rejection(outcome.rejection);
   if ("halted" in outcome) throw haltedError(outcome.halted, "unknown");
   if ("damage" in outcome) throw damagedError(outcome.damage, "unknown");
+  if ("isOrphan" in outcome) {
+    const message = "The leader ran this command after one that was dropped. Retry it.";
+    throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });
+  }
   throw toSessionError(outcome.sessionError);
 }
 

@@ -2,6 +2,7 @@ import { andThen, isThenable } from "@octopii/common";
 import type { Entry, Index } from "@octopii/raft";
 import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
 import { findBytesError } from "../types/errors.js";
+import { chainKey, type Screened } from "../types/screened.js";
 import { type Halt, isRejection, type StateMachine } from "../types/state-machine.js";
 import type { ApplyResult } from "./apply-result.js";
 import type { Damage } from "./damage.js";
@@ -57,7 +58,7 @@ export class CommandApplier {
   receivedIndex: Index = 0;
   /** Stays true if the transaction fails to begin or end, which stops the node. */
   isInTransaction = false;
-  readonly #machine: StateMachine;
+  readonly #machine: StateMachine & Partial<Screened>;
   readonly #damage: Damage;
   readonly #onHalt: (halt: Halt, error: unknown) => void;
   /** Ends the batch, because a digest must see the state after this command, and committed. */
@@ -148,6 +149,10 @@ export class CommandApplier {
   }
 
   #applyEnvelope(entry: Entry, envelope: Envelope): ApplyResult | Promise<ApplyResult> {
+    const chain = this.#machine[chainKey];
+    // The session must not record the refusal, because a retry has the same sequence.
+    if (chain !== undefined && "command" in envelope && chain.isOrphan(envelope.command))
+      return { isOrphan: true };
     switch (envelope.kind) {
       case "plain":
         return this.#applyCommand(entry, envelope.command);
@@ -174,7 +179,10 @@ export class CommandApplier {
   }
 
   #applyCommand({ index, term }: Entry, command: Uint8Array): CachedResult | Promise<CachedResult> {
-    if (this.skipped.trySkip(index)) return this.#record(index, skippedResult);
+    if (this.skipped.trySkip(index)) {
+      this.#machine[chainKey]?.skip(command);
+      return this.#record(index, skippedResult);
+    }
     try {
       const result = this.#machine.apply(plainView(command), { index, term });
       if (!isThenable(result)) return this.#record(index, toResult(result));

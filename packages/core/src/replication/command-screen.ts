@@ -52,11 +52,13 @@ export class CommandScreen {
       throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome: "failed" });
     }
     let entry = data;
-    if (envelope.kind === "plain" || (inSession && this.#sessions.isNew(envelope))) {
-      const original = plainView(envelope.command);
-      const command = this.#screen(original, isIdle, logger);
-      if (command !== original)
-        entry = concatBytes([data.subarray(0, data.length - original.length), command]);
+    if ("command" in envelope) {
+      const header = data.subarray(0, data.length - envelope.command.length);
+      // A command that is not screened is left out, because a pending entry may open its session.
+      entry =
+        inSession && !this.#sessions.isNew(envelope)
+          ? header
+          : concatBytes([header, this.#screen(plainView(envelope.command), isIdle, logger)]);
     }
     // Raft gets no limits, because it would drop a command that later ones were screened after.
     const proposed = this.#track(key, raft.propose(entry, { timeoutMs: maxCallTimeoutMs }));

@@ -1,6 +1,13 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { defineStateMachine } from "../../src/index.js";
+import { callCodec } from "../../src/machines/typed/typed-replica.js";
+import {
+  encodeClose,
+  encodeOpen,
+  encodeSessionCommand,
+  encodeSkip,
+} from "../../src/protocol/envelope.js";
 import { RaftGroup } from "../../src/replication/raft-group.js";
 
 /** `pop` throws on an empty stack, which halts the replicas unless the leader's copy is exact. */
@@ -86,6 +93,48 @@ it("applies no command that depends on one that was too large", async () => {
   const calls = [client.push("a".repeat(4096)), client.pop()];
   expect((await run(Promise.all(calls.map(settle))))[1]).toBe("OCTOPII_CORE_REJECTED");
   expect(await run(client.all())).toEqual([]);
+});
+
+const inSession = (session: number, name: string, sequence = 0, lowestPendingSequence = 0) => {
+  const command = callCodec.encode([name, "a"]);
+  return encodeSessionCommand({ session, sequence, lowestPendingSequence, command });
+};
+
+it.each<[string, (session: number) => Uint8Array[]]>([
+  ["a push in a closed session", (id) => [encodeClose(id), inSession(id, "push")]],
+  ["an abandoned push", (id) => [inSession(id, "push", 0, 1)]],
+  ["a push beyond its session's window", (id) => [inSession(id, "push", 5_000)]],
+  ["a pop in a session that is yet to open", (id) => [encodeOpen(), inSession(id + 1, "pop")]],
+])("does not halt at %s, or at the commands after it", async (_, createEntries) => {
+  const { run, leader, nodes, world } = await startCluster(stack.create);
+  const spy = vi.spyOn(RaftGroup.prototype, "propose");
+  onTestFinished(() => spy.mockRestore());
+  await run(leader().openSession());
+  const group = spy.mock.contexts.at(-1) as RaftGroup;
+  const send = (data: Uint8Array) => settle(group.propose(data, { timeoutMs: 1_000 }));
+  const id = Number(Buffer.from((await run(send(encodeOpen()))) as Uint8Array));
+  const sent = createEntries(id).map(send);
+  const client = stack.client(leader());
+  const calls = [client.pop(), client.push("b")].map(settle);
+  await run(Promise.all(sent));
+  expect(await run(Promise.all(calls))).toEqual(["OCTOPII_CORE_REJECTED", 1]);
+  await world.runFor(500);
+  for (const node of nodes)
+    expect(await run(stack.client(node).all(undefined, { consistency: "stale" }))).toEqual(["b"]);
+});
+
+it("keeps the acknowledged commands after one that an operator skips", async () => {
+  const { run, leader } = await startCluster(stack.create);
+  const spy = vi.spyOn(RaftGroup.prototype, "propose");
+  onTestFinished(() => spy.mockRestore());
+  const client = stack.client(leader());
+  await run(client.push("a"));
+  const { raft } = spy.mock.contexts.at(-1) as RaftGroup;
+  const skip = encodeSkip(raft.status().lastIndex);
+  await run(client.push("b"));
+  await run(raft.propose(skip));
+  await run(client.push("c"));
+  expect(await run(client.all())).toEqual(["b", "c"]);
 });
 
 it.each([1, 2, 3])("keeps the replicas equal while leaders change, seed %i", async (seed) => {

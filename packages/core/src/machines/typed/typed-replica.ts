@@ -1,7 +1,7 @@
-import { concatBytes, getErrorMessage } from "@octopii/common";
+import { concatBytes, getErrorMessage, readU64, writeU64 } from "@octopii/common";
 import { type Codec, cborCodec } from "@octopii/rpc";
 import { enableMapSet, enablePatches, freeze, Immer, type PatchListener } from "immer";
-import { type Screened, screenKey } from "../../types/screened.js";
+import { chainKey, type Screened, screenKey } from "../../types/screened.js";
 import { isRejection, Rejection, type Restorable } from "../../types/state-machine.js";
 import {
   addNewFields,
@@ -24,6 +24,20 @@ const largeCollectionWarning =
 /** Bounds the copies of collections that the leader keeps for commands that it has yet to apply. */
 const maxPendingItems = 500_000;
 
+/** The leader logs this byte, with which no CBOR item starts, then a position u64, then the call. */
+const positionMark = 0xff;
+const headerBytes = 9;
+
+function addPosition(call: Uint8Array, position: number): Uint8Array {
+  const header = new Uint8Array(headerBytes).fill(positionMark);
+  writeU64(header, 1, position);
+  return concatBytes([header, call]);
+}
+
+/** Returns how many commands precede `command`; null if no leader has screened it. */
+const readPosition = (command: Uint8Array): number | null =>
+  command[0] === positionMark && command.length >= headerBytes ? readU64(command, 1) : null;
+
 /** The state after a command, and the command's encoded result. */
 interface Step {
   readonly state: object;
@@ -37,13 +51,21 @@ class PendingCommands {
   #queue: { command: Uint8Array; step: Step | undefined; items: number }[] = [];
   #items = 0;
 
-  /** @param items - The size of the largest collection that `step` has copied. */
-  push(command: Uint8Array, step?: Step, items = 0): void {
+  get length(): number {
+    return this.#queue.length;
+  }
+
+  /**
+   * Appends `command` and returns it.
+   * @param items - The size of the largest collection that `step` has copied.
+   */
+  push(command: Uint8Array, step?: Step, items = 0): Uint8Array {
     this.state = step?.state ?? this.state;
     if (this.#queue.length === 0 || this.#items + items <= maxPendingItems) {
       this.#queue.push({ command, step, items });
       this.#items += items;
     } else this.#queue.push({ command, step: undefined, items: 0 });
+    return command;
   }
 
   /** Returns the step of `command`, if it is the expected one and its step was kept. */
@@ -62,6 +84,8 @@ class PendingCommands {
   }
 }
 
+type Snapshot = [state: Uint8Array, initialFields: Uint8Array, applied: number];
+
 /** Creates one replica of a `defineStateMachine` definition. */
 export function createTypedReplica(
   name: string,
@@ -75,11 +99,14 @@ export function createTypedReplica(
   const pending = new PendingCommands();
   const valid = new WeakMap<object, number>();
   let hasWarned = false;
+  /** The number of screened commands applied, and so the position of the next one. */
+  let applied = 0;
   return {
     name,
     [screenKey](command, isIdle, logger) {
       if (isIdle) pending.clear();
       const base = pending.state ?? state;
+      const position = applied + pending.length;
       try {
         // Encoding the changes refuses class instances, functions and cycles.
         const next = runCommand(base, command, (changes) => void stateCodec.encode(changes));
@@ -88,16 +115,23 @@ export function createTypedReplica(
           hasWarned = true;
           logger.warn({ stateMachine: name, items }, largeCollectionWarning);
         }
-        pending.push(command, next, items);
-        return command;
+        return pending.push(addPosition(command, position), next, items);
       } catch (error) {
-        const rejection = encodeRejection(error);
-        pending.push(rejection);
-        return rejection;
+        return pending.push(addPosition(encodeRejection(error), position));
       }
     },
+    [chainKey]: {
+      isOrphan: (command) => (readPosition(command) ?? applied) !== applied,
+      skip(command) {
+        if (readPosition(command) !== null) applied++;
+      },
+    },
     apply(command) {
-      const next = pending.take(command) ?? runCommand(state, command);
+      const isScreened = readPosition(command) !== null;
+      if (isScreened) applied++;
+      const next = isScreened
+        ? (pending.take(command) ?? runCommand(state, command.subarray(headerBytes)))
+        : runCommand(state, command);
       state = next.state;
       return next.result;
     },
@@ -107,15 +141,16 @@ export function createTypedReplica(
       // The test tools apply commands that no leader has validated.
       validateState(state, valid);
       const known = listInitialFields(state, template) ?? {};
-      return { chunks: [callCodec.encode([saved, stateCodec.encode(known)])] };
+      return { chunks: [callCodec.encode([saved, stateCodec.encode(known), applied])] };
     },
     async restore(chunks) {
       const parts: Uint8Array[] = [];
       for await (const chunk of chunks) parts.push(chunk);
-      const [saved, known] = callCodec.decode(concatBytes(parts)) as [Uint8Array, Uint8Array];
+      const [saved, known, count] = callCodec.decode(concatBytes(parts)) as Snapshot;
       const restored = stateCodec.decode(saved);
       addNewFields(restored, stateCodec.decode(known), stateCodec.decode(initial));
       state = freeze(restored, true);
+      applied = count;
       pending.clear();
     },
   };
