@@ -52,7 +52,7 @@ if (job.address === undefined) {
   lane.onOffer = async (offer) => {
     const save = () => offer.saveTo(job.path, { recursive: true });
     // Only the sender knows when a directory is complete, so the receiver reports just its root.
-    await (offer.relativePath ? save() : measure(save));
+    await (offer.entries?.[0]?.path ? save() : measure(save));
   };
   const { address } = await transport.listen({
     address: `${job.listenIp}:0`,

@@ -24,7 +24,7 @@ import {
   resolveDependencies,
   type ShippingLaneDependencies,
 } from "./dependencies.js";
-import { createLocalError, LaneError, withDetails } from "./errors.js";
+import { createLocalError, LaneError } from "./errors.js";
 import { baseName, checkName, encodeMetadata, runsOnWindows } from "./name.js";
 import {
   resolveShippingLaneOptions,
@@ -38,12 +38,12 @@ import { Inbox } from "./receiver/inbox.js";
 import { PartialFileStore } from "./receiver/partial-file-store.js";
 import { Receiver } from "./receiver/receiver.js";
 import { MemoryBudget } from "./receiver/target.js";
-import { listDirectory, type SourceEntry, sendEntries } from "./sender/directory.js";
+import { listDirectory, openBatch, sendBatches } from "./sender/directory.js";
 import { openFileSource, type SourceLimits } from "./sender/file-source.js";
 import type { Pacing } from "./sender/paced-writer.js";
 import { RateLimit } from "./sender/paced-writer.js";
 import { openStream, Sender } from "./sender/sender.js";
-import { computeChecksum, createMemorySource, type Source, StreamSource } from "./sender/source.js";
+import { createMemorySource, type Source, StreamSource } from "./sender/source.js";
 import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
 import type {
   DirectoryResult,
@@ -84,8 +84,7 @@ export function createShippingLane(
 interface PendingSource {
   readonly name: string;
   readonly open: (limits: SourceLimits) => Promise<Source>;
-  /** Set for an entry of a directory, whose entries share `rates`. */
-  readonly entry?: SourceEntry;
+  /** The rate limit that the batches of a directory share. */
   readonly rates?: readonly RateLimit[];
 }
 
@@ -151,22 +150,10 @@ class Lane implements ShippingLane {
       listDirectory(this.#dependencies, path, { signal, timeoutMs }),
     );
     const rates = createRates(options.maxBytesPerSecond ?? 0);
-    const send = (entry: SourceEntry, onProgress: OnProgress): Promise<TransferResult> => {
-      const source = [path, ...entry.names].join("/");
-      const open = async (limits: SourceLimits): Promise<Source> =>
-        entry.size === null
-          ? createMemorySource(new Uint8Array(0))
-          : openFileSource(this.#dependencies, source, limits, entry.version);
-      return this.#send(connection, { name, open, entry, rates }, { ...options, onProgress }).catch(
-        (error: unknown) => {
-          throw error === options.signal?.reason
-            ? error
-            : withDetails(error, { relativePath: entry.names.join("/") });
-        },
-      );
-    };
-    const onProgress = this.#guardCallback(options.onProgress);
-    return sendEntries(entries, this.#config.maxSendingPerConnection, onProgress, send);
+    return sendBatches(entries, this.#guardCallback(options.onProgress), (batch, onProgress) => {
+      const open = (limits: SourceLimits) => openBatch(this.#dependencies, path, batch, limits);
+      return this.#send(connection, { name, open, rates }, { ...options, onProgress });
+    });
   }
 
   async sendBytes(
@@ -334,10 +321,6 @@ class Lane implements ShippingLane {
     const source = await pending.open({ signal, timeoutMs: noProgressTimeoutMs });
     try {
       const { chunkBytes } = this.#config;
-      const entry = pending.entry && {
-        names: pending.entry.names,
-        checksum: pending.entry.size === null ? null : await computeChecksum(source, chunkBytes),
-      };
       signal.throwIfAborted();
       const transfer = {
         id: this.#dependencies.random.bytes(idBytes),
@@ -346,7 +329,7 @@ class Lane implements ShippingLane {
         attributes: source.attributes,
         chunkBytes,
         metadata,
-        entry,
+        entries: source.entries,
       };
       const stream = openStream(connection, pending.name);
       const onProgress = this.#guardCallback(options.onProgress);

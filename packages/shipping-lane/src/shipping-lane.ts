@@ -41,7 +41,7 @@ export interface ShippingLane {
     options?: SendOptions,
   ): Promise<TransferResult>;
   /**
-   * Sends the regular files and subdirectories of a directory, each like
+   * Sends the regular files and subdirectories of a directory, with the guarantees of
    * {@link ShippingLane.sendFile}. Skips files whose content the peer has, so call it again to
    * resume. Progress and the rate limit cover the whole directory. After a failure, the files that
    * were already published remain, whatever the error's `outcome`.

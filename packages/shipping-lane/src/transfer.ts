@@ -97,7 +97,7 @@ export interface SaveOptions extends ReceiveOptions {
    */
   readonly replace?: boolean;
   /**
-   * Whether to accept an entry of a directory, which is then saved at `relativePath` below `path`.
+   * Whether to accept a batch of a directory's `entries`, which are then saved below `path`.
    * `maxBytes` applies to each file. Default: false, which fails it with `REJECTED`.
    */
   readonly recursive?: boolean;
@@ -115,10 +115,11 @@ export interface IncomingOffer {
    */
   readonly name: string;
   /**
-   * Null unless the offer comes from `sendDirectory()`, which offers each file and subdirectory
-   * under the directory's `name`. Then the entry's path, such as `a/b.txt`, or `""` for the root.
+   * Null unless the offer comes from `sendDirectory()`, which offers its entries in batches under
+   * the directory's `name`. A path is relative, such as `a/b.txt`, or `""` for the directory
+   * itself. The size of a directory is null.
    */
-  readonly relativePath: string | null;
+  readonly entries: readonly { readonly path: string; readonly size: number | null }[] | null;
   /** The exact size of the content in bytes, or null for a stream, whose length is unknown. */
   readonly size: number | null;
   readonly metadata: Readonly<Record<string, string>>;

@@ -71,6 +71,63 @@ describe("on simulated disks", () => {
     await expectDurable();
   });
 
+  it("sends small files in batches, and only those that differ", async () => {
+    const { harness, send } = await setUp();
+    const small = Array.from({ length: 100 }, (_, at) => content(at, at));
+    for (const [at, bytes] of small.entries())
+      if (at % 3 === 0) await harness.put(`/out/s/${at}`, bytes);
+    const { bytes: present } = await send();
+    for (const [at, bytes] of small.entries())
+      if (at % 3 !== 0) await harness.put(`/out/s/${at}`, bytes);
+    const before = harness.sender.stats().sent;
+    expect(await send()).toEqual({ files: 103, bytes: 604_960, resumedBytes: present });
+    expect(harness.sender.stats().sent - before).toBe(4);
+    await harness.restart({ unsynced: "lose" });
+    for (const [at, bytes] of small.entries())
+      expect(fingerprint(harness.cached(`/in/out/s/${at}`))).toBe(fingerprint(bytes));
+  });
+
+  it.each([0, 1, 2, 3, 4, 5, 6, 7])("fails cleanly and resumes if fsync %i fails", async (nth) => {
+    const { harness, send, expectDurable } = await setUp();
+    const { fileSystem } = harness.b;
+    let count = 0;
+    const fail = (sync: () => Promise<void>) =>
+      count++ === nth ? Promise.reject(Object.assign(new Error("EIO"), { code: "EIO" })) : sync();
+    const [open, syncDirectory] = [fileSystem.open, fileSystem.syncDirectory];
+    fileSystem.syncDirectory = (path) => fail(() => syncDirectory.call(fileSystem, path));
+    fileSystem.open = async (path, options) => {
+      const file = await open.call(fileSystem, path, options);
+      const sync = file.sync.bind(file);
+      return Object.assign(file, { sync: () => fail(sync) });
+    };
+    await expect(send()).rejects.toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED" });
+    await harness.world.runFor(1_000);
+    expect(await harness.wait(harness.receiver.cleanUp("/in"))).toBe(0);
+    await send();
+    await expectDurable();
+  });
+
+  it("skips files that it has no permission to write", async () => {
+    const { harness, send } = await setUp();
+    await send();
+    const { fileSystem } = harness.b;
+    const open = fileSystem.open.bind(fileSystem);
+    fileSystem.open = (path, options) =>
+      options.mode === "read" ? open(path, options) : Promise.reject(new Error("EACCES"));
+    expect((await send()).resumedBytes).toBe(600_010);
+  });
+
+  it("applies maxBytes to each file, not to the batch", async () => {
+    const { harness } = await setUp();
+    await harness.put("/out/b", content(10));
+    harness.receiver.onOffer = async (offer) => {
+      await offer.saveTo("/in/out", { recursive: true, maxBytes: 10 });
+    };
+    const sending = harness.sender.sendDirectory(await harness.connect(), "/out");
+    await expect(harness.wait(sending)).rejects.toMatchObject({ code: "OCTOPII_LANE_TOO_LARGE" });
+    expect(harness.cached("/in/out/b")).toEqual(content(10));
+  });
+
   it("rejects names that differ only in case before it sends anything", async () => {
     const { harness, send } = await setUp();
     await harness.put("/out/s/EMPTY", content(1));
@@ -127,7 +184,7 @@ describe("on a real disk", () => {
     fs.writeFileSync(at("outside/f"), "key");
     const save = receiver.onOffer;
     receiver.onOffer = (offer) => {
-      if (offer.relativePath === "") {
+      if (offer.entries?.[0]?.path === "") {
         fs.renameSync(at("d/s"), at("moved"));
         fs.symlinkSync(at("outside"), at("d/s"), "junction");
       }
@@ -158,9 +215,22 @@ describe("on a real disk", () => {
 it.each(["../x", "a/../../x", "/etc/x", "a//x", "a\\..\\x", "C:/x", "a/NUL", "a/.. /x"])(
   "a Windows receiver rejects the path %s",
   (path) => {
-    const entry = { names: [path], checksum: null };
-    const transfer = { id: content(16), name: "d", size: 0, chunkBytes: 1, metadata: {}, entry };
+    const entries = [{ path, size: null }];
+    const transfer = { id: content(16), name: "d", size: 0, chunkBytes: 1, metadata: {}, entries };
     const frame = new OutgoingProtocol("b", 0).offer(transfer).subarray(4);
     expect(() => new IncomingProtocol("a").offer(frame, true)).toThrow("invalid name");
   },
 );
+
+const attributes = { permissions: 0o644, modifiedAtMs: 0 };
+const file = { path: "f", size: 300_000, checksum: "", attributes };
+it.each([
+  ["too large", 600_000, [file, file]],
+  ["size differs", 0, [file, file]],
+  ["entries are invalid", 0, [file, { ...file, size: -300_000 }]],
+  ["entries are invalid", 300_000, [{ ...file, attributes: undefined }]],
+])("a receiver rejects a hostile batch: %s", (problem, size, entries) => {
+  const transfer = { id: content(16), name: "d", size, chunkBytes: 1, metadata: {}, entries };
+  const frame = new OutgoingProtocol("b", size).offer(transfer).subarray(4);
+  expect(() => new IncomingProtocol("a").offer(frame, false)).toThrow(problem);
+});

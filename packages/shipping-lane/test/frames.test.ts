@@ -2,7 +2,7 @@ import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toFailureCode, toFailureNumber } from "../src/protocol/failure-codes.js";
-import { featureEntry } from "../src/protocol/frame-format.js";
+import { featureBatch } from "../src/protocol/frame-format.js";
 import {
   decodeAbort,
   decodeChunk,
@@ -39,8 +39,12 @@ describe("frame encoding", () => {
     });
     fc.assert(
       fc.property(offer, text, ({ name, metadata, ...common }, checksum) => {
-        const entry = { names: ["a", "b"], checksum: checksum || null };
-        const rest = (common.features & featureEntry) === 0 ? common : { ...common, entry };
+        const attributes = { permissions: 0o640, modifiedAtMs: 1.5 };
+        const entries = [
+          { path: "a", size: null },
+          { path: name, size: 1, checksum, attributes },
+        ];
+        const rest = (common.features & featureBatch) === 0 ? common : { ...common, entries };
         const fields = Object.entries(metadata).map(
           ([key, value]) => [utf8.encode(key), utf8.encode(value)] as const,
         );

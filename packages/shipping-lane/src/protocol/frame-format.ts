@@ -17,7 +17,7 @@ export const frameKinds = {
   have: 8,
   copy: 9,
   receipt: 10,
-  skip: 11,
+  need: 11,
 } as const;
 
 /**
@@ -48,8 +48,10 @@ export const hashSha256 = 1;
  * receiver rejects offers with unknown bits.
  */
 export const featureResume = 1;
-/** The feature bit of an offer for one entry of a directory. The sender understands `skip`. */
-export const featureEntry = 2;
+/** The feature bit of an offer for a batch of a directory's entries. */
+export const featureBatch = 2;
+/** The limit on the content of a batch of several entries, which both sides hold in memory. */
+export const maxBatchBytes = 524_288;
 /**
  * The limit on `have` frames awaiting a response. With the default chunk size, 16 MiB are compared
  * per round trip and the sender buffers 2 KiB of digests.

@@ -5,7 +5,7 @@ import type { FileAttributes, Outcome } from "@octopii/interfaces";
 import {
   chunkHeaderBytes,
   digestBytes,
-  featureEntry,
+  featureBatch,
   frameKinds,
   idBytes,
 } from "./frame-format.js";
@@ -22,13 +22,20 @@ const maxReasonChars = 512;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** The place of a transfer in a directory that is being sent. */
+/** A file or subdirectory of a directory that is being sent. */
 export interface Entry {
-  /** The path components below the directory. Empty for the directory itself. */
-  readonly names: readonly string[];
-  /** The SHA-256 of a file in hexadecimal, or null for a directory. */
-  readonly checksum: string | null;
+  /** The names below the directory, joined by `/`. Empty for the directory itself. */
+  readonly path: string;
+  /** Null for a directory, which has no further fields. */
+  readonly size: number | null;
+  /** The SHA-256 in hexadecimal. */
+  readonly checksum?: string;
+  readonly attributes?: FileAttributes | undefined;
 }
+
+/** Returns the total size of the files among `entries`. */
+export const sumSizes = (entries: readonly Entry[]): number =>
+  entries.reduce((sum, { size }) => sum + (size ?? 0), 0);
 
 /** Describes a transfer before any content is sent. */
 export interface Offer {
@@ -46,7 +53,8 @@ export interface Offer {
   readonly metadata: Readonly<Record<string, string>>;
   /** Present if the source is a file. */
   readonly attributes?: FileAttributes | undefined;
-  readonly entry?: Entry | undefined;
+  /** Present for a batch. */
+  readonly entries?: readonly Entry[] | undefined;
 }
 
 /** An {@link Offer} whose strings are already encoded. */
@@ -82,16 +90,12 @@ function frame(
 
 /**
  * Encodes `offer`: features u32, hash u8, chunkBytes u32, size u64, ID, field count u16, then the
- * name, the metadata fields, and an entry's path and checksum, each with a u16 length prefix. The
+ * name, the metadata fields, and a batch's entries in JSON, each with a u16 length prefix. The
  * offer of a file ends with its permissions u16 and modification time f64.
  */
 export function encodeOffer(offer: OfferToEncode): Uint8Array {
   const texts = [offer.name, ...offer.fields.flat()];
-  if (offer.entry !== undefined)
-    texts.push(
-      encoder.encode(offer.entry.names.join("/")),
-      encoder.encode(offer.entry.checksum ?? ""),
-    );
+  if (offer.entries !== undefined) texts.push(encoder.encode(JSON.stringify(offer.entries)));
   let bytes = 4 + 1 + 4 + 8 + idBytes + 2;
   for (const text of texts) bytes += 2 + text.length;
   if (offer.attributes !== undefined) bytes += attributesBytes;
@@ -123,14 +127,15 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
   const size = view.getBigUint64(10, true);
   if (size !== unknownSize && size > BigInt(Number.MAX_SAFE_INTEGER))
     return `the size ${size} is too large`;
-  const isEntry = (view.getUint32(1, true) & featureEntry) !== 0;
+  const isBatch = (view.getUint32(1, true) & featureBatch) !== 0;
   const count = 1 + 2 * view.getUint16(18 + idBytes, true);
-  const decoded = decodeTexts(bytes, fixed, isEntry ? count + 2 : count);
+  const decoded = decodeTexts(bytes, fixed, isBatch ? count + 1 : count);
   if (typeof decoded === "string") return decoded;
   const attributes = decodeAttributes(bytes.subarray(decoded.end));
   if (typeof attributes === "string") return attributes;
   const [name = "", ...fields] = decoded.texts.slice(0, count);
-  const [path = "", checksum = ""] = decoded.texts.slice(count);
+  const entries = isBatch ? decodeEntries(decoded.texts[count] ?? "") : undefined;
+  if (entries === null) return "its entries are invalid";
   const metadata: [string, string][] = [];
   for (let at = 0; at + 1 < fields.length; at += 2)
     metadata.push([fields[at] as string, fields[at + 1] as string]);
@@ -143,10 +148,25 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
     name,
     metadata: Object.freeze(Object.fromEntries(metadata)),
     attributes,
-    ...(isEntry && {
-      entry: { names: path === "" ? [] : path.split("/"), checksum: checksum || null },
-    }),
+    ...(isBatch && { entries }),
   };
+}
+
+function decodeEntries(text: string): Entry[] | null {
+  try {
+    return (JSON.parse(text) as Entry[]).map(({ path, size, checksum, attributes }) => {
+      if (typeof path !== "string") throw new TypeError("Invalid path.");
+      if (size === null) return { path, size };
+      const { permissions, modifiedAtMs } = attributes as FileAttributes;
+      const isTime = typeof modifiedAtMs === "number" && Math.abs(modifiedAtMs) <= maxTimeMs;
+      if (!Number.isSafeInteger(size) || size < 0 || typeof checksum !== "string" || !isTime)
+        throw new TypeError("Invalid file.");
+      const safe = { permissions: permissions & 0o777, modifiedAtMs };
+      return { path, size, checksum, attributes: safe };
+    });
+  } catch {
+    return null;
+  }
 }
 
 function decodeAttributes(bytes: Uint8Array): FileAttributes | undefined | string {
@@ -230,9 +250,11 @@ export function decodeCount(bytes: Uint8Array): bigint | null {
   return bytes.length === 9 ? toDataView(bytes).getBigUint64(1, true) : null;
 }
 
-/** Encodes `skip`, which has no body. */
-export function encodeSkip(): Uint8Array {
-  return frame(frameKinds.skip, 0).frame;
+/** Encodes `need`: one byte per entry of the batch, 1 if its content is needed. */
+export function encodeNeed(needed: readonly boolean[]): Uint8Array {
+  const { frame: whole, at } = frame(frameKinds.need, needed.length);
+  whole.set(needed.map(Number), at);
+  return whole;
 }
 
 /** Encodes `have`: the digest of the next chunk of the receiver's partial file. */

@@ -2,10 +2,11 @@ import { LaneError, type LaneErrorCode } from "../errors.js";
 import { findNameProblem } from "../name.js";
 import { toFailureNumber } from "./failure-codes.js";
 import {
-  featureEntry,
+  featureBatch,
   featureResume,
   frameKinds,
   hashSha256,
+  maxBatchBytes,
   maxChunkBytes,
   maxOutstandingHaves,
 } from "./frame-format.js";
@@ -16,9 +17,11 @@ import {
   encodeAbort,
   encodeCount,
   encodeHave,
+  encodeNeed,
   encodeTotal,
   matchesTotal,
   type Offer,
+  sumSizes,
   type Total,
 } from "./frames.js";
 
@@ -76,7 +79,7 @@ export class IncomingProtocol {
     const offer = decodeOffer(frame);
     if (typeof offer === "string")
       throw this.#error("OCTOPII_LANE_PROTOCOL", `malformed offer: ${offer}`);
-    const unknown = (offer.features & ~(featureResume | featureEntry)) >>> 0;
+    const unknown = (offer.features & ~(featureResume | featureBatch)) >>> 0;
     if (unknown !== 0)
       throw this.#error(
         "OCTOPII_LANE_PROTOCOL",
@@ -87,13 +90,26 @@ export class IncomingProtocol {
     if (offer.chunkBytes < 1 || offer.chunkBytes > maxChunkBytes) {
       throw this.#error("OCTOPII_LANE_PROTOCOL", `invalid chunk size ${offer.chunkBytes}`);
     }
-    for (const name of [offer.name, ...(offer.entry?.names ?? [])]) {
+    const { entries = [] } = offer;
+    if (offer.entries !== undefined && sumSizes(entries) !== offer.size)
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "the size differs from that of the entries");
+    if (entries.length > 1 && sumSizes(entries) > maxBatchBytes)
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "the batch is too large");
+    const names = entries.flatMap(({ path }) => (path === "" ? [] : path.split("/")));
+    for (const name of new Set([offer.name, ...names])) {
       const problem = findNameProblem(name, isWindows);
       if (problem !== null)
         throw this.#error("OCTOPII_LANE_NAME_INVALID", `invalid name: ${problem}`);
     }
     this.#offer = offer;
     return offer;
+  }
+
+  /** Builds the `need` frame of a batch. Its content then consists of the needed files. */
+  need(needed: readonly boolean[]): Uint8Array {
+    const offer = this.#requireOffer();
+    this.#offer = { ...offer, size: sumSizes(offer.entries?.filter((_, at) => needed[at]) ?? []) };
+    return encodeNeed(needed);
   }
 
   /**

@@ -3,7 +3,7 @@ import { LaneError } from "../errors.js";
 import { checkName, encodeMetadata } from "../name.js";
 import { toFailureCode } from "./failure-codes.js";
 import {
-  featureEntry,
+  featureBatch,
   featureResume,
   frameKinds,
   hashSha256,
@@ -19,6 +19,7 @@ import {
   encodeOffer,
   encodeTotal,
   matchesTotal,
+  sumSizes,
   type Total,
 } from "./frames.js";
 
@@ -30,20 +31,22 @@ export interface OutgoingTransfer {
   readonly size: number | null;
   readonly chunkBytes: number;
   readonly attributes?: FileAttributes | undefined;
-  readonly entry?: Entry | undefined;
+  readonly entries?: readonly Entry[] | undefined;
   readonly metadata: Readonly<Record<string, string>>;
 }
 
 /** A decoded frame from the receiver. */
 export type ReceiverFrame =
   | { readonly type: "accepted" }
+  /** Which entries of a batch the receiver needs the content of. */
+  | { readonly type: "need"; readonly needed: readonly boolean[] }
   /** The digest of a chunk in the receiver's basis file. */
   | { readonly type: "have" }
   /** The number of bytes that the receiver has verified and written. */
   | { readonly type: "ack"; readonly bytes: number }
   /** The number of bytes that the receiver has read from the stream, including frame headers. */
   | { readonly type: "receipt"; readonly bytes: number }
-  /** The receiver has verified and published the content, or already had it. */
+  /** The receiver has verified and published the content. */
   | { readonly type: "done" };
 
 /**
@@ -52,9 +55,10 @@ export type ReceiverFrame =
  */
 export class OutgoingProtocol {
   readonly #peer: string;
-  readonly #size: number | null;
+  #size: number | null;
   #state: "offered" | "accepted" | "ended" | "done" = "offered";
-  #isEntry = false;
+  /** The entries of a batch, until `need` arrives. */
+  #entries: readonly Entry[] | undefined;
   #sent = 0;
   #acked = 0;
   #resumed = 0;
@@ -87,9 +91,9 @@ export class OutgoingProtocol {
     return this.#resumed;
   }
 
-  /** Whether the receiver has confirmed the content. */
-  get isDone(): boolean {
-    return this.#state === "done";
+  /** The size of the content, which in a batch excludes the files that are not needed. */
+  get size(): number | null {
+    return this.#size;
   }
 
   /** Whether the receiver's basis file covers the next chunk. */
@@ -106,8 +110,8 @@ export class OutgoingProtocol {
    * Builds the `offer` frame.
    * @throws `NAME_INVALID`
    */
-  offer({ id, name, chunkBytes, metadata, attributes, entry }: OutgoingTransfer): Uint8Array {
-    this.#isEntry = entry !== undefined;
+  offer({ id, name, chunkBytes, metadata, attributes, entries }: OutgoingTransfer): Uint8Array {
+    this.#entries = entries;
     const fields = encodeMetadata(metadata);
     const bytes = new TextEncoder().encode(checkName(name));
     return encodeOffer({
@@ -115,11 +119,11 @@ export class OutgoingProtocol {
       name: bytes,
       fields,
       attributes,
-      entry,
+      entries,
       size: this.#size,
       chunkBytes,
       hash: hashSha256,
-      features: featureResume | (this.#isEntry ? featureEntry : 0),
+      features: featureResume | (entries === undefined ? 0 : featureBatch),
     });
   }
 
@@ -159,7 +163,7 @@ export class OutgoingProtocol {
     if (kind === frameKinds.abort) throw this.#decodeAbort(frame);
     const read = kind === frameKinds.receipt ? decodeCount(frame) : null;
     if (read !== null) return { type: "receipt", bytes: Number(read) };
-    if (kind === frameKinds.skip && this.#state === "offered" && this.#isEntry) return this.#skip();
+    if (this.#entries !== undefined) return this.#need(frame, this.#entries);
     if (kind === frameKinds.accept && this.#state === "offered") {
       const kept = decodeCount(frame);
       if (kept !== null && kept <= BigInt(this.#size ?? 0)) {
@@ -189,11 +193,13 @@ export class OutgoingProtocol {
     );
   }
 
-  #skip(): ReceiverFrame {
-    this.#state = "done";
-    this.#acked = this.#size ?? 0;
-    this.#resumed = this.#acked;
-    return { type: "done" };
+  #need(frame: Uint8Array, entries: readonly Entry[]): ReceiverFrame {
+    if (frame[0] !== frameKinds.need || frame.length !== 1 + entries.length)
+      throw this.#error("OCTOPII_LANE_PROTOCOL", `${this.#peer} sent no valid need frame.`);
+    const needed = Array.from(frame.subarray(1), Boolean);
+    this.#size = sumSizes(entries.filter((_, at) => needed[at]));
+    this.#entries = undefined;
+    return { type: "need", needed };
   }
 
   #done(frame: Uint8Array, total: Total): ReceiverFrame {

@@ -97,6 +97,22 @@ export class FileTarget implements Target {
   }
 
   async publish(): Promise<void> {
+    const { directories, path } = this.#options;
+    const throwIfSyncFailed = await this.commit();
+    try {
+      await directories.sync(dirName(path));
+      throwIfSyncFailed();
+    } catch (error) {
+      // The file is complete and renamed, but the rename may not survive a crash.
+      throw createStorageError(path, "fsync the directory of", error, "unknown");
+    }
+  }
+
+  /**
+   * Fsyncs and renames the file. The caller must then fsync the directory.
+   * @returns a function that throws if a directory fsync has failed since the rename.
+   */
+  async commit(): Promise<() => void> {
     const { file, fileSystem, directories, temporary, path, basis, partials, replace, unlock } =
       this.#options;
     await this.#run("fsync", () => this.#syncing);
@@ -117,13 +133,7 @@ export class FileTarget implements Target {
     this.#isFinished = true;
     partials.release(temporary);
     unlock();
-    try {
-      await directories.sync(dirName(path));
-      throwIfSyncFailed();
-    } catch (error) {
-      // The file is complete and renamed, but the rename may not survive a crash.
-      throw createStorageError(path, "fsync the directory of", error, "unknown");
-    }
+    return throwIfSyncFailed;
   }
 
   async abandon(reason: unknown, canResume: boolean): Promise<void> {
@@ -226,8 +236,6 @@ interface Failure {
  */
 export class DirectorySyncer {
   readonly #fileSystem: FileSystem;
-  readonly #running = new Map<string, Promise<void>>();
-  readonly #queued = new Map<string, Promise<void>>();
   #lastFailure: Failure | null = null;
 
   constructor(fileSystem: FileSystem) {
@@ -242,23 +250,7 @@ export class DirectorySyncer {
     };
   }
 
-  /** Callers that arrive during an fsync of `directory` share the next one (group commit). */
-  sync(directory: string): Promise<void> {
-    const queued = this.#queued.get(directory);
-    if (queued !== undefined) return queued;
-    const start = (): Promise<void> => {
-      this.#queued.delete(directory);
-      const syncing = this.#syncNow(directory).finally(() => this.#running.delete(directory));
-      this.#running.set(directory, syncing);
-      return syncing;
-    };
-    const next = this.#running.get(directory)?.then(start, start);
-    if (next === undefined) return start();
-    this.#queued.set(directory, next);
-    return next;
-  }
-
-  async #syncNow(directory: string): Promise<void> {
+  async sync(directory: string): Promise<void> {
     try {
       await this.#fileSystem.syncDirectory(directory);
     } catch (error) {

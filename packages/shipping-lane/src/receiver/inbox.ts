@@ -1,15 +1,16 @@
-import { createHash } from "node:crypto";
 import type { FileAttributes, PeerIdentity } from "@octopii/interfaces";
 import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
-import { createLocalError, createStorageError, getSystemCode, LaneError } from "../errors.js";
-import { dirName, runsOnWindows } from "../name.js";
-import type { Entry } from "../protocol/frames.js";
+import { createLocalError, createStorageError, LaneError } from "../errors.js";
+import { dirName } from "../name.js";
 import { BasisFile } from "./basis-file.js";
-import { checkDestination, DirectorySyncer, FileTarget } from "./file-target.js";
+import { BatchTarget, type BatchTargetOptions, resolveEntry } from "./batch-target.js";
+import {
+  checkDestination,
+  DirectorySyncer,
+  FileTarget,
+  type FileTargetOptions,
+} from "./file-target.js";
 import type { PartialFileStore } from "./partial-file-store.js";
-
-/** The bytes hashed at a time when an existing file is compared. */
-const compareBytes = 262_144;
 
 /** Creates the {@link FileTarget} of each incoming file. */
 export class Inbox {
@@ -25,68 +26,26 @@ export class Inbox {
   }
 
   /**
-   * Checks that the path of an entry below `root` contains no link, and creates the entry if it is
-   * a directory. The checks are not cached, because a link may be planted between two entries.
-   * @param onRead - Called between the chunks of an existing file. Throws to stop the comparison.
-   * @returns whether the entry is now complete and durable, so that no content is needed.
-   * @throws {LaneError} `EXISTS`, `STORAGE_FAILED`
+   * Locks the files of a batch.
+   * @throws {LaneError} `EXISTS`
    */
-  async prepareEntry(
-    root: string,
-    { names, checksum }: Entry,
-    size: number | null,
-    onRead: () => void,
-  ): Promise<boolean> {
-    const { fileSystem } = this.#dependencies;
-    const throwIfSyncFailed = this.#directories.watch();
-    let path = root;
-    try {
-      for (const name of names) {
-        if (!(await fileSystem.stat(path, { followLinks: false })).isDirectory)
-          throw createObstacleError(path);
-        path += `/${name}`;
-      }
-      const stats = await fileSystem.stat(path, { followLinks: false }).catch((error: unknown) => {
-        if (getSystemCode(error) === "ENOENT") return null;
-        throw error;
-      });
-      if (stats !== null && !(checksum === null ? stats.isDirectory : stats.isFile))
-        throw createObstacleError(path);
-      if (checksum === null) {
-        // Unlike `makeDirectory()`, this fails if the parent of `root` is missing.
-        await fileSystem.stat(dirName(path));
-        await fileSystem.makeDirectory(path);
-      } else if (stats?.size !== size || !(await this.#syncIfEqual(path, checksum, onRead)))
-        return false;
-      // An attempt that crashed may have created the entry without making it durable.
-      await this.#directories.sync(dirName(path));
-      throwIfSyncFailed();
-      return true;
-    } catch (error) {
-      throw error instanceof LaneError ? error : createStorageError(path, "check or create", error);
-    }
-  }
-
-  /** Returns whether the file has the given SHA-256, and fsyncs it if so. */
-  async #syncIfEqual(path: string, checksum: string, onRead: () => void): Promise<boolean> {
-    // Windows cannot fsync a read-only handle.
-    const mode = runsOnWindows ? "readWrite" : "read";
-    const file = await this.#dependencies.fileSystem.open(path, { mode });
-    try {
-      const hash = createHash("sha256");
-      const buffer = Buffer.allocUnsafe(compareBytes);
-      for (let offset = 0; ; offset += compareBytes) {
-        const count = await file.read(buffer, offset);
-        hash.update(buffer.subarray(0, count));
-        if (count < compareBytes) break;
-        onRead();
-      }
-      if (hash.digest("hex") !== checksum) return false;
-      await file.sync();
-      return true;
-    } finally {
-      await file.close();
-    }
+  async openBatch(
+    batch: Pick<BatchTargetOptions, "root" | "entries" | "replace" | "onWork">,
+    requester: LockRequester,
+  ): Promise<BatchTarget> {
+    const { root, entries, replace } = batch;
+    const paths = entries.flatMap((entry) =>
+      entry.size === null ? [] : resolveEntry(root, entry),
+    );
+    return new BatchTarget({
+      ...batch,
+      fileSystem: this.#dependencies.fileSystem,
+      directories: this.#directories,
+      signal: requester.signal,
+      unlock: await this.#locks.acquire(paths, requester),
+      create: (path, { attributes }, allowed) =>
+        this.#create(path, requester, { replace, attributes, allowed, unlock: () => undefined }),
+    });
   }
 
   /**
@@ -100,15 +59,24 @@ export class Inbox {
     requester: LockRequester,
     attributes: FileAttributes | undefined,
   ): Promise<FileTarget> {
+    const unlock = await this.#locks.acquire([path], requester);
+    return this.#create(path, requester, { replace, attributes, unlock });
+  }
+
+  async #create(
+    path: string,
+    requester: LockRequester,
+    options: Pick<FileTargetOptions, "replace" | "attributes" | "unlock"> & { allowed?: number },
+  ): Promise<FileTarget> {
+    const { replace, attributes, unlock } = options;
     const { fileSystem, logger } = this.#dependencies;
     const partials = this.#partials;
     const directories = this.#directories;
     const key = partials.computeKey(requester.connection.peer, path);
-    const unlock = await this.#locks.acquire(path, requester);
     const temporary = partials.reserve(dirName(path), key);
     try {
       const partial = await partials.find(dirName(path), key);
-      const allowed = await checkDestination(fileSystem, path, replace);
+      const allowed = options.allowed ?? (await checkDestination(fileSystem, path, replace));
       // A file stays private until it is published. Other content is created with its final mode,
       // so that the umask applies.
       const permissions =
@@ -139,13 +107,6 @@ export class Inbox {
   }
 }
 
-const createObstacleError = (path: string): LaneError =>
-  createLocalError(
-    "OCTOPII_LANE_EXISTS",
-    `${path} is a symbolic link, or has another type than on the sender. Remove it.`,
-    "a symbolic link or a file of another type is in its path",
-  );
-
 /** A transfer that holds or requests the lock on a path. */
 interface LockRequester {
   readonly connection: LaneConnection;
@@ -163,14 +124,18 @@ class PathLocks {
   >();
 
   /**
-   * Locks `path`. A transfer from the same peer on a new connection replaces the current holder,
-   * because a crashed sender may reconnect before its old connection times out.
+   * Locks all of `paths` at once, so that a waiting transfer holds no lock. A transfer from the
+   * same peer on a new connection replaces the current holder, because a crashed sender may
+   * reconnect before its old connection times out.
    * @returns a function that releases the lock.
    * @throws {LaneError} `EXISTS` if another transfer holds the lock.
    * @throws the reason of the requester's signal if it aborts while waiting.
    */
-  async acquire(path: string, requester: LockRequester): Promise<() => void> {
-    for (let held = this.#held.get(path); held !== undefined; held = this.#held.get(path)) {
+  async acquire(paths: readonly string[], requester: LockRequester): Promise<() => void> {
+    for (;;) {
+      const path = paths.find((one) => this.#held.has(one));
+      const held = path === undefined ? undefined : this.#held.get(path);
+      if (held === undefined) break;
       const { holder, released } = held;
       if (!holder.signal.aborted && !isReconnection(holder.connection, requester.connection)) {
         throw createLocalError(
@@ -194,9 +159,9 @@ class PathLocks {
     const released = new Promise<void>((resolve) => {
       release = resolve;
     });
-    this.#held.set(path, { holder: requester, released });
+    for (const path of paths) this.#held.set(path, { holder: requester, released });
     return () => {
-      this.#held.delete(path);
+      for (const path of paths) this.#held.delete(path);
       release();
     };
   }

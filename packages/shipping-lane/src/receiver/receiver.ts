@@ -20,7 +20,7 @@ import type { ShippingLaneConfig } from "../options.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
 import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
 import type { Offer } from "../protocol/frames.js";
-import { computeDigest, encodeCount, encodeSkip } from "../protocol/frames.js";
+import { computeDigest, encodeCount } from "../protocol/frames.js";
 import { createAbortFrame, IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
 import { FrameStream, ReceiptSender } from "../stream/frame-stream.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
@@ -43,6 +43,9 @@ const receiveRules: Rules<ReceiveOptions> = {
   onProgress: aFunction,
 };
 const saveRules: Rules<SaveOptions> = { ...receiveRules, replace: boolean, recursive: boolean };
+
+/** The shortest interval between the receipts that report disk work. */
+const workReportMs = 50;
 
 /** Constructor options of {@link Receiver}. */
 export interface ReceiverOptions {
@@ -71,6 +74,7 @@ export class Receiver {
   readonly #controller: AbortController = new AbortController();
   #isPublishing = false;
   #isDecided = false;
+  #workReportedAt = Number.NEGATIVE_INFINITY;
   #transfer: Promise<unknown> | null = null;
 
   constructor(options: ReceiverOptions) {
@@ -153,7 +157,7 @@ export class Receiver {
     return {
       id: toHex(offer.id),
       name: offer.name,
-      relativePath: offer.entry?.names.join("/") ?? null,
+      entries: offer.entries?.map(({ path, size }) => ({ path, size })) ?? null,
       size: offer.size,
       metadata: offer.metadata,
       peer,
@@ -162,13 +166,15 @@ export class Receiver {
         checkArgument("saveTo()", "path", path, aPath);
         checkOptions("saveTo()", options, saveRules);
         return this.#accept(async () => {
-          const destination = [path, ...(offer.entry?.names ?? [])].join("/");
-          const open = async () =>
-            (await this.#isPresent(offer, path))
-              ? null
-              : inbox.open(destination, options.replace === true, requester, offer.attributes);
+          const { entries } = offer;
+          const replace = options.replace === true;
+          const onWork = (): void => this.#reportWork();
+          const open = (): Promise<Target> =>
+            entries === undefined
+              ? inbox.open(path, replace, requester, offer.attributes)
+              : inbox.openBatch({ root: path, entries, replace, onWork }, requester);
           const { result } = await this.#receive(offer, options, config.maxFileBytes, open);
-          return { ...result, path: destination };
+          return { ...result, path };
         });
       },
       toMemory: (options: ReceiveOptions = {}) => {
@@ -199,18 +205,12 @@ export class Receiver {
     };
   }
 
-  /** Returns whether the offer is an entry of a directory, and needs no content. */
-  async #isPresent({ entry, size }: Offer, root: string): Promise<boolean> {
-    if (entry === undefined) return false;
-    const { signal } = this.#controller;
-    const onRead = (): void => {
-      signal.throwIfAborted();
-      // The receipt counts as progress on both sides while a large file is compared.
-      this.#frames.tryWrite(encodeCount("receipt", this.#frames.bytesRead));
-    };
-    return this.#options.inbox
-      .prepareEntry(root, entry, size, onRead)
-      .finally(() => signal.throwIfAborted());
+  /** Repeats the receipt, which counts as progress on both sides while no content flows. */
+  #reportWork(): void {
+    const now = this.#options.dependencies.clock.now();
+    if (now - this.#workReportedAt < workReportMs) return;
+    this.#workReportedAt = now;
+    this.#frames.tryWrite(encodeCount("receipt", this.#frames.bytesRead));
   }
 
   #createSinkTarget(sink: Sink): SinkTarget {
@@ -260,8 +260,7 @@ export class Receiver {
     );
   }
 
-  /** @param open - Returns null if the content is already in place. */
-  async #receive<Kind extends Target | null>(
+  async #receive<Kind extends Target>(
     offer: Offer,
     options: SaveOptions,
     defaultMaxBytes: number,
@@ -270,23 +269,23 @@ export class Receiver {
     const { signal, maxBytes = defaultMaxBytes, onProgress } = options;
     const cancelled = (): void => this.#abort(signal?.reason);
     const unwatch = onAbort(signal, cancelled);
-    let target: Target | null = null;
+    let target: Kind | null = null;
     try {
       if (signal?.aborted === true) cancelled();
       this.#controller.signal.throwIfAborted();
-      if ((offer.size ?? 0) > maxBytes) throw createTooLargeError(offer, maxBytes);
-      if (offer.entry !== undefined && options.recursive !== true)
+      for (const { path, size } of offer.entries ?? [{ path: offer.name, size: offer.size }])
+        if ((size ?? 0) > maxBytes) throw createTooLargeError({ name: path, size }, maxBytes);
+      if (offer.entries !== undefined && options.recursive !== true)
         throw createDirectoryError(offer);
-      const opened = await open(maxBytes);
-      target = opened;
-      if (target === null) return { result: this.#skip(offer), target: opened };
+      target = await open(maxBytes);
+      if (target.prepare) await this.#frames.write([this.#protocol.need(await target.prepare())]);
       const digest = await this.#receiveContent(
         offer,
         target,
         maxBytes,
         this.#options.guardCallback(onProgress),
       );
-      return { result: await this.#publish(offer, target, digest), target: opened };
+      return { result: await this.#publish(offer, target, digest), target };
     } catch (error) {
       this.#abort(error, true);
       await target?.abandon(error, offer.size !== null);
@@ -315,7 +314,8 @@ export class Receiver {
       const frame = this.#protocol.handleFrame(await this.#nextFrame());
       if (frame.type === "end") break;
       const transferredBytes = this.#protocol.received;
-      if (transferredBytes > maxBytes) throw createTooLargeError(offer, maxBytes);
+      if (offer.size === null && transferredBytes > maxBytes)
+        throw createTooLargeError(offer, maxBytes);
       const isCopy = frame.type === "copy";
       const data = isCopy ? await readBasis(target, frame) : frame.data;
       hash.update(data);
@@ -357,24 +357,16 @@ export class Receiver {
     this.#watchdog.stop();
     await target.publish();
     this.#frames.finish(this.#protocol.done(total), 0);
-    return this.#createResult(offer, total.size, this.#protocol.resumed, toHex(digest));
-  }
-
-  #skip(offer: Offer): TransferResult {
-    this.#frames.finish(encodeSkip(), 0);
-    const bytes = offer.size ?? 0;
-    return this.#createResult(offer, bytes, bytes, offer.entry?.checksum ?? "");
-  }
-
-  #createResult(
-    { id, name }: Offer,
-    bytes: number,
-    resumedBytes: number,
-    checksum: string,
-  ): TransferResult {
     const { peer, dependencies } = this.#options;
-    const durationMs = dependencies.clock.now() - this.#startedAt;
-    return { id: toHex(id), name, peer, bytes, resumedBytes, checksum, durationMs };
+    return {
+      id: toHex(offer.id),
+      name: offer.name,
+      peer,
+      bytes: total.size,
+      resumedBytes: this.#protocol.resumed,
+      checksum: toHex(digest),
+      durationMs: dependencies.clock.now() - this.#startedAt,
+    };
   }
 
   async #nextFrame(): Promise<Uint8Array> {
@@ -420,7 +412,10 @@ function createDirectoryError({ name }: Offer): LaneError {
   return createLocalError("OCTOPII_LANE_REJECTED", message, "it does not accept directories");
 }
 
-function createTooLargeError({ name, size }: Offer, maxBytes: number): LaneError {
+function createTooLargeError(
+  { name, size }: Pick<Offer, "name" | "size">,
+  maxBytes: number,
+): LaneError {
   const bytes = size ?? `more than ${maxBytes}`;
   const message = `'${name}' is ${bytes} bytes, which exceeds the limit of ${maxBytes}. Raise maxBytes to accept it.`;
   return createLocalError(

@@ -5,6 +5,8 @@ import type { BasisFile } from "./basis-file.js";
 export interface Target {
   /** The partial file of an earlier attempt, or null. */
   readonly basis: BasisFile | null;
+  /** Only for a batch. Returns, for each entry, whether its content is needed. */
+  prepare?(): Promise<boolean[]>;
   /**
    * Appends `data`, which the caller owns and must not modify until the promise settles.
    * @param isCopy - Whether the data was copied from the basis file.

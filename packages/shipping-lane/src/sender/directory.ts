@@ -1,19 +1,26 @@
+import { toHex } from "@octopii/common";
 import type { FileStats } from "@octopii/interfaces";
+import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
 import type { ResolvedDependencies } from "../dependencies.js";
-import { LaneError } from "../errors.js";
+import { LaneError, withDetails } from "../errors.js";
 import { checkName } from "../name.js";
+import { maxBatchBytes } from "../protocol/frame-format.js";
+import { computeDigest, type Entry, sumSizes } from "../protocol/frames.js";
 import type { DirectoryResult, OnProgress, TransferResult } from "../transfer.js";
-import { inspectPath, type SourceLimits } from "./file-source.js";
+import { inspectPath, openFileSource, type SourceLimits } from "./file-source.js";
+import { computeChecksum, type Source } from "./source.js";
 
 /** Bounds the memory of a listing. */
 const maxEntries = 1_000_000;
+/** The room for entries in an offer that also has the largest name and metadata. */
+const maxManifestBytes = 15_360;
+/** The largest JSON encoding of an entry, without its path. */
+const entryBytes = 192;
+/** Enough to overlap reading, sending and writing. More would split the congestion window. */
+const concurrentBatches = 4;
 
-/** A file or subdirectory of the directory being sent. */
-export interface SourceEntry {
-  /** The path components below the directory. Empty for the directory itself. */
-  readonly names: readonly string[];
-  /** Null for a directory. */
-  readonly size: number | null;
+/** An entry as it was listed. */
+export interface SourceEntry extends Entry {
   /** Identifies the listed file, in case it or a parent is replaced by a link before it is sent. */
   readonly version: string;
 }
@@ -28,20 +35,22 @@ export async function listDirectory(
   limits: SourceLimits,
 ): Promise<SourceEntry[]> {
   const entries: SourceEntry[] = [];
-  const visit = async (names: readonly string[]): Promise<void> => {
-    const path = [root, ...names].join("/");
-    const followLinks = names.length === 0;
-    const { stats, children } = await inspectPath(dependencies, path, limits, followLinks);
+  const paths = [""];
+  const visit = async (path: string): Promise<void> => {
+    const source = path === "" ? root : `${root}/${path}`;
+    const { stats, children } = await inspectPath(dependencies, source, limits, path === "");
     const problem =
-      entries.length === maxEntries
+      paths.length + children.length > maxEntries
         ? `${root} has more than ${maxEntries} entries. Send its subdirectories separately.`
-        : findTypeProblem(path, stats, followLinks);
+        : findTypeProblem(source, stats, path === "");
     if (problem !== null) throw new LaneError("OCTOPII_LANE_SOURCE_FAILED", problem);
-    entries.push({ names, size: stats.isFile ? stats.size : null, version: stats.version });
-    checkSiblings(path, children);
-    for (const child of children) await visit([...names, child]);
+    entries.push({ path, size: stats.isFile ? stats.size : null, version: stats.version });
+    checkSiblings(source, children);
+    for (const child of children) paths.push(path === "" ? child : `${path}/${child}`);
   };
-  await visit([]);
+  // Each round visits one level of the tree.
+  while (entries.length < paths.length)
+    await forEachConcurrently(paths.slice(entries.length), fileConcurrency, visit);
   return entries;
 }
 
@@ -65,45 +74,93 @@ function checkSiblings(directory: string, names: readonly string[]): void {
   }
 }
 
-/**
- * Sends `concurrency` entries at a time. After a failure it starts no further entry, and rejects
- * once the running ones have settled.
- */
-export async function sendEntries(
+/** Sends the directories, parents first, and then the files. Each batch is one transfer. */
+export async function sendBatches(
   entries: readonly SourceEntry[],
-  concurrency: number,
   onProgress: OnProgress,
-  send: (entry: SourceEntry, onProgress: OnProgress) => Promise<TransferResult>,
+  send: (batch: readonly SourceEntry[], onProgress: OnProgress) => Promise<TransferResult>,
 ): Promise<DirectoryResult> {
-  const totalBytes = entries.reduce((sum, { size }) => sum + (size ?? 0), 0);
-  const total = { files: 0, bytes: 0, resumedBytes: 0 };
-  const errors: unknown[] = [];
+  const totalBytes = sumSizes(entries);
   let transferredBytes = 0;
-  const sendEntry = async (entry: SourceEntry): Promise<void> => {
+  let sentBytes = 0;
+  const sendBatch = async (batch: readonly SourceEntry[]): Promise<void> => {
     let reported = 0;
-    const result = await send(entry, (progress) => {
-      transferredBytes += progress.transferredBytes - reported;
-      reported = progress.transferredBytes;
+    const report = (bytes: number): void => {
+      transferredBytes += bytes - reported;
+      reported = bytes;
       onProgress({ transferredBytes, totalBytes });
-    });
-    if (entry.size !== null) total.files += 1;
-    total.bytes += result.bytes;
-    total.resumedBytes += result.resumedBytes;
+    };
+    const result = await send(batch, (progress) => report(progress.transferredBytes));
+    sentBytes += result.bytes - result.resumedBytes;
+    // The transfer does not count the files that it skipped.
+    if (reported < sumSizes(batch)) report(sumSizes(batch));
   };
-  // The workers share one iterator, so each entry is taken once.
-  const queue = entries.values();
-  const directories = new Map<string, Promise<void>>();
-  const work = async (): Promise<void> => {
-    for (const entry of queue) {
-      if (errors.length > 0) return;
-      // The receiver must have created the parent first.
-      const parent = directories.get(entry.names.slice(0, -1).join("/")) ?? Promise.resolve();
-      const sending = parent.then(() => sendEntry(entry));
-      if (entry.size === null) directories.set(entry.names.join("/"), sending);
-      await sending.catch((error: unknown) => errors.push(error));
+  const files = entries.filter(({ size }) => size !== null);
+  for (const batch of toBatches(entries.filter(({ size }) => size === null)))
+    await sendBatch(batch);
+  await forEachConcurrently(toBatches(files), concurrentBatches, sendBatch);
+  return { files: files.length, bytes: totalBytes, resumedBytes: totalBytes - sentBytes };
+}
+
+/** Groups consecutive entries. A file above `maxBatchBytes` gets a batch of its own. */
+function toBatches(entries: readonly SourceEntry[]): SourceEntry[][] {
+  const batches: SourceEntry[][] = [];
+  let room = { manifest: 0, content: 0 };
+  for (const entry of entries) {
+    const bytes = entryBytes + Buffer.byteLength(JSON.stringify(entry.path));
+    if (bytes > room.manifest || (entry.size ?? 0) > room.content) {
+      batches.push([]);
+      room = { manifest: maxManifestBytes, content: maxBatchBytes };
     }
+    batches.at(-1)?.push(entry);
+    room.manifest -= bytes;
+    room.content -= entry.size ?? 0;
+  }
+  return batches;
+}
+
+/** Opens a batch as a source. Small files are read into memory, and a large one is read twice. */
+export async function openBatch(
+  dependencies: ResolvedDependencies,
+  root: string,
+  batch: readonly SourceEntry[],
+  limits: SourceLimits,
+): Promise<Source> {
+  const entries: Entry[] = batch.map(({ path, size }) => ({ path, size }));
+  const sources: Source[] = [];
+  const contents: Uint8Array[] = [];
+  const isLarge = sumSizes(batch) > maxBatchBytes;
+  const forEachFile = (work: (entry: SourceEntry, at: number) => Promise<void>): Promise<void> =>
+    forEachConcurrently(batch, fileConcurrency, async (entry, at) => {
+      if (entry.size === null) return;
+      await work(entry, at).catch((error: unknown) => {
+        limits.signal.throwIfAborted();
+        throw withDetails(error, { relativePath: entry.path });
+      });
+    });
+  await forEachFile(async ({ path, size, version }, at) => {
+    const source = await openFileSource(dependencies, `${root}/${path}`, limits, version);
+    sources[at] = source;
+    let checksum: string | undefined;
+    try {
+      if (!isLarge) contents[at] = await source.read(0, size ?? 0);
+      const content = contents[at];
+      checksum = content ? toHex(computeDigest(content)) : await computeChecksum(source);
+      entries[at] = { path, size, checksum, attributes: source.attributes };
+    } finally {
+      if (!isLarge || checksum === undefined) await source.close();
+    }
+  });
+  if (isLarge) return Object.assign(sources[0] as Source, { entries });
+  let content = Buffer.alloc(0);
+  return {
+    size: sumSizes(batch),
+    entries,
+    select: (needed) => {
+      content = Buffer.concat(contents.filter((_, at) => needed[at]));
+    },
+    read: async (offset, length) => content.subarray(offset, offset + length),
+    assertUnchanged: () => forEachFile(async (_, at) => sources[at]?.assertUnchanged()),
+    close: async () => undefined,
   };
-  await Promise.all(Array.from({ length: concurrency }, work));
-  if (errors.length > 0) throw errors[0];
-  return total;
 }

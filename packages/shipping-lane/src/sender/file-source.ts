@@ -58,8 +58,6 @@ class FileSource implements Source {
   readonly #buffers = new ChunkBuffers();
   #file!: File;
   #version = "";
-  /** The content of a file that fits in one chunk, so that a second pass need not read it. */
-  #whole: Uint8Array | null = null;
 
   constructor(dependencies: ResolvedDependencies, path: string, limits: SourceLimits) {
     this.#dependencies = dependencies;
@@ -80,8 +78,8 @@ class FileSource implements Source {
 
   async open(version: string | undefined): Promise<void> {
     const { fileSystem } = this.#dependencies;
-    // Check the path first, because opening a pipe or a device has side effects.
-    this.#assertRegular(await this.#run("open", () => this.#statPath()));
+    // Check the path unless it was inspected, because opening a pipe or a device has side effects.
+    if (version === undefined) this.#assertRegular(await this.#run("open", () => this.#statPath()));
     await this.#run("open", async () => {
       this.#file = await fileSystem.open(this.#path, { mode: "read", mayHang: true });
     });
@@ -95,11 +93,9 @@ class FileSource implements Source {
   }
 
   async read(offset: number, length: number): Promise<Uint8Array> {
-    if (this.#whole?.length === length) return this.#whole;
     const bytes = this.#buffers.take(offset, length);
     const count = await this.#run("read", () => this.#file.read(bytes, offset));
     if (count < length) throw this.#createChangedError();
-    if (length === this.size) this.#whole = bytes;
     return bytes;
   }
 

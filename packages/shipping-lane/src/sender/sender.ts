@@ -94,11 +94,6 @@ export class Sender {
     });
     await this.#write([this.#protocol.offer(this.#options.transfer)], responses);
     await this.#waitForReceiver(responses);
-    if (this.#protocol.isDone) {
-      await this.#options.source.assertUnchanged();
-      this.#report(this.#protocol.acked);
-      return this.#options.transfer.entry?.checksum ?? "";
-    }
     const digest = await this.#sendContent(responses);
     await this.#write([this.#protocol.end(digest)], responses);
     this.#frames.end();
@@ -159,7 +154,7 @@ export class Sender {
     const { source, transfer } = this.#options;
     const length = Math.min(
       transfer.chunkBytes,
-      (source.size ?? Number.POSITIVE_INFINITY) - offset,
+      (this.#protocol.size ?? Number.POSITIVE_INFINITY) - offset,
     );
     if (length <= 0) return Promise.resolve(new Uint8Array(0));
     const reading = source.read(offset, length);
@@ -173,7 +168,7 @@ export class Sender {
     if (!(await this.#writer.write(parts))) await responses;
   }
 
-  /** Resolves once the peer has sent `done` or `skip`. */
+  /** Resolves once the peer has sent `done`. */
   async #readResponses(): Promise<void> {
     for (;;) {
       const frame = await this.#frames.next();
@@ -183,6 +178,7 @@ export class Sender {
       if (response.type === "done") return this.#wake();
       if (response.type === "ack") this.#report(response.bytes);
       else if (response.type === "receipt") this.#writer.confirm(response.bytes);
+      else if (response.type === "need") this.#options.source.select?.(response.needed);
       else this.#wake();
     }
   }

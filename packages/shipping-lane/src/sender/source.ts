@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { describeCause, formatValue } from "@octopii/common";
 import type { FileAttributes, Scheduler } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
+import type { Entry } from "../protocol/frames.js";
 
 /** The content of an outgoing transfer. */
 export interface Source {
@@ -9,6 +10,10 @@ export interface Source {
   readonly size: number | null;
   /** Only files have attributes. */
   readonly attributes?: FileAttributes;
+  /** Only a batch of a directory has entries. */
+  readonly entries?: readonly Entry[];
+  /** Restricts the content of a batch to the needed files. Called before the first read. */
+  select?(needed: readonly boolean[]): void;
   /**
    * Reads exactly `length` bytes at `offset`, or throws. A stream may return fewer, and returns
    * none at its end. The caller must not modify them.
@@ -25,7 +30,8 @@ export interface Source {
 }
 
 /** Returns the SHA-256, in hexadecimal, of a source of known size. It can then be read again. */
-export async function computeChecksum(source: Source, chunkBytes: number): Promise<string> {
+export async function computeChecksum(source: Source): Promise<string> {
+  const chunkBytes = 262_144;
   const hash = createHash("sha256");
   const size = source.size ?? 0;
   for (let offset = 0; offset < size; offset += chunkBytes) {
