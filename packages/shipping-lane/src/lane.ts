@@ -45,6 +45,7 @@ import { RateLimit } from "./sender/paced-writer.js";
 import { openStream, Sender } from "./sender/sender.js";
 import { createMemorySource, type Source, StreamSource } from "./sender/source.js";
 import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
+import { sendEmptyReceipt } from "./stream/frame-stream.js";
 import type {
   DirectoryResult,
   OfferHandler,
@@ -58,6 +59,8 @@ const maxWaitingPerConnection = 65_536;
 /** A queued incoming transfer holds an unread stream, so it costs up to one flow control window. */
 const maxQueuedStreams = 1_024;
 const maxQueuedStreamsPerPeer = 128;
+/** The shortest interval at which queued transfers are notified of progress ahead of them. */
+const queueReportMs = 250;
 
 const sendRules: Rules<SendOptions> = {
   name: aString,
@@ -102,6 +105,7 @@ class Lane implements ShippingLane {
   readonly #receivingFrom = new Map<string, number>();
   /** The incoming streams that wait for a slot, oldest first. */
   readonly #queued = new Map<Stream, LaneConnection>();
+  #queueReportedAt = Number.NEGATIVE_INFINITY;
   #closed: Promise<void> | null = null;
   #sending = 0;
   #receiving = 0;
@@ -426,6 +430,7 @@ class Lane implements ShippingLane {
       isWindows: runsOnWindows,
       guardCallback: (onProgress) => this.#guardCallback(onProgress),
       closing: this.#closing.signal,
+      onProgress: () => this.#reportToQueue(),
     });
     this.#receiving += 1;
     this.#receivingFrom.set(peer.name, (this.#receivingFrom.get(peer.name) ?? 0) + 1);
@@ -440,6 +445,15 @@ class Lane implements ShippingLane {
           if (this.#hasSlotFor(from.peer)) this.#receive(next, from);
       }),
     );
+  }
+
+  /** Keeps the senders of queued transfers from timing out while a running one makes progress. */
+  #reportToQueue(): void {
+    if (this.#queued.size === 0) return;
+    const now = this.#dependencies.clock.now();
+    if (now - this.#queueReportedAt < queueReportMs) return;
+    this.#queueReportedAt = now;
+    for (const stream of this.#queued.keys()) sendEmptyReceipt(stream);
   }
 
   async #track<Value>(work: Promise<Value>): Promise<Value> {

@@ -171,6 +171,28 @@ describe("limits", () => {
     expect(names).toEqual(["first", "last"]);
   });
 
+  it("keeps a queued transfer waiting while the one ahead of it makes progress", async () => {
+    const harness = await LaneHarness.open(1, {
+      maxReceivingPerPeer: 1,
+      noProgressTimeoutMs: 1_000,
+    });
+    const connection = await harness.connect();
+    const send = (name: string) =>
+      harness.sender.sendBytes(connection, content(50_000), { name, maxBytesPerSecond: 10_000 });
+    const [, second] = await harness.wait(Promise.all([send("first"), send("second")]));
+    expect(second.durationMs).toBeGreaterThan(9_000);
+  });
+
+  it("times out a queued transfer while nothing makes progress", async () => {
+    const harness = await LaneHarness.open(1, { maxReceivingPerPeer: 1 });
+    const connection = await harness.connect();
+    harness.receiver.onOffer = () => new Promise(() => undefined);
+    const send = (name: string) =>
+      captureError(harness.sender.sendBytes(connection, content(1), { name }));
+    const [, second] = await harness.wait(Promise.all([send("first"), send("second")]));
+    expect(second).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
+  });
+
   it("queues incoming transfers above the limits per peer and in total", async () => {
     const pair = await Pair.open({ maxReceivingPerPeer: 2 });
     const first = await pair.connect("first");

@@ -61,6 +61,8 @@ export interface ReceiverOptions {
   readonly guardCallback: (onProgress: OnProgress | undefined) => OnProgress;
   /** Aborts when the lane closes. */
   readonly closing: AbortSignal;
+  /** Called whenever bytes are sent or received. */
+  readonly onProgress: () => void;
 }
 
 /** Runs one incoming transfer. */
@@ -92,6 +94,7 @@ export class Receiver {
     this.#frames.onProgress = () => {
       this.#watchdog.recordProgress();
       receipts.schedule();
+      options.onProgress();
     };
     this.#frames.onClosed = (reason) => this.#abort(reason);
   }

@@ -226,3 +226,17 @@ export class ReceiptSender {
     });
   }
 }
+
+/** Writes a receipt for 0 bytes to a stream that is not being read yet, if its buffer has room. */
+export function sendEmptyReceipt(stream: Stream): void {
+  // The callback is set only while the buffer is full.
+  if (stream.onDrain !== null) return;
+  try {
+    if (stream.write(encodeCount("receipt", 0))) return;
+    stream.onDrain = () => {
+      stream.onDrain = null;
+    };
+  } catch {
+    // The sender has stopped reading, so it no longer waits.
+  }
+}
