@@ -62,6 +62,10 @@ export class Replay {
     // Whether an entry reaches the revision, and its own time, may depend on the state before it.
     const hasOwnTime = target.time < Infinity && this.#machine?.revisions !== undefined;
     const isStepwise = target.revision < Infinity || hasOwnTime;
+    // Find the end first. An object that arrives during the replay would look like one after a gap.
+    const lastSnapshot = (await this.#objects.listSnapshots()).at(-1);
+    const lastLog = await this.#objects.findLastLog(base.index + 1);
+    const endIndex = Math.max(lastSnapshot?.index ?? 0, lastLog?.index ?? 0);
     let isStopped = false;
     for await (const entries of this.#readLog(base.index + 1, () => this.#hasReached(target))) {
       const batches = isStepwise ? entries.map((entry) => [entry]) : [entries];
@@ -74,10 +78,7 @@ export class Replay {
       throw new Error(`the state machine cannot apply entry ${halt.index}: ${halt.reason}`);
     if (isStopped || this.#hasReached(target)) return;
     const { index } = this.#replica;
-    const isLater = (one: BackupMoment): boolean => one.index > index;
-    const later = await this.#objects.findLastLog(index + 1);
-    if (later !== undefined || (await this.#objects.listSnapshots()).some(isLater))
-      throw new Error(`the log is missing after entry ${index}`);
+    if (index < endIndex) throw new Error(`the log is missing after entry ${index}`);
     this.hasEndedEarly = true;
   }
 
