@@ -111,13 +111,13 @@ describe("a row that the engine cannot read", () => {
   });
 
   it("is not used by a command that catches the error, and its leader hands over", async () => {
-    const { run, pick, alarms, warnings, readAll, leader } = await start();
+    const { run, pick, alarms, warnings, readAll, elect } = await start();
     const { node, faults, repaired } = pick("leader");
     faults.damaged.add(keyOfA);
     expect(await run(node.commands.copy())).toBe(1);
     expect(await readAll("copy")).toEqual([1, 1, 1]);
     expect(alarms).toEqual(repaired);
-    expect(leader()).not.toBe(node);
+    expect(await elect()).not.toBe(node);
     expect(warnings).not.toContain("Handler failed");
   });
 

@@ -50,6 +50,7 @@ it("writes each error to stderr as one escaped line with its cause", async () =>
   expect(lines).toEqual([
     expect.stringContaining(`error octopii: Job became a dead letter nodeId=${id} `),
     expect.stringMatching(/error octopii: Failed to take a snapshot .*EIO/),
+    expect.stringMatching(/error octopii: Alarm raised .*snapshotFailed/),
   ]);
   expect(lines[0]).toContain('err="no\\nmail \\u009b2J\\u2028 Cause: relay is down."');
   for (const line of lines) expect(line).toMatch(/^[ -~]+\n$/);
@@ -68,6 +69,7 @@ it("gives pino errors that it can serialize, and leaves stderr alone", async () 
   expect(records).toMatchObject([
     { level: 50, msg: "Job became a dead letter", err: err("relay is down") },
     { level: 50, msg: "Failed to take a snapshot", err: err("EIO") },
+    { level: 50, msg: "Alarm raised", alarm: { type: "snapshotFailed" } },
   ]);
   expect(lines).toEqual([]);
 });
