@@ -24,7 +24,7 @@ const largeCollectionWarning =
 /** Bounds the copies of collections that the leader keeps for commands that it has yet to apply. */
 const maxPendingItems = 500_000;
 
-/** The leader logs this byte, with which no CBOR item starts, then a position u64, then the call. */
+/** The leader logs this byte, which starts no CBOR item, then a u64 position, then the call. */
 const positionMark = 0xff;
 const headerBytes = 9;
 
