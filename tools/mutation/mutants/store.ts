@@ -233,11 +233,9 @@ export const storeMutants: readonly Mutant[] = [
     profile: "deploys",
   },
   {
-    name: "drop the stored fields that a write leaves out",
+    name: "drop the fields of another release that a write passes back",
     file: "packages/extensions/store/src/data/tables/validate-row.ts",
-    patches: [
-      { find: "if (omitted.length > 0) keepFields", replace: "if (omitted.length < 0) keepFields" },
-    ],
+    patches: [{ find: "  return row;", replace: "  return output;" }],
     profile: "deploys",
   },
   {

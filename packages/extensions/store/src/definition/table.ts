@@ -148,18 +148,37 @@ export interface ExpiryOptions {
   readonly ttlMs?: number | undefined;
 }
 
+/** Some fields of a row. One that the row may lack may be undefined. Only objects have fields. */
+type Changes<Value> = unknown extends Value
+  ? Record<string, unknown>
+  : Value extends Date | Iterable<unknown> | number | bigint | boolean | null | undefined
+    ? never
+    : {
+        [Name in keyof Value]?:
+          | Value[Name]
+          | (Record<never, never> extends Pick<Value, Name> ? undefined : never);
+      };
+
 /** An ordered table, as a command sees it. Reads include the command's own writes. */
 export interface Table<Value, K extends Key = string, Indexes = unknown>
   extends ReadonlyTable<Value, K, Indexes> {
   /**
-   * Stores a copy of `value`, which must not be undefined. If it throws, it has changed nothing.
-   * The row gets the TTL of `options`, or else the table's. Without either, it keeps an expiry that
-   * it was given explicitly. In a migration it keeps any expiry, and the table's TTL does not
-   * apply.
+   * Replaces the whole row with a copy of `value`, which must not be undefined. If it throws, it
+   * has changed nothing. The row gets the TTL of `options`, or else the table's. Without either, it
+   * keeps an expiry that it was given explicitly. In a migration it keeps any expiry, and the
+   * table's TTL does not apply.
    * @throws {StoreRejection} `UNIQUE_VIOLATION` if another row has its values of a unique index.
    * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.
    */
   set(key: K, value: Value, options?: ExpiryOptions): void;
+  /**
+   * Replaces the top-level fields that `changes` has, removes those that are undefined in it, and
+   * keeps all others. It writes the result as {@link set} does, so the whole row must be valid.
+   * @returns whether the row exists. If not, nothing is written.
+   * @throws {StoreError} `INVALID_VALUE` if the row or `changes` is not a plain object, and the
+   *   errors of `set`.
+   */
+  update(key: K, changes: Changes<Value>, options?: ExpiryOptions): boolean;
   /** Lets a row expire `ttlMs` from now, or never for Infinity. Returns whether it exists. */
   expire(key: K, ttlMs: number): boolean;
   /** Deletes a row, and returns whether it existed. */

@@ -32,36 +32,21 @@ export interface Issue {
   readonly message: string;
 }
 
-/** How a value compares with a schema. */
-export interface Inspection {
-  /** The schema's output, which may lack the unknown fields. With issues, the value itself. */
-  readonly output: unknown;
-  readonly issues: readonly Issue[];
-  /** The fields that the schema does not read. The fields inside them are not listed. */
-  readonly unknownFields: readonly Path[];
-}
-
 const toIssue = ({ message, path = [] }: { message: string; path?: Path | undefined }): Issue => ({
   path: path.map((at) => (typeof at === "object" ? Object(at).key : at)),
   message,
 });
 
 /** Runs a schema without throwing for an invalid value. `subject` names its owner in errors. */
-export function inspectValue(subject: string, schema: StandardSchema, value: unknown): Inspection {
+export function runSchema(
+  subject: string,
+  schema: StandardSchema,
+  value: unknown,
+): { output: unknown; issues: readonly Issue[] } {
   const pending = schema["~standard"].validate(value);
   const result = expectSynchronous<Awaited<typeof pending>>(`${subject}'s schema`, pending);
-  if (!result.issues) {
-    const unknownFields = isKept(value, result.value) ? [] : findUnknownFields(schema, value, true);
-    return { output: result.value, issues: [], unknownFields };
-  }
-  return {
-    output: value,
-    issues: result.issues.map(toIssue),
-    // A caller that rejects the value does not need them, and finding them is slow.
-    get unknownFields() {
-      return findUnknownFields(schema, value, false);
-    },
-  };
+  if (!result.issues) return { output: result.value, issues: [] };
+  return { output: value, issues: result.issues.map(toIssue) };
 }
 
 /**
@@ -74,11 +59,11 @@ export function validate(
   input: unknown,
 ): unknown {
   if (schema === undefined) return input;
-  const inspection = inspectValue(subject, schema, input);
-  if (inspection.issues.length > 0)
-    throw createIssuesError(subject, "INVALID_INPUT", inspection.issues);
-  if (inspection.unknownFields.length === 0) return inspection.output;
-  throw createIssuesError(subject, "INVALID_INPUT", inspection.unknownFields.map(toUnknownIssue));
+  const { output, issues } = runSchema(subject, schema, input);
+  if (issues.length > 0) throw createIssuesError(subject, "INVALID_INPUT", issues);
+  const unknownFields = isKept(input, output) ? [] : findUnknownFields(schema, input);
+  if (unknownFields.length === 0) return output;
+  throw createIssuesError(subject, "INVALID_INPUT", unknownFields.map(toUnknownIssue));
 }
 
 export const toUnknownIssue = (path: Path): Issue => ({ path, message: unknownFieldMessage });
@@ -87,6 +72,7 @@ export function createIssuesError(
   subject: string,
   code: "INVALID_INPUT" | "INVALID_VALUE",
   found: readonly Issue[],
+  remedy = "",
 ): StoreError {
   const issues = found.slice(0, maxIssues).map(({ path, message }) => ({
     path: shorten(path.map(String).join(".")),
@@ -94,7 +80,7 @@ export function createIssuesError(
   }));
   const list = issues.map(({ path, message }) => (path ? `${path}: ${message}` : message));
   const what = code === "INVALID_INPUT" ? "invalid input" : "an invalid value";
-  const message = `${subject} got ${what}: ${list.slice(0, 3).join("; ")}`;
+  const message = `${subject} got ${what}: ${list.slice(0, 3).join("; ")}${remedy && `. ${remedy}`}`;
   return new StoreError(`OCTOPII_STORE_${code}`, message, { details: { issues } });
 }
 
@@ -112,48 +98,19 @@ export const hasFields = (value: unknown): value is Fields =>
 
 /** The fields of one object in a value, and those of them that a schema has not read. */
 interface TrackedObject {
-  readonly source: Fields;
   readonly path: Path;
-  readonly fieldCount: number;
   readonly unread: Set<string>;
-}
-
-/** How {@link track} copies a value. */
-interface Tracking {
-  /** Receives each object of the value. */
-  readonly objects: TrackedObject[];
-  /**
-   * Starts each object with a field that no schema knows. Valibot reads the first unknown field of
-   * a strict object for its message, which would make that field look known.
-   */
-  readonly hasDecoy?: boolean;
-  /** The objects to replace with a number. */
-  readonly replaced?: ReadonlySet<Fields>;
 }
 
 /**
  * Returns the paths of the fields that a schema does not read. A field that is missing from the
  * output but that the schema did read, for example to rename it, is not among them.
  */
-function findUnknownFields(schema: StandardSchema, input: unknown, isValid: boolean): Path[] {
+function findUnknownFields(schema: StandardSchema, input: unknown): Path[] {
   // Standard Schema cannot list a schema's fields, so validate a copy that records each read.
-  const run = (tracking: Tracking) =>
-    Object(schema["~standard"].validate(track(input, [], tracking)));
-  let objects: TrackedObject[] = [];
+  const objects: TrackedObject[] = [];
   try {
-    const { issues, value } = run({ objects, hasDecoy: !isValid });
-    if (!issues) readAll(value, new Set());
-    // An invalid value has no output, so an object that the schema passes through looks unread.
-    // Unlike a schema for an object, one that passes it through also accepts a number.
-    const unread = issues ? objects.filter((one) => one.unread.size === one.fieldCount) : [];
-    if (unread.length > 0) {
-      const replaced = new Set(unread.map(({ source }) => source));
-      const found: Issue[] = run({ objects: [], replaced }).issues?.map(toIssue) ?? [];
-      const rejected = new Set(found.map(({ path }) => String(path)));
-      objects = objects.filter(
-        (one) => !replaced.has(one.source) || rejected.has(String(one.path)),
-      );
-    }
+    readAll(Object(schema["~standard"].validate(track(input, [], objects))).value, new Set());
   } catch {
     return [];
   }
@@ -175,18 +132,16 @@ export function isKept(input: unknown, output: unknown): boolean {
   return true;
 }
 
-/** Copies `value` as far as it is read, and records the reads. */
-function track(value: unknown, path: Path, tracking: Tracking): unknown {
-  const trackAt = (item: unknown, key: unknown) => track(item, [...path, key], tracking);
+/** Copies `value` as far as it is read, and records the reads in `objects`. */
+function track(value: unknown, path: Path, objects: TrackedObject[]): unknown {
+  const trackAt = (item: unknown, key: unknown) => track(item, [...path, key], objects);
   if (value instanceof Map) return new Map([...value].map(([k, item]) => [k, trackAt(item, k)]));
   if (value instanceof Set) return new Set([...value].map(trackAt));
   if (Array.isArray(value)) return value.map(trackAt);
   if (!hasFields(value)) return value;
-  if (tracking.replaced?.has(value)) return 0;
   const unread = new Set(Object.keys(value).filter((key) => value[key] !== undefined));
-  if (unread.size > 0)
-    tracking.objects.push({ source: value, path, fieldCount: unread.size, unread });
-  const copy = tracking.hasDecoy ? { "\0": undefined } : {};
+  if (unread.size > 0) objects.push({ path, unread });
+  const copy = {};
   for (const key of Object.keys(value)) {
     let field: unknown;
     Object.defineProperty(copy, key, {

@@ -1,19 +1,19 @@
 import type { StandardSchema } from "@octopii/rpc";
 import * as v from "valibot";
-import { describe, expect, it } from "vitest";
+import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
 import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
-import { StoredDeviations } from "../../src/data/tables/stored-deviations.js";
+import { ForeignFields } from "../../src/data/tables/foreign-fields.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";
 import { OverlayTransaction } from "../../src/execution/executor/transaction.js";
-import { defineStore, table } from "../../src/index.js";
+import { defineStore, type Table, table } from "../../src/index.js";
 import { createManualLog } from "../support/manual-log.js";
 
 /** Returns a table with `schema` whose row "a" was written by other code. */
 function open(schema: StandardSchema, stored: unknown) {
   const tx = new OverlayTransaction(new Overlay(createManualLog().machine), 0, 1, 2 ** 20);
-  tx.table("t").set("a", stored);
-  tx.deviations = new StoredDeviations();
+  if (stored !== undefined) tx.table("t").set("a", stored);
+  tx.foreignFields = new ForeignFields();
   return tx.table<unknown>("t", table(schema));
 }
 
@@ -23,201 +23,128 @@ const tea = { sku: "tea", count: 1 };
 const wrapped = { ...tea, isWrapped: true };
 const mug = { sku: "mug", count: 1 };
 const nested = z.object({ item: item.optional() });
-const byName = z.map(z.string(), item);
-const status = z.object({ state: z.enum(["open"]), count: z.number(), extra: z.any().optional() });
+const status = z.object({ state: z.enum(["open"]), count: z.number() });
+const sorted = z.array(item).transform((all) => all.sort((a, b) => a.count - b.count));
+const more = { ...wrapped, count: 2 };
+const held = { state: "held", count: 1 };
 
-describe("an update of a row that other code wrote", () => {
+describe("set on a row that other code wrote", () => {
   it.each<[string, StandardSchema, stored: unknown, written: unknown, expected?: unknown]>([
-    ["a field that it passes back", item, wrapped, { ...wrapped, count: 2 }],
-    ["a field that it leaves out", item, wrapped, { ...tea, count: 2 }, { ...wrapped, count: 2 }],
-    ["a field that a strict schema rejects", item.strict(), wrapped, { ...wrapped, count: 2 }],
-    ["such a field if it leaves it out", item.strict(), wrapped, tea, wrapped],
+    ["keeps a field that it passes back", item, wrapped, more],
+    ["removes a field that it leaves out", item, wrapped, tea],
+    ["removes a nested field that it leaves out", nested, { item: wrapped }, { item: tea }],
+    ["keeps the field of a moved item", items, { items: [wrapped, mug] }, { items: [mug, more] }],
+    ["removes the field of a rebuilt item", items, { items: [wrapped] }, { items: [tea] }],
+    ["keeps a field in a map", z.map(z.any(), item), new Map([[1, wrapped]]), new Map([[1, more]])],
+    ["keeps a field in a set", z.set(item), new Set([wrapped]), new Set([more])],
+    ["keeps a field if the items are in order", sorted, [wrapped, mug], [mug, more]],
     [
-      "each field that a strict schema of Valibot rejects",
-      v.strictObject({ sku: v.string(), count: v.number() }),
-      { ...wrapped, note: "gift" },
-      tea,
-      { ...wrapped, note: "gift" },
+      "lets the schema sort items",
+      sorted,
+      [],
+      [{ ...tea, count: 2 }, mug],
+      [mug, { ...tea, count: 2 }],
     ],
     [
-      "such a field, and applies the defaults",
-      item.extend({ tax: z.number().default(7) }).strict(),
-      wrapped,
-      wrapped,
-      { ...wrapped, tax: 7 },
+      "keeps a field and applies the defaults",
+      z.array(item.extend({ tax: z.number().default(7) })),
+      [wrapped],
+      [wrapped],
+      [{ ...wrapped, tax: 7 }],
     ],
     [
-      "the fields of an object that has no known one",
-      z.object({ count: z.number(), address: z.object({ zip: z.string().optional() }) }),
-      { address: { city: "Oslo" } },
-      { address: {} },
-      { address: { city: "Oslo" } },
-    ],
-    [
-      "no field of a value of any type",
-      status,
-      { count: 1, extra: { a: 1 } },
-      { count: 1, extra: {} },
-    ],
-    ["a nested field", nested, { item: wrapped }, { item: tea }, { item: wrapped }],
-    ["no field of an object that it removes", nested, { item: wrapped }, {}],
-    [
-      "a field in a map",
-      byName,
-      new Map([["k", wrapped]]),
-      new Map([["k", tea]]),
-      new Map([["k", wrapped]]),
-    ],
-    ["the field of a moved item", items, { items: [wrapped, mug] }, { items: [mug, wrapped] }],
-    [
-      "the field of a rebuilt item",
-      items,
-      { items: [mug, wrapped] },
-      { items: [{ ...tea, count: 2 }] },
-      { items: [{ ...wrapped, count: 2 }] },
-    ],
-    [
-      "the field of an unchanged item that shares its ID",
-      items,
-      { items: [wrapped, { ...wrapped, count: 5, note: "gift" }] },
-      { items: [tea, { ...tea, count: 6 }] },
-      { items: [wrapped, { ...tea, count: 6 }] },
-    ],
-    [
-      "a field with its own item when the first field changes",
-      z.array(z.object({ rank: z.number(), name: z.string() })),
-      [
-        { rank: 1, name: "ann", iban: "A" },
-        { rank: 2, name: "bob" },
-      ],
-      [
-        { rank: 1, name: "bob" },
-        { rank: 2, name: "ann" },
-      ],
-      [
-        { rank: 1, name: "bob" },
-        { rank: 2, name: "ann", iban: "A" },
-      ],
-    ],
-    [
-      "no field of a replaced item that has no ID",
-      z.array(z.object({ role: z.string(), person: z.string() })),
-      [{ role: "owner", person: "ann", iban: "A" }],
-      [{ role: "owner", person: "carl" }],
-    ],
-    [
-      "a field that another branch of a union reads",
+      "keeps a field of another branch of a union",
       z.union([z.object({ card: z.string(), fee: z.number() }), z.object({ iban: z.string() })]),
       { iban: "A", fee: 1 },
-      { iban: "B" },
       { iban: "B", fee: 1 },
     ],
+    ["keeps a field in a repair", status, { ...held, by: 1 }, { state: "open", count: 1, by: 1 }],
     [
-      "a field that its schema copies",
-      z.preprocess((row) => structuredClone(row), item),
-      wrapped,
-      { ...wrapped, count: 2 },
-    ],
-    [
-      "no field that its schema converts",
-      z.preprocess(({ name, ...row }: { name?: string }) => ({ sku: name, ...row }), item),
-      { name: "tea", count: 1 },
-      { name: "tea", count: 1 },
-      tea,
-    ],
-    [
-      "its own value if the schema throws on the stored one",
+      "repairs a row on which the schema throws",
       z.object({ url: z.string().refine((text) => new URL(text)) }),
-      { url: "none", note: 1 },
+      { url: "none" },
       { url: "a:b" },
     ],
-    [
-      "a field with its item when the schema sorts them",
-      z.array(item).transform((all) => all.sort((a, b) => a.count - b.count)),
-      [wrapped, mug],
-      [{ ...wrapped, count: 2 }, mug],
-      [mug, { ...wrapped, count: 2 }],
-    ],
-    [
-      "each field with its item in a capped list whose items share an ID",
-      z.array(item),
-      [wrapped, { ...tea, count: 2 }],
-      [
-        { ...tea, count: 2 },
-        { ...tea, count: 3 },
-      ],
-    ],
-    [
-      "no field of a removed item that another one extends",
-      z.array(z.object({ scopes: z.array(z.string()) })),
-      [{ scopes: [], isAdmin: true }, { scopes: ["read"] }],
-      [{ scopes: ["read"] }],
-    ],
-    [
-      "no field of an item that shares only a foreign key",
-      z.array(z.object({ bankId: z.string(), name: z.string() })),
-      [{ bankId: "ing", name: "ann", iban: "A" }],
-      [{ bankId: "ing", name: "carl" }],
-    ],
-    [
-      "the field of an unchanged item that gets a default",
-      z.array(z.object({ text: z.string(), isDone: z.boolean().default(false) })),
-      [{ text: "a", color: "red" }],
-      [{ text: "a" }],
-      [{ text: "a", isDone: false, color: "red" }],
-    ],
-    [
-      "no entry that its schema prunes",
-      z
-        .record(z.string(), z.number())
-        .transform((all) =>
-          Object.fromEntries(Object.entries(all).filter(([, count]) => count > 0)),
-        ),
-      { tea: 0 },
-      { tea: 0, mug: 0, pot: 1 },
-      { pot: 1 },
-    ],
-    ["no field of a replaced item", items, { items: [wrapped] }, { items: [mug] }],
-    [
-      "a value that its schema lacks",
-      status,
-      { state: "held", count: 1 },
-      { state: "held", count: 2 },
-    ],
-    ["a required field missing", status, { count: 1 }, { count: 2, extra: { any: 1 } }],
-  ])("keeps %s", (_, schema, stored, written, expected = written) => {
+  ])("%s", (_, schema, stored, written, expected = written) => {
     const rows = open(schema, stored);
     const copy = structuredClone(written);
     rows.set("a", written);
     expect([rows.get("a"), written]).toEqual([expected, copy]);
   });
 
-  it.each<[string, z.ZodType, unknown, unknown]>([
-    ["typo: Unknown field", item, wrapped, { ...wrapped, typo: 1 }],
-    ["typo", item.strict(), wrapped, { ...wrapped, typo: 1 }],
-    ["state:", status, { state: "held", count: 1 }, { state: "other", count: 1 }],
-    ["count:", status, { state: "held", count: 1 }, { state: "held", count: "1" }],
-    ["typo: Unknown field", status, { count: 1 }, { count: 1, typo: 1 }],
-  ])("still fails for a new mistake: %s", (message, schema, stored, written) => {
-    expect(() => open(schema, stored).set("a", written)).toThrow(message);
+  it.each<[RegExp, StandardSchema, stored: unknown, written: unknown]>([
+    [/typo: Unknown field/, item, wrapped, { ...wrapped, typo: 1 }],
+    [/typo: Unknown field/, status, held, { state: "open", count: 1, typo: 1 }],
+    [/state: .* Repair it in this write/, status, held, { ...held, count: 2 }],
+    [/count: .* Repair it in this write/, item, { sku: "tea" }, { sku: "TEA" }],
+    [/isWrapped.* Repair it in this write/, item.strict(), wrapped, more],
+    [
+      /isWrapped.* Repair it in this write/,
+      v.strictObject({ sku: v.any(), count: v.any() }),
+      wrapped,
+      more,
+    ],
+    [/count: [^.]*$/, item, tea, { ...tea, count: "1" }],
+    [/isWrapped: The schema changes or moves this item/, sorted, [wrapped, mug], [more, mug]],
+    [
+      /by: The schema changes or moves this item/,
+      z.array(item.partial()).transform((all) => all.reverse()),
+      [{ by: 1 }],
+      [{ by: 1 }, tea],
+    ],
+    [/count: Unknown field/, item.transform(({ sku }) => ({ sku })), undefined, tea],
+  ])("fails with %s, and changes nothing", (message, schema, stored, written) => {
+    const rows = open(schema, stored);
+    expect(() => rows.set("a", written)).toThrow(message);
+    expect(rows.get("a")).toEqual(stored);
   });
 
-  it("keeps a field that a union reads beside a generated default", () => {
-    let ids = 0;
-    const bank = z.object({ iban: z.string(), id: z.number().default(() => ++ids) });
-    const rows = open(z.union([z.object({ card: z.string(), fee: z.number() }), bank]), {
-      iban: "A",
-      fee: 1,
-    });
-    rows.set("a", { iban: "B", fee: 1 });
-    expect(rows.get("a")).toMatchObject({ iban: "B", fee: 1 });
+  it("deletes a row that the schema rejects", () => {
+    expect(open(status, held).delete("a")).toBe(true);
+  });
+});
+
+describe("update", () => {
+  it("replaces and removes top-level fields, and keeps the others", () => {
+    const schema = item.extend({ note: z.string().optional(), size: z.any() });
+    const rows = open(schema, { ...wrapped, note: "gift", size: { width: 1 } });
+    expect(rows.update("a", { count: 2, note: undefined, size: { height: 1 } })).toBe(true);
+    expect(rows.get("a")).toStrictEqual({ ...more, size: { height: 1 } });
   });
 
-  it("drops unknown fields after a deletion", () => {
-    const rows = open(item, wrapped);
-    rows.delete("a");
-    rows.set("a", tea);
-    expect(rows.get("a")).toEqual(tea);
+  it("does not create a row", () => {
+    const rows = open(item, tea);
+    expect([rows.update("b", tea), rows.get("b")]).toEqual([false, undefined]);
+  });
+
+  it("takes a TTL, and otherwise keeps the row's", () => {
+    const rows = open(item, tea);
+    rows.update("a", {}, { ttlMs: 500 });
+    const expiry = rows.getExpiry("a");
+    rows.update("a", { count: 2 });
+    expect([expiry, rows.getExpiry("a")]).not.toContain(Infinity);
+  });
+
+  it("validates the whole row", () => {
+    const rows = open(status, held);
+    expect(() => rows.update("a", { count: 2 })).toThrow(/state: .* Repair it/);
+    expect(() => rows.update("a", { state: "open", count: undefined })).toThrow("count:");
+    expect(rows.update("a", { state: "open" })).toBe(true);
+  });
+
+  it.each([[1], [[1]], [null], [new Map()]])("refuses %o as the row or the changes", (value) => {
+    expect(() => open(z.any(), value).update("a", {})).toThrow("plain object as its row");
+    expect(() => open(item, tea).update("a", value as never)).toThrow("as its changes");
+  });
+
+  it("accepts only the row's fields, and undefined only for optional ones", () => {
+    type Changes<Value> = Parameters<Table<Value>["update"]>[1];
+    type User = Changes<{ name: string; note?: string }>;
+    expectTypeOf<keyof User>().toEqualTypeOf<"name" | "note">();
+    expectTypeOf({ note: undefined }).toExtend<User>();
+    expectTypeOf({ name: undefined }).not.toExtend<User>();
+    expectTypeOf({ tea: undefined }).toExtend<Changes<Record<string, number>>>();
+    expectTypeOf<Changes<number | string | string[]>>().toBeNever();
   });
 });
 
@@ -252,7 +179,7 @@ it("keeps a newer release's field through a rollback and a move, until a migrati
   expect(await run((await restart(1, migrated)).queries.archived())).toEqual(tea);
 });
 
-it("lets a migration rewrite a row that other code wrote", async () => {
+it("lets a migration repair a row that other code wrote", async () => {
   const { run, leader, restart } = await startCluster(
     defineStore({
       name: "shop",
@@ -265,19 +192,19 @@ it("lets a migration rewrite a row that other code wrote", async () => {
   const migrated = defineStore({
     name: "shop",
     version: 2,
-    tables: { cart: table(item.strict()) },
+    tables: { cart: table(item) },
     queries: { get: ({ db }) => db.cart.get("tea") },
     migrations: {
       2({ db }) {
         const { color: _, ...rest } = Object(db.cart.get("tea"));
-        db.cart.set("tea", { ...rest, sku: "TEA" });
+        db.cart.set("tea", { ...rest, sku: "TEA", count: 9 });
       },
     },
   });
   const node = await restart(1, migrated as never);
   expect(await run(Reflect.get(node.queries, "get")())).toEqual({
     sku: "TEA",
-    count: "many",
+    count: 9,
     isWrapped: true,
   });
 });

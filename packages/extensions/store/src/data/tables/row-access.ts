@@ -2,7 +2,7 @@ import type { Structures } from "../encoding/structures.js";
 import { encodeValue } from "../encoding/values.js";
 import type { EngineReader } from "../engine/engine.js";
 import { type Catalog, catalogKey, decodeCatalog, type StoredTable } from "../machine/catalog.js";
-import type { StoredDeviations } from "./stored-deviations.js";
+import type { ForeignFields } from "./foreign-fields.js";
 
 /** The transaction or query through which a table accesses its rows. */
 export interface RowAccess {
@@ -30,7 +30,7 @@ export interface RowAccess {
   /** The earliest expiry among the rows read so far. A live query must run again at that time. */
   validUntil: number;
   /** Collects the rows that the running command has read from tables with a schema. */
-  deviations: StoredDeviations | undefined;
+  foreignFields: ForeignFields | undefined;
   /** How many bytes the transaction may write in all. 0 for a query. */
   readonly maxBytes: number;
   /** Returns the codec of a table's rows. It is valid until the next write or rollback. */

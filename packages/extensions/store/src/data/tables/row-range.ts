@@ -171,7 +171,7 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     const isPresent = stored !== undefined && expiresAt > access.now;
     if (isPresent && expiresAt < access.validUntil) access.validUntil = expiresAt;
     if (isPresent && isDecoded && this.schema)
-      access.deviations?.add(this.schema, access.getStructures(this.table), stored);
+      access.foreignFields?.add(this.schema, access.getStructures(this.table), stored);
     const extraRows = Math.min(Math.floor((stored?.length ?? 0) / bytesPerRow), maxExtraRows);
     access.rowsLeft -= isPresent && isDecoded ? 1 + extraRows : (1 + extraRows) / keysPerRow;
     return isPresent;

@@ -3,6 +3,7 @@ import type { TableDefinition } from "../../definition/define-table.js";
 import { StoreError } from "../../definition/errors.js";
 import type { ExpiryOptions, Key, Table } from "../../definition/table.js";
 import { aTtl } from "../../definition/ttl-rule.js";
+import { hasFields } from "../../definition/validate.js";
 import { type Expiry, withoutExpiry } from "../encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
 import { getRowExpiry } from "./expiries.js";
@@ -14,10 +15,11 @@ import { writeRow } from "./write-row.js";
 
 /** A table's definition as one kind of handler uses it. */
 export interface TableBinding extends TableDefinition {
-  /** A migration changes only the format of rows, so its writes keep their expiries. They
-   * replace all fields, because nothing else can remove one that the schema no longer has. */
+  /** A migration changes only the format of rows, so its writes keep their expiries. */
   readonly isMigration?: boolean;
 }
+
+const isRecord = (value: unknown): value is object => hasFields(value) && !Array.isArray(value);
 
 /** Converts between the keys and values of one table and rows of bytes. */
 export class RowTable<Value, K extends Key>
@@ -61,9 +63,7 @@ export class RowTable<Value, K extends Key>
     const rowKey = encodeKey(table, key);
     const { schema, isMigration = false } = this.#definition ?? {};
     const row =
-      schema === undefined
-        ? value
-        : validateRow(access, { table, rowKey, schema, isMigration }, value);
+      schema === undefined ? value : validateRow(access, { table, rowKey, schema }, value);
     if (row === undefined) {
       const message = `A value of table ${table} is undefined. Store null, or call delete().`;
       throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
@@ -74,6 +74,23 @@ export class RowTable<Value, K extends Key>
       clearsDefaultExpiry: !isMigration,
       indexes: this.#definition?.indexes,
     });
+  }
+
+  update(key: K, changes: unknown, options?: ExpiryOptions): boolean {
+    if (options !== undefined) checkOptions("update()", options, { ttlMs: aTtl });
+    if (!isRecord(changes)) throw this.#createUpdateError("changes");
+    const stored = this.get(key);
+    if (stored === undefined) return false;
+    if (!isRecord(stored)) throw this.#createUpdateError("row");
+    const fields = Object.entries({ ...stored, ...changes });
+    const row = Object.fromEntries(fields.filter(([, field]) => field !== undefined));
+    this.set(key, row as Value, options);
+    return true;
+  }
+
+  #createUpdateError(part: "changes" | "row"): StoreError {
+    const message = `update() of table ${this.table} needs a plain object as its ${part}. Call set() to replace a row.`;
+    return new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
   }
 
   #getNewExpiry(ttlMs: number | undefined): Expiry | undefined {

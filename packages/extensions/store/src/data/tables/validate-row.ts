@@ -1,61 +1,105 @@
+import { isDeepStrictEqual } from "node:util";
 import type { StandardSchema } from "@octopii/rpc";
-import {
-  createIssuesError,
-  type Issue,
-  isKept,
-  type Path,
-  toUnknownIssue,
-} from "../../definition/validate.js";
+import { createIssuesError, hasFields, isKept, type Path } from "../../definition/validate.js";
 import { getRowExpiry } from "./expiries.js";
-import { copyRow, getAt, inspectRow, inspectStoredRow } from "./inspect-row.js";
-import { keepFields } from "./keep-fields.js";
+import {
+  inspectRow,
+  inspectStoredRow,
+  isList,
+  listChildren,
+  listFields,
+  listStripped,
+  toPattern,
+} from "./inspect-row.js";
 import type { RowAccess } from "./row-access.js";
-import { StoredDeviations } from "./stored-deviations.js";
 
 /** The row that a write replaces, and the schema of the running code. */
 interface Target {
   readonly table: string;
   readonly rowKey: string;
   readonly schema: StandardSchema;
-  readonly isMigration: boolean;
 }
 
+const repairRemedy =
+  "The stored row does not fit the schema either. Repair it in this write, delete it, or deploy a schema that accepts it.";
+
 /**
- * Returns the value to store in a table with a schema. Another release may have written the stored
- * row, so the result keeps the fields that this schema does not know, as Protocol Buffers does. An
- * issue that the row already has is tolerated too. A migration keeps only the fields that it
- * writes, and must supply the required ones.
- * @throws {StoreError} `INVALID_VALUE` for a new issue or a new unknown field.
+ * Returns the value to store in a table with a schema. The whole value must be valid, and nothing
+ * is taken from the stored row. A field that the schema strips is an error, unless another release
+ * has stored a field of that name in the replaced row, or in a row that the command has read.
+ * @throws {StoreError} `INVALID_VALUE`.
  */
 export function validateRow(access: RowAccess, target: Target, value: unknown): unknown {
-  const { table, rowKey, schema, isMigration } = target;
+  const { table, schema } = target;
+  const { output, issues, unknownFields } = inspectRow(table, schema, value);
+  if (issues.length === 0 && unknownFields.length === 0) return output;
+
   const subject = `Table ${table}`;
-  const { output, issues, unknownFields, unusedFields } = inspectRow(table, schema, value);
-  const structures = access.getStructures(table);
-  let stored = access.reader.get(rowKey, true);
-  if (stored && getRowExpiry(access, table, stored) <= access.now) stored = undefined;
-  const previous = stored && !isMigration ? structures.decode(stored) : undefined;
-  let passed: Path[] = [];
-  if (issues.length + unknownFields.length + unusedFields.length > 0) {
-    const deviations = access.deviations ?? new StoredDeviations();
-    if (stored !== undefined) deviations.add(schema, structures, stored);
-    const isNew = (issue: Issue): boolean =>
-      !deviations.hasIssue(value, issue) || (isMigration && getAt(value, issue.path) === undefined);
-    let added = issues.filter(isNew);
-    if (added.length === 0)
-      added = unknownFields.filter((path) => !deviations.hasUnknownField(path)).map(toUnknownIssue);
-    if (added.length > 0) throw createIssuesError(subject, "INVALID_VALUE", added);
-    // The schema may mean to drop a new field that it reads, so that is not an error.
-    passed = [...unknownFields, ...unusedFields.filter((path) => deviations.hasUnknownField(path))];
-  }
-  const omitted = isKept(previous, output)
-    ? []
-    : inspectStoredRow(table, schema, previous).unknownFields;
-  if (output === undefined || passed.length + omitted.length === 0) return output;
-  // Work on copies, because the handler's value must not change, and the output may share its
-  // parts.
-  const [whole, row] = [copyRow(value), copyRow(output)];
-  if (omitted.length > 0) keepFields(previous, copyRow(previous, omitted), whole, "update");
-  keepFields(whole, copyRow(value, passed), row, "output");
+  const replaced = inspectReplaced(access, target);
+  if (issues.length > 0)
+    throw createIssuesError(subject, "INVALID_VALUE", issues, replaced.isValid ? "" : repairRemedy);
+  const refuse = (paths: readonly Path[], message: string): void => {
+    const found = paths.map((path) => ({ path, message }));
+    if (found.length > 0) throw createIssuesError(subject, "INVALID_VALUE", found);
+  };
+  const names = new Set(replaced.foreignFields.map((path) => path.at(-1)));
+  const isForeign = (name: unknown) => names.has(name) || access.foreignFields?.has(name);
+  refuse(
+    unknownFields.filter((path) => !isForeign(path.at(-1))),
+    "Unknown field. Remove it from the value, or add it to the schema",
+  );
+  const row = putBack(value, output, new Set(unknownFields.map(toPattern)), []);
+  refuse(
+    listStripped(value, row),
+    "The schema changes or moves this item, so it cannot keep this unknown field. Pass the items as the schema returns them, or remove the field",
+  );
   return row;
+}
+
+function inspectReplaced(
+  access: RowAccess,
+  { table, rowKey, schema }: Target,
+): { isValid: boolean; foreignFields: readonly Path[] } {
+  const structures = access.getStructures(table);
+  const stored = access.reader.get(rowKey, true);
+  if (stored === undefined || getRowExpiry(access, table, stored) <= access.now)
+    return { isValid: true, foreignFields: [] };
+  const row = structures.decode(stored);
+  const { issues, unknownFields } = inspectStoredRow(table, schema, row);
+  // An invalid row has no output, so the write that repairs it may keep any of its fields.
+  const isValid = issues.length === 0;
+  return { isValid, foreignFields: isValid ? unknownFields : [...listFields(row)] };
+}
+
+/** Returns a copy of `output` with those fields of `value` whose patterns are in `stripped`. */
+function putBack(value: unknown, output: unknown, stripped: Set<string>, path: Path): unknown {
+  if (isList(value) && isList(output)) {
+    const passed = [...value.values()];
+    // An item that the schema has changed may be another item, so it gets no field.
+    const items = [...output.values()].map((item, at) =>
+      hasSameValues(passed[at], item) ? putBack(passed[at], item, stripped, [...path, at]) : item,
+    );
+    // Items with different fields have no values to compare, but lose fields if they trade places.
+    if (!isKept(passed, items)) return output;
+    if (output instanceof Map)
+      return new Map([...output.keys()].map((key, at) => [key, items[at]]));
+    return output instanceof Set ? new Set(items) : items;
+  }
+  if (!hasFields(value) || !hasFields(output) || isList(value) || isList(output)) return output;
+  const row = new Map<string | number, unknown>(Object.entries(output));
+  for (const [key, field] of listChildren(value)) {
+    if (row.has(key)) row.set(key, putBack(field, row.get(key), stripped, [...path, key]));
+    else if (stripped.has(toPattern([...path, key]))) row.set(key, field);
+  }
+  return Object.fromEntries(row);
+}
+
+/** Whether two values are equal, apart from the fields that only one of them has. */
+function hasSameValues(passed: unknown, output: unknown): boolean {
+  if (![passed, output].every((one) => hasFields(one) || isList(one)))
+    return isDeepStrictEqual(passed, output);
+  const children = new Map(listChildren(output));
+  return listChildren(passed).every(
+    ([key, child]) => !children.has(key) || hasSameValues(child, children.get(key)),
+  );
 }

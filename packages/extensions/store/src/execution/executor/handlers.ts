@@ -1,8 +1,8 @@
 import { describeCause, runDetached } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
+import { ForeignFields } from "../../data/tables/foreign-fields.js";
 import { limitReads } from "../../data/tables/row-range.js";
 import type { TableBinding } from "../../data/tables/row-table.js";
-import { StoredDeviations } from "../../data/tables/stored-deviations.js";
 import type { CommandContext, QueryContext } from "../../definition/context.js";
 import type { TableDefinition } from "../../definition/define-table.js";
 import type { Handler, ModuleDefinition } from "../../definition/definition.js";
@@ -275,7 +275,7 @@ export class Handlers {
         ? () => this.#forbidPromises(subject, handler, contained)
         : run;
     limitReads(tx, this.#maxReadRows);
-    if (this.#hasSchemas && "enqueue" in features) tx.deviations = new StoredDeviations();
+    if (this.#hasSchemas && "enqueue" in features) tx.foreignFields = new ForeignFields();
     try {
       // `guardQueries` has already left the caller's async context. Do not enter another inside it:
       // a timeout would skip the exit from that context, and corrupt Node's async context stack.
@@ -287,7 +287,7 @@ export class Handlers {
       return result;
     } finally {
       limitReads(tx, Infinity);
-      tx.deviations = undefined;
+      tx.foreignFields = undefined;
     }
   }
 

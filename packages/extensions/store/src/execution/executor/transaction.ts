@@ -11,9 +11,9 @@ import {
   transactionHeaderBytes,
 } from "../../data/machine/entry.js";
 import { timeOffsetKey } from "../../data/machine/store-machine.js";
+import type { ForeignFields } from "../../data/tables/foreign-fields.js";
 import type { RowAccess } from "../../data/tables/row-access.js";
 import { RowTable } from "../../data/tables/row-table.js";
-import type { StoredDeviations } from "../../data/tables/stored-deviations.js";
 import type { TableDefinition } from "../../definition/define-table.js";
 import { StoreError } from "../../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../../definition/table.js";
@@ -106,7 +106,7 @@ export class ReadView implements ReadTransaction {
   rowsLeft: number = Infinity;
   expiredRowsLeft: number = Infinity;
   validUntil: number = Infinity;
-  deviations: StoredDeviations | undefined;
+  foreignFields: ForeignFields | undefined;
   traceContext: string | undefined;
   readonly #source: RowSource;
   #reader: EngineReader;

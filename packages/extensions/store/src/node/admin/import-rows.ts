@@ -2,7 +2,7 @@ import { inspect, isDeepStrictEqual } from "node:util";
 import { anObject, anything, findOptionsError, integer, oneOf } from "@octopii/common";
 import { formatKey } from "../../data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
-import { copyRow, inspectRow } from "../../data/tables/inspect-row.js";
+import { inspectRow } from "../../data/tables/inspect-row.js";
 import { table as defineTable } from "../../definition/define-table.js";
 import type { StoreDefinition } from "../../definition/definition.js";
 import { StoreError, StoreRejection } from "../../definition/errors.js";
@@ -104,7 +104,7 @@ export function importRow(
   validateEdit(tx, known, row);
   if (row.value === undefined) throw invalid(`${describeRow(row)} has no value.`);
   const { schema, ...definition } = known[table] as (typeof tables)[string];
-  // Write without the schema, which would add the unknown fields of the stored row to the value.
+  // Write without the schema, because `validation` decides how it applies.
   const rows = tx.table<unknown, Key>(table, { ...definition, schema: undefined });
   const stored = rows.get(key);
   const ttlMs = expiresAt === undefined ? undefined : expiresAt + tx.timeOffsetMs - tx.now;
@@ -131,7 +131,8 @@ function applySchema(
 ): unknown {
   const { table, value } = row;
   // Pass a copy, because a schema may change its input.
-  const { output, issues, unknownFields } = inspectRow(table, schema, copyRow(value));
+  const copy = decodeValue(encodeValue(value, `A value of table ${table}`));
+  const { output, issues, unknownFields } = inspectRow(table, schema, copy);
   const problems =
     issues.length > 0 || validation === "lenient" ? issues : unknownFields.map(toUnknownIssue);
   if (problems.length > 0) {
