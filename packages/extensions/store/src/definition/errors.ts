@@ -63,6 +63,10 @@ export const isStoreError: CodedErrorGuard<StoreError> = defineErrorGuard("Store
 export const isIndexBuilding = (error: unknown): boolean =>
   isStoreError(error, "OCTOPII_STORE_INDEX_NOT_READY") && error.details.state !== "failed";
 
+/** Whether a call changed nothing, and succeeds once the leader's background work has ended. */
+export const mustWait = (error: unknown): boolean =>
+  isIndexBuilding(error) || isExpiryBacklog(error);
+
 /** Whether a scan met more expired rows than it may pass. It succeeds once they are deleted. */
 export const isExpiryBacklog = (error: unknown): boolean =>
   isStoreError(error, "OCTOPII_BUSY") && error.details.reason === "expiredRows";

@@ -116,7 +116,7 @@ export interface IndexStatus {
 /**
  * The rows of a table in the order of some of their fields, and then of their keys. A cursor is an
  * opaque string that is safe in a URL. Until the index is ready, every method but `status` throws a
- * StoreError `INDEX_NOT_READY`.
+ * StoreError `INDEX_NOT_READY`. During a build, the call then waits and runs again.
  */
 export interface Index<Value, K extends Key, Values>
   extends OrderedRows<Value, K, IndexOptions<Values>, string> {

@@ -1,7 +1,7 @@
 import type { Consistency } from "@octopii/core";
 import { copyPlain, notPlain } from "../data/encoding/copy-plain.js";
 import type { Head } from "../data/machine/store-machine.js";
-import { isExpiryBacklog, isStoreError } from "../definition/errors.js";
+import { isStoreError, mustWait } from "../definition/errors.js";
 import { isStoreRejection } from "../definition/store.js";
 import {
   getSize,
@@ -65,7 +65,7 @@ export class DirectQueries implements DirectReader {
       if (getSize(packed) >= largeResponseBytes) this.#turnEndsAt = 0;
       return unpack(packed);
     } catch (error) {
-      if (isStoreError(error, "OCTOPII_UNAVAILABLE") || isExpiryBacklog(error)) return notRun;
+      if (isStoreError(error, "OCTOPII_UNAVAILABLE") || mustWait(error)) return notRun;
       throw isStoreRejection(error) ? decodeError(encodeError(error)) : error;
     } finally {
       this.#isRunning = false;

@@ -10,7 +10,11 @@ import {
   startDirectory,
 } from "./directory.js";
 
-const notReady = (state: string) => ({ code: "OCTOPII_STORE_INDEX_NOT_READY", details: { state } });
+const timedOutOnBuild = {
+  code: "OCTOPII_TIMEOUT",
+  outcome: "failed",
+  cause: { code: "OCTOPII_STORE_INDEX_NOT_READY", details: { state: "building" } },
+};
 
 describe("an index", () => {
   it("rejects a duplicate by name, and rolls the command back", async () => {
@@ -91,7 +95,7 @@ describe("a new index", () => {
     await run(leader().commands.put(createPeople(16_000)));
     const first = await restart(1, defineDirectory(byCity));
     await world.runUntil(() => first.isExecuting);
-    await expect(run(first.queries.inCity("c7"))).rejects.toMatchObject(notReady("building"));
+    expect(await run(first.queries.status("city"))).toMatchObject({ state: "building" });
     const live = first.live.status("city");
     await run(first.commands.noteLater());
     const { scannedRows } = (await run(live.next())).value?.result ?? {};
@@ -176,15 +180,30 @@ describe("a new index", () => {
     expect(await run(leader().queries.inCity("c0"))).toEqual([]);
   });
 
-  it("waits for space at the quota", async () => {
-    const { run, world, leader, deploy } = await startDirectory(plain, { maxDataBytes: 15_000 });
+  it("waits for space at the quota, and calls that read it wait too", async () => {
+    const { run, world, leader, follower, deploy } = await startDirectory(plain, {
+      maxDataBytes: 15_000,
+    });
     await run(leader().commands.put(createPeople(300)));
     await deploy(byCity);
     await world.runFor(3_000);
-    await expect(run(leader().queries.inCity("c0"))).rejects.toMatchObject(notReady("building"));
+    await expect(run(leader().queries.inCity("c0"))).rejects.toMatchObject(timedOutOnBuild);
+    await expect(run(leader().commands.note())).rejects.toMatchObject(timedOutOnBuild);
+    const waiting = Promise.all([
+      leader().queries.inCity("c99"),
+      follower().queries.inCity("c99"),
+      leader().live.inCity("c99").next(),
+      follower().commands.note(),
+    ]);
+    await world.runFor(500);
     await run(Promise.all(createPeople(250).map(([key]) => leader().commands.remove(key))));
-    await world.runFor(3_000);
-    expect(await run(leader().queries.inCity("c99"))).toEqual([299]);
+    expect(await run(waiting)).toMatchObject([
+      [299],
+      [299],
+      { value: { result: [299] } },
+      undefined,
+    ]);
+    expect(await run(leader().queries.note())).toBe(50);
   });
 });
 

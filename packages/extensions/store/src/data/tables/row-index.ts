@@ -115,7 +115,7 @@ export class RowIndex<Value, K extends Key>
     const explanations = {
       missing:
         "does not exist in the cluster. The leader builds it once it has received the definition of this node, after any migration.",
-      building: `is being built, and has passed ${status.scannedRows} rows. Retry later.`,
+      building: `is being built, and has passed ${status.scannedRows} rows.`,
       failed: `cannot be built. ${status.problems.map(({ message }) => `${message} `).join("")}It becomes ready once all such rows are changed or deleted.`,
     };
     const message = `Index ${name} of table ${table} ${explanations[state]}`;

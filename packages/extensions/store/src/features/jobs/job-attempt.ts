@@ -113,7 +113,8 @@ export class JobAttempt {
     } catch (error) {
       // Count an input that is too large to read as a failure, or the job would be claimed forever.
       if (outcome === "released" && isStoreError(error, "OCTOPII_TOO_LARGE")) outcome = "failed";
-      if (isStoreError(error, "OCTOPII_NO_SPACE") || isIndexBuilding(error)) outcome = "postponed";
+      const cause = isStoreError(error, "OCTOPII_TIMEOUT") ? error.cause : error;
+      if (isStoreError(error, "OCTOPII_NO_SPACE") || isIndexBuilding(cause)) outcome = "postponed";
       // A migration has made this worker's code obsolete, which is not the job's fault.
       if (isStoreError(error, "OCTOPII_STORE_SCHEMA_MISMATCH")) outcome = "postponed";
       this.#fail(outcome, error);

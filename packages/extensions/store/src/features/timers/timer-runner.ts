@@ -1,11 +1,6 @@
 import { onAbort, PendingWork, settlesWithin, sleep } from "@octopii/common";
 import { decodeValue } from "../../data/encoding/values.js";
-import {
-  isExpiryBacklog,
-  isIndexBuilding,
-  isStoreError,
-  StoreError,
-} from "../../definition/errors.js";
+import { isStoreError, mustWait, StoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
 import type { TimerRetryOptions } from "../../definition/timers.js";
 import { maxInterruptions } from "../../execution/executor/attempts.js";
@@ -259,7 +254,7 @@ export class TimerRunner {
       });
       return undefined;
     } catch (error) {
-      const isWaiting = isIndexBuilding(error) || isExpiryBacklog(error);
+      const isWaiting = mustWait(error);
       if (!isWaiting && !isStoreError(error, "OCTOPII_NO_SPACE"))
         return this.#fail(tx, { ...timer, row: countAttempt(row) }, error);
       // Not an attempt, because the command is not at fault.

@@ -1,12 +1,7 @@
 import { getErrorMessage, onAbort, PendingWork, toHex } from "@octopii/common";
 import { RetryState } from "@octopii/core/client";
 import type { Clock, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
-import {
-  isExpiryBacklog,
-  isStoreError,
-  StoreError,
-  toStoreError,
-} from "../../definition/errors.js";
+import { isStoreError, mustWait, StoreError, toStoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
 import {
   type Batch,
@@ -75,7 +70,7 @@ interface Group {
   lostAttempts: number;
   /** The timeout of one attempt. It doubles after timing out, so that a slow batch can finish. */
   attemptTimeoutMs: number;
-  /** The next delay for calls that wait for the deletion of expired rows. */
+  /** The next delay for calls that wait for an index, or for the deletion of expired rows. */
   backlogDelayMs: number;
 }
 
@@ -95,7 +90,7 @@ const correctedTimeDelayMs = 50;
  * power does not close its connections, so the call would wait for its whole deadline.
  */
 const firstAttemptTimeoutMs = 2_000;
-/** Each attempt passes many expired rows, so the delay doubles to leave time for deleting them. */
+/** The delay of a waiting call doubles, to leave the leader time for the work that it waits for. */
 const firstBacklogDelayMs = 250;
 const maxBacklogDelayMs = 2_000;
 const maxRetryMarginMs = 250;
@@ -400,12 +395,12 @@ export class Batcher {
   }
 }
 
-/** Settles a call, or returns its error if it must wait for the deletion of expired rows. */
+/** Settles a call, or returns its error if it must wait and be sent again. */
 function settle({ resolve, reject, stopListening }: PendingCall, result: Result): unknown {
   try {
     if (isFailure(result)) {
       const error = result[1] ?? decodeError(result[0]);
-      if (isExpiryBacklog(error)) return error;
+      if (mustWait(error)) return error;
       reject(isStoreRejection(error) ? error : toStoreError(error, "failed"));
     } else resolve(unpack(result));
   } catch (error) {
