@@ -20,6 +20,8 @@ export interface TableDefinition<Value = unknown, K extends Key = Key, Indexes =
   readonly schema: StandardSchema | undefined;
   readonly ttlMs: number | undefined;
   readonly indexes: readonly IndexDefinition[];
+  /** The fields whose defaults the leader writes to the rows that lack them. */
+  readonly backfill?: readonly string[];
   /**
    * Marks a module's internal state, such as leases. Tools list such a table only on request, and
    * operators cannot edit it.
@@ -90,6 +92,8 @@ export interface TableBuilder<Value, K extends Key = string, Indexes = unknown>
 }
 
 const aPathList = arrayOf(text("a field", /^[^.]+(\.[^.]+)*$/));
+const aFieldList = arrayOf(text("a top-level field", /^[^.]+$/));
+const needsSchema = rule("absent, because the table has no schema with defaults", () => false);
 const someFields = rule(
   'an array of one to eight fields, such as ["address.city"]',
   (value) => aPathList.accepts(value) && Object(value).length >= 1 && Object(value).length <= 8,
@@ -107,17 +111,22 @@ export function table<Value, K extends Key = string>(
 /**
  * Declares a table whose writes a Standard Schema validates. It stores the schema's output, so the
  * schema must accept its own output. For another key type, write `table<Row, Key>(schema)`.
+ * @param options - `backfill` lists top-level fields that have a default. Once every member lists a
+ *   field, the leader writes its default to the rows that lack it, in the background.
  */
 export function table<Value, K extends Key = string>(
   schema: StandardSchema<unknown, Value>,
-  options?: ExpiryOptions,
+  options?: ExpiryOptions & { readonly backfill?: readonly NoInfer<keyof Value & string>[] },
 ): TableBuilder<Value, K>;
 export function table(first?: object, second?: ExpiryOptions): TableDefinition {
   const hasSchema = typeof Object(first)["~standard"]?.validate === "function";
-  const options: ExpiryOptions | undefined = hasSchema ? second : first;
-  checkOptions("table()", options, { ttlMs: aTtl });
+  const options = (hasSchema ? second : first) as
+    | (ExpiryOptions & Pick<TableDefinition, "backfill">)
+    | undefined;
+  checkOptions("table()", options, { ttlMs: aTtl, backfill: hasSchema ? aFieldList : needsSchema });
+  const { ttlMs, backfill } = options ?? {};
   const schema = hasSchema ? (first as StandardSchema) : undefined;
-  return withMethods({ kind: "table", schema, ttlMs: options?.ttlMs, indexes: [] });
+  return withMethods({ kind: "table", schema, ttlMs, indexes: [], ...(backfill && { backfill }) });
 }
 
 function withMethods(definition: TableDefinition): TableDefinition {

@@ -79,6 +79,25 @@ function deleteIndexRows(tx: Transaction, id: number): void {
   if (keys.length < maxStepRows) updateCatalog(tx, (catalog) => void catalog.dropped.shift());
 }
 
+/** Reads the rows of a range, as far as one step's `budget` allows, and charges them to it. */
+export function readStepRows(
+  tx: Transaction,
+  from: string,
+  end: string,
+  budget: { rows: number; bytes: number } = { rows: maxStepRows, bytes: maxStepReadBytes },
+): { rows: [rowKey: string, stored: Uint8Array][]; isAtEnd: boolean } {
+  const rows: [string, Uint8Array][] = [];
+  let isAtEnd = true;
+  for (const row of tx.reader.range(from, end, false)) {
+    isAtEnd = budget.rows > 0 && budget.bytes > 0;
+    if (!isAtEnd) break;
+    rows.push(row);
+    budget.rows--;
+    budget.bytes -= row[1].length;
+  }
+  return { rows, isAtEnd };
+}
+
 /** Indexes the next rows of a table. Returns whether it has reached the end. */
 function scanRows(
   tx: Transaction,
@@ -90,15 +109,7 @@ function scanRows(
   const [start, end] = getPrefixRange(table);
   const before = readValue<BuildProgress>(tx.reader, progressKey);
   let { scannedRows, from } = before ?? { scannedRows: 0, from: start };
-  const rows: [string, Uint8Array][] = [];
-  let isAtEnd = true;
-  for (const row of tx.reader.range(from, end, false)) {
-    isAtEnd = budget.rows > 0 && budget.bytes > 0;
-    if (!isAtEnd) break;
-    rows.push(row);
-    budget.rows--;
-    budget.bytes -= row[1].length;
-  }
+  let { rows, isAtEnd } = readStepRows(tx, from, end, budget);
   for (const [rowKey, stored] of rows) {
     if (tx.isLarge) {
       isAtEnd = false;

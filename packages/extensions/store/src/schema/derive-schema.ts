@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { NodeId } from "@octopii/interfaces";
 import { type Catalog, findIndex, isSameIndex } from "../data/machine/catalog.js";
 import { addTable } from "../data/tables/row-access.js";
@@ -20,6 +21,8 @@ export interface DerivedTable {
   readonly indexes: DerivedIndex[];
   /** The longest default TTL, or Infinity if a member declares the table without one. */
   ttlMs: number;
+  /** The fields that all members with this table list. Other code could write rows without them. */
+  backfill: readonly string[];
 }
 
 /** Each table that a member declares. */
@@ -33,10 +36,11 @@ export type DerivedSchema = ReadonlyMap<string, DerivedTable>;
 export function deriveSchema(manifests: Manifests, version: number): DerivedSchema {
   const schema = new Map<string, DerivedTable>();
   for (const [id, manifest] of manifests)
-    for (const [name, { indexes, ttlMs }] of manifest.tables) {
-      const table = schema.get(name) ?? { indexes: [], ttlMs };
+    for (const [name, { indexes, ttlMs, backfill = [] }] of manifest.tables) {
+      const table = schema.get(name) ?? { indexes: [], ttlMs, backfill };
       schema.set(name, table);
       table.ttlMs = Math.max(table.ttlMs, ttlMs);
+      table.backfill = table.backfill.filter((field) => backfill.includes(field));
       for (const index of manifest.version < version ? [] : indexes) {
         const known = table.indexes.find((one) => isSameIndex(one, index));
         const derived = known ?? { ...index, declaredBy: [], isCurrent: false };
@@ -72,6 +76,18 @@ export function applyIndexes(catalog: Catalog, schema: DerivedSchema): void {
       else if (isCurrent)
         addTable(catalog, name).indexes.push({ ...index, id: catalog.nextId++, state: "building" });
     }
+}
+
+/** Starts a table's backfill from its first row whenever the list of fields changes. */
+export function applyBackfills(catalog: Catalog, schema: DerivedSchema): void {
+  for (const [name, { backfill }] of schema) if (backfill.length > 0) addTable(catalog, name);
+  for (const [name, table] of catalog.tables) {
+    const fields = schema.get(name)?.backfill ?? [];
+    if (isDeepStrictEqual(fields, table.backfill?.fields ?? [])) continue;
+    if (table.backfill) catalog.dropped.push(table.backfill.id);
+    if (fields.length > 0) table.backfill = { id: catalog.nextId++, fields };
+    else delete table.backfill;
+  }
 }
 
 /** Stops maintaining the indexes that `schema` lacks, and marks their rows for deletion. */

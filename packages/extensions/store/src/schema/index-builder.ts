@@ -4,6 +4,7 @@ import { writesAny } from "../data/machine/entry.js";
 import { getIndexStatus } from "../data/tables/index-entries.js";
 import { paceSteps } from "../execution/executor/paced-steps.js";
 import type { Transaction } from "../execution/executor/transaction.js";
+import { backfillRows, findBackfill } from "./backfill-rows.js";
 import { buildIndexes, hasIndexWork, listUnready } from "./build-indexes.js";
 import type { Feature, StoreParts } from "./store-parts.js";
 
@@ -18,6 +19,7 @@ const restToWorkRatio = 4;
 
 /**
  * Runs on the leader. Builds the indexes that the catalog gains, and deletes those that it loses.
+ * When no index needs work, it runs the backfills.
  */
 export class IndexBuilder implements Feature {
   readonly #parts: StoreParts;
@@ -26,6 +28,8 @@ export class IndexBuilder implements Feature {
     number,
     { fields: Record<string, string>; state: string; at: number }
   >();
+  /** The IDs of the backfills whose end was logged. */
+  readonly #loggedBackfills = new Set<number>();
   /** The signal of the running build loop, to avoid starting a second in the same leadership. */
   #running: AbortSignal | null = null;
 
@@ -34,8 +38,8 @@ export class IndexBuilder implements Feature {
   }
 
   /**
-   * Runs the first build step before a new leader's first command, so that the indexes of a small
-   * table are ready for that command.
+   * Runs the first build step before a new leader's first command, so that the indexes and
+   * defaults of a small table are ready for that command.
    */
   prepare(tx: Transaction): void {
     // Register the indexes first, so that "Index is ready" is logged even if this step finishes
@@ -44,9 +48,10 @@ export class IndexBuilder implements Feature {
       this.#logged.set(id, { fields: { table, index: name }, state: "", at: 0 });
     try {
       tx.attempt(() => buildIndexes(tx));
+      tx.attempt(() => backfillRows(tx, this.#parts.definition.tables));
     } catch (error) {
       // Only log the error. Throwing would keep this leader, and each later one, from serving.
-      this.#parts.logger.warn({ error }, "Building an index failed; retrying");
+      this.#parts.logger.warn({ error }, "An index build or a backfill failed; retrying");
     }
   }
 
@@ -68,7 +73,9 @@ export class IndexBuilder implements Feature {
     this.#running = signal;
     const step = (tx: Transaction): [noSpaceReason: string | null, restMs: number] => {
       const startedAt = clock.now();
-      const reason = buildIndexes(tx);
+      let reason: string | null = null;
+      if (hasIndexWork(tx)) reason = buildIndexes(tx);
+      else backfillRows(tx, this.#parts.definition.tables);
       const stepMs = clock.now() - startedAt;
       return [reason, reason !== null && tx.bytes === 0 ? retryMs : restToWorkRatio * stepMs];
     };
@@ -78,16 +85,18 @@ export class IndexBuilder implements Feature {
       let restMs = retryMs;
       try {
         if (!this.#report(noSpaceReason)) break;
-        if (reads.read(hasIndexWork)) [noSpaceReason, restMs] = await runRound();
+        if (reads.read((view) => hasIndexWork(view) || findBackfill(view.catalog) !== undefined))
+          [noSpaceReason, restMs] = await runRound();
       } catch (error) {
-        if (!signal.aborted) logger.warn({ error }, "Building an index failed; retrying");
+        if (!signal.aborted)
+          logger.warn({ error }, "An index build or a backfill failed; retrying");
       }
       await sleep(scheduler, restMs, signal);
     }
     if (this.#running === signal) this.#running = null;
   }
 
-  /** Logs changes of state and the progress. Returns whether any index is unfinished. */
+  /** Logs changes of state and the progress. Returns whether any work is unfinished. */
   #report(noSpaceReason: string | null): boolean {
     const { reads, clock, logger } = this.#parts;
     return reads.read((view) => {
@@ -110,7 +119,17 @@ export class IndexBuilder implements Feature {
         else if (noSpaceReason === null) logger.info({ ...fields, scannedRows }, "Building index");
         else logger.warn({ ...fields, cause: noSpaceReason }, "Index is waiting for space");
       }
-      return unready.length > 0 || view.catalog.dropped.length > 0;
+      for (const [table, { backfill }] of view.catalog.tables) {
+        if (backfill?.skippedRows === undefined || this.#loggedBackfills.has(backfill.id)) continue;
+        const { id, fields, skippedRows } = backfill;
+        this.#loggedBackfills.add(id);
+        logger[skippedRows > 0 ? "warn" : "info"](
+          { table, fields, skippedRows },
+          "Backfill finished",
+        );
+      }
+      const { catalog } = view;
+      return unready.length + catalog.dropped.length > 0 || findBackfill(catalog) !== undefined;
     });
   }
 }

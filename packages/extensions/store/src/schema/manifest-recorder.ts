@@ -6,7 +6,13 @@ import { encodeValue, readValue } from "../data/encoding/values.js";
 import { declarersKey, findIndex } from "../data/machine/catalog.js";
 import { updateCatalog } from "../data/tables/row-access.js";
 import type { ReadTransaction, Transaction } from "../execution/executor/transaction.js";
-import { applyIndexes, applyTtls, type DerivedSchema, deriveSchema } from "./derive-schema.js";
+import {
+  applyBackfills,
+  applyIndexes,
+  applyTtls,
+  type DerivedSchema,
+  deriveSchema,
+} from "./derive-schema.js";
 import { type Manifest, manifestsTable, readManifests } from "./manifest.js";
 import type { Feature, StoreParts } from "./store-parts.js";
 import { getSchema, isMatching, readSchema } from "./stored-schema.js";
@@ -115,6 +121,7 @@ export class ManifestRecorder implements Feature {
     const isServed = [...manifests.values()].some(({ version }) => isMatching(stored, version));
     updateCatalog(tx, (catalog) => {
       applyTtls(catalog, schema, tx.now);
+      applyBackfills(catalog, schema);
       if (isServed && !stored.isMigrating) applyIndexes(catalog, schema);
     });
     recordDeclarers(tx, schema);

@@ -25,6 +25,7 @@ export interface TableManifest {
   readonly indexes: readonly IndexDefinition[];
   /** The default TTL, or Infinity. */
   readonly ttlMs: number;
+  readonly backfill?: readonly string[];
   /** Present if a module owns the table. */
   readonly owner?: { readonly isSystem: boolean };
 }
@@ -43,11 +44,16 @@ export function createManifest(definition: StoreDefinition): Manifest {
     ...getRelease(definition),
     tables: new Map(
       Object.entries(definition.tables).map(([name, table]) => {
-        const { indexes, ttlMs = Infinity, isSystem = false } = table;
+        const { indexes, ttlMs = Infinity, isSystem = false, backfill } = table;
         const isOwned = isSystem || definition.ownedTables.includes(name);
         return [
           name,
-          { indexes, ttlMs: Math.ceil(ttlMs), ...(isOwned && { owner: { isSystem } }) },
+          {
+            indexes,
+            ttlMs: Math.ceil(ttlMs),
+            ...(backfill && { backfill }),
+            ...(isOwned && { owner: { isSystem } }),
+          },
         ];
       }),
     ),

@@ -13,9 +13,19 @@ export interface StoredIndex extends IndexDefinition {
   state: IndexStatus["state"];
 }
 
+/** One pass over a table, which writes the defaults of the fields that every member lists. */
+export interface StoredBackfill {
+  /** Taken from the IDs of indexes. It names the system table that holds the pass's position. */
+  readonly id: number;
+  readonly fields: readonly string[];
+  /** How many rows could not be written. Absent until the pass has ended. */
+  readonly skippedRows?: number;
+}
+
 /** The catalog's record of a table, which tells a write what to update besides the row itself. */
 export interface StoredTable {
   indexes: StoredIndex[];
+  backfill?: StoredBackfill;
   /** Whether any row of the table was ever written with a TTL. */
   hasExpiry: boolean;
   /** The longest default TTL that a member declares. Absent if one of them declares none. */
