@@ -3,7 +3,7 @@ import { toBytes } from "../client/coordination-client.js";
 import { runChange, runQuery } from "../client/requests.js";
 import { suggest } from "../command/suggest.js";
 import { describeError, isCliError } from "../errors.js";
-import { formatCheck } from "../schema/format-check.js";
+import { acceptFindings, formatCheck } from "../schema/format-check.js";
 import { runCheck } from "../schema/run-check.js";
 import {
   escapeText,
@@ -37,6 +37,8 @@ interface ShellCommand {
 
 /** Executes the commands entered at the `octopii dev` prompt. */
 export class Shell {
+  /** The harm that the last check found, and all that "deploy force" has accepted. */
+  readonly #harm = { found: [] as string[], accepted: [] as string[] };
   readonly #cluster: DevCluster;
   readonly #output: ShellOutput;
   readonly #quit: () => void;
@@ -78,7 +80,9 @@ export class Shell {
         run: (rest) =>
           rest === "saved"
             ? this.#deploySaved(schema)
-            : this.#deploy(rest === "force" ? undefined : schema),
+            : rest === "force"
+              ? this.#forceDeploy()
+              : this.#deploy(schema),
       },
     ];
     const commands: ShellCommand[] = [
@@ -235,6 +239,12 @@ export class Shell {
     return this.#deploy(canCheck ? schema : undefined, "save");
   }
 
+  /** Accepts the last check's findings, which would otherwise stop every later deploy too. */
+  #forceDeploy(): Promise<void> {
+    this.#harm.accepted.push(...this.#harm.found.splice(0));
+    return this.#deploy(undefined);
+  }
+
   async #deploy(schema: string | undefined, retry = 'type "deploy"'): Promise<void> {
     const started = performance.now();
     try {
@@ -256,8 +266,10 @@ export class Shell {
     const backup = (path: string) => this.#cluster.client.backup(path, { signal });
     try {
       const result = await runCheck({ module, backup }, signal, (line) => print(escapeText(line)));
-      for (const line of formatCheck(result)) print(line);
-      return result.isSafe;
+      const report = acceptFindings(result, this.#harm.accepted);
+      this.#harm.found = result.findings.filter((one) => one.isHarmful).map(({ name }) => name);
+      for (const line of formatCheck(report)) print(line);
+      return report.isSafe;
     } catch (error) {
       signal.throwIfAborted();
       this.#printWarning(`Cannot check ${module}: ${escapeText(describeError(error))}`);

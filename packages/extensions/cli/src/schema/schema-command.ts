@@ -1,5 +1,5 @@
 import type { SchemaCheck } from "@octopii/store/admin";
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import { addClusterOptions, withCluster } from "../client/cluster-command.js";
 import { defaultTimeoutMs } from "../client/requests.js";
 import { integerParser, parsePath } from "../command/argument-parsers.js";
@@ -8,7 +8,7 @@ import { Interruption } from "../command/interruption.js";
 import { showValue } from "../data/json.js";
 import { CliError, describeError } from "../errors.js";
 import { ProgressLine } from "../lane/progress.js";
-import { formatCheck } from "../schema/format-check.js";
+import { acceptFindings, formatCheck } from "../schema/format-check.js";
 import { runCheck } from "../schema/run-check.js";
 import { escapeText } from "../terminal/text.js";
 
@@ -19,7 +19,7 @@ copied with a backup, which needs the admin role and room in TMPDIR.
 
 Examples:
   octopii schema check src/store.ts
-  octopii schema check dist/store.js --backup today.backup --accept expiry
+  octopii schema check dist/store.js --backup today.backup --accept ttl:sessions
 
 Exit codes: 0 safe; 1 the deploy would do harm; 2 the check could not run.`;
 
@@ -35,22 +35,19 @@ interface CheckFlags {
 export function addSchemaCommand(program: Command, context: CommandContext): void {
   const { io } = context;
   const schema = program.command("schema").description("Check a definition before deploying it");
-  const accept = new Option("--accept <kinds...>", "exit with 0 despite harm of these kinds");
   const check = addClusterOptions(schema.command("check"), defaultTimeoutMs)
     .description("Report what deploying a definition would do, and change nothing")
     .argument("<module>", "TypeScript or JavaScript that exports the definition", parsePath)
     .option("--export <name>", "the export to check, if there are several")
     .option("--backup <file>", "compare with a backup instead of a cluster", parsePath)
-    .addOption(accept.choices(["index", "rows", "expiry", "work"]))
+    .option("--accept <names...>", "exit with 0 despite the findings with these names")
     .option("--max-migration <seconds>", "a longer one is harm", integerParser(1, 86_400), 600)
     .option("--max-entry-bytes <bytes>", "if the nodes set maxEntryBytes", integerParser(1_024))
     .addHelpText("after", help);
-  check.action(async (module: string, { accept: accepted = [], json }: CheckFlags) => {
-    const result = await checkModule(module, check, io);
-    const isSafe = result.findings.every((one) => !one.isHarmful || accepted.includes(one.kind));
-    const report = { ...result, isSafe, accepted };
+  check.action(async (module: string, { accept = [], json }: CheckFlags) => {
+    const report = acceptFindings(await checkModule(module, check, io), accept);
     io.stdout.write(`${json ? showValue(report) : formatCheck(report).join("\n")}\n`);
-    if (!isSafe) context.exitCode = 1;
+    if (!report.isSafe) context.exitCode = 1;
   });
 }
 

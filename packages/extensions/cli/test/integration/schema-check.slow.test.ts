@@ -57,17 +57,22 @@ describe("octopii schema check", { timeout: 60_000 }, () => {
   it("exits with 1 for harm to a cluster, and escapes the examples", async () => {
     const { code, stdout } = await check(createModule(uniqueAge, "store.ts"), ...app.admin);
     expect(stdout).toMatch(/^users +2 +0$/m);
-    expect(stdout).toMatch(/^HARM index: .*users\.age.*\n +Row "bob\\u202e" has the same/m);
-    expect(stdout).toMatch(/\nDo not deploy: the check found harm \(index\)\.\n$/);
+    expect(stdout).toMatch(
+      /^HARM index:users\.age: .*users\.age.*\n +Row "bob\\u202e" has the same/m,
+    );
+    expect(stdout).toMatch(/\nDo not deploy: the check found harm \(index:users\.age\)\.\n$/);
     expect(code).toBe(1);
   });
 
   it("exits with 0 for accepted harm, and keeps the module's output out of --json", async () => {
     const source = `${uniqueAge} console.log("loaded"); setInterval(() => {}, 1000);`;
     const module = createModule(source, "store.mts");
-    const result = await check(module, "--backup", backup, "--json", "--accept", "index");
+    const result = await check(module, "--backup", backup, "--json", "--accept", "index:users.age");
     expect(result).toMatchObject({ code: 0, stderr: "loaded\n" });
-    expect(JSON.parse(result.stdout)).toMatchObject({ isSafe: true, accepted: ["index"] });
+    expect(JSON.parse(result.stdout)).toMatchObject({
+      isSafe: true,
+      accepted: ["index:users.age"],
+    });
   });
 
   it("migrates a copy on disk if the project has LMDB", async () => {
@@ -89,7 +94,8 @@ describe("octopii schema check", { timeout: 60_000 }, () => {
     const module = createModule(define("") + define("version: 2", "next"));
     const ambiguous = await check(module, "--backup", backup);
     expect(ambiguous).toMatchObject({ code: 2, stderr: expect.stringContaining("next, store") });
-    expect((await check(module, "--backup", backup, "--export", "next")).code).toBe(1);
+    const flags = ["--export", "next", "--accept", "migration"];
+    expect((await check(module, "--backup", backup, ...flags)).code).toBe(1);
   });
 
   it.each([

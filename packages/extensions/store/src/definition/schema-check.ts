@@ -1,16 +1,10 @@
-/** What a {@link SchemaFinding} is about. `work` means jobs and timers. */
-export type SchemaFindingKind =
-  | "version"
-  | "migration"
-  | "index"
-  | "rows"
-  | "expiry"
-  | "work"
-  | "rollback";
-
 /** One effect that a deploy would have. */
 export interface SchemaFinding {
-  readonly kind: SchemaFindingKind;
+  /**
+   * The effect and its subject, such as `dropped:users.email`. It is the same in every run. The
+   * harms `version` and `migration` have no subject, and mean that the code cannot serve at all.
+   */
+  readonly name: string;
   readonly isHarmful: boolean;
   /** May quote stored data, so escape it before printing it on a terminal. */
   readonly message: string;
@@ -30,8 +24,6 @@ export interface RowCounts {
 export interface SchemaCheck {
   /** Whether no finding is harmful. */
   readonly isSafe: boolean;
-  /** Whether the code that runs now can use the data after the deploy. */
-  readonly canRollBack: boolean;
   /** The migration's duration on the copy, without replication. Null if none ran to its end. */
   readonly migration: { readonly steps: number; readonly durationMs: number } | null;
   /** Empty if the definition cannot use the data, or its migration fails. */

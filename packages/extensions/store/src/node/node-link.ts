@@ -1,5 +1,6 @@
 import { toRpcError } from "@octopii/core/client";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
+import type { EngineReader } from "../data/engine/engine.js";
 import type { Link } from "../remote/client/connect.js";
 import { getRelease, type Release } from "../schema/release.js";
 import type { StoreParts } from "../schema/store-parts.js";
@@ -30,6 +31,8 @@ export const claimMethod: Method<Claim, Owner> = defineMethod("octopii-store.v1.
 
 /** Gives `openStore` access to a node below its retries, so that a call can outlive the node. */
 export interface NodeLink extends Link {
+  /** The rows that the node has applied. */
+  readonly rows: EngineReader;
   closeWorkers(): Promise<void>;
   /** Returns true if the node will close for the claimant. By default it never does. */
   onClaim?: (claim: Claim) => boolean;

@@ -47,23 +47,24 @@ async function start(running = define()) {
 }
 
 const listHarm = ({ findings }: SchemaCheck) => findings.filter(({ isHarmful }) => isHarmful);
-const finding = (kind: string, text: string, rest: object = {}) =>
-  expect.objectContaining({ kind, message: expect.stringContaining(text), ...rest });
+const finding = (name: string, text: string, rest: object = {}) =>
+  expect.objectContaining({ name, message: expect.stringContaining(text), ...rest });
+const countHarm = (check: SchemaCheck) =>
+  Object.fromEntries(listHarm(check).map(({ name, count }) => [name, count]));
 
 describe("checkSchema", () => {
-  it("finds nothing but a possible rollback in the running definition", async () => {
+  it("finds no harm in the running definition, and promises no rollback", async () => {
     const { check } = await start();
     const users = { rows: 700, expiring: 0 };
     const sessions = { rows: 2, expiring: 1 };
     expect(await check(define())).toEqual({
       isSafe: true,
-      canRollBack: true,
       migration: null,
       tables: [
         { name: "sessions", before: sessions, after: sessions },
         { name: "users", before: users, after: users },
       ],
-      findings: [finding("rollback", "can be rolled back")],
+      findings: [finding("rollback", "cannot know")],
     });
   });
 
@@ -75,28 +76,77 @@ describe("checkSchema", () => {
       .index("tags", ["tags"] as never);
     const result = await check(withTables({ users }));
     expect(listHarm(result)).toEqual([
-      finding("index", "users.email", { count: 10, examples: Array(3).fill(expect.any(String)) }),
-      finding("index", "users.tags", { count: 700 }),
+      finding("index:users.email", "users.email", {
+        count: 10,
+        examples: Array(3).fill(expect.any(String)),
+      }),
+      finding("index:users.tags", "users.tags", { count: 700 }),
     ]);
     expect(listHarm(result)[0]?.examples?.[0]).toBe('Row "u690" has the same values as row "u0".');
     expect(result.findings).toContainEqual(
-      finding("index", "users.both (team, email) will be built"),
+      finding("index:users.both", "users.both (team, email) will be built"),
     );
-    expect(result.findings).toContainEqual(finding("index", "users.team (team) will be dropped"));
+    expect(result.findings).toContainEqual(
+      finding("index:users.team", "users.team (team) will be dropped"),
+    );
     expect(result.isSafe).toBe(false);
   });
 
-  it("counts rejected rows as harm, and unknown fields and tables as kept", async () => {
+  it("counts rejected rows, and undeclared fields and tables, as harm", async () => {
     const { check } = await start();
     const strict = await check(
       withTables({ users: table(user.extend({ email: z.string().min(5) })) }),
     );
-    expect(listHarm(strict)).toEqual([finding("rows", "users", { count: 110 })]);
+    expect(listHarm(strict)).toEqual([finding("rejected:users.email", "users", { count: 110 })]);
     expect(listHarm(strict)[0]?.examples?.[0]).toMatch(/^Row "u0": .*email: Too small/);
     const smaller = await check(define({ tables: { users: table(user.omit({ tags: true })) } }));
-    expect(listHarm(smaller)).toEqual([]);
-    expect(smaller.findings).toContainEqual(finding("rows", "users", { count: 700 }));
-    expect(smaller.findings).toContainEqual(finding("rows", "sessions is not declared"));
+    expect(countHarm(smaller)).toEqual({ "orphaned:users.tags": 700, "orphaned:sessions": 2 });
+  });
+
+  it("does not blame a deploy for a table that the running code lacks too", async () => {
+    const { cluster, check } = await start();
+    const smaller = define({ tables: { users: tables.users } });
+    await cluster.powerCycle([1, 2, 3], 0, smaller);
+    await cluster.elect();
+    await cluster.world.runFor(4_000);
+    expect(listHarm(await check(smaller))).toEqual([]);
+  });
+
+  it("names each difference that a migration makes, even if the row count stays", async () => {
+    const { check } = await start();
+    function migrate({ db }: CommandContext) {
+      db.users?.delete("u0");
+      db.users?.set("new", { email: "", team: "t" });
+      db.users?.set("u1", { email: "1@a", team: "t" });
+      db.users?.set("u2", { email: "2@a", team: "other", tags: [] });
+      db.users?.set("u3", { tags: [], team: "t", email: "3@a" });
+      db.sessions?.set("permanent", 1, { ttlMs: hourMs });
+    }
+    const users = table(user.partial());
+    expect(
+      countHarm(await check(withMigration(migrate, { tables: { ...tables, users } }))),
+    ).toEqual({
+      "deleted:users": 1,
+      "dropped:users.tags": 1,
+      "changed:users.team": 1,
+      "shortened:sessions": 1,
+    });
+  });
+
+  it("reports what onElected changes, except in the tables that a module owns", async () => {
+    const { check } = await start();
+    const next = define({ onElected: ({ db }: CommandContext) => db.sessions?.set("default", 2) });
+    expect(countHarm(await check(next))).toEqual({ "changed:sessions": 1 });
+    expect(countHarm(await check({ ...next, ownedTables: ["sessions"] }))).toEqual({});
+  });
+
+  it("bounds the findings for rows with arbitrary field names", async () => {
+    const fields = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`f${at}`, at]));
+    const migrate = ({ db }: CommandContext) => db.users?.set("u0", fields);
+    const next = withMigration(migrate, { tables: { ...tables, users: table() } });
+    const harm = listHarm(await (await start()).check(next));
+    expect(harm).toHaveLength(201);
+    expect(harm.at(-1)?.name).toBe("added:users.*");
   });
 
   it.each([
@@ -106,7 +156,7 @@ describe("checkSchema", () => {
     ["a removed TTL", { sessions: table() }, false],
   ])("reports %s", async (_, changes, isHarmful) => {
     const { findings } = await (await start()).check(withTables(changes));
-    expect(findings.filter(({ kind }) => kind === "expiry")).toMatchObject([{ isHarmful }]);
+    expect(findings.filter(({ name }) => name.startsWith("ttl:"))).toMatchObject([{ isHarmful }]);
   });
 
   it.each([
@@ -120,19 +170,18 @@ describe("checkSchema", () => {
     ],
   ])("reports jobs and timers whose %s is no longer accepted", async (_, changes) => {
     expect(listHarm(await (await start()).check(define(changes)))).toEqual([
-      finding("work", "2 jobs of type mail", { count: 2 }),
-      finding("work", "1 timer of command remind", { count: 1 }),
+      finding("job:mail", "2 jobs of type mail", { count: 2 }),
+      finding("timer:remind", "1 timer of command remind", { count: 1 }),
     ]);
   });
 
   it("reports rows that the schema accepts only by changing them", async () => {
     const { check } = await start();
     const changed = user.extend({ age: z.number().default(0) });
-    const notes = await check(withTables({ users: table(changed) }));
-    expect(notes.isSafe).toBe(true);
-    expect(notes.findings).toContainEqual(finding("rows", "adds or changes", { count: 700 }));
+    const defaulted = await check(withTables({ users: table(changed) }));
+    expect(countHarm(defaulted)).toEqual({ "missing:users.age": 700 });
     const converted = await check(withTables({ sessions: table(z.coerce.string()) }));
-    expect(listHarm(converted)).toEqual([finding("rows", "converts a type", { count: 2 })]);
+    expect(listHarm(converted)).toEqual([finding("converted:sessions", "converts", { count: 2 })]);
   });
 
   it("reports the rows that a shorter TTL deletes at once", async () => {
@@ -144,16 +193,15 @@ describe("checkSchema", () => {
     await cluster.elect();
     await cluster.world.runFor(4_000);
     const result = await check(brief);
-    expect(listHarm(result)).toEqual([finding("expiry", "users changes")]);
-    expect(result.findings).toContainEqual(finding("rows", "deletes 700 rows of users"));
+    expect(countHarm(result)).toEqual({ "deleted:users": 700, "ttl:users": undefined });
   });
 
   it("counts a shorter retention of a module or of dead letters as harm", async () => {
     const { check } = await start(define({ settings: { log: { maxAgeMs: hourMs } } }));
     const jobs = { mail: { ...mail, deadLetterRetentionMs: hourMs } };
     expect(listHarm(await check(define({ jobs, settings: { log: { maxAgeMs: 1 } } })))).toEqual([
-      finding("expiry", "deadLetterRetentionMs of mail"),
-      finding("expiry", "maxAgeMs of log"),
+      finding("retention:mail.deadLetterRetentionMs", "falls"),
+      finding("retention:log.maxAgeMs", "falls"),
     ]);
   });
 
@@ -188,16 +236,17 @@ describe("checkSchema", () => {
       return page?.cursor;
     }
     const result = await check(withMigration(migrate, { tables: { ...tables, users } }));
-    expect(listHarm(result)).toEqual([]);
+    const harm = { "added:users.age": 690, "deleted:users": 10, "deleted:sessions": 1 };
+    expect(countHarm(result)).toEqual(harm);
+    expect(result.findings).toContainEqual(finding("rollback", "cannot return"));
     expect(result).toMatchObject({
-      canRollBack: false,
       migration: { steps: 7, durationMs: expect.any(Number) },
       tables: [
         { before: { rows: 2, expiring: 1 }, after: { rows: 2, expiring: 0 } },
         { before: { rows: 700 }, after: { rows: 690 } },
       ],
     });
-    expect(result.findings).toContainEqual(finding("expiry", "1 more row of sessions"));
+    expect(result.findings).toContainEqual(finding("permanent:sessions", "1 more row of sessions"));
     await cluster.world.runFor(1_000);
     expect(runHandler).not.toHaveBeenCalled();
     expect((await check(define())).tables[1]?.before.rows).toBe(700);

@@ -68,6 +68,27 @@ it("runs an edit and its undo at once, and keeps pending calls and live queries"
   expect(await store.queries.count()).toBe(2);
 });
 
+it("logs the harm of a reload, unless the data is large", async () => {
+  const [warn, info] = [vi.fn(), vi.fn()];
+  const logger = { trace: vi.fn(), debug: vi.fn(), info, warn, error: vi.fn() };
+  const load = (name: string) => {
+    const definition = defineStore({
+      name: "words",
+      tables: { [name]: table<string>() },
+      commands: { put: ({ db }, key: number) => db[name]?.set(`${key}`, "x".repeat(500_000)) },
+    });
+    return openStore(definition, { directory }, { logger });
+  };
+  await using store = load("users");
+  await store.commands.put(0);
+  load("accounts");
+  const harm = [expect.objectContaining({ finding: "orphaned:users" }), "Schema check found harm"];
+  await expect.poll(() => warn.mock.calls).toContainEqual(harm);
+  for (let key = 0; key < 9; key++) await store.commands.put(key);
+  load("people");
+  expect(info).toHaveBeenCalledWith(expect.anything(), expect.stringContaining("not checked"));
+});
+
 it("follows an undo that reloads no bundle, and then stops restarting", async () => {
   const page = openStore;
   // A query string makes Vite load a second copy of the module.

@@ -32,7 +32,8 @@ import { readSchema, type StoredSchema, setSchema } from "../../../schema/stored
 import { aDefinition, anEngine } from "../../argument-rules.js";
 import { createHandlers } from "../../create-handlers.js";
 import { checkManifest, checkRollback } from "./check-manifest.js";
-import { checkIndexes, checkTable, countTables } from "./check-tables.js";
+import { checkRows, type ReadRows } from "./check-rows.js";
+import { checkExpiry, checkIndexes, countTables } from "./check-tables.js";
 import { checkPendingWork } from "./check-work.js";
 import { createHarm, createNote, formatCount } from "./findings.js";
 import { StoreCopy } from "./store-copy.js";
@@ -49,6 +50,7 @@ export interface SchemaCheckOptions {
 
 /** A deploy on a copy. */
 interface Rehearsal {
+  readonly readRows: ReadRows;
   readonly copy: StoreCopy;
   readonly definition: StoreDefinition;
   readonly handlers: Handlers;
@@ -79,18 +81,28 @@ export async function checkSchema(
 ): Promise<SchemaCheck> {
   checkArgument("checkSchema()", "definition", definition, aDefinition);
   checkOptions("checkSchema()", options, optionRules);
-  const { engine = memoryEngine(), maxEntryBytes = defaultMaxEntryBytes } = options;
-  const { maxMigrationMs = 600_000 } = options;
-  const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
+  const { clock = systemClock, scheduler = systemScheduler } = dependencies;
   const { stateMachine, createdAt } = await verifyBackup(backupPath, dependencies);
   if (stateMachine !== `store/${definition.name}`) {
     const owner = stateMachine?.replace(/^store\//, "the store ") ?? "an unnamed state machine";
     const message = `The definition is named ${definition.name}, but the data belongs to ${owner}. A store cannot be renamed.`;
     return refuse(createHarm("version", message));
   }
-  await engine.restore(
-    readSnapshot(readBackupState(backupPath, dependencies), { clock, scheduler }),
-  );
+  const readRows = () =>
+    readSnapshot(readBackupState(backupPath, dependencies), { clock, scheduler });
+  return checkCopy(definition, { readRows, createdAt }, options, dependencies);
+}
+
+/** Like {@link checkSchema}, for rows that were copied at the wall time `createdAt`. */
+export async function checkCopy(
+  definition: StoreDefinition,
+  { readRows, createdAt }: { readRows: ReadRows; createdAt: number },
+  options: SchemaCheckOptions,
+  { clock = systemClock, random = systemRandom }: StorageDependencies = {},
+): Promise<SchemaCheck> {
+  const { engine = memoryEngine(), maxEntryBytes = defaultMaxEntryBytes } = options;
+  const { maxMigrationMs = 600_000 } = options;
+  await engine.restore(readRows());
   const manifest = createManifest(definition);
   const { handlers } = createHandlers(
     definition,
@@ -102,13 +114,12 @@ export async function checkSchema(
     },
   );
   const copy = new StoreCopy(engine, createdAt, maxEntryBytes);
-  return rehearse({ copy, definition, handlers, clock, maxMigrationMs }, manifest);
+  return rehearse({ readRows, copy, definition, handlers, clock, maxMigrationMs }, manifest);
 }
 
 /** The result if the definition never gets to serve, so that no other check applies. */
 const refuse = (finding: SchemaFinding): SchemaCheck => ({
   isSafe: false,
-  canRollBack: false,
   migration: null,
   tables: [],
   findings: [finding],
@@ -116,13 +127,20 @@ const refuse = (finding: SchemaFinding): SchemaCheck => ({
 
 /** Takes the copy through the stages of a rollout, and compares it with its earlier state. */
 async function rehearse(rehearsal: Rehearsal, manifest: Manifest): Promise<SchemaCheck> {
-  const { copy, definition } = rehearsal;
+  const { readRows, copy, definition } = rehearsal;
   const { version } = definition;
   const start = copy.view();
   const stored = readSchema(start.reader) ?? { version };
   const mismatch = findMismatch(definition, stored);
   if (mismatch !== undefined) return refuse(mismatch);
   const [members, countsBefore] = [readManifests(start), countTables(start)];
+  const running = deriveSchema(members, stored.version);
+  const earlier = {
+    readRows,
+    catalog: start.catalog,
+    structures: new Map([...countsBefore.keys()].map((name) => [name, start.getStructures(name)])),
+    isDeclared: (table: string) => members.size === 0 || running.has(table),
+  };
   await startCanary(copy, manifest, stored.version);
   const findings: SchemaFinding[] = [];
   let migration: SchemaCheck["migration"] = null;
@@ -146,18 +164,20 @@ async function rehearse(rehearsal: Rehearsal, manifest: Manifest): Promise<Schem
     before: countsBefore.get(name) ?? { rows: 0, expiring: 0 },
     after: countsAfter.get(name) ?? { rows: 0, expiring: 0 },
   }));
-  const running = deriveSchema(members, stored.version);
   findings.push(
     ...checkIndexes(end, start.catalog),
-    ...tables.flatMap((one) => [
-      ...checkTable(end, one, definition.tables[one.name], running.get(one.name)?.ttlMs),
-    ]),
+    ...(await checkRows(earlier, end, definition)),
+    ...tables.flatMap((one) => {
+      const table = manifest.tables.get(one.name);
+      if (table === undefined || one.before.rows + one.after.rows === 0) return [];
+      return [...checkExpiry(one, running.get(one.name)?.ttlMs ?? Infinity, table.ttlMs)];
+    }),
     ...checkPendingWork(definition, copy.rows),
     ...checkManifest(manifest, [...members.values()]),
     checkRollback(manifest, [...members.values()], migration !== null),
   );
   const isSafe = findings.every(({ isHarmful }) => !isHarmful);
-  return { isSafe, canRollBack: migration === null, migration, tables, findings };
+  return { isSafe, migration, tables, findings };
 }
 
 /** Adds the new code to what the members declare, which is the state in which a migration runs. */
@@ -231,6 +251,8 @@ async function runOnElected({ copy, definition, handlers }: Rehearsal): Promise<
   for (const handler of definition.onElected)
     await copy
       .submit((tx) => handlers.guard(() => handlers.run(tx, "onElected", handler)))
-      .catch((error: unknown) => findings.push(createHarm("work", getErrorMessage(error))));
+      .catch((error: unknown) =>
+        findings.push(createHarm("failed:onElected", getErrorMessage(error))),
+      );
   return findings;
 }

@@ -56,6 +56,6 @@ export function* checkPendingWork(
     for (const [name, tally] of tallies) {
       const subject = `${formatCount(tally.count, kind)} of ${kind === "job" ? "type" : "command"} ${name}`;
       const message = `${subject} would be dead-lettered. Keep the handler and its input until the queue is empty.`;
-      yield createHarm("work", message, tally);
+      yield createHarm(`${kind}:${name}`, message, tally);
     }
 }

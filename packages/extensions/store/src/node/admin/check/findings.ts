@@ -1,4 +1,4 @@
-import type { SchemaFinding, SchemaFindingKind } from "../../../definition/schema-check.js";
+import type { SchemaFinding } from "../../../definition/schema-check.js";
 
 const maxExamples = 3;
 const maxTextChars = 500;
@@ -13,11 +13,12 @@ export class Tally {
   }
 }
 
-export const createNote = (
-  kind: SchemaFindingKind,
-  message: string,
-  tally?: Tally,
-): SchemaFinding => ({ kind, isHarmful: false, message: message.slice(0, maxTextChars), ...tally });
+export const createNote = (name: string, message: string, tally?: Tally): SchemaFinding => ({
+  name,
+  isHarmful: false,
+  message: message.slice(0, maxTextChars),
+  ...tally,
+});
 
 export const createHarm: typeof createNote = (...parts) => ({
   ...createNote(...parts),

@@ -13,6 +13,7 @@ import type { Link } from "../../../remote/client/connect.js";
 import { createCallers } from "../../../remote/client/create-callers.js";
 import { isServing } from "../../io/process-kind.js";
 import { type Application, Candidate, holdProcess } from "./candidate.js";
+import { checkReload } from "./check-reload.js";
 
 /** The registry of a process's stores. */
 interface SharedStoreOwner {
@@ -86,6 +87,11 @@ export class SharedStore {
     this.#application = { ...application, isReloaded: true, loadedAt: Date.now() };
     Object.assign(this.#release, { version: definition.version, number: definition.release });
     if (this.#candidate === null || this.#closing !== null) return;
+    const rows = this.#candidate.local?.rows;
+    if (rows !== undefined)
+      checkReload(application, rows, this.logger).catch((error: unknown) =>
+        this.logger.warn({ error }, "Reload not checked; run octopii schema check"),
+      );
     void this.suspend();
     // Jobs and timers continue without a call. The next call reports a failure.
     this.#call(async () => undefined).catch(() => undefined);

@@ -1,0 +1,146 @@
+import { isDeepStrictEqual } from "node:util";
+import { formatValue, getErrorMessage } from "@octopii/common";
+import type { StandardSchema } from "@octopii/rpc";
+import { getTableName } from "../../../data/encoding/keys.js";
+import type { Structures } from "../../../data/encoding/structures.js";
+import type { Catalog } from "../../../data/machine/catalog.js";
+import { getRowExpiry } from "../../../data/tables/expiries.js";
+import { formatRowKey } from "../../../data/tables/index-entries.js";
+import type { StoreDefinition } from "../../../definition/definition.js";
+import type { SchemaFinding } from "../../../definition/schema-check.js";
+import { hasFields, type Path, runSchema } from "../../../definition/validate.js";
+import type { ReadTransaction } from "../../../execution/executor/transaction.js";
+import { scanTable } from "./check-tables.js";
+import { createHarm, formatCount, Tally } from "./findings.js";
+
+/** Reads all rows of a store in batches, in key order. Each call starts again. */
+export type ReadRows = () => AsyncIterable<[string, Uint8Array][]>;
+
+/** The data before the deploy. */
+export interface EarlierState {
+  readonly readRows: ReadRows;
+  readonly catalog: Catalog;
+  /** The structures of each of the application's tables. */
+  readonly structures: ReadonlyMap<string, Structures>;
+  /** Whether the running code can read a table. */
+  isDeclared(table: string): boolean;
+}
+
+/** What a deploy can do to a row. `%` stands for the table or field. */
+const effects = {
+  deleted: "The deploy deletes rows of %.",
+  shortened: "The deploy makes rows of % expire earlier.",
+  added: "The deploy adds % to existing rows.",
+  dropped: "The deploy removes data from %.",
+  changed: "The deploy changes the values of %.",
+  orphaned: "The new code does not declare data in %. Declare it, or move it in a migration.",
+  rejected: "The schema rejects %. Add a migration, or relax the schema.",
+  missing: "Stored rows lack the default of %, and reads do not add it. Add a migration.",
+  converted: "The schema converts %, but reads return the stored value. Add a migration.",
+};
+type Effect = keyof typeof effects;
+type Difference = readonly [effect: Effect, path: Path, detail: string];
+
+/** Names the effect of a value that only the second side has, only the first, or both. */
+type Sides = readonly [onlySecond: Effect, onlyFirst: Effect, both: Effect];
+const byDeploy: Sides = ["added", "dropped", "changed"];
+const bySchema: Sides = ["missing", "orphaned", "converted"];
+
+/** Rows that are records have any number of field names. Further findings name only the table. */
+const maxFieldFindings = 200;
+
+/**
+ * Reports every difference between a row before the deploy, the row after it, and the new schema's
+ * output for that row. Rows with the same effect on the same top-level field share a finding.
+ */
+export async function checkRows(
+  earlier: EarlierState,
+  view: ReadTransaction,
+  { tables, ownedTables }: StoreDefinition,
+): Promise<SchemaFinding[]> {
+  const found = new Map<string, { message: string; tally: Tally }>();
+  function record(table: string, rowKey: string, differences: Iterable<Difference>): void {
+    const counted = new Set<string>();
+    for (const [effect, path, detail] of differences) {
+      const field = typeof path[0] === "string" ? `${table}.${path[0]}` : table;
+      const hasRoom = found.size < maxFieldFindings || found.has(`${effect}:${field}`);
+      const subject = hasRoom ? field : `${table}.*`;
+      const name = `${effect}:${subject}`;
+      if (counted.has(name)) continue;
+      counted.add(name);
+      const message = effects[effect].replace("%", () => subject);
+      const entry = found.get(name) ?? { message, tally: new Tally() };
+      found.set(name, entry);
+      const place = path.map(String).join(".") || "value";
+      entry.tally.add(() => `Row ${formatRowKey(rowKey)}: ${place}: ${detail}`);
+    }
+  }
+  const later = new Map([...earlier.structures.keys()].map((t) => [t, view.getStructures(t)]));
+  function* compareStored(table: string, rowKey: string, old: Uint8Array): Generator<Difference> {
+    const [before, after] = [earlier.structures.get(table), later.get(table)];
+    if (before === undefined || after === undefined) return;
+    const expiredAt = getRowExpiry(earlier, table, old);
+    if (expiredAt <= view.now) return;
+    const stored = view.reader.get(rowKey);
+    const expiresAt = stored === undefined ? view.now : getRowExpiry(view, table, stored);
+    if (stored === undefined || expiresAt <= view.now) return yield ["deleted", [], "Deleted"];
+    if (expiresAt < expiredAt) yield ["shortened", [], `Expires in ${expiresAt - view.now} ms`];
+    if (!Object.hasOwn(tables, table) && earlier.isDeclared(table))
+      yield ["orphaned", [], "Kept, but unreachable"];
+    // A module updates its own rows at every election, with or without a deploy.
+    if (ownedTables.includes(table) || tables[table]?.isSystem) return;
+    if (Buffer.compare(old, stored) !== 0)
+      yield* compareValues(before.decode(old), after.decode(stored), byDeploy, []);
+  }
+  for await (const batch of earlier.readRows())
+    for (const [rowKey, old] of batch) {
+      const table = getTableName(rowKey);
+      record(table, rowKey, compareStored(table, rowKey, old));
+    }
+  for (const [table, { schema }] of Object.entries(tables)) {
+    if (schema === undefined) continue;
+    const structures = view.getStructures(table);
+    for (const { rowKey, stored } of scanTable(view, table))
+      record(
+        table,
+        rowKey,
+        compareWithSchema(schema, () => structures.decode(stored)),
+      );
+  }
+  return [...found].map(([name, { message, tally }]) =>
+    createHarm(name, `${formatCount(tally.count, "row")}: ${message}`, tally),
+  );
+}
+
+/** @param decode - Returns a new copy of the row, because a schema may change its argument. */
+function compareWithSchema(schema: StandardSchema, decode: () => unknown): Iterable<Difference> {
+  try {
+    const { output, issues } = runSchema("The table", schema, decode());
+    if (issues.length === 0) return compareValues(decode(), output, bySchema, []);
+    return issues.map(({ path, message }) => ["rejected", path, message]);
+  } catch (error) {
+    // A refinement may throw on what other code wrote.
+    return [["rejected", [], getErrorMessage(error)]];
+  }
+}
+
+function* compareValues(
+  from: unknown,
+  to: unknown,
+  sides: Sides,
+  path: Path,
+): Generator<Difference> {
+  if (isDeepStrictEqual(from, to)) return;
+  if (hasFields(from) && hasFields(to) && Array.isArray(from) === Array.isArray(to)) {
+    const [first, second] = [new Map(Object.entries(from)), new Map(Object.entries(to))];
+    for (const key of new Set([...first.keys(), ...second.keys()])) {
+      const step = Array.isArray(from) ? Number(key) : key;
+      yield* compareValues(first.get(key), second.get(key), sides, [...path, step]);
+    }
+    return;
+  }
+  const [onlySecond, onlyFirst, both] = sides;
+  if (to === undefined) yield [onlyFirst, path, "Has a value"];
+  else if (from === undefined) yield [onlySecond, path, `Would be ${formatValue(to)}`];
+  else yield [both, path, `${formatValue(from)} becomes ${formatValue(to)}`];
+}
