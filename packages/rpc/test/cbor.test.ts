@@ -333,11 +333,11 @@ describe("cborCodec with structures", () => {
     select: (keys: readonly string[]) => (`${keys}` === "id,name" ? 0 : -1),
   };
 
-  it.each([false, true])("encodes only the values of a known object (trusted: %s)", (trusted) => {
+  it.each([false, true])("encodes only the values of a known root (trusted: %s)", (trusted) => {
     const shared = cborCodec({ structures, trusted });
-    const value = [{ id: 1, name: Buffer.of(2) }, { id: 3 }];
+    const value = { id: { id: 3, name: 4 }, name: Buffer.of(2) };
     const bytes = shared.encode(value).slice();
-    expect(bytes).toEqual(hex("82 d9e000 82 01 4102 a1 626964 03"));
+    expect(bytes).toEqual(hex("d9e000 82 a2 626964 03 646e616d65 04 4102"));
     // cbor-x compiles a reader after a few objects, and decodes small inputs from one buffer.
     const decoded = Array.from({ length: 5 }, () => shared.decode(bytes));
     shared.decode(shared.encode("x".repeat(20)));

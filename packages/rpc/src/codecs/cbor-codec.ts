@@ -41,8 +41,9 @@ export interface CborCodecOptions<T> {
    */
   readonly trusted?: boolean;
   /**
-   * Replaces the keys of objects with a number (the shared structures of cbor-x). The result is not
-   * standard CBOR, and decoding it needs the same list or a longer one. Default: none.
+   * Replaces the keys of a message that is an object with a number (the shared structures of
+   * cbor-x). Nested objects keep their keys. The result is not standard CBOR, and decoding it needs
+   * the same list or a longer one. Default: none.
    */
   readonly structures?: CborStructures;
 }

@@ -144,7 +144,7 @@ class Converter {
     const record = { ...source };
     const keys = Object.keys(record);
     if (keys.every(isMapKey)) {
-      const structure = this.#select?.(keys) ?? -1;
+      const structure = depth === 0 ? (this.#select?.(keys) ?? -1) : -1;
       if (structure >= 0) {
         const values = keys.map((key) => this.#convertChild(key, record[key], depth + 1));
         return new StructuredValues(structure, values);

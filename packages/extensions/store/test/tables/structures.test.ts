@@ -36,15 +36,12 @@ function createTable(maxEntryBytes?: number) {
 }
 
 describe("shared structures", () => {
-  it("replace the field names that rows repeat, at any depth", async () => {
+  it("replace the top-level field names that rows repeat", async () => {
     const { commit, fill, get, getStored, listStructures } = createTable();
     await commit((tx) => fill(tx, createOrder));
-    expect(listStructures()).toEqual([
-      ["id", "customer", "lines"],
-      ["product", "count"],
-    ]);
+    expect(listStructures()).toEqual([["id", "customer", "lines"]]);
     expect(getStored(0).toString()).toMatch(/customer.*product/s);
-    expect(getStored(7).toString()).not.toMatch(/customer|product/);
+    expect(getStored(7).toString()).not.toMatch(/customer/);
     for (let id = 0; id < 8; id++) expect(get(id)).toEqual(createOrder(id));
   });
 
@@ -111,7 +108,17 @@ describe("shared structures", () => {
     expect([get(3), get(15)]).toEqual([{ first: 1, second: { outer: 1 } }, { inner: 15 }]);
   });
 
-  it("do not keep the keys of objects that are used as maps", async () => {
+  it("never hold the keys of nested objects", async () => {
+    const { commit, fill, listStructures } = createTable();
+    await commit((tx) => {
+      fill(tx, (id) => ({ likes: { [`user${id >> 2}`]: true } }), 0, 400);
+      fill(tx, () => [{ ada: true }]);
+      fill(tx, () => new Map([["likes", { ada: true }]]));
+    });
+    expect(listStructures()).toEqual([["likes"]]);
+  });
+
+  it("do not keep the rare keys of rows that are dictionaries", async () => {
     const { commit, fill, listStructures } = createTable();
     await commit((tx) => {
       fill(tx, (id) => ({ [`user${id}`]: true }), 0, 1_000);

@@ -3,9 +3,10 @@ import { withoutExpiry } from "./expiry.js";
 import { decodeKey, encodeKey, getTableName } from "./keys.js";
 import { decodeValue, encodeValue, valueLimits } from "./values.js";
 
-// A structure is the list of an object's field names. A row refers to it by its ID, instead of
-// repeating the names. Each is a row of `$structures`, keyed by the table and the ID. It is written
-// in the transaction that first uses it, and never changed or deleted.
+// A structure is the list of a row's top-level field names. A row refers to it by its ID, instead
+// of repeating the names. Each is a row of `$structures`, keyed by the table and the ID. It is
+// written in the transaction that first uses it, and never changed or deleted. Nested objects keep
+// their keys, because those are often data, such as user names.
 
 export const structuresTable = "$structures";
 const structuresPrefix = `${structuresTable}\0`;
@@ -14,17 +15,15 @@ const structuresPrefix = `${structuresTable}\0`;
 export const getStructureOwner = (rowKey: string): string | null =>
   rowKey.startsWith(structuresPrefix) ? String((decodeKey(rowKey) as unknown[])[0]) : null;
 
-/** Limits for one table. Objects with other fields are stored with their names. */
+/** Limits for one table. Rows with other fields are stored with their names. */
 const maxStructures = 64;
 const maxStructureChars = 512;
 /**
- * Fields become a structure once this many different rows have had them. The keys of an object that
- * is used as a map rarely recur, so they neither use up the IDs nor outlive their rows.
+ * Fields become a structure once this many different rows have had them. The keys of a row that is
+ * itself a dictionary rarely recur, so they seldom use up the IDs or outlive their rows.
  */
 const minRows = 4;
 const maxCandidates = 256;
-/** Bounds how much larger a row is in a response than where it is stored and measured. */
-const maxSavedChars = 1_024;
 
 type Fields = readonly string[];
 type RowReader = { get(key: string): Uint8Array | undefined };
@@ -51,7 +50,7 @@ export class Structures {
   #next: { readonly row: Uint8Array; readonly structures: Structures } | undefined;
   /** What the running `encode` has found. */
   #savedChars = 0;
-  #unknown: Fields[] = [];
+  #unknown: Fields | undefined;
 
   /** @param isTrusted - Whether the rows are a running node's own, so that they need no check. */
   constructor(table: string, isTrusted: boolean, list: readonly Fields[] = []) {
@@ -105,16 +104,17 @@ export class Structures {
     const subject = `A value of table ${this.#table}`;
     if (this.#table[0] === "$") return encodeValue(value, subject);
     this.#savedChars = 0;
-    this.#unknown = [];
+    this.#unknown = undefined;
     const encoded = encodeValue(value, subject, this.#getCodec());
     // A row near a limit keeps its names, so that every row that fits can also be returned. Names
     // count as items too, and each item takes at least one byte.
     if (encoded.length + this.#savedChars > Math.min(tx.maxBytes, valueLimits.maxItems) / 2)
       return this.#savedChars === 0 ? encoded : encodeValue(value, subject);
-    const due = this.#unknown.find((fields) => this.#isDue(fields, rowKey));
+    const fields = this.#unknown;
+    if (fields === undefined || !this.#isDue(fields, rowKey)) return encoded;
     // A getter of the value may have written a row, and with it a structure.
-    if (due === undefined || tx.reader.get(this.nextKey) !== undefined) return encoded;
-    const row = encodeValue(due);
+    if (tx.reader.get(this.nextKey) !== undefined) return encoded;
+    const row = encodeValue(fields);
     tx.write(this.nextKey, row);
     return this.append(row).encode(tx, rowKey, value);
   }
@@ -131,14 +131,12 @@ export class Structures {
   #select(fields: Fields): number {
     let chars = 0;
     for (const field of fields) chars += field.length;
-    if (chars === 0 || chars > maxStructureChars || this.#savedChars + chars > maxSavedChars)
-      return -1;
+    if (chars === 0 || chars > maxStructureChars) return -1;
     const id = this.#list.findIndex(
       (one) => one.length === fields.length && one.every((field, at) => field === fields[at]),
     );
-    if (id >= 0) this.#savedChars += chars;
-    else if (this.#list.length < maxStructures && this.#unknown.length < maxStructures)
-      this.#unknown.push(fields);
+    if (id >= 0) this.#savedChars = chars;
+    else if (this.#list.length < maxStructures) this.#unknown = fields;
     return id;
   }
 
