@@ -249,7 +249,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "keep a row's old index entry",
     file: "packages/extensions/store/src/data/tables/write-row.ts",
-    patches: [{ find: "access.write(old.key, undefined);", replace: "void 0;" }],
+    patches: [{ find: "access.write(key, undefined);", replace: "void 0;" }],
     profile: "store-tables",
   },
   {
@@ -257,8 +257,8 @@ export const storeMutants: readonly Mutant[] = [
     file: "packages/extensions/store/src/data/tables/write-row.ts",
     patches: [
       {
-        find: "if (next === null || owner === null) return null;",
-        replace: "if (next === null || owner === null || index.isUnique) return null;",
+        find: "if (conflict === null) continue;",
+        replace: "if (conflict === null || index.isUnique) continue;",
       },
     ],
     profile: "store-tables",
@@ -289,9 +289,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "let an expired row hold its unique values",
     file: "packages/extensions/store/src/data/tables/write-row.ts",
-    patches: [
-      { find: "if (isPresent(access, owner)) return owner;", replace: "if (owner) return owner;" },
-    ],
+    patches: [{ find: "if (isPresent(access, owner)) return", replace: "if (owner) return" }],
     profile: "store-tables",
   },
   {

@@ -33,6 +33,17 @@ function readCatalog(rows: EngineReader, table: string) {
   return { indexes: catalog?.tables.get(table)?.indexes ?? [], dropped: catalog?.dropped ?? [] };
 }
 
+/** Returns the values of each entry that a row must have. */
+function listValues(fields: readonly string[], row: unknown): unknown[][] {
+  let lists: unknown[][] = [[]];
+  for (const field of fields) {
+    const value = Object(row)[field.replace("[]", "")];
+    const items = field.endsWith("[]") ? [...new Set(value)] : [value];
+    lists = lists.flatMap((list) => (items.length > 0 ? items : [null]).map((x) => [...list, x]));
+  }
+  return lists;
+}
+
 /**
  * Checks that no index of the store's only indexed table has a stale entry, and that a ready one
  * lacks no entry and has no duplicate.
@@ -52,23 +63,24 @@ export function checkIndexes(rows: EngineReader, table: string): void {
   }));
   for (const { id, name, fields, isUnique, state } of indexes) {
     const subject = `the ${state} index ${name}`;
-    const expected = new Map(
-      decoded.map(({ pointer, value }) => [pointer, fields.map((field) => Object(value)[field])]),
+    const entries = decoded.flatMap(({ pointer, key, value }) =>
+      listValues(fields, value).map((values) => ({ pointer, key, values })),
     );
-    const distinct = [...expected.values()].filter((one) => !one.includes(null)).map(String);
-    const duplicate = distinct.find((one, position) => distinct.indexOf(one) < position);
+    const distinct = entries.filter(({ values }) => !values.includes(null));
+    const duplicate = distinct
+      .map(({ values }) => String(values))
+      .find((one, position, all) => all.indexOf(one) < position);
     if (isUnique && state === "ready" && duplicate !== undefined)
       throw new OracleViolation("unique", `two rows have ${duplicate} in ${subject}`);
+    const expected = new Map(entries.map((one) => [one.values.join("") + one.pointer, one.key]));
     for (const [key, bytes] of listRows(rows, `$index/${id}\0e`)) {
-      const pointer = Buffer.from(bytes).toString("latin1");
       const values = key.match(/<\w+>/g)?.join("") ?? "";
-      if (expected.get(pointer)?.join("") !== values)
+      if (!expected.delete(values + Buffer.from(bytes).toString("latin1")))
         throw new OracleViolation("index", `${subject} has the stale entry ${JSON.stringify(key)}`);
-      expected.delete(pointer);
     }
-    const missing = decoded.find(({ pointer }) => expected.has(pointer));
+    const [missing] = expected.values();
     if (state === "ready" && missing !== undefined)
-      throw new OracleViolation("index", `${subject} has no entry for row ${missing.key}`);
+      throw new OracleViolation("index", `${subject} has no entry for row ${missing}`);
   }
 }
 

@@ -20,6 +20,7 @@ interface User {
   readonly email: string;
   readonly team: string;
   readonly handle: string | null;
+  readonly tags: readonly string[];
   readonly expiresAt: number;
 }
 
@@ -37,11 +38,14 @@ const maxStepRows = 8;
 const toKey = (id: number): string => String(id).padStart(60, "0");
 
 const base = table<User>().unique("email", ["email"]);
-/** Build 1 adds an index and changes one. Build 2 removes one, and is never rolled back. */
+/** Build 1 adds two indexes and changes one. Build 2 removes one, and is never rolled back. */
 const userTables = [
   base.index("team", ["team"]),
-  base.index("team", ["team", "email"]).unique("handle", ["handle"]),
-  table<User>().index("team", ["team", "email"]).unique("handle", ["handle"]),
+  base.index("team", ["team", "email"]).unique("handle", ["handle"]).index("tag", ["tags[]"]),
+  table<User>()
+    .index("team", ["team", "email"])
+    .unique("handle", ["handle"])
+    .index("tag", ["tags[]"]),
 ] as const;
 
 const getTables = (build: number) => ({
@@ -159,7 +163,8 @@ function drawWrite(random: SeededRandom): Write {
   if (draw === 1) return { kind: "extend", id, ttlMs };
   const [email, team] = [`<e${random.below(3 * userCount)}>`, `<t${random.below(4)}>`];
   const handle = random.chance(1, 3) ? null : `<h${random.below(2 * userCount)}>`;
-  return { kind: "set", user: { id, email, team, handle }, ttlMs };
+  const tags = Array.from({ length: random.below(3) }, () => `<g${random.below(3)}>`);
+  return { kind: "set", user: { id, email, team, handle, tags }, ttlMs };
 }
 
 /**

@@ -44,7 +44,8 @@ async function parseTerms(
   ) ?? { indexes: [] };
   const fields = indexes.find(({ name }) => name === index)?.fields ?? [];
   const values = terms.map((term, at) => {
-    const path = fields[at]?.split(".") ?? [];
+    // The sample of a field such as `tags[]` is the array's first item.
+    const path = fields[at]?.replace(/\[\]$/, ".0").split(".") ?? [];
     return parseLike(
       term,
       path.reduce((value, name) => Object(value)[name], sample?.value),

@@ -9,7 +9,7 @@ export type IndexValue = string | number | boolean | Date | null | undefined;
 /** An index, as data. The cluster stores it, so that any leader can maintain the index. */
 export interface IndexDefinition {
   readonly name: string;
-  /** Property names, with dots for nested ones. */
+  /** Property names, with dots for nested ones. One may end in `[]`, for an array's items. */
   readonly fields: readonly string[];
   readonly isUnique: boolean;
 }
@@ -41,10 +41,12 @@ export type FieldPath<Value, Depth extends unknown[] = []> = Depth["length"] ext
     ? never
     : {
         [Name in Exclude<keyof Value & string, `${string}.${string}`>]: unknown extends Value[Name]
-          ? Name | `${Name}.${string}`
+          ? Name | `${Name}[]` | `${Name}.${string}`
           : Value[Name] extends IndexValue
             ? Name
-            : `${Name}.${FieldPath<Value[Name], [...Depth, 0]>}`;
+            : NonNullable<Value[Name]> extends readonly IndexValue[]
+              ? `${Name}[]`
+              : `${Name}.${FieldPath<Value[Name], [...Depth, 0]>}`;
       }[Exclude<keyof Value & string, `${string}.${string}`>];
 
 /** The type of a field, with null in place of a missing one. */
@@ -60,8 +62,12 @@ type FieldValue<Value, Path> = unknown extends Value
             | (undefined extends Value[Path] ? null : string extends keyof Value ? null : never)
         : null;
 
+type Item<List> = List extends readonly (infer One)[] ? Exclude<One, undefined> : List;
+
 type FieldValues<Value, Paths extends readonly unknown[]> = {
-  -readonly [Position in keyof Paths]: FieldValue<Value, Paths[Position]>;
+  -readonly [Position in keyof Paths]: Paths[Position] extends `${infer Path}[]`
+    ? Item<FieldValue<Value, Path>> | null
+    : FieldValue<Value, Paths[Position]>;
 };
 
 /** A table definition that indexes can be added to. Each method returns a new definition. */
@@ -70,7 +76,8 @@ export interface TableBuilder<Value, K extends Key = string, Indexes = unknown>
   /**
    * Adds an index, which handlers use as `db.TABLE.by.NAME`.
    * @param fields - One to eight fields of the value, such as `["tenant", "address.city"]`. Their
-   *   values and the row's key must fit in about 1,850 bytes.
+   *   values and the row's key must fit in about 1,850 bytes. One field may end in `[]`, such as
+   *   `"tags[]"`: the row is then listed once for each distinct item of that array, of up to 256.
    * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`.
    */
   index<Name extends string, Paths extends readonly [FieldPath<Value>, ...FieldPath<Value>[]]>(
@@ -98,6 +105,10 @@ const someFields = rule(
   'an array of one to eight fields, such as ["address.city"]',
   (value) => aPathList.accepts(value) && Object(value).length >= 1 && Object(value).length <= 8,
 );
+const oneArray = rule('fields with at most one "[]", at the end of a field', (fields) => {
+  const [first, second] = (fields as string[]).filter((field) => field.includes("[]"));
+  return first === undefined || (second === undefined && first.indexOf("[]") === first.length - 2);
+});
 const aName = text("a letter and up to 63 letters, digits and _.-", /^[a-zA-Z][\w.-]{0,63}$/);
 
 /**
@@ -135,7 +146,7 @@ function withMethods(definition: TableDefinition): TableDefinition {
   );
   const add = (call: string, isUnique: boolean) => (name: string, fields: readonly string[]) => {
     for (const expected of [aName, isUnused]) checkArgument(call, "name", name, expected);
-    checkArgument(call, "fields", fields, someFields);
+    for (const expected of [someFields, oneArray]) checkArgument(call, "fields", fields, expected);
     const indexes = [...definition.indexes, { name, fields: [...fields], isUnique }];
     return withMethods({ ...definition, indexes });
   };

@@ -9,11 +9,11 @@ import {
   getProblemKey,
   getProgressKey,
   listProblems,
-  toIndexEntry,
+  toIndexEntries,
   toPointer,
 } from "../data/tables/index-entries.js";
 import { type RowAccess, updateCatalog } from "../data/tables/row-access.js";
-import { addEntry, writeRow } from "../data/tables/write-row.js";
+import { addEntries, writeRow } from "../data/tables/write-row.js";
 import { isStoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 
@@ -140,8 +140,8 @@ function indexRow(
     writeRow(tx, table, rowKey, undefined);
     return true;
   }
-  const entry = toIndexEntry(table, index, rowKey, tx.getStructures(table).decode(stored));
-  return !(entry instanceof Error) && addEntry(tx, table, index, rowKey, entry) === null;
+  const entries = toIndexEntries(table, index, rowKey, tx.getStructures(table).decode(stored));
+  return !(entries instanceof Error) && addEntries(tx, table, index, rowKey, entries) === null;
 }
 
 /**

@@ -147,7 +147,7 @@ describe("a table with a schema", () => {
 describe("the types", () => {
   it("check the names, paths and bounds of indexes, and fit helpers", () => {
     expectTypeOf<FieldPath<z.infer<typeof user>>>().toEqualTypeOf<
-      "email" | "born" | "address.city" | "address.isVerified"
+      "email" | "tags[]" | "born" | "address.city" | "address.isVerified"
     >();
     const read = (db: ReadonlyDatabase<typeof tables>) => db.users.count();
     const write = (db: Database<typeof tables>) => db.users.delete("a");

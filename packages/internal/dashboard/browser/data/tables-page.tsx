@@ -156,7 +156,8 @@ function Rows({ rows, onOpen }: { rows: readonly ShownRow[]; onOpen: (row: Shown
         <tbody id="rows">
           {rows.map((row, index) => (
             <OpenableRow
-              key={row.key}
+              // An index of an array's items can list a row several times.
+              key={rows.findIndex(({ key }) => key === row.key) < index ? index : row.key}
               label={row.key}
               class={changed.has(row.key) ? "changed" : ""}
               onOpen={() => onOpen(row)}

@@ -18,8 +18,9 @@ import { getRowExpiry } from "./expiries.js";
 import type { RowAccess } from "./row-access.js";
 
 // Each index is a system table with three kinds of rows:
-// - An entry for each indexed row. Its key is the row's values, followed by the row's key unless
-//   those values must be unique. Its value is a pointer: the row's key without the table's name.
+// - An entry for each indexed row, or for each item of its array. Its key is the row's values,
+//   followed by the row's key unless those values must be unique. Its value is a pointer: the row's
+//   key without the table's name.
 // - A problem for each row that the build could not index. Its value is the pointer.
 // - The progress of the build.
 export const getIndexTable = (id: number): string => `${indexTablePrefix}${id}`;
@@ -39,6 +40,10 @@ const nullTag = "\0";
 const falseTag = "\x04";
 const trueTag = "\x05";
 const dateTag = "\x06";
+
+/** Limits for one row in one index, so that a log entry can hold the changes to its entries. */
+const maxItems = 256;
+const maxRowEntryBytes = 64 * 1024;
 
 const maxListedProblems = 10;
 /**
@@ -63,16 +68,30 @@ export function getProblemKey(id: number, pointer: string): string {
   return key.slice(0, maxKeyBytes - hash.length) + hash;
 }
 
-/** Returns the values of an index's fields in a decoded row, with null for a missing one. */
-function getIndexValues({ fields }: StoredIndex, row: unknown): unknown[] {
-  return fields.map((field) => {
-    let value = row;
-    for (const name of field.includes(".") ? field.split(".") : [field]) {
-      const hasField = typeof value === "object" && value !== null && Object.hasOwn(value, name);
-      value = hasField ? (value as Record<string, unknown>)[name] : undefined;
-    }
-    return value ?? null;
-  });
+/** Returns the value of a field in a decoded row, or null if it is missing. */
+function readField(row: unknown, field: string): unknown {
+  let value = row;
+  for (const name of field.includes(".") ? field.split(".") : [field]) {
+    const hasField = typeof value === "object" && value !== null && Object.hasOwn(value, name);
+    value = hasField ? (value as Record<string, unknown>)[name] : undefined;
+  }
+  return value ?? null;
+}
+
+/** Returns the values of each entry of a row. An empty array counts as one missing item. */
+function listIndexValues(table: string, { name, fields }: StoredIndex, row: unknown): unknown[][] {
+  const position = fields.findIndex((field) => field.endsWith("[]"));
+  const values = fields.map((one, at) => readField(row, at === position ? one.slice(0, -2) : one));
+  if (position < 0) return [values];
+  const items = values[position] ?? [];
+  const subject = `Index ${name} of table ${table} needs an array for ${fields[position]}`;
+  if (!Array.isArray(items))
+    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", `${subject}, not ${formatValue(items)}.`);
+  if (items.length > maxItems) {
+    const message = `${subject} of at most ${maxItems} items, not ${items.length}. Move them to a table of their own.`;
+    throw new StoreError("OCTOPII_TOO_LARGE", message);
+  }
+  return (items.length > 0 ? items : [null]).map((item) => values.with(position, item ?? null));
 }
 
 /**
@@ -114,24 +133,29 @@ function encodeIndexValue(table: string, value: IndexValue): string | null {
 export const isExclusive = (index: StoredIndex, values: readonly unknown[]): boolean =>
   index.isUnique && !values.includes(null);
 
-/** The key of a row's entry in an index, and the values of the indexed fields. */
-export interface IndexEntry {
-  readonly key: string;
-  readonly values: unknown[];
-}
+/** The entries of a row in an index: the values of the indexed fields, by the entry's key. */
+export type IndexEntries = Map<string, unknown[]>;
 
-/** Returns a row's index entry. If its values cannot be indexed, returns the error unthrown. */
-export function toIndexEntry(
+/** Returns a row's index entries. If its values cannot be indexed, returns the error unthrown. */
+export function toIndexEntries(
   table: string,
   index: StoredIndex,
   rowKey: string,
   row: unknown,
-): IndexEntry | StoreError {
-  const values = getIndexValues(index, row);
+): IndexEntries | StoreError {
+  const entries: IndexEntries = new Map();
+  const pointer = toPointer(table, rowKey);
+  let bytes = 0;
   try {
-    const suffix = isExclusive(index, values) ? "" : toPointer(table, rowKey);
-    const key = encodeValues(table, index, values) + suffix;
-    return key.length > maxKeyBytes ? createTooLargeError(table, index) : { key, values };
+    for (const values of listIndexValues(table, index, row)) {
+      const key = encodeValues(table, index, values) + (isExclusive(index, values) ? "" : pointer);
+      if (key.length > maxKeyBytes) return createTooLargeError(table, index);
+      if (!entries.has(key)) bytes += key.length + pointer.length;
+      entries.set(key, values);
+    }
+    if (bytes <= maxRowEntryBytes) return entries;
+    const message = `A row's entries in index ${index.name} of table ${table} exceed ${maxRowEntryBytes} bytes. Use fewer or shorter items, or a shorter key.`;
+    return new StoreError("OCTOPII_TOO_LARGE", message);
   } catch (error) {
     if (isStoreError(error)) return error;
     throw error;
@@ -180,13 +204,16 @@ export function findProblem(
   const stored = access.reader.get(rowKey, true);
   if (stored === undefined || getRowExpiry(access, table, stored) <= access.now) return null;
   const key = decodeKey(rowKey);
-  const entry = toIndexEntry(table, index, rowKey, structures.decode(stored));
-  if (entry instanceof Error)
-    return { key, message: `Row ${formatRowKey(rowKey)}: ${entry.message}` };
-  const owner = findOwner(access, table, entry.key);
-  if (owner === undefined || owner === rowKey || !isPresent(access, owner)) return null;
-  const message = `Row ${formatRowKey(rowKey)} has the same values as row ${formatRowKey(owner)}.`;
-  return { key, duplicateOf: decodeKey(owner), message };
+  const entries = toIndexEntries(table, index, rowKey, structures.decode(stored));
+  if (entries instanceof Error)
+    return { key, message: `Row ${formatRowKey(rowKey)}: ${entries.message}` };
+  for (const entryKey of entries.keys()) {
+    const owner = findOwner(access, table, entryKey);
+    if (owner === undefined || owner === rowKey || !isPresent(access, owner)) continue;
+    const message = `Row ${formatRowKey(rowKey)} has the same values as row ${formatRowKey(owner)}.`;
+    return { key, duplicateOf: decodeKey(owner), message };
+  }
+  return null;
 }
 
 export function getIndexStatus(access: RowAccess, table: string, index: StoredIndex): IndexStatus {

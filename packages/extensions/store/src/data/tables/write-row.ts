@@ -6,10 +6,10 @@ import { isSameIndex, type StoredIndex } from "../machine/catalog.js";
 import { extendRow, getRowExpiry, listDueRows, moveExpiry } from "./expiries.js";
 import {
   findOwner,
-  type IndexEntry,
+  type IndexEntries,
   isExclusive,
   isPresent,
-  toIndexEntry,
+  toIndexEntries,
   toPointer,
 } from "./index-entries.js";
 import { type RowAccess, updateCatalog } from "./row-access.js";
@@ -72,8 +72,8 @@ function createViolation(table: string, { name, fields }: IndexDefinition, confl
 }
 
 /**
- * Moves a row's index entry from its old values to its new ones. While the index is not ready, the
- * old row may have no entry or values that cannot be indexed, and such a row stays writable.
+ * Moves a row's index entries from its old values to its new ones. While the index is not ready,
+ * the old row may lack entries or have values that cannot be indexed. Such a row stays writable.
  * @returns Null, unless another row has the same unique values.
  */
 function updateIndex(
@@ -84,39 +84,41 @@ function updateIndex(
   before: unknown,
   after: unknown,
 ): Conflict | null {
-  const old = before === undefined ? null : toIndexEntry(table, index, rowKey, before);
-  const next = after === undefined ? null : toIndexEntry(table, index, rowKey, after);
+  const list = (row: unknown) =>
+    row === undefined ? new Map<string, unknown[]>() : toIndexEntries(table, index, rowKey, row);
+  const [old, next] = [list(before), list(after)];
   if (next instanceof Error) {
     if (old instanceof Error) return null;
     throw next;
   }
-  if (old !== null && !(old instanceof Error)) {
-    if (old.key === next?.key) return null;
-    if (index.state === "ready" || findOwner(access, table, old.key) === rowKey)
-      access.write(old.key, undefined);
+  for (const key of old instanceof Error ? [] : old.keys()) {
+    // An entry that the row keeps needs no write.
+    if (next.delete(key)) continue;
+    if (index.state === "ready" || findOwner(access, table, key) === rowKey)
+      access.write(key, undefined);
   }
-  const owner = next && addEntry(access, table, index, rowKey, next);
-  if (next === null || owner === null) return null;
-  return { values: next.values as Conflict["values"], key: decodeKey(owner) };
+  return addEntries(access, table, index, rowKey, next);
 }
 
 /**
- * Writes a row's index entry. If an expired row has the same unique values, deletes that row first.
- * @returns Null on success, or the key of the row that already has these unique values.
+ * Writes a row's index entries. If an expired row has the same unique values, deletes it first.
+ * @returns Null on success. Otherwise it stops at the first unique values that another row has.
  */
-export function addEntry(
+export function addEntries(
   access: RowAccess,
   table: string,
   index: StoredIndex,
   rowKey: string,
-  { key, values }: IndexEntry,
-): string | null {
-  const owner = isExclusive(index, values) ? findOwner(access, table, key) : undefined;
-  if (owner !== undefined && owner !== rowKey) {
-    if (isPresent(access, owner)) return owner;
-    writeRow(access, table, owner, undefined);
+  entries: IndexEntries,
+): Conflict | null {
+  for (const [key, values] of entries) {
+    const owner = isExclusive(index, values) ? findOwner(access, table, key) : undefined;
+    if (owner !== undefined && owner !== rowKey) {
+      if (isPresent(access, owner)) return { values, key: decodeKey(owner) } as Conflict;
+      writeRow(access, table, owner, undefined);
+    }
+    access.write(key, Buffer.from(toPointer(table, rowKey), "latin1"));
   }
-  access.write(key, Buffer.from(toPointer(table, rowKey), "latin1"));
   return null;
 }
 

@@ -5,7 +5,7 @@ import {
   findOwner,
   isExclusive,
   isPresent,
-  toIndexEntry,
+  toIndexEntries,
 } from "../../data/tables/index-entries.js";
 import type { StoreDefinition } from "../../definition/definition.js";
 import { isStoreError, StoreRejection } from "../../definition/errors.js";
@@ -73,12 +73,14 @@ function* listUniqueEntries(
   if (stored === undefined) return;
   const value = after.getStructures(table).decode(stored);
   for (const index of before.catalog.tables.get(table)?.indexes ?? []) {
-    const entry = index.isUnique && toIndexEntry(table, index, rowKey, value);
-    if (!entry || entry instanceof Error || !isExclusive(index, entry.values)) continue;
-    const id = createHash("sha256").update(entry.key, "latin1").digest("base64url").slice(0, 22);
-    const owner = findOwner(before, table, entry.key);
-    const isTaken = owner !== undefined && owner !== rowKey && isPresent(before, owner);
-    yield { index: index.name, id, ...(isTaken && { owner: decodeKey(owner) }) };
+    const entries = index.isUnique ? toIndexEntries(table, index, rowKey, value) : [];
+    for (const [entryKey, values] of entries instanceof Error ? [] : entries) {
+      if (!isExclusive(index, values)) continue;
+      const id = createHash("sha256").update(entryKey, "latin1").digest("base64url").slice(0, 22);
+      const owner = findOwner(before, table, entryKey);
+      const isTaken = owner !== undefined && owner !== rowKey && isPresent(before, owner);
+      yield { index: index.name, id, ...(isTaken && { owner: decodeKey(owner) }) };
+    }
   }
 }
 
