@@ -180,6 +180,13 @@ describe("checkSchema", () => {
     const changed = user.extend({ age: z.number().default(0) });
     const defaulted = await check(withTables({ users: table(changed) }));
     expect(countHarm(defaulted)).toEqual({ "missing:users.age": 700 });
+    expect(listHarm(defaulted)[0]?.message).toContain("option backfill");
+    const filled = table(changed, { backfill: ["age"] });
+    const declared = await check(withTables({ users: filled }));
+    expect(listHarm(declared)).toEqual([]);
+    expect(declared.findings.map(({ name }) => name)).toContain("backfilled:users.age");
+    const unique = await check(withTables({ users: filled.unique("age", ["age"]) }));
+    expect(countHarm(unique)).toMatchObject({ "missing:users.age": 700 });
     const converted = await check(withTables({ sessions: table(z.coerce.string()) }));
     expect(listHarm(converted)).toEqual([finding("converted:sessions", "converts", { count: 2 })]);
   });

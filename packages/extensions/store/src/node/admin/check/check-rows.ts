@@ -11,7 +11,7 @@ import type { SchemaFinding } from "../../../definition/schema-check.js";
 import { hasFields, type Path, runSchema } from "../../../definition/validate.js";
 import type { ReadTransaction } from "../../../execution/executor/transaction.js";
 import { scanTable } from "./check-tables.js";
-import { createHarm, formatCount, Tally } from "./findings.js";
+import { createHarm, createNote, formatCount, Tally } from "./findings.js";
 
 /** Reads all rows of a store in batches, in key order. Each call starts again. */
 export type ReadRows = () => AsyncIterable<[string, Uint8Array][]>;
@@ -35,7 +35,9 @@ const effects = {
   changed: "The deploy changes the values of %.",
   orphaned: "The new code does not declare data in %. Declare it, or move it in a migration.",
   rejected: "The schema rejects %. Add a migration, or relax the schema.",
-  missing: "Stored rows lack the default of %, and reads do not add it. Add a migration.",
+  missing:
+    "Stored rows lack the default of %, and reads do not add it. List the field in the table's option backfill, or add a migration if it is nested or unique.",
+  backfilled: "The backfill writes the default of %. Until it ends, reads return rows without it.",
   converted: "The schema converts %, but reads return the stored value. Add a migration.",
 };
 type Effect = keyof typeof effects;
@@ -58,7 +60,7 @@ export async function checkRows(
   view: ReadTransaction,
   { tables, ownedTables }: StoreDefinition,
 ): Promise<SchemaFinding[]> {
-  const found = new Map<string, { message: string; tally: Tally }>();
+  const found = new Map<string, { effect: Effect; message: string; tally: Tally }>();
   function record(table: string, rowKey: string, differences: Iterable<Difference>): void {
     const counted = new Set<string>();
     for (const [effect, path, detail] of differences) {
@@ -69,7 +71,7 @@ export async function checkRows(
       if (counted.has(name)) continue;
       counted.add(name);
       const message = effects[effect].replace("%", () => subject);
-      const entry = found.get(name) ?? { message, tally: new Tally() };
+      const entry = found.get(name) ?? { effect, message, tally: new Tally() };
       found.set(name, entry);
       const place = path.map(String).join(".") || "value";
       entry.tally.add(() => `Row ${formatRowKey(rowKey)}: ${place}: ${detail}`);
@@ -97,18 +99,33 @@ export async function checkRows(
       const table = getTableName(rowKey);
       record(table, rowKey, compareStored(table, rowKey, old));
     }
-  for (const [table, { schema }] of Object.entries(tables)) {
+  for (const [table, { schema, indexes, backfill = [] }] of Object.entries(tables)) {
     if (schema === undefined) continue;
     const structures = view.getStructures(table);
+    // A backfill skips the rows whose default would violate a unique index.
+    const unique = indexes.flatMap(({ isUnique, fields }) => (isUnique ? fields : []));
+    const filled = backfill.filter((name) => !unique.some((path) => path.split(".")[0] === name));
+    const applyBackfill = ([effect, path, detail]: Difference): Difference => {
+      const isFilled =
+        effect === "missing" && path.length === 1 && filled.includes(String(path[0]));
+      return [isFilled ? "backfilled" : effect, path, detail];
+    };
     for (const { rowKey, stored } of scanTable(view, table))
       record(
         table,
         rowKey,
-        compareWithSchema(schema, () => structures.decode(stored)),
+        Array.from(
+          compareWithSchema(schema, () => structures.decode(stored)),
+          applyBackfill,
+        ),
       );
   }
-  return [...found].map(([name, { message, tally }]) =>
-    createHarm(name, `${formatCount(tally.count, "row")}: ${message}`, tally),
+  return [...found].map(([name, { effect, message, tally }]) =>
+    (effect === "backfilled" ? createNote : createHarm)(
+      name,
+      `${formatCount(tally.count, "row")}: ${message}`,
+      tally,
+    ),
   );
 }
 
