@@ -34,6 +34,7 @@ catalog:
   "@types/ws": 8.18.2
   "@vitest/coverage-v8": 4.1.12
   age-encryption: 0.3.1
+  arktype: 3.0.7
   bullmq: 6.9.0
   cbor-x: 1.6.9
   commander: 14.0.3

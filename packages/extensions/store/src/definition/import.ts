@@ -19,7 +19,7 @@ export interface ImportBatch {
    *
    * - `strict`: it must accept the value and return it unchanged.
    * - `coerce`: it must accept the value, and its output is stored.
-   * - `lenient`: it must accept the fields that it knows. The value is stored as it is.
+   * - `lenient`: it must accept the value, which is stored as it is, with any unknown fields.
    * - `none`: the value is stored as it is, even in a table that the code does not define.
    */
   readonly validation: "strict" | "coerce" | "lenient" | "none";
