@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { coordination } from "../../../../packages/extensions/coordination/src/index.js";
 import {
   type CommandContext,
@@ -12,7 +13,6 @@ import {
 import type { Build, InputKind, TableName } from "./generate-deploys.js";
 import { getTtl, type Input, type ModelRow, type Order } from "./model.js";
 import {
-  addRequired,
   createField,
   createSchema,
   createValue,
@@ -20,13 +20,17 @@ import {
   getInputShape,
   getRowShape,
   pickKnown,
+  repair,
 } from "./schemas.js";
 
 /** A write to one row. The code that runs it decides what the choices select. */
 export interface Write {
   readonly number: number;
-  /** `spread` passes the stored row back. `rebuild` passes only the fields that the code knows. */
-  readonly style: "spread" | "rebuild" | "reverse" | "delete";
+  /**
+   * `spread` passes the stored row back. `rebuild` passes only the fields that the code knows, and
+   * repairs them. `update` passes only the top-level fields that change.
+   */
+  readonly style: "spread" | "rebuild" | "update" | "reverse" | "delete";
   readonly table: TableName;
   readonly key: string;
   readonly fieldChoice: number;
@@ -84,10 +88,7 @@ function recordExpired(context: Context, build: Build): void {
 function edit(row: Fields, { number, style, fieldChoice, email }: Write, build: Build): Fields {
   const copy = structuredClone(row) as Fields & { lines: Fields[]; address: Fields };
   if (style === "reverse") return { ...copy, lines: copy.lines.reverse() };
-  // A line that is rebuilt and also changed is indistinguishable from a new one.
-  const choices = Object.entries(build.fields).filter(
-    ([path]) => style !== "rebuild" || !path.startsWith("lines."),
-  );
+  const choices = Object.entries(build.fields);
   const choice = choices[fieldChoice % (choices.length + 1)];
   if (choice === undefined) return { ...copy, email };
   const [first = "", nested] = choice[0].split(".");
@@ -95,6 +96,11 @@ function edit(row: Fields, { number, style, fieldChoice, email }: Write, build: 
   Object.assign(parent as Fields, { [nested ?? first]: createField(choice[1], number) });
   return copy;
 }
+
+const getChanges = (before: Fields, after: Fields): Fields =>
+  Object.fromEntries(
+    Object.entries(after).filter(([name, field]) => !isDeepStrictEqual(field, before[name])),
+  );
 
 function write(context: Context, input: Write, build: Build): void {
   const { db, now } = context;
@@ -113,14 +119,22 @@ function write(context: Context, input: Write, build: Build): void {
   }
   const shape = getRowShape(build);
   const created = { ...createValue(shape, number), email, team: `<t${number % 3}>` };
-  const passed = stored && style === "rebuild" ? (pickKnown(shape, stored) as Fields) : stored;
+  const passed = stored && style === "rebuild" ? repair(shape, pickKnown(shape, stored)) : stored;
+  const value = passed ? edit(passed as Fields, input, build) : created;
+  const parsed = Object(createSchema(shape, build.isStrict)["~standard"].validate(value));
+  const options = ttlMs ? { ttlMs } : undefined;
+  const subject = `build ${build.number}`;
   try {
-    rows.set(key, passed ? edit(passed, input, build) : created, ttlMs ? { ttlMs } : undefined);
+    if (stored && style === "update") rows.update(key, getChanges(stored, value), options);
+    else rows.set(key, value, options);
   } catch (error) {
     if (isStoreRejection(error)) return;
-    return db.violations.set("update", `build ${build.number} cannot write ${key}: ${error}`);
+    if (parsed.issues && Object(error).code === "OCTOPII_STORE_INVALID_VALUE") return;
+    return db.violations.set("update", `${subject} cannot write ${key}: ${error}`);
   }
-  const value = old ? edit(old.value, input, build) : created;
+  if (parsed.issues) db.violations.set("update", `${subject} wrote the invalid row ${key}`);
+  if (style === "rebuild" && !isDeepStrictEqual(rows.get(key), parsed.value))
+    db.violations.set("field", `${subject} left a field out of ${key}, which still has it`);
   const ttl = getTtl(old, now, ttlMs, build.tables[name] as number);
   db.model.set([name, key], { table: name, key, write: number, value, ...ttl });
 }
@@ -137,8 +151,11 @@ function migrate(
     const rows = getTable(context, row.table);
     const stored = rows?.get(row.key);
     if (stored === undefined) continue;
-    rows?.set(row.key, addRequired(getRowShape(build), { ...stored, format }) as Fields);
-    context.db.model.set(key, { ...row, value: { ...row.value, format } });
+    const shape = getRowShape(build);
+    const kept = (build.isStrict ? pickKnown(shape, stored) : stored) as Fields;
+    const value = repair(shape, { ...kept, format }) as Fields;
+    rows?.set(row.key, value);
+    context.db.model.set(key, { ...row, value });
   }
   return page.cursor;
 }

@@ -45,7 +45,9 @@ function drawOperation({ random, number }: GeneratorContext): Operation {
   }
   const input: Write = {
     number,
-    style: random.chance(1, 15) ? "delete" : random.pick(["spread", "rebuild", "reverse"] as const),
+    style: random.chance(1, 15)
+      ? "delete"
+      : random.pick(["spread", "rebuild", "update", "reverse"] as const),
     table: random.chance(1, 4) ? "notes" : "items",
     key: `k${random.below(8)}`,
     fieldChoice: random.below(1_000),

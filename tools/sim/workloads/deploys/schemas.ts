@@ -79,14 +79,16 @@ export function pickKnown(shape: Shape[string], value: unknown): unknown {
   return Object.fromEntries(known.map(([name, one]) => [name, pickKnown(shape[name] ?? {}, one)]));
 }
 
-/** Copies a value, and adds the required fields that it lacks. */
-export function addRequired(shape: Shape[string], value: unknown): unknown {
-  if (shape === "required") return value ?? "added";
-  if (typeof shape === "string") return value;
-  if (Array.isArray(shape)) return (value as unknown[]).map((item) => addRequired(shape[0], item));
+/** Copies a value, and replaces the fields that are missing or have another type. */
+export function repair(shape: Shape[string], value: unknown): unknown {
+  if (typeof shape === "string") {
+    const valid = createField(shape, 0);
+    return typeof value === typeof valid ? value : valid;
+  }
+  if (Array.isArray(shape)) return (value as unknown[]).map((item) => repair(shape[0], item));
   const fields = { ...(value as Fields) };
   for (const [name, field] of Object.entries(shape))
-    if (name in fields || field === "required") fields[name] = addRequired(field, fields[name]);
+    if (name in fields || field === "required") fields[name] = repair(field, fields[name]);
   return fields;
 }
 

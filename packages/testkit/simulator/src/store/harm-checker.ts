@@ -28,9 +28,8 @@ export class HarmChecker {
   record(rows: EngineReader, writer: StoreDefinition): void {
     const previous = this.#rows;
     this.#rows = new Map();
-    // With a schema, the store keeps unknown fields, so a field is only removed on purpose.
-    for (const [table, { isSystem, schema }] of Object.entries(this.#before.tables))
-      for (const [key, value] of isSystem || schema ? [] : readRows(rows, table)) {
+    for (const [table, { isSystem }] of Object.entries(this.#before.tables))
+      for (const [key, value] of isSystem ? [] : readRows(rows, table)) {
         const [row, fields] = [describeRow(table, key), new Set(listFields(value, table))];
         this.#rows.set(row, fields);
         if (writer !== this.#before) continue;
@@ -47,7 +46,8 @@ export class HarmChecker {
   check(rows: EngineReader, running: StoreDefinition): void {
     for (const [field, row] of this.#erased) {
       if (this.#oldFields.has(field)) continue;
-      const remedy = "Give the table a schema, or let the old code copy the stored row";
+      const remedy =
+        "First deploy code that changes the row with update(), because set() replaces it";
       throw new OracleViolation("lost field", `the old code erased ${field} in ${row}. ${remedy}.`);
     }
     const failed = readIndexes(rows).find(({ state }) => state === "failed");

@@ -24,6 +24,8 @@ const createSchema = (known: (keyof User)[], required: keyof User) => ({
 interface Changes {
   readonly users?: TableDefinition<User, number>;
   readonly plan?: string;
+  /** Whether `save` replaces an existing row instead of updating it. */
+  readonly replaces?: boolean;
   readonly job?: string;
   readonly version?: number;
   readonly migrate?: (user: User) => User;
@@ -43,7 +45,8 @@ function define(changes: Changes = {}) {
     tables,
     commands: {
       save: ({ db, enqueue }, id: number) => {
-        db.users.set(id, { email: `${id % 2}@example.com`, ...(plan && { plan }) });
+        const user = { email: `${id % 2}@example.com`, ...(plan && { plan }) };
+        if (changes.replaces || !db.users.update(id, user)) db.users.set(id, user);
         enqueue(job as "welcome", null, { delayMs: 2_000 });
       },
     },
@@ -89,16 +92,33 @@ describe("simulateDeploy", { timeout: 120_000 }, () => {
     expect(newCalls).toBeGreaterThan(0);
   });
 
+  it.each([
+    ["without", table<User, number>()],
+    ["with", withSchema(["email"])],
+  ])("fails for a field that the old code erases in a table %s a schema", async (_, users) => {
+    const before = define({ users, replaces: true });
+    await expect(
+      simulateDeploy(before, define({ plan: "free" }), { ...calm, seed: 3 }),
+    ).rejects.toThrow(
+      /^Seed 3 \(a full rollout that is rolled back\) failed: lost field: .* users\.plan in users\[/,
+    );
+  });
+
+  it("fails for a new value that stops the updates of the old code", async () => {
+    const validate = (value: unknown) =>
+      (value as User).plan ? { issues: [{ message: "no such plan" }] } : { value: value as User };
+    const before = define({
+      users: table<User, number>({ "~standard": { version: 1, validate } }),
+    });
+    await expect(
+      simulateDeploy(before, define({ plan: "pro" }), { ...calm, seed: 3 }),
+    ).rejects.toThrow("no such plan");
+  });
+
   const failingMigration = (): User => {
     throw new Error("no such column");
   };
   it.each<[string, People, number, RegExp]>([
-    [
-      "a field that the old code erases",
-      define({ plan: "free" }),
-      3,
-      /^Seed 3 \(a full rollout that is rolled back\) failed: lost field: .* users\.plan in users\[/,
-    ],
     [
       "a required field without a migration",
       define({ users: withSchema(["email", "plan"], "plan"), plan: "free" }),
