@@ -51,8 +51,7 @@ export const notebook = defineStore({
       enqueue("mailNote", key);
     },
     markMailed({ db }, key: NoteKey) {
-      const note = db.notes.get(key);
-      if (note) db.notes.set(key, { ...note, isMailed: true });
+      db.notes.update(key, { isMailed: true });
     },
   },
 

@@ -92,8 +92,7 @@ const store = defineStore({
     setWebhook: {
       input: z.object({ session, webhook: tenant.shape.webhook }),
       run({ db }, { session, webhook }) {
-        const { id, tenant } = authenticate(db, session);
-        db.tenants.set(id, { ...tenant, webhook });
+        db.tenants.update(authenticate(db, session).id, { webhook });
       },
     },
 
@@ -115,7 +114,7 @@ const store = defineStore({
         if (tenant.webhook)
           order.webhookJob = enqueue("webhook", order, { group: `${id}/${number}` });
         db.orders.set([id, number], order);
-        db.tenants.set(id, { ...tenant, lastOrder: number });
+        db.tenants.update(id, { lastOrder: number });
         return { number };
       },
     },

@@ -15,9 +15,10 @@ export const store = defineStore({
     deposit: {
       input: z.object({ account: name, amount }),
       run({ db }, { account, amount }) {
-        const { deposited, balance } = db.accounts.get(account) ?? { deposited: 0, balance: 0 };
-        db.accounts.set(account, { deposited: deposited + amount, balance: balance + amount });
-        return { balance: balance + amount };
+        const row = db.accounts.get(account) ?? { deposited: 0, balance: 0 };
+        const balance = row.balance + amount;
+        db.accounts.set(account, { ...row, deposited: row.deposited + amount, balance });
+        return { balance };
       },
     },
     transfer: {
@@ -25,7 +26,7 @@ export const store = defineStore({
       run({ db, reject, enqueue }, { from, to, amount }) {
         const source = db.accounts.get(from) ?? { deposited: 0, balance: 0 };
         if (source.balance < amount) return reject("NO_FUNDS", { balance: source.balance });
-        db.accounts.set(from, { ...source, balance: source.balance - amount });
+        db.accounts.update(from, { balance: source.balance - amount });
         const target = db.accounts.get(to) ?? { deposited: 0, balance: 0 };
         db.accounts.set(to, { ...target, balance: target.balance + amount });
         enqueue("notify", { account: to, amount });
