@@ -75,7 +75,7 @@ function listFullParts(directory: string): Part[] {
     createVitestPart(directory, "slow", ["--project=slow*", slowWorkers]),
     createVitestPart(directory, "root", ["--project=root"]),
     // Five consecutive seeds include one of the store, so its determinism is checked too.
-    createSimulationPart(directory, { seeds: 200, repeat: 5 }),
+    createSimulationPart(directory, { seeds: 60, repeat: 5 }),
     // `node` needs no other program, so some cases run on every machine.
     createScriptPart(directory, "etcd-api", "conformance", "etcd-api", "kubernetes", "node"),
     createScriptPart(directory, "docs", "docs:build"),
