@@ -1,5 +1,6 @@
-import { expect, it } from "vitest";
+import { expect, expectTypeOf, it } from "vitest";
 import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import type { FieldPath } from "../../src/definition/define-table.js";
 import { type Database, defineStore, missing, table } from "../../src/index.js";
 import { plain, startDirectory } from "./directory.js";
 
@@ -34,8 +35,7 @@ it("lists a row once for each distinct item, and as missing if it has none", asy
     rows.set("e", {});
     const { tag } = rows.by;
     const { cursor } = tag.page({ gte: ["x"], limit: 2 });
-    // @ts-expect-error A lookup takes an item.
-    expect(() => tag.keys({ prefix: [["x"]] })).toThrow("for the field tags[]");
+    expect(() => tag.keys({ prefix: [["x"] as never] })).toThrow("for the field tags[]");
     return [
       tag.keys({ prefix: ["x"] }),
       tag.keys({ prefix: [missing] }),
@@ -112,8 +112,9 @@ it("rejects what it cannot index", async () => {
 
 it("must be declared, for one array", () => {
   expect(() => posts.index("two", ["tags[]", "meta.slugs[]"])).toThrow('at most one "[]"');
-  // @ts-expect-error The fields of an item cannot be indexed.
-  expect(() => posts.index("inner", ["tags[].length"])).toThrow("at the end of a field");
-  // @ts-expect-error An array needs the brackets.
-  posts.index("plain", ["tags"]);
+  expect(() => posts.index("inner", ["tags[].length" as never])).toThrow("at the end of a field");
+  expectTypeOf<FieldPath<Post>>().toEqualTypeOf<"tags[]" | "year" | "meta.slugs[]">();
+  expectTypeOf<Posts["by"]["slug"]["find"]>().parameters.toEqualTypeOf<
+    [readonly [string | typeof missing]]
+  >();
 });
