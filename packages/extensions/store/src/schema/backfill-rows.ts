@@ -29,7 +29,7 @@ export function backfillRows(tx: Transaction, tables: Tables): void {
   const { rows, isAtEnd } = readStepRows(tx, from, end);
   for (const [rowKey, stored] of rows) {
     try {
-      tx.attemptIfSpace(() => fillRow(tx, table, tables[table], rowKey, stored));
+      tx.attemptIfSpace(() => fillRow(tx, table, tables[table]?.schema, backfill, rowKey, stored));
     } catch (error) {
       if (isStoreError(error, "OCTOPII_NO_SPACE")) throw error;
       if (isStoreError(error, "OCTOPII_TOO_LARGE") && tx.bytes > 0) return;
@@ -49,14 +49,15 @@ export function backfillRows(tx: Transaction, tables: Tables): void {
 function fillRow(
   tx: Transaction,
   table: string,
-  { schema, backfill = [] }: Partial<Tables[string]> = {},
+  schema: Tables[string]["schema"],
+  { fields }: StoredBackfill,
   rowKey: string,
   stored: Uint8Array,
 ): void {
   if (schema === undefined || getRowExpiry(tx, table, stored) <= tx.now) return;
   const structures = tx.getStructures(table);
   const row = structures.decode(stored) as Record<string, unknown>;
-  const absent = backfill.filter((field) => row[field] === undefined);
+  const absent = fields.filter((field) => row[field] === undefined);
   if (absent.length === 0) return;
   const { output, issues } = inspectStoredRow(table, schema, structures.decode(stored));
   if (issues.length > 0) throw new Error("The schema rejects the row.");

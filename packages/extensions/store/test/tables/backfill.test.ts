@@ -23,13 +23,11 @@ const define = (users: TableDefinition, release: number) =>
     },
     queries: {
       all: ({ db }) =>
-        db.users
-          .range()
-          .map(({ key, value }) => ({
-            ...value,
-            name: String(value.name).slice(0, 9),
-            expiry: db.users.getExpiry(key),
-          })),
+        db.users.range().map(({ key, value }) => ({
+          ...value,
+          name: String(value.name).slice(0, 9),
+          expiry: db.users.getExpiry(key),
+        })),
     },
   });
 
@@ -85,6 +83,16 @@ describe("a backfill", () => {
     await run(leader().commands.put([[4, { name: "late" }]]));
     const late = expect.objectContaining({ id: expect.any(Number) });
     expect(await deploy(after, 2, [1, 2, 3])).toEqual([...filled, late]);
+  });
+
+  it("leaves out a field that only a canary lists, even if the canary leads", async () => {
+    const { restart, deploy, leader, stored } = await start([{ name: "a" }]);
+    const tagged = user.extend({ tag: z.string().default("new") });
+    await restart(1, define(table(tagged, { ttlMs, backfill: ["id", "tag"] }), 3));
+    await deploy(after, 2, [2]);
+    const filled = await deploy(after, 2, [3]);
+    expect(leader().cluster.id).toBe(1);
+    expect(filled).toEqual([{ ...stored[0], id: expect.any(Number) }]);
   });
 
   it("needs a schema and top-level fields", () => {
