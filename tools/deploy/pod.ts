@@ -67,7 +67,7 @@ export async function startPod(
       join(import.meta.dirname, "start-pod.sh"),
       ...[createRoot(name, ip), name, `${runAsUser}:${runAsGroup}`],
       ...["env", "-i", "PATH=/node/bin", `HOSTNAME=${name}`, ...listVariables(name)],
-      ...["node", "/checkout/packages/cli/dist/main.js", ...args],
+      ...["node", "/checkout/packages/extensions/cli/dist/main.js", ...args],
     ],
     { stdio: ["pipe", "pipe", "inherit"] },
   );
