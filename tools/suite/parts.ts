@@ -68,7 +68,7 @@ function listFastParts(directory: string): Part[] {
 /** Returns the parts of `pnpm test:full`, which does not repeat those of `pnpm test`. */
 function listFullParts(directory: string): Part[] {
   // Many slow tests wait for processes and real timeouts. More workers keep the cores busy.
-  const slowWorkers = `--maxWorkers=${availableParallelism() + 3}`;
+  const slowWorkers = `--maxWorkers=${availableParallelism() + 2}`;
   return [
     build,
     createCheckPart(listChecks().filter((name) => !fastChecks.includes(name))),

@@ -16,6 +16,13 @@ export default class TallyReporter implements Reporter {
     this.#file = typeof outputFile === "string" ? outputFile : outputFile?.tally;
   }
 
+  /** Prints a failure at once, because Vitest reports it only after a run of many minutes. */
+  onTestCaseResult(test: TestCase): void {
+    const { state, errors } = test.result();
+    const name = `${basename(test.module.moduleId)}: ${test.fullName}`;
+    if (state === "failed") console.error(`\nFailed: ${formatFailure(name, errors)}`);
+  }
+
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
     if (this.#file !== undefined)
       writeFileSync(this.#file, JSON.stringify(countResults(modules, unhandled)));
