@@ -25,6 +25,7 @@ const mug = { sku: "mug", count: 1 };
 const nested = z.object({ item: item.optional() });
 const status = z.object({ state: z.enum(["open"]), count: z.number() });
 const sorted = z.array(item).transform((all) => all.sort((a, b) => a.count - b.count));
+const inCents = z.number().transform((euros) => euros * 100);
 const more = { ...wrapped, count: 2 };
 const held = { state: "held", count: 1 };
 
@@ -88,11 +89,17 @@ describe("set on a row that other code wrote", () => {
     [/isWrapped: The schema changes or moves this item/, sorted, [wrapped, mug], [more, mug]],
     [
       /by: The schema changes or moves this item/,
-      z.array(item.partial()).transform((all) => all.reverse()),
+      z
+        .array(item.partial())
+        .transform((all) => all.sort((a, b) => (b.count ?? 0) - (a.count ?? 0))),
       [{ by: 1 }],
       [{ by: 1 }, tea],
     ],
-    [/count: Unknown field/, item.transform(({ sku }) => ({ sku })), undefined, tea],
+    [/count: Unknown field/, item.partial().transform(({ sku }) => ({ sku })), undefined, tea],
+    [/mail: .*its own output/, item.extend({ mail: z.email().default("") }), undefined, tea],
+    [/count: .*its own output/, item.extend({ count: z.number().transform(String) }), mug, tea],
+    [/changes its own output/, item.extend({ count: inCents }), undefined, tea],
+    [/Gift/, nested, undefined, { item: Object.assign(new (class Gift {})(), wrapped) }],
   ])("fails with %s, and changes nothing", (message, schema, stored, written) => {
     const rows = open(schema, stored);
     expect(() => rows.set("a", written)).toThrow(message);

@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from "node:util";
 import { getErrorMessage } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { hasFields, type Issue, isKept, type Path, runSchema } from "../../definition/validate.js";
+import { encodeValue } from "../encoding/values.js";
 
 /** How a row compares with its table's schema. */
 interface Inspection {
@@ -11,10 +13,33 @@ interface Inspection {
   readonly unknownFields: readonly Path[];
 }
 
-/** Runs a table's schema without throwing for an invalid row. */
+/**
+ * Runs a table's schema without throwing for an invalid row.
+ * @throws {StoreError} `INVALID_VALUE` if the schema converts a row that is not plain data.
+ */
 export function inspectRow(table: string, schema: StandardSchema, row: unknown): Inspection {
   const { output, issues } = runSchema(`Table ${table}`, schema, row);
-  return { output, issues, unknownFields: listStripped(row, output) };
+  if (isDeepStrictEqual(row, output)) return { output, issues, unknownFields: [] };
+  // Refuse class instances, which a schema would copy without their unknown fields.
+  encodeValue(row, `A value of table ${table}`);
+  const unknownFields = listStripped(row, output);
+  const unstable = checkOutput(table, schema, output);
+  if (unstable.length === 0) return { output, issues, unknownFields };
+  return { output: row, issues: unstable, unknownFields: [] };
+}
+
+/** Each update runs the schema on its earlier output, which must then pass and stay the same. */
+function checkOutput(table: string, schema: StandardSchema, output: unknown): Issue[] {
+  const again = runSchema(`Table ${table}`, schema, output);
+  if (!isDeepStrictEqual(again.output, output)) {
+    const message =
+      "The schema changes its own output, so each update would change the row. Convert the value in the handler";
+    return [{ path: [], message }];
+  }
+  return again.issues.map(({ path, message }) => ({
+    path,
+    message: `The schema rejects its own output. Correct its default or transform (${message})`,
+  }));
 }
 
 /** Like {@link inspectRow}. A refinement may throw on what other code wrote, which is an issue. */
