@@ -2,7 +2,13 @@ import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
 import { checkSchema, type SchemaCheck, type SchemaCheckOptions } from "../../src/admin.js";
-import { type CommandContext, defineStore, type StoreDefinition, table } from "../../src/index.js";
+import {
+  type CommandContext,
+  defineModule,
+  defineStore,
+  type StoreDefinition,
+  table,
+} from "../../src/index.js";
 
 const hourMs = 3_600_000;
 const user = z.object({ email: z.string(), team: z.string(), tags: z.array(z.string()) });
@@ -103,6 +109,32 @@ describe("checkSchema", () => {
     expect(countHarm(smaller)).toEqual({ "orphaned:users.tags": 700, "orphaned:sessions": 2 });
   });
 
+  it("checks array indexes, and stops at a backfill that would skip the rows", async () => {
+    const { check } = await start();
+    const harmOf = async (users: unknown) => countHarm(await check(withTables({ users })));
+    const coded = user.extend({ codes: z.array(z.string()).default(["a"]) });
+    const unique = table(coded, { backfill: ["codes"] }).unique("code", ["codes[]"]);
+    expect(await harmOf(unique)).toEqual({ "missing:users.codes": 700 });
+    const invalid = table(user.extend({ cc: z.email().default("") }), { backfill: ["cc"] });
+    expect(await harmOf(invalid)).toEqual({ "rejected:users.cc": 700 });
+    const indexed = table(user)
+      .unique("tag", ["tags[]"])
+      .index("team", ["team[]"] as never);
+    expect(await harmOf(indexed)).toEqual({ "index:users.team": 700 });
+  });
+
+  it("stops when a table with rows passes to a module, or from one", async () => {
+    const include = [defineModule({ tables: { users: table<number>() } })];
+    const modular = define({ tables: { sessions: tables.sessions }, include });
+    const { cluster, check } = await start();
+    expect(countHarm(await check(modular))).toEqual({ "reassigned:users": 700 });
+    await cluster.powerCycle([1, 2, 3], 0, modular);
+    await cluster.elect();
+    await cluster.world.runFor(4_000);
+    expect(countHarm(await check(modular))).toEqual({});
+    expect(countHarm(await check(define()))).toEqual({ "reassigned:users": 700 });
+  });
+
   it("does not blame a deploy for a table that the running code lacks too", async () => {
     const { cluster, check } = await start();
     const smaller = define({ tables: { users: tables.users } });
@@ -137,7 +169,9 @@ describe("checkSchema", () => {
     const { check } = await start();
     const next = define({ onElected: ({ db }: CommandContext) => db.sessions?.set("default", 2) });
     expect(countHarm(await check(next))).toEqual({ "changed:sessions": 1 });
-    expect(countHarm(await check({ ...next, ownedTables: ["sessions"] }))).toEqual({});
+    expect(countHarm(await check({ ...next, ownedTables: ["sessions"] }))).toEqual({
+      "reassigned:sessions": 2,
+    });
   });
 
   it("bounds the findings for rows with arbitrary field names", async () => {

@@ -1,14 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
-import { formatValue, getErrorMessage } from "@octopii/common";
+import { formatValue } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { getTableName } from "../../../data/encoding/keys.js";
 import type { Structures } from "../../../data/encoding/structures.js";
 import type { Catalog } from "../../../data/machine/catalog.js";
 import { getRowExpiry } from "../../../data/tables/expiries.js";
 import { formatRowKey } from "../../../data/tables/index-entries.js";
+import { inspectStoredRow } from "../../../data/tables/inspect-row.js";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import type { SchemaFinding } from "../../../definition/schema-check.js";
-import { hasFields, type Path, runSchema } from "../../../definition/validate.js";
+import { hasFields, type Path } from "../../../definition/validate.js";
 import type { ReadTransaction } from "../../../execution/executor/transaction.js";
 import { scanTable } from "./check-tables.js";
 import { createHarm, createNote, formatCount, Tally } from "./findings.js";
@@ -24,6 +25,8 @@ export interface EarlierState {
   readonly structures: ReadonlyMap<string, Structures>;
   /** Whether the running code can read a table. */
   isDeclared(table: string): boolean;
+  /** Whether the new code gives a table to a module, or takes it from one. */
+  isReassigned(table: string): boolean;
 }
 
 /** What a deploy can do to a row. `%` stands for the table or field. */
@@ -34,6 +37,8 @@ const effects = {
   dropped: "The deploy removes data from %.",
   changed: "The deploy changes the values of %.",
   orphaned: "The new code does not declare data in %. Declare it, or move it in a migration.",
+  reassigned:
+    "The rows of % pass to or from a module, which may read them differently. Rename the table.",
   rejected: "The schema rejects %. Add a migration, or relax the schema.",
   missing:
     "Stored rows lack the default of %, and reads do not add it. List the field in the table's option backfill, or add a migration if it is nested or unique.",
@@ -89,6 +94,7 @@ export async function checkRows(
     if (expiresAt < expiredAt) yield ["shortened", [], `Expires in ${expiresAt - view.now} ms`];
     if (!Object.hasOwn(tables, table) && earlier.isDeclared(table))
       yield ["orphaned", [], "Kept, but unreachable"];
+    if (earlier.isReassigned(table)) yield ["reassigned", [], "Kept for another owner"];
     // A module updates its own rows at every election, with or without a deploy.
     if (ownedTables.includes(table) || tables[table]?.isSystem) return;
     if (Buffer.compare(old, stored) !== 0)
@@ -104,7 +110,9 @@ export async function checkRows(
     const structures = view.getStructures(table);
     // A backfill skips the rows whose default would violate a unique index.
     const unique = indexes.flatMap(({ isUnique, fields }) => (isUnique ? fields : []));
-    const filled = backfill.filter((name) => !unique.some((path) => path.split(".")[0] === name));
+    const filled = backfill.filter(
+      (name) => !unique.some((path) => path.split(/[.[]/)[0] === name),
+    );
     const applyBackfill = ([effect, path, detail]: Difference): Difference => {
       const isFilled =
         effect === "missing" && path.length === 1 && filled.includes(String(path[0]));
@@ -115,7 +123,7 @@ export async function checkRows(
         table,
         rowKey,
         Array.from(
-          compareWithSchema(schema, () => structures.decode(stored)),
+          compareWithSchema(table, schema, () => structures.decode(stored)),
           applyBackfill,
         ),
       );
@@ -130,15 +138,14 @@ export async function checkRows(
 }
 
 /** @param decode - Returns a new copy of the row, because a schema may change its argument. */
-function compareWithSchema(schema: StandardSchema, decode: () => unknown): Iterable<Difference> {
-  try {
-    const { output, issues } = runSchema("The table", schema, decode());
-    if (issues.length === 0) return compareValues(decode(), output, bySchema, []);
-    return issues.map(({ path, message }) => ["rejected", path, message]);
-  } catch (error) {
-    // A refinement may throw on what other code wrote.
-    return [["rejected", [], getErrorMessage(error)]];
-  }
+function compareWithSchema(
+  table: string,
+  schema: StandardSchema,
+  decode: () => unknown,
+): Iterable<Difference> {
+  const { output, issues } = inspectStoredRow(table, schema, decode());
+  if (issues.length === 0) return compareValues(decode(), output, bySchema, []);
+  return issues.map(({ path, message }) => ["rejected", path, message]);
 }
 
 function* compareValues(

@@ -125,6 +125,9 @@ const refuse = (finding: SchemaFinding): SchemaCheck => ({
   findings: [finding],
 });
 
+const isOwned = ({ tables }: Manifest, table: string): boolean =>
+  tables.get(table)?.owner !== undefined;
+
 /** Takes the copy through the stages of a rollout, and compares it with its earlier state. */
 async function rehearse(rehearsal: Rehearsal, manifest: Manifest): Promise<SchemaCheck> {
   const { readRows, copy, definition } = rehearsal;
@@ -140,6 +143,10 @@ async function rehearse(rehearsal: Rehearsal, manifest: Manifest): Promise<Schem
     catalog: start.catalog,
     structures: new Map([...countsBefore.keys()].map((name) => [name, start.getStructures(name)])),
     isDeclared: (table: string) => members.size === 0 || running.has(table),
+    isReassigned: (table: string) =>
+      members.size > 0 &&
+      manifest.tables.has(table) &&
+      isOwned(manifest, table) !== [...members.values()].some((one) => isOwned(one, table)),
   };
   await startCanary(copy, manifest, stored.version);
   const findings: SchemaFinding[] = [];
