@@ -18,7 +18,17 @@ it("has simulator mutants in every package that the simulator runs", () => {
   const simulated = mutants.filter(({ profile }) => profile !== undefined);
   expect(simulated.length).toBeGreaterThanOrEqual(40);
   expect(new Set(simulated.map(getPackage))).toEqual(
-    new Set(["raft", "raft-server", "walrus", "core", "rpc", "shipping-lane", "common", "store", "coordination"]),
+    new Set([
+      "raft",
+      "raft-server",
+      "walrus",
+      "core",
+      "rpc",
+      "shipping-lane",
+      "common",
+      "store",
+      "coordination",
+    ]),
   );
 });
 

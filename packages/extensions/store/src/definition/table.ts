@@ -179,7 +179,10 @@ export interface Table<Value, K extends Key = string, Indexes = unknown>
    *   errors of `set`.
    */
   update(key: K, changes: Changes<Value>, options?: ExpiryOptions): boolean;
-  /** Lets a row expire `ttlMs` from now, or never for Infinity. Returns whether it exists. */
+  /**
+   * Lets a row expire `ttlMs` from now, or never for Infinity. Returns whether it exists.
+   * @throws {StoreError} `INVALID_VALUE` if the table's schema rejects the row.
+   */
   expire(key: K, ttlMs: number): boolean;
   /** Deletes a row, and returns whether it existed. */
   delete(key: K): boolean;

@@ -106,6 +106,11 @@ describe("set on a row that other code wrote", () => {
     expect(rows.get("a")).toEqual(stored);
   });
 
+  it("changes the TTL only of a row that the schema accepts", () => {
+    expect(open(item, wrapped).expire("a", 1_000)).toBe(true);
+    expect(() => open(status, held).expire("a", 1_000)).toThrow(/state: /);
+  });
+
   it("deletes a row that the schema rejects", () => {
     expect(open(status, held).delete("a")).toBe(true);
   });

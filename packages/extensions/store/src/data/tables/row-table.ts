@@ -106,6 +106,8 @@ export class RowTable<Value, K extends Key>
     const rowKey = encodeKey(table, key);
     const stored = access.reader.get(rowKey);
     if (!this.recordRead(stored, false)) return false;
+    const schema = this.#definition?.schema;
+    if (schema !== undefined) validateRow(access, { table, rowKey, schema }, this.get(key));
     writeRow(access, table, rowKey, withoutExpiry(stored), { expiry: this.#getNewExpiry(ttlMs) });
     return true;
   }
