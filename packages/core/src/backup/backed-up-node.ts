@@ -31,7 +31,7 @@ export function createBackupHost(context: BackupSettings): BackupHost {
     memberCount: config.members.length,
     dependencies,
     async readClusterId() {
-      // Opening the directory reports a file that cannot be read.
+      // Ignore an unreadable file here, because opening the directory reports it later.
       const identity = await readIdentity(dependencies.fileSystem, config.directory).catch(
         () => null,
       );
@@ -68,7 +68,7 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
     status: () => group.raft.status(),
     getClusterTime: () => timekeeper.now(),
     readEntries: (from, to) => group.history.read(from, to),
-    // Beyond this size, a gap in the backup is better than a full disk.
+    // Stop retaining at `maxCatchUpBytes`, because a gap in the backup is better than a full disk.
     retainLog: (index) =>
       group.raft.retainLog(wal.status().liveBytes < maxCatchUpBytes ? index : Infinity),
     expectConsistentLog: () => group.expectConsistentLog(),

@@ -51,7 +51,7 @@ export class Bootstrapper {
   #listenUntil: number;
   /** Whether discovery cannot rule out that a replica has data. */
   #needsProbe: boolean;
-  /** Until then, a member of an earlier cluster ends the one that this node has created alone. */
+  /** Before this time, a peer of an earlier cluster retracts the one that this node created. */
   #provisionalUntil = Number.NEGATIVE_INFINITY;
   #isClosed = false;
   #timer: Timer | null = null;
@@ -78,7 +78,7 @@ export class Bootstrapper {
     this.#listenUntil =
       clock.now() + (mayHaveGrown || this.#needsProbe ? twoElectionTimeoutsMs : 0);
     const isAlone = this.#initialIds.length === 1 && !this.isRestored;
-    // A node that has listened keeps its cluster, and the writes that it acknowledges afterwards.
+    // A node that first listens for other members never retracts a cluster once it is created.
     const provisionalMs = isAlone && startsAtOnce(config) ? twoElectionTimeoutsMs : 0;
     this.#protocol = new BootstrapProtocol(
       {

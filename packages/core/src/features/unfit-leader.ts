@@ -14,8 +14,8 @@ import { isImpaired } from "../replication/storage-alarms.js";
 type Parts = HandoverParts & Pick<Components, "events">;
 
 /**
- * Moves the leadership from a node that cannot do the work to a voter that can. Without such a
- * voter the node keeps leading, so that an operator can still skip an entry.
+ * Moves the leadership away from a node that cannot apply commands, take a snapshot or read its
+ * log. Without a fitter voter the node keeps leading, so that an operator can still skip an entry.
  */
 export class UnfitLeaderRelief implements Feature {
   readonly #context: HandoverSettings;

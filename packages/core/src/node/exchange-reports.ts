@@ -39,7 +39,7 @@ interface ReportExchange extends Feature {
 
 /**
  * Sends the features' reports to each other member in one message per round, and passes on the
- * ones that arrive. A lost report is made up for by the next one.
+ * ones that arrive. A lost report is not resent, because the next one replaces it.
  */
 export function exchangeReports(
   { id, cluster }: NodeConfig,

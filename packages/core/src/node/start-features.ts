@@ -61,7 +61,7 @@ export function startFeatures(
     for (const feature of features) feature.runRound();
   };
   polls.setTimer(roundMs, runRound);
-  // These wait for the disk or the network, so they keep their own time.
+  // These wait for the disk or the network, so they use their own timers.
   const diskMonitor = new DiskMonitor(context, parts);
   expireLog(context, { ...parts, backup });
   const joining = startJoining(context, parts);

@@ -136,7 +136,7 @@ export function resolveNodeOptions(given: NodeOptions, hasTransport: boolean): N
     address,
     listenAddress: options.listenAddress ?? address,
     transportOptions: { ...own.transportOptions },
-    // Only a node that runs has one; see `createEmbeddedNode`.
+    // `createEmbeddedNode` sets this, because it needs the dependency `continuousBackup`.
     backup: null,
     requestTimeoutMs: raftConfig.requestTimeoutMs,
     // An election is usually over by then.

@@ -54,13 +54,15 @@ export class CommandScreen {
     let entry = data;
     if ("command" in envelope) {
       const header = data.subarray(0, data.length - envelope.command.length);
-      // A command that is not screened is left out, because a pending entry may open its session.
+      // Log only the header of a command that is a duplicate or has no open session. A pending
+      // entry may open that session, and the command would then be applied unscreened.
       entry =
         inSession && !this.#sessions.isNew(envelope)
           ? header
           : concatBytes([header, this.#screen(plainView(envelope.command), isIdle, logger)]);
     }
-    // Raft gets no limits, because it would drop a command that later ones were screened after.
+    // Do not give Raft the caller's timeout or signal. It would drop the command, although later
+    // ones were screened on its result.
     const proposed = this.#track(key, raft.propose(entry, { timeoutMs: maxCallTimeoutMs }));
     const waitMs = Math.min(timeoutMs, maxCallTimeoutMs);
     const limited = settlesWithin(proposed, waitMs, scheduler).then((isSettled) => {

@@ -245,7 +245,7 @@ export class RaftGroup {
 /** @param logger - Null during the start, which fails with an error of its own. */
 function reportCorruptLog(checkpointer: Checkpointer | null, logger: Logger | null): void {
   checkpointer?.reportCorruptLog();
-  // The WAL's own error advises a backup, because it knows of no other copy.
+  // Log the remedy for a cluster, because the WAL's own error only advises restoring a backup.
   logger?.error(
     {},
     "The log is corrupt; the next start quarantines it, and the other voters repair this node if they have a quorum",

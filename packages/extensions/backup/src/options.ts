@@ -28,7 +28,7 @@ const isOtherUrl = (text: string): boolean =>
 
 const backupTable: OptionTable<BackupConfig> = {
   destination: [undefined, aDestination],
-  // The message of a rule would quote the key.
+  // The keys have no rule here, because a rule's error message would quote them.
   publicKey: [undefined, anything],
   privateKey: [undefined, anything],
   retentionMs: [7 * 24 * 3_600_000, integer(1_000)],

@@ -13,7 +13,7 @@ import { decodeConfigurationChange, maxChangeContextBytes } from "@octopii/raft/
 import type { MemberAddress } from "../network/peers/peers.js";
 import { maxAddressBytes } from "./address-rule.js";
 
-/** Part of `ChunkReader`, of which each package bundles its own copy. */
+/** The methods of `ChunkReader` that are used here. Each package bundles its own such class. */
 interface FieldReader {
   expect(length: number): Promise<Uint8Array>;
   expectVersion(items: string, expected: number): Promise<void>;

@@ -257,7 +257,7 @@ function guardPeers(
   },
 ): void {
   const { node, peers, network, book, bootstrap, clock } = parts;
-  // An election is usually over by then.
+  // Five election timeouts without a leader are more than an ordinary election takes.
   const nonMemberDelayMs = 5 * raft.electionTicks * raft.tickMs;
   let leaderlessSince: number | null = clock.now();
   const hasCluster = (): boolean => bootstrap.identity.clusterId !== 0;

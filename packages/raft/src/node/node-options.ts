@@ -25,8 +25,8 @@ export interface RaftNodeOptions extends RaftOptions {
   /**
    * Take a snapshot after applying this many entries. Default 100,000; 0 disables it. After a
    * snapshot of 64 MiB or more, this and `snapshotBytes` also wait for a fifth of its size in
-   * entries. To take their snapshots at different times, voters with higher IDs wait for up to
-   * twice the entries, or for as little as half of `snapshotBytes`.
+   * entries. To take their snapshots at different times, voters with higher IDs use up to twice
+   * this number, and as little as half of `snapshotBytes`.
    */
   readonly snapshotThreshold?: number;
   /** Take a snapshot after applying this many bytes of entries. Default 256 MiB; 0 disables it. */

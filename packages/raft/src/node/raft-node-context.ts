@@ -183,7 +183,7 @@ export class RaftNodeContext<Result> {
     this.dependencies.logger?.error({ error, index }, "Failed to read entries for a follower");
     this.#emit({ type: "logUnreadable", index, error });
     if (this.#snapshots === null || this.dependencies.stateMachine.snapshot === undefined) return;
-    // Retained entries would stay, so every retry of the read would take a snapshot in vain.
+    // Take no snapshot if the entries are retained, because it could not compact them.
     if (index > this.#snapshots.retainedIndex) return;
     this.#snapshots.dropTrailingOnce(false);
     this.snapshotCalls.due();

@@ -73,7 +73,7 @@ export class ConnectionPool {
   readonly #links = new Map<string, Link>();
   readonly #dials = new Map<string, Promise<Link>>();
   readonly #backoffs = new Map<string, Backoff>();
-  /** Until when each abandoned address is skipped, or with round robin each failed one. */
+  /** When each address may be used again after it was abandoned or, with round robin, failed. */
   readonly #skippedUntil = new Map<string, number>();
   readonly #moveListeners = new Set<() => void>();
   /** Whether any server has ever accepted a connection. */

@@ -82,7 +82,7 @@ export class BatchTarget implements Target {
   async publish(): Promise<void> {
     const { entries, root, directories, unlock } = this.#options;
     await (this.#single?.commit() ?? this.#writeFiles());
-    // Includes skipped entries: an attempt that crashed may not have made them durable.
+    // Fsync the parents of skipped entries too, because an attempt that crashed may not have.
     const parents = new Set(entries.map((entry) => dirName(resolveEntry(root, entry))));
     try {
       await forEachConcurrently([...parents], fileConcurrency, (path) => directories.sync(path));

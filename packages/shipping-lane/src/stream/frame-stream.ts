@@ -229,7 +229,7 @@ export class ReceiptSender {
 
 /** Writes a receipt for 0 bytes to a stream that is not being read yet, if its buffer has room. */
 export function sendEmptyReceipt(stream: Stream): void {
-  // The callback is set only while the buffer is full.
+  // `onDrain` is set only while the send buffer is full.
   if (stream.onDrain !== null) return;
   try {
     if (stream.write(encodeCount("receipt", 0))) return;

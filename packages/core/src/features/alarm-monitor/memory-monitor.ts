@@ -17,7 +17,7 @@ const limits = [
 export class MemoryMonitor {
   readonly #alarms: Alarms;
   #roundsLeft = 0;
-  /** Less data cannot raise the alarm. */
+  /** The smallest size of the data that can raise the alarm. */
   #minDataBytes = 0;
 
   constructor(alarms: Alarms) {

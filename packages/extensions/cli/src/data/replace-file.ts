@@ -62,7 +62,7 @@ export async function replaceFile(
   const temporary = `${path}.${randomUUID().slice(0, 8)}.partial`;
   await withTemporaryPath(temporary, signal, async () => {
     const file = await open(temporary, "wx", 0o600).catch((cause: NodeJS.ErrnoException) => {
-      // The message of `cause` names the temporary file.
+      // Describe the errno instead of quoting `cause`, whose message names the temporary file.
       const reason =
         getSystemErrorMap()
           .get(cause.errno ?? 0)

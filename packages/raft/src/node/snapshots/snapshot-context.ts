@@ -223,7 +223,7 @@ export class Watchdog {
     );
   }
 
-  /** Gives `work` as long as a sync, because it cannot report its progress either. */
+  /** Awaits `work` for up to `snapshotSyncMs`, because like an fsync it reports no progress. */
   async capture<Value>(work: PromiseLike<Value>): Promise<Value> {
     const { syncMs } = this.#timeouts;
     this.#rearm(syncMs, `snapshot() did not settle within snapshotSyncMs, ${syncMs} ms.`);

@@ -4,7 +4,7 @@ import os from "node:os";
 /** Changes the year, the month, the day, the weekday, the hour and the minute. */
 const clockShiftMs = ((400 * 24 + 13) * 60 + 31) * 60_000;
 
-/** Each function makes this process resemble another replica's, and returns its own undoing. */
+/** Each function makes this process resemble another replica's, and returns an undo function. */
 const changes: Record<Difference, () => () => void> = {
   clock() {
     const real = Date;

@@ -18,8 +18,8 @@ import { type Recording, type StateMachineTestOptions, TestReplica } from "./tes
  *
  * - `rejection`: a rejected command changes nothing.
  * - `equal replicas`: other batch boundaries, a later time and `reset` make no difference.
- * - `clock`, `time zone` and `process`: nor do another date, zone, process ID, host name and
- *   environment. They are changed for the whole process while commands run.
+ * - `clock`, `time zone` and `process`: another date, zone, process ID, host name and environment
+ *   make no difference. They are changed for the whole process while commands run.
  * - `rollback`: `batch.rollback` undoes its batch.
  * - `restore`: a snapshot replaces an older or newer state, whatever its chunk boundaries.
  * - `snapshot during writes`: later commands do not change a `SnapshotView`.

@@ -283,10 +283,7 @@ function createEndpoint<D extends StoreDefinition>(
   return { track, close: () => store.close() };
 }
 
-/**
- * Converts the expected errors of a store to those that `Operations` understands. They include
- * `INDEX_NOT_READY`, because a query can run before a leader has built the index.
- */
+/** Converts the expected errors of a store to those that `Operations` understands. */
 export function toCoreError(error: unknown): unknown {
   if (isStoreRejection(error)) return new Rejection(error.message);
   if (!isStoreError(error)) return error;

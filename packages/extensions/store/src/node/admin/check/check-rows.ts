@@ -53,7 +53,7 @@ type Sides = readonly [onlySecond: Effect, onlyFirst: Effect, both: Effect];
 const byDeploy: Sides = ["added", "dropped", "changed"];
 const bySchema: Sides = ["missing", "orphaned", "converted"];
 
-/** Rows that are records have any number of field names. Further findings name only the table. */
+/** Findings beyond this name only the table, because a dictionary has any number of fields. */
 const maxFieldFindings = 200;
 
 /**
