@@ -420,7 +420,7 @@ function printEtcdHint(
   const endpoints = cluster.members.map(({ id }) => getEtcdAddress(firstPort, id));
   const files = { cacert: authority.certificate, cert: client.certificate, key: client.privateKey };
   const flags = Object.entries(isInsecure ? {} : files).map(
-    ([name, path]) => ` --${name} ${shortPath(path)}`,
+    ([name, path]) => ` --${name} ${quoteForShell(shortPath(path))}`,
   );
   view.printMessage(
     ` Try: etcdctl --endpoints ${endpoints.join()}${flags.join("")} endpoint status`,

@@ -21,8 +21,13 @@ it("serves the etcd API with mutual TLS beside the key-value store", async () =>
     await run.ended;
   });
   await run.seen(/^ node +role /m);
-  const read = (flag: string) =>
-    readFileSync(new RegExp(`etcdctl .*--${flag} (\\S+)`).exec(run.output.stdout)?.[1] ?? "");
+  const read = (flag: string) => {
+    // A path with a space is quoted.
+    const match = new RegExp(`etcdctl .*--${flag} (?:["'](.+?)["']|(\\S+))`).exec(
+      run.output.stdout,
+    );
+    return readFileSync(match?.[1] ?? match?.[2] ?? "");
+  };
   const put = (identity: object) =>
     new Promise((resolve, reject) => {
       const options = { method: "POST", ca: read("cacert"), agent: false, ...identity };
