@@ -167,5 +167,7 @@ test("names the remedy for a corrupt last frame, which keeps the earlier ones", 
   const fileSystem = createDisk(flip(bytes, end - 3, 1));
   await expect(openWalrus(options, { fileSystem })).rejects.toThrow(/interrupted write.*repair/);
   expect((await repairWalrus("/log", {}, { fileSystem })).newLogId).not.toBeNull();
+  await expect(recover(fileSystem)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_DATA_LOSS" });
+  await repairWalrus("/log", { acceptLoss: true }, { fileSystem });
   expect(await recover(fileSystem)).toBe(before);
 });

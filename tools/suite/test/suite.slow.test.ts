@@ -87,7 +87,7 @@ it("leaves fast tests in every package that has tests", () => {
 it("runs every test file in exactly one part of the fast and full tiers", async () => {
   const parts = [...(tiers.fast?.(directory) ?? []), ...(tiers.full?.(directory) ?? [])];
   const projects = parts.flatMap(({ command }) =>
-    command[0] === "vitest" ? command.slice(-1) : [],
+    command[0] === "vitest" ? command.filter((arg) => arg.startsWith("--project")) : [],
   );
   const file = join(directory, "files.json");
   const args = ["list", ...projects, "--filesOnly", `--json=${file}`];

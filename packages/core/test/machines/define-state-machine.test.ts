@@ -292,7 +292,7 @@ it("keeps few copies of a large collection for pending commands", async () => {
   const machine = create() as StateMachine & Screened;
   const list = client({
     async propose(command) {
-      const entry = await machine[screenKey](command, false, noopLogger);
+      const entry = machine[screenKey](command, false, noopLogger);
       return machine.apply(entry, { index: 1, term: 1 });
     },
     query: async (request) => machine.query(request),

@@ -148,7 +148,7 @@ describe("octopii node rejects", () => {
       members: 3,
     };
     const problems = [
-      "privateKey: \\S*missing\\.key does not exist",
+      "privateKey: [^;]*missing\\.key does not exist",
       'unknown option "maxClient" \\(did you mean maxClients\\?\\)',
       'id must be a positive integer, not "one"',
       'listenAddress must be host:port, not "nowhere"',
@@ -157,7 +157,7 @@ describe("octopii node rejects", () => {
     ];
     await expectRejection(
       node.configure("malformed", changes),
-      new RegExp(`Invalid configuration \\S*malformed\\.json: ${problems.join("; ")}\\.`),
+      new RegExp(`Invalid configuration .*malformed\\.json: ${problems.join("; ")}\\.`),
     );
   });
 

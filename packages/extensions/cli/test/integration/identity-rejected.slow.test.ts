@@ -237,7 +237,7 @@ describe("octopii node changes nothing on disk and rejects", () => {
     const config = node.configure("theirs", files);
     await expectRejection(
       config,
-      /^octopii: \S+data belongs to node 1 of another cluster named lone: .* start once with both the old and the new one in authorities\.\n$/,
+      /^octopii: .+data belongs to node 1 of another cluster named lone: .* start once with both the old and the new one in authorities\.\n$/,
     );
   });
 });
