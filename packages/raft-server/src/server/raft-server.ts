@@ -98,12 +98,8 @@ export async function startRaftServer<Result>(
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => (closing ??= closeAll(closers));
   try {
-    checkArgument(
-      call,
-      "dependencies.stateMachine",
-      given.stateMachine,
-      withMethods("a state machine", "snapshot", "restore"),
-    );
+    const aStateMachine = withMethods("a state machine", "snapshot", "restore");
+    checkArgument(call, "dependencies.stateMachine", given.stateMachine, aStateMachine);
     const config = resolveServerOptions(options, wal);
     const { cluster, id, voters } = config;
     const logger = given.logger

@@ -118,12 +118,7 @@ export function createStoreNode<D extends StoreDefinition>(
   const connection = { command, query, live, clock, scheduler, random, logger };
   const settings = { release: releaseGate.release, closeTimeoutMs: closeTimeoutMs / 2 };
   const jobs: JobService = new JobService({ ...connection, recordStacks, tracing }, settings);
-  addNodeLink(parts, {
-    ...link,
-    rows: parts.machine.rows,
-    open: feed.open,
-    closeWorkers: () => jobs.close(),
-  });
+  addNodeLink(parts, { ...link, open: feed.open, closeWorkers: () => jobs.close() });
   const worker = workerOptions && jobs.createWorker(definition, workerOptions);
   const closing = { ...parts, caller, jobs, leadership, feed, engine };
   const shutdown: Shutdown = new Shutdown(closing, closeTimeoutMs);

@@ -43,7 +43,9 @@ const links = new WeakMap<object, NodeLink>();
 export const getNodeLink = (node: object): NodeLink => links.get(node) as NodeLink;
 
 /** Records a node's link, and serves the claims of other processes. */
-export function addNodeLink({ cluster, router, definition }: StoreParts, link: NodeLink): void {
+export function addNodeLink(parts: StoreParts, calls: Omit<NodeLink, "rows">): void {
+  const { cluster, router, definition, machine } = parts;
+  const link: NodeLink = { ...calls, rows: machine.rows };
   links.set(cluster, link);
   let code: Omit<Owner, "isYielding"> | undefined;
   router.handle(claimMethod, (claim, { peer }) => {

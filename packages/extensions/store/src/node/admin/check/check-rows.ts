@@ -105,28 +105,20 @@ export async function checkRows(
       const table = getTableName(rowKey);
       record(table, rowKey, compareStored(table, rowKey, old));
     }
-  for (const [table, { schema, indexes, backfill = [] }] of Object.entries(tables)) {
+  for (const [table, definition] of Object.entries(tables)) {
+    const { schema } = definition;
     if (schema === undefined) continue;
     const structures = view.getStructures(table);
-    // A backfill skips the rows whose default would violate a unique index.
-    const unique = indexes.flatMap(({ isUnique, fields }) => (isUnique ? fields : []));
-    const filled = backfill.filter(
-      (name) => !unique.some((path) => path.split(/[.[]/)[0] === name),
-    );
+    const filled = listBackfilledFields(definition);
     const applyBackfill = ([effect, path, detail]: Difference): Difference => {
       const isFilled =
         effect === "missing" && path.length === 1 && filled.includes(String(path[0]));
       return [isFilled ? "backfilled" : effect, path, detail];
     };
-    for (const { rowKey, stored } of scanTable(view, table))
-      record(
-        table,
-        rowKey,
-        Array.from(
-          compareWithSchema(table, schema, () => structures.decode(stored)),
-          applyBackfill,
-        ),
-      );
+    for (const { rowKey, stored } of scanTable(view, table)) {
+      const differences = compareWithSchema(table, schema, () => structures.decode(stored));
+      record(table, rowKey, Array.from(differences, applyBackfill));
+    }
   }
   return [...found].map(([name, { effect, message, tally }]) =>
     (effect === "backfilled" ? createNote : createHarm)(
@@ -135,6 +127,12 @@ export async function checkRows(
       tally,
     ),
   );
+}
+
+/** Leaves out the fields of a unique index, because a backfill skips rows that would violate it. */
+function listBackfilledFields({ indexes, backfill = [] }: StoreDefinition["tables"][string]) {
+  const unique = indexes.flatMap(({ isUnique, fields }) => (isUnique ? fields : []));
+  return backfill.filter((name) => !unique.some((path) => path.split(/[.[]/)[0] === name));
 }
 
 /** @param decode - Returns a new copy of the row, because a schema may change its argument. */
