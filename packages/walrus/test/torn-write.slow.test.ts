@@ -167,7 +167,9 @@ test("names the remedy for a corrupt last frame, which keeps the earlier ones", 
   const fileSystem = createDisk(flip(bytes, end - 3, 1));
   await expect(openWalrus(options, { fileSystem })).rejects.toThrow(/interrupted write.*repair/);
   expect((await repairWalrus("/log", {}, { fileSystem })).newLogId).not.toBeNull();
-  await expect(recover(fileSystem)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_DATA_LOSS" });
+  const repaired = await openWalrus(options, { fileSystem });
+  await expect(describeLog(repaired)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_DATA_LOSS" });
+  await repaired.close();
   await repairWalrus("/log", { acceptLoss: true }, { fileSystem });
   expect(await recover(fileSystem)).toBe(before);
 });
