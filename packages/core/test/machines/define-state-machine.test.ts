@@ -293,6 +293,8 @@ it("keeps few copies of a large collection for pending commands", async () => {
   const list = client({
     async propose(command) {
       const entry = machine[screenKey](command, false, noopLogger);
+      // Yield, so that all commands are pending before the first is applied.
+      await Promise.resolve();
       return machine.apply(entry, { index: 1, term: 1 });
     },
     query: async (request) => machine.query(request),
