@@ -1,5 +1,6 @@
 export { excludeDebuggerPauses, isDebugging } from "./debugger-pauses.js";
 export { isDirectoryLocked } from "./file-system/directory-lock.js";
+export { withShortPath } from "./file-system/short-path.js";
 export { blockingFileSystem, nodeFileSystem } from "./file-system.js";
 export { admitConnection, selectEvicted } from "./listeners/admit-connection.js";
 export { HandshakeQueue } from "./listeners/handshake-queue.js";

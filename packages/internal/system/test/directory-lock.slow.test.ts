@@ -17,8 +17,8 @@ import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
-import { holdBeacon, probeBeaconFile, removeBeacon } from "../src/file-system/lock-beacon.js";
-import { ownLocation } from "../src/file-system/owner-state.js";
+import { holdBeacon, probeBeacon } from "../src/file-system/lock-beacon.js";
+import { getFileId, ownLocation } from "../src/file-system/owner-state.js";
 import { nodeFileSystem as fileSystem } from "../src/index.js";
 
 let directory: string;
@@ -118,7 +118,7 @@ test("rejects without writing when a live process holds the lock", async () => {
 test.each<[string, () => Record<string, unknown>]>([
   ["a dead process", () => ({ pid: deadPid() })],
   ["a process whose pid was reused", () => ({ pid: process.ppid })],
-  ["a renamed host or another container", () => ({ host: "other", networkNamespace: "other" })],
+  ["a renamed host or another container", () => ({ host: "other", pidNamespace: "other" })],
   ["a previous boot", () => ({ bootId: "another boot" })],
 ])("keeps the stale lock of %s until the new lock is confirmed", async (_, fields) => {
   await writeClaim("lock", fields());
@@ -359,7 +359,7 @@ test("takes over the lock of a zombie process", async ({ skip }) => {
 
 test.each<[string, Record<string, unknown>]>([
   ["another host of a network file system", { bootId: "other", isLocal: false }],
-  ["another container that has no socket", { networkNamespace: "other", hasBeaconFile: false }],
+  ["another container that has no socket", { pidNamespace: "other", hasBeaconFile: false }],
 ])("rejects with a remedy when the owner is in %s", async (_, fields) => {
   await writeClaim("lock", { pid: deadPid(), host: "db-2", ...fields });
   const before = await snapshot();
@@ -414,8 +414,7 @@ test.for(["linux", "darwin", "win32"])(
     process.kill(first.pid ?? expect.fail(), "SIGSTOP");
     // Overflow the backlog of 511 connections.
     const { nonce } = JSON.parse(await readFile(`${path}/lock`, "utf8"));
-    for (let count = 0; count < 520; count++)
-      expect(await probeBeaconFile(path, nonce)).toBe("held");
+    for (let count = 0; count < 520; count++) expect(await probeBeacon(path, nonce)).toBe("held");
     expect(await second.send("lock")).toBe("ELOCKED");
     await first.kill();
     expect([await second.send("lock"), await second.send("confirm")]).toEqual([
@@ -441,12 +440,12 @@ test("holds in a renamed directory, but not in a copy", async ({ skip }) => {
 test.for([true, false])(
   "holds without a socket file (created: %s)",
   async (hasBeaconFile, { skip }) => {
-    skip(process.platform !== "linux", "Only Linux has abstract sockets.");
-    const beacon = await holdBeacon(directory, "1234");
-    await writeClaim("lock", { hasBeaconFile });
-    await removeBeacon(directory, "1234");
-    await expect(fileSystem.lock(directory)).rejects.toThrow("Stop it first");
-    beacon.close();
+    skip(process.platform !== "linux", "Only Linux uses sockets.");
+    await writeClaim("lock", {});
+    const fileId = getFileId(await stat(`${directory}/lock`));
+    await writeClaim("lock", { hasBeaconFile, fileId });
+    await expect(fileSystem.lock(directory)).rejects.toThrow("cannot be determined");
+    await writeClaim("lock", { hasBeaconFile, fileId, pid: deadPid() });
     await (await fileSystem.lock(directory)).release();
   },
 );

@@ -13,13 +13,13 @@ afterEach(() => rm(directory, { recursive: true, force: true }));
 test("does not take a deleted beacon as proof that another container has ended", async ({
   skip,
 }) => {
-  skip(process.platform !== "linux", "Only Linux has network namespaces.");
+  skip(process.platform !== "linux", "Only Linux has pid namespaces.");
   const path = `${directory}/lock`;
   const lock = await fileSystem.lock(directory);
   const claim = {
     ...JSON.parse(await readFile(path, "utf8")),
     nonce: "1234",
-    networkNamespace: "other",
+    pidNamespace: "other",
   };
   await writeFile(path, JSON.stringify(claim));
   await lock.release();
@@ -38,6 +38,16 @@ test("does not take a deleted beacon as proof that another container has ended",
   await takeOver();
   await rename(`${directory}/copy`, path);
   await takeOver();
+});
+
+test("holds no abstract socket, whose name another user could take", async ({ skip }) => {
+  skip(process.platform !== "linux", "Only Linux has abstract sockets.");
+  const lock = await fileSystem.lock(directory);
+  const { nonce } = JSON.parse(await readFile(`${directory}/lock`, "utf8"));
+  const sockets = await readFile("/proc/net/unix", "utf8");
+  await lock.release();
+  expect(sockets).toContain(nonce);
+  expect(sockets).not.toMatch(new RegExp(`@.*${nonce}`));
 });
 
 test("lets other users read a claim despite the umask", async () => {

@@ -13,14 +13,7 @@ import {
 import { dirname } from "node:path";
 import type { FileLock } from "@octopii/interfaces";
 import { createSystemError, errnoCode } from "./callbacks.js";
-import {
-  type Beacon,
-  beaconPrefix,
-  holdBeacon,
-  probeBeacon,
-  probeBeaconFile,
-  removeBeacon,
-} from "./lock-beacon.js";
+import { type Beacon, beaconPrefix, holdBeacon, probeBeacon, removeBeacon } from "./lock-beacon.js";
 import {
   getFileId,
   getOwnerState,
@@ -220,7 +213,7 @@ async function publish(from: string, to: string): Promise<boolean> {
 async function tryClaim(directory: string, own: string, owner: Owner): Promise<ClaimChain | null> {
   const chain = await readClaimChain(directory, owner.nonce);
   // The previous owner may have removed the beacon as stale, between its bind() and listen().
-  if (owner.hasBeaconFile && (await probeBeaconFile(directory, owner.nonce)) !== "held")
+  if (owner.hasBeaconFile && (await probeBeacon(directory, owner.nonce)) !== "held")
     throw createLockedError(directory, "a process that locked it at the same time. Try again.");
   if (!(await publish(own, chain.path))) return null;
   let isOurs = false;

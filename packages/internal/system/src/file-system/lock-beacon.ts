@@ -6,16 +6,15 @@
  * On Windows, macOS and the BSDs, the owner opens that file exclusively. A socket would be unsafe
  * on the last two, where a paused owner with a full backlog refuses connections like a dead one.
  *
- * On Linux, Node.js cannot lock a file, so the file is a listening Unix socket. The owner also
- * listens on an abstract socket, which has no file but is visible only in its network namespace.
- * That covers a removed socket file, and file systems without sockets.
+ * On Linux, Node.js cannot lock a file, so the file is a listening Unix socket. An abstract socket
+ * would be unsafe: it has no permissions, so any user could take the name of a dead owner.
  */
 import { once } from "node:events";
 import { closeSync, constants, existsSync, openSync } from "node:fs";
-import { chmod, lstat, mkdtemp, open, rename, rm, stat, symlink, unlink } from "node:fs/promises";
+import { chmod, lstat, open, rename, unlink } from "node:fs/promises";
 import { connect, createServer, type Server } from "node:net";
-import { tmpdir } from "node:os";
 import { errnoCode } from "./callbacks.js";
+import { withShortPath } from "./short-path.js";
 
 /** The start of a beacon's file name. The nonce of its claim follows. */
 export const beaconPrefix = "lock.beacon.";
@@ -42,47 +41,8 @@ export const lockFlags: { readonly hold: number; readonly probe: number } | null
       ? bsdFlags
       : null;
 
-/** The smallest limit of any platform. Node.js 20 silently truncates a longer path. */
-const maxSocketPathBytes = 103;
-
-/** Calls `use` with a path to the beacon that fits in a socket address. */
-async function withShortPath<T>(
-  directory: string,
-  nonce: string,
-  use: (path: string) => Promise<T>,
-): Promise<T> {
-  const path = toPath(directory, nonce);
-  if (Buffer.byteLength(path) <= maxSocketPathBytes) return use(path);
-  if (existsSync("/proc/self/fd")) {
-    const handle = await open(directory, "r");
-    try {
-      return await use(toPath(`/proc/self/fd/${handle.fd}`, nonce));
-    } finally {
-      await handle.close();
-    }
-  }
-  // The link exists only during this call, so cleaning /tmp does not affect a lock.
-  const scratch = await mkdtemp("/tmp/lock-").catch(() => mkdtemp(`${tmpdir()}/lock-`));
-  try {
-    const short = toPath(`${scratch}/d`, nonce);
-    if (Buffer.byteLength(short) > maxSocketPathBytes) throw new Error(`${short} is too long`);
-    await symlink(directory, `${scratch}/d`);
-    return await use(short);
-  } finally {
-    await rm(scratch, { recursive: true }).catch(() => undefined);
-  }
-}
-
 function toPath(directory: string, nonce: string): string {
   return `${directory}/${beaconPrefix}${nonce}`;
-}
-
-/**
- * The inode number distinguishes a directory from its copies. The name fills the whole address,
- * because versions of Node.js differ in how they pad a shorter one.
- */
-async function toAbstractPath(directory: string, nonce: string): Promise<string> {
-  return `\0octopii-${nonce}-${(await stat(directory)).ino}`.padEnd(108, "-");
 }
 
 async function listen(path: string): Promise<Server> {
@@ -114,7 +74,7 @@ async function openExclusively(directory: string, nonce: string): Promise<Beacon
   const descriptor = openSync(toPath(directory, nonce), flags);
   const close = () => closeSync(descriptor);
   // The caller detects a file that the lock's current owner removed.
-  if ((await probeBeaconFile(directory, nonce)) !== "free" || !existsSync(toPath(directory, nonce)))
+  if ((await probeBeacon(directory, nonce)) !== "free" || !existsSync(toPath(directory, nonce)))
     return { hasFile: true, close };
   close();
   return null;
@@ -128,24 +88,12 @@ export async function holdBeacon(directory: string, nonce: string): Promise<Beac
   // Node.js removes the bound name when a thread exits. The file must outlast its owner, because
   // only a refused connection shows another container that the owner has ended.
   const bound = `0${nonce}`;
-  const socket = await withShortPath(directory, bound, listen).catch(ignoreUnsupported);
+  const socket = await withShortPath(toPath(directory, bound), listen).catch(ignoreUnsupported);
   // The caller detects a missing file.
   await rename(toPath(directory, bound), toPath(directory, nonce)).catch(() => undefined);
   // Other users need write permission to connect.
   await chmod(toPath(directory, nonce), 0o666).catch(() => undefined);
-  let abstract: Server | undefined;
-  try {
-    if (process.platform === "linux")
-      abstract = await listen(await toAbstractPath(directory, nonce));
-  } catch (error) {
-    // Without either socket, the claim would look stale.
-    if (socket === null) throw error;
-  }
-  const close = (): void => {
-    socket?.close();
-    abstract?.close();
-  };
-  return { hasFile: socket !== null, close };
+  return { hasFile: socket !== null, close: () => socket?.close() };
 }
 
 /** Removes a beacon's file. Never rejects, because a leftover file blocks no owner. */
@@ -160,22 +108,18 @@ function classifyProbeError(error: unknown): BeaconState {
   return code === "ECONNREFUSED" ? "free" : "unknown";
 }
 
-/** Probes a beacon's file. A missing one is free: copies and power losses can omit a socket. */
-export async function probeBeaconFile(directory: string, nonce: string): Promise<BeaconState> {
+/**
+ * Probes a beacon. Needs no response, so it also works if the owner is paused. A missing file is
+ * free, because copies and power losses can omit a socket.
+ */
+export async function probeBeacon(directory: string, nonce: string): Promise<BeaconState> {
   const path = toPath(directory, nonce);
   try {
     if ((await lstat(path)).isSocket())
-      return await withShortPath(directory, nonce, dial).then(() => "held", classifyProbeError);
+      return await withShortPath(path, dial).then(() => "held", classifyProbeError);
     await (await open(path, constants.O_RDONLY | (lockFlags?.probe ?? 0))).close();
     return "free";
   } catch (error) {
     return errnoCode(error) === "ENOENT" ? "free" : classifyProbeError(error);
   }
-}
-
-/** Probes a claim's beacon. Needs no response, so it also works if the owner is paused. */
-export async function probeBeacon(directory: string, nonce: string): Promise<BeaconState> {
-  const state = await probeBeaconFile(directory, nonce);
-  if (state !== "free" || process.platform !== "linux") return state;
-  return dial(await toAbstractPath(directory, nonce)).then(() => "held", classifyProbeError);
 }

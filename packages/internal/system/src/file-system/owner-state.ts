@@ -7,9 +7,9 @@ import { beaconPrefix, lockFlags, probeBeacon } from "./lock-beacon.js";
 /** Where a process runs. It determines which other processes can see the process's beacon. */
 interface Location {
   readonly host: string;
-  /** Changes at every boot. Null without `/proc`, like `networkNamespace`. */
+  /** Changes at every boot. Null without `/proc`, like `pidNamespace`. */
   readonly bootId: string | null;
-  readonly networkNamespace: string | null;
+  readonly pidNamespace: string | null;
   /** The device number of the directory. */
   readonly device: number;
   /** Whether the file system is of a type that only one host can mount at a time. */
@@ -56,7 +56,7 @@ export async function ownLocation(directory: string): Promise<Location> {
   return {
     host: hostname(),
     bootId: await readFile("/proc/sys/kernel/random/boot_id", "utf8").catch(() => null),
-    networkNamespace: await readlink("/proc/self/ns/net").catch(() => null),
+    pidNamespace: await readlink("/proc/self/ns/pid").catch(() => null),
     device,
     isLocal: await isOnLocalDisk(directory, device),
   };
@@ -79,11 +79,15 @@ function canSeeBeacon(own: Location, owner: Owner): boolean {
   // On a network file system, an earlier boot is indistinguishable from another running host.
   if (own.bootId !== owner.bootId) return isLocal;
   // Separate mounts of one network file system do not share their sockets.
-  if (own.device !== owner.device) return false;
-  return (
-    owner.hasBeaconFile ||
-    (own.networkNamespace !== null && own.networkNamespace === owner.networkNamespace)
-  );
+  return own.device === owner.device && owner.hasBeaconFile;
+}
+
+/** Returns whether the pid of `owner` means the same process at `own`. */
+function sharesPids(own: Location, owner: Owner): boolean {
+  if (process.platform !== "linux") return owner.bootId === null && own.host === owner.host;
+  // On Linux a host name proves nothing, because containers can share one.
+  const isKnown = own.bootId !== null && own.pidNamespace !== null;
+  return isKnown && own.bootId === owner.bootId && own.pidNamespace === owner.pidNamespace;
 }
 
 /** Distinguishes a file from its copies, even from one that reuses its inode number. */
@@ -107,9 +111,6 @@ export async function getOwnerState(
     owner.fileId === (await stat(path).then(getFileId, () => null));
   const hasBeaconFile = owner.hasBeaconFile && !isDeleted;
   if (beacon === "free" && canSeeBeacon(own, { ...owner, hasBeaconFile })) return "dead";
-  // Other platforms have no boot ID, so on a network file system only the pid remains. On Linux a
-  // pid proves nothing, because containers can share a host name.
-  const isSameHost =
-    process.platform !== "linux" && owner.bootId === null && own.host === owner.host;
-  return isSameHost && hasExited(owner.pid) ? "dead" : "unknown";
+  // Only the pid remains. It may have been reused, so a process that has it proves nothing.
+  return sharesPids(own, owner) && hasExited(owner.pid) ? "dead" : "unknown";
 }
