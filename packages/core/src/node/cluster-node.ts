@@ -8,7 +8,7 @@ import {
   settlesWithin,
 } from "@octopii/common";
 import type { Metrics, NodeId, Outcome, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
-import type { Method, NotifyOptions, OneWayMethod, RpcContext, RpcMetadata } from "@octopii/rpc";
+import type { Method, RpcContext, RpcMetadata } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { serveSerialNumbers } from "../admin/revoke-certificate.js";
 import { handOver, runAdminRequest } from "../admin/run-admin-request.js";
@@ -320,15 +320,10 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   stream: EmbeddedNode["stream"] = (...call) =>
     this.#expectRunning().memberCalls.streamNow(...call);
 
-  notify<Message>(
-    member: NodeId,
-    method: OneWayMethod<Message>,
-    message: Message,
-    options: NotifyOptions = {},
-  ): boolean {
+  notify: EmbeddedNode["notify"] = (member, method, message, options = {}) => {
     checkArgument("notify()", "member", member, integer(1));
     return this.#expectRunning().memberCalls.notify(member, method, message, options);
-  }
+  };
 
   checkPermission(peer: PeerIdentity, operation: NodeOperation | "internal"): void {
     checkArgument("checkPermission()", "peer", peer, aPeer);
@@ -337,6 +332,9 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const denial = this.#context.permissions.findDenial(peer, operation);
     if (denial !== null) throw denial;
   }
+
+  listenLocally: EmbeddedNode["listenLocally"] = (...call) =>
+    this.#expectRunning().listenLocally(...call);
 
   authorizeCommand(call: CommandCall): void {
     const { context } = call;

@@ -4,6 +4,7 @@ import type { CommitTimer } from "../monitoring/commit-timer.js";
 import type { Recorders } from "../monitoring/recorders.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
 import type { NodeConfig } from "../types/node-options.js";
+import type { EmbeddedNode } from "./node.js";
 import type { Features } from "./start-features.js";
 
 /** The state that a node has from its creation, before it is started. */
@@ -16,7 +17,7 @@ export interface NodeContext extends Pick<Components, "permissions" | "events" |
 }
 
 /** A started node. Only the code that wires the node sees all of it. */
-export interface RunningNode extends Components, Features {
+export interface RunningNode extends Components, Features, Pick<EmbeddedNode, "listenLocally"> {
   /** Closes every component, even if some fail to close. */
   close(): Promise<void>;
 }

@@ -1,4 +1,11 @@
-import type { Metrics, NodeId, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
+import type {
+  Listener,
+  Metrics,
+  NodeId,
+  PeerIdentity,
+  TlsCredentials,
+  Transport,
+} from "@octopii/interfaces";
 import type {
   Method,
   NotifyOptions,
@@ -238,6 +245,12 @@ export interface EmbeddedNode extends Node {
     requests: AsyncIterable<Request>,
     signal: AbortSignal,
   ): AsyncIterable<Response>;
+  /**
+   * Serves the peers that `transport` accepts at `address` as if they were this process: they have
+   * all its rights, also when a call is forwarded. The node closes the transport before its log.
+   * @throws as `Transport.listen`.
+   */
+  listenLocally(transport: Pick<Transport, "listen" | "close">, address: string): Promise<Listener>;
   /**
    * Checks that a caller may run a command of the application, and logs an audit record. For a call
    * that {@link runOnLeader} has forwarded, that is the original caller.

@@ -19,6 +19,7 @@ import { ConnectionLimit } from "../network/transport/connection-limit.js";
 import { listen } from "../network/transport/listen.js";
 import { ManagedTransport } from "../network/transport/managed-transport.js";
 import { pinInitialMembers } from "../options/discovery.js";
+import { attachedPeers } from "../permissions/attached-peers.js";
 import { findQuicRefusal } from "../permissions/find-quic-refusal.js";
 import { type FetchStatus, guardNetwork } from "../permissions/guard-network.js";
 import { adminMethod } from "../protocol/admin-request.js";
@@ -83,7 +84,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     const features = startFeatures(context, components);
     const { repairer } = features.stateChecker;
     trackAppliedIndex(dependencies, directory, group.raft);
-    const links = [peers, managedTransport ?? transport];
+    const links: { close(): unknown }[] = [peers, managedTransport ?? transport];
     const closeOrder = [
       bootstrapper,
       listener,
@@ -97,6 +98,7 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     return {
       ...components,
       ...features,
+      listenLocally: createLocalListen(peers, links),
       close: () => closeAll(closeOrder.map((component) => () => component.close())),
     };
   } catch (error) {
@@ -105,6 +107,18 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     });
     throw error;
   }
+}
+
+/** @param links - Receives each transport, so that it closes with the node's network. */
+function createLocalListen(peers: Peers, links: unknown[]): RunningNode["listenLocally"] {
+  const onConnection = (connection: Connection): void => {
+    attachedPeers.add(connection.peer);
+    peers.accept(connection);
+  };
+  return (transport, address) => {
+    links.push(transport);
+    return transport.listen({ address, onConnection });
+  };
 }
 
 function createConnectionLookup(

@@ -7,6 +7,7 @@ import type { RaftGroup } from "../replication/raft-group.js";
 import type { RevokedCertificates } from "../replication/revoked-certificates.js";
 import { CoreError } from "../types/errors.js";
 import type { Authorize, NodeOperation } from "../types/operation.js";
+import { attachedPeers } from "./attached-peers.js";
 
 /**
  * A node's role depends on the membership, and a `member` is a voter. A `foreign` peer belongs to
@@ -125,6 +126,7 @@ export class Permissions {
   findDenial(peer: PeerIdentity, operation: AnyOperation, targetsSelf = false): CoreError | null {
     if (this.group === null)
       return new CoreError("OCTOPII_UNAVAILABLE", "The node is starting. Retry shortly.");
+    if (attachedPeers.has(peer)) return null;
     const roles = permittedRoles[operation];
     const isOpenToLearner = targetsSelf || roles.includes("learner");
     const role = !isOpenToLearner && this.#isLearner(peer) ? "learner" : this.#getRole(peer);

@@ -1,5 +1,6 @@
 import type { PeerIdentity } from "@octopii/interfaces";
 import type { Components, Settings } from "../components/components.js";
+import { attachedPeers } from "../permissions/attached-peers.js";
 import { audit } from "../permissions/audit.js";
 import type { CommandCall } from "../types/command-call.js";
 import { CoreError } from "../types/errors.js";
@@ -11,8 +12,9 @@ const loggedCommands = new WeakMap<PeerIdentity, Set<string>>();
 /** Implements `EmbeddedNode.authorizeCommand`. */
 export function authorizeCommand(
   { permissions, dependencies }: Settings<"logger"> & Pick<Components, "permissions">,
-  { context, access, command, details }: CommandCall,
+  { context: rpc, access, command, details }: CommandCall,
 ): void {
+  const context = rpc && attachedPeers.has(rpc.peer) ? undefined : rpc;
   const peer = context?.peer;
   if (access === "read-write" && !(peer?.role === "admin" && isFirstCall(peer, command))) return;
   const named = context && isForwarded(context) ? getForwardedCaller(context) : undefined;

@@ -1,6 +1,7 @@
 import type { NodeId, PeerIdentity, Timer } from "@octopii/interfaces";
 import { isRpcError, type Method, type RpcContext, type RpcMetadata } from "@octopii/rpc";
 import type { Components, Settings } from "../components/components.js";
+import { attachedPeers } from "../permissions/attached-peers.js";
 import { type AttemptLimits, maxRetryDelayMs } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
 import { CoreError } from "../types/errors.js";
@@ -66,7 +67,8 @@ export function getForwardedCaller({
 /** Returns the metadata that marks a call as forwarded for `caller`. */
 export function encodeForwarded(caller: PeerIdentity | undefined): RpcMetadata {
   const fields = ["name", "cluster", "nodeId", "role", "serialNumber"];
-  return { "octopii.forwarded": caller === undefined ? "" : JSON.stringify(caller, fields) };
+  const isOwn = caller === undefined || attachedPeers.has(caller);
+  return { "octopii.forwarded": isOwn ? "" : JSON.stringify(caller, fields) };
 }
 
 interface ForwardedCall {

@@ -46,7 +46,7 @@ export interface ClientConfig extends TransportConfig {
    * allows for packet loss.
    */
   readonly connectTimeoutMs?: number;
-  /** The data directory of a single node, which has its address and credentials after a restart. */
+  /** The data directory of a single node, whose socket replaces `addresses`. */
   readonly directory?: string | undefined;
 }
 
@@ -92,11 +92,10 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
     throw usageError("--directory cannot be combined with --addresses or --certificates");
   if (certificates === undefined && !(dev && addresses)) {
     const isLocal = dev || source === "default";
-    const found = directory ?? (isLocal ? await findProjectNode() : undefined);
-    const base = found
-      ? await readDirectoryConfig(found, transport)
-      : readClientConfig(isLocal ? defaultClientConfigPath : config, transport);
-    return { ...base, ...(addresses && { addresses, directory: undefined }) };
+    const found = directory ?? (isLocal && !addresses ? await findProjectNode() : undefined);
+    if (found) return readDirectoryConfig(found);
+    const base = readClientConfig(isLocal ? defaultClientConfigPath : config, transport);
+    return { ...base, ...(addresses && { addresses }) };
   }
   if (addresses === undefined) throw usageError("--certificates requires --addresses");
   const files = dev ? undefined : findFiles(certificates as string);
@@ -109,21 +108,19 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
   return { cluster, addresses, ...identity, ...(transport && { transport }) };
 }
 
-async function readDirectoryConfig(
-  directory: string,
-  transport: TransportChoice | undefined,
-): Promise<ClientConfig> {
-  const { address, credentials } = await readOwnerFile(directory).catch((error: unknown) => {
+async function readDirectoryConfig(directory: string): Promise<ClientConfig> {
+  const { isSingleNode, credentials } = await readOwnerFile(directory).catch((error: unknown) => {
     throw usageError(
       `Cannot find the node of ${directory}: ${getErrorMessage(error)}. Start the application and run this command as its user, or pass --config`,
     );
   });
-  if (credentials === undefined)
+  // Commands also dial the other members, which do not accept these credentials.
+  if (!isSingleNode)
     throw usageError(
       `The node of ${directory} is a member of a cluster. Pass --config, or --addresses and --certificates`,
     );
   const cluster = readCertificate(credentials.certificate).cluster as string;
-  return { cluster, addresses: [address], credentials, directory, ...(transport && { transport }) };
+  return { cluster, addresses: ["data-directory:1"], credentials, directory };
 }
 
 function findFiles(directory: string): CertificateFiles {
@@ -236,10 +233,8 @@ function toClientArguments(config: ClientConfig): {
 } {
   const { cluster, addresses, certificates, credentials, connectTimeoutMs, directory } = config;
   const options = { addresses, ...(connectTimeoutMs !== undefined && { connectTimeoutMs }) };
-  if (directory !== undefined) {
-    const choice = config.transport && { transport: config.transport };
-    return { options, dependencies: { transport: createOwnerTransport({ directory, ...choice }) } };
-  }
+  if (directory !== undefined)
+    return { options, dependencies: { transport: createOwnerTransport({ directory }) } };
   const transport = createConfiguredTransport(config, {
     credentials,
     identify: identifyForCluster({ cluster }),

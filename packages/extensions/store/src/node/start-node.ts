@@ -9,12 +9,12 @@ import {
   optional,
 } from "@octopii/common";
 import { isCoreError } from "@octopii/core";
+import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { printToStderr } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
 import { checkRuntime } from "../remote/client/io/check-runtime.js";
 import { type CertificateOptions, loadCredentials } from "../remote/client/io/load-credentials.js";
-import { writeOwnerFile } from "../remote/client/io/owner-file.js";
 import { createStoreNode } from "./create-store-node.js";
 import { allowDebugging } from "./io/allow-debugging.js";
 import {
@@ -25,7 +25,8 @@ import {
   reportDirectory,
 } from "./io/environment.js";
 import { closeReloadedNode, recordDevelopmentNode } from "./io/reloaded-nodes.js";
-import { issueRunCredentials } from "./issue-run-credentials.js";
+import { serveDirectory } from "./io/serve-directory.js";
+import { issueRunCredentials, type RunCredentials } from "./issue-run-credentials.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
 
 /** Options of {@link startNode}. */
@@ -55,7 +56,11 @@ export async function startNode<D extends StoreDefinition>(
   const { certificates, dev, ...rest } = completed;
   const isSingle = isSingleNode(completed);
   allowDebugging(completed, isSingle);
-  const { node: credentials, admin } = await getCredentials(completed, dependencies);
+  // The directory of a node with injected I/O may not be real.
+  const isAttachable = !dependencies.fileSystem && !dependencies.transport && !dependencies.runtime;
+  const needsRun = isAttachable || (isSingle && !dependencies.transport);
+  const run = needsRun ? await issueRunCredentials() : undefined;
+  const credentials = await getCredentials(completed, run);
   const identity = credentials ? { credentials } : certificates && { certificates };
   // Only the clients with development certificates rely on the default port.
   const anyPort = isSingle && !dev && { listenAddress: rest.listenAddress ?? "127.0.0.1:0" };
@@ -75,11 +80,16 @@ export async function startNode<D extends StoreDefinition>(
   });
   if (isReplaceable) recordDevelopmentNode(nodeOptions.directory, definition, node);
   if (isSingle) reportDirectory(definition.name, nodeOptions.directory, logger);
-  // The address and the directory of a node with injected I/O may not be real.
-  if (!dependencies.fileSystem && !dependencies.transport && !dependencies.runtime)
-    await publishAddress(node.cluster, nodeOptions, admin).catch((error: unknown) =>
+  const { directory } = nodeOptions;
+  const system = { logger, ...(dependencies.scheduler && { scheduler: dependencies.scheduler }) };
+  if (run && isAttachable)
+    await serveDirectory(
+      node.cluster as EmbeddedNode,
+      { directory, isSingleNode: isSingle, run },
+      system,
+    ).catch((error: unknown) =>
       // A node on a full disk must still start, so that rows can be deleted.
-      logger.warn({ error }, "Failed to write owner.json; clients cannot connect by directory"),
+      logger.warn({ error }, "Other processes cannot attach to this node's directory"),
     );
   return node;
 }
@@ -87,24 +97,11 @@ export async function startNode<D extends StoreDefinition>(
 /** Returns no credentials for a node that reads its `certificates` itself, or that needs none. */
 async function getCredentials(
   options: StartOptions,
-  { transport }: StoreNodeDependencies,
-): Promise<{ readonly node?: TlsCredentials; readonly admin?: TlsCredentials }> {
-  if (options.credentials) return { node: options.credentials };
-  if (options.dev) return issueRunCredentials(await loadCredentials(options as CertificateOptions));
-  return isSingleNode(options) && !transport ? issueRunCredentials(undefined) : {};
-}
-
-function publishAddress(
-  { id, listenAddress }: StoreNode["cluster"],
-  { directory, transport }: StoreNodeOptions,
-  credentials: TlsCredentials | undefined,
-): Promise<void> {
-  return writeOwnerFile(directory, {
-    address: listenAddress.replace(/^(0\.0\.0\.0|\[::\]):/, "127.0.0.1:"),
-    nodeId: id,
-    ...(transport === "quic" && { transport }),
-    ...(credentials && { credentials }),
-  });
+  run: RunCredentials | undefined,
+): Promise<TlsCredentials | undefined> {
+  if (options.credentials) return options.credentials;
+  if (options.dev) return loadCredentials(options as CertificateOptions);
+  return isSingleNode(options) ? run?.node : undefined;
 }
 
 async function createAndStart<D extends StoreDefinition>(

@@ -1,10 +1,15 @@
 import { cp, mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import {
+  createAuthority,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
-import { connectAdmin } from "../../src/admin.js";
-import { connect, type StartOptions, startNode } from "../../src/index.js";
+import { connectAdmin, readOwnerFile } from "../../src/admin.js";
+import { connect, defineStore, type StartOptions, startNode } from "../../src/index.js";
 import { type Counter, defineCounter } from "./support.js";
 
 let root: string;
@@ -47,8 +52,36 @@ it("grants admin rights, to the owner of the directory only", async () => {
   onTestFinished(() => admin.close());
   await admin.edit([{ table: "counts", key: "n", value: 7 }]);
   expect(await node.queries.count()).toBe(7);
-  expect((await stat(join(directory, "owner.json"))).mode & 0o777).toBe(0o600);
+  const { address } = await readOwnerFile(directory);
+  for (const name of process.platform === "win32" ? [] : ["owner.json", address])
+    expect((await stat(join(directory, name))).mode & 0o777).toBe(0o600);
 });
+
+it("runs an internal command through every member, but not for an administrator", async () => {
+  const app = defineStore({ name: "app", commands: { pay: { access: "internal", run: () => 1 } } });
+  const cluster = "test";
+  const authority = await createAuthority({ cluster });
+  const authorities = authority.certificate;
+  const members = [1, 2].map((id) => ({ id, address: "" }));
+  for (const member of members) member.address = `127.0.0.1:${await reservePort()}`;
+  const startMember = async (id: number) => {
+    const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name: `n${id}` });
+    const options = { id, cluster, members, credentials: { ...issued, authorities } };
+    return startNode(app, { ...options, directory: join(root, `${id}`) });
+  };
+  await using _first = await startMember(1);
+  await using _second = await startMember(2);
+  const admin = await issueClientCertificate(authority, { cluster, name: "local", role: "admin" });
+  const credentials = { ...admin, authorities };
+  for (const { id, address } of members) {
+    await using attached = connect<typeof app>({ directory: join(root, `${id}`) });
+    expect(await attached.commands.pay()).toBe(1);
+    await using remote = connect<typeof app>({ addresses: [address], credentials });
+    await expect(remote.commands.pay()).rejects.toMatchObject({
+      code: "OCTOPII_PERMISSION_DENIED",
+    });
+  }
+}, 30_000);
 
 it.each([false, true])("reaches no other node at a stale address (dev: %s)", async (dev) => {
   const options = { dev, listenAddress: `127.0.0.1:${await reservePort()}` };

@@ -79,9 +79,9 @@ import { createOwnerTransport } from "./io/owner-file.js";
  */
 export interface ConnectOptions extends Partial<ClientOptions>, CertificateOptions {
   /**
-   * The data directory of a node that `startNode` runs on this machine. The client connects to
-   * that node only, also after it restarts on another port. It is an administrator of a single
-   * node. For a member of a cluster, it also needs `certificates` or `credentials`.
+   * The data directory of a node that `startNode` runs on this machine. The client attaches to that
+   * node only, also after it restarts, and has the rights of the node's own process. It must run as
+   * the node's Unix user, or as root.
    */
   readonly directory?: string;
   /**
@@ -131,7 +131,10 @@ const optionRules: Rules<ConnectOptions> = {
   credentials: anObject,
   transport: aTransportChoice,
 };
-const aDirectory = rule("a directory (or pass only directory, for a single node)", aPath.accepts);
+const aDirectory = rule(
+  "a directory (or pass only directory, for a node on this machine)",
+  aPath.accepts,
+);
 const absent = rule("absent if directory is set", (value) => value === undefined);
 /** Stands for the node of a data directory, whose transport looks up the real address. */
 const ownerAddress = "data-directory:1";
@@ -313,7 +316,7 @@ async function openTransport(
   const logging = { ...(logger && { logger }) };
   if (directory !== undefined) {
     const background = scheduler?.isBackground && { scheduler };
-    return createOwnerTransport({ ...options, directory }, { ...logging, ...background });
+    return createOwnerTransport({ directory }, { ...logging, ...background });
   }
   const credentials = (options.credentials ?? (await loadCredentials(options))) as TlsCredentials;
   const transport = createTransport({ transport: kind, credentials }, logging);

@@ -16,15 +16,12 @@ export interface CertificateOptions {
   readonly dev?: boolean;
 }
 
-/**
- * Returns undefined if the options name no certificates.
- * @param nodeId - Selects an identity in a directory that several nodes share.
- */
-export async function loadCredentials(
-  { certificates, dev }: CertificateOptions,
-  nodeId?: number,
-): Promise<TlsCredentials | undefined> {
+/** Returns undefined if the options name no certificates. */
+export async function loadCredentials({
+  certificates,
+  dev,
+}: CertificateOptions): Promise<TlsCredentials | undefined> {
   if (dev) return loadDevCertificates(certificates);
   if (certificates === undefined) return undefined;
-  return readCertificateDirectory(certificates, { ...(nodeId && { nodeId }) });
+  return readCertificateDirectory(certificates);
 }

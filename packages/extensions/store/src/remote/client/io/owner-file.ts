@@ -1,38 +1,32 @@
 import { readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { getErrorMessage } from "@octopii/common";
-import type { TransportName } from "@octopii/core";
 import { createTransport } from "@octopii/core/client";
 import type {
-  DuplexTransport,
   RotatingTransport,
   TlsCredentials,
   Transport,
   TransportDependencies,
 } from "@octopii/interfaces";
-import { type CertificateOptions, loadCredentials } from "./load-credentials.js";
+import { withShortPath } from "@octopii/system";
 
-/** How to reach the node that last started on a data directory. It may have stopped since. */
+/** How to attach to the node that last started on a data directory. It may have stopped since. */
 export interface OwnerFile {
+  /** The name of a socket in the directory, a named pipe, or a loopback port. */
   readonly address: string;
-  readonly nodeId: number;
-  /** Set if the node does not accept TCP. */
-  readonly transport?: "quic";
+  /** False for a member of a cluster. */
+  readonly isSingleNode: boolean;
   /**
-   * An administrator's credentials. Only this run of a single node accepts them, so they are of no
-   * use with another node that has its address later. A member of a cluster writes none.
+   * Only this run of the node accepts them. They authenticate both sides, because a pipe or a port
+   * does not have the directory's permissions.
    */
-  readonly credentials?: TlsCredentials;
-}
-
-/** Options of {@link createOwnerTransport}. The certificates apply to a member of a cluster. */
-export interface OwnerTransportOptions extends CertificateOptions {
-  readonly directory: string;
-  readonly credentials?: TlsCredentials;
-  readonly transport?: TransportName | DuplexTransport;
+  readonly credentials: TlsCredentials;
 }
 
 const fileName = "owner.json";
+
+/** Matches the name of the socket of a run. */
+export const socketName: RegExp = /^owner\.\w+\.sock$/;
 
 /** Differs in a copy. Unlike the path, it is the same in each container that mounts a volume. */
 async function getDirectoryId(directory: string): Promise<string> {
@@ -64,29 +58,26 @@ export async function readOwnerFile(directory: string): Promise<OwnerFile> {
 
 /**
  * Creates a transport that dials the node of a data directory, whichever address it is given. Each
- * dial reads the address and the credentials again, because they change when the node restarts.
+ * dial reads `owner.json` again, because the credentials change when the node restarts.
  */
 export function createOwnerTransport(
-  options: OwnerTransportOptions,
+  options: { readonly directory: string },
   dependencies: TransportDependencies = {},
 ): Transport {
   const directory = resolve(options.directory);
   let inner: RotatingTransport | undefined;
   let isClosed = false;
   const dial: Transport["connect"] = async (_address, limits) => {
-    const owner = await readOwnerFile(directory);
-    const credentials =
-      owner.credentials ?? options.credentials ?? (await loadCredentials(options, owner.nodeId));
-    if (credentials === undefined)
-      throw new Error("it is a member of a cluster, so the client needs the option certificates");
+    const { address, credentials } = await readOwnerFile(directory);
     if (isClosed) throw new Error("the client is closed");
-    const { transport = owner.transport ?? "auto" } = options;
-    if (inner !== undefined) await inner.replaceCredentials(credentials);
-    else inner = createTransport({ transport, credentials }, dependencies);
-    return inner.connect(owner.address, limits);
+    await inner?.replaceCredentials(credentials);
+    inner ??= createTransport({ transport: "tcp", credentials }, dependencies);
+    const transport = inner;
+    if (!socketName.test(address)) return transport.connect(address, limits);
+    return withShortPath(join(directory, address), (path) => transport.connect(path, limits));
   };
   return {
-    // A rejected identity means that another node has the old address. This error is retried.
+    // A rejected identity means that the node has just restarted. This error is retried.
     connect: (address, limits) =>
       dial(address, limits).catch((cause: unknown) => {
         const message = `No node is running on ${directory}, or this process cannot connect to it: ${getErrorMessage(cause)}`;

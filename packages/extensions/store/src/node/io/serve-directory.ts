@@ -1,0 +1,50 @@
+import { randomUUID } from "node:crypto";
+import { chmod, readdir, rm } from "node:fs/promises";
+import { resolve } from "node:path";
+import { createTransport } from "@octopii/core/client";
+import type { EmbeddedNode } from "@octopii/core/embedding";
+import type { Transport, TransportDependencies } from "@octopii/interfaces";
+import { withShortPath } from "@octopii/system";
+import { socketName, writeOwnerFile } from "../../remote/client/io/owner-file.js";
+import type { RunCredentials } from "../issue-run-credentials.js";
+
+interface DirectoryOptions {
+  readonly directory: string;
+  readonly isSingleNode: boolean;
+  readonly run: RunCredentials;
+}
+
+/** Lets other processes attach to a running node, which holds the directory's lock. */
+export async function serveDirectory(
+  node: Pick<EmbeddedNode, "listenLocally">,
+  { directory, isSingleNode, run }: DirectoryOptions,
+  dependencies: TransportDependencies,
+): Promise<void> {
+  // With a name of its own, a run that closes late cannot remove the socket of the next one.
+  const name = `owner.${randomUUID().slice(0, 8)}.sock`;
+  const path = resolve(directory, name);
+  const tcp = createTransport({ transport: "tcp", credentials: run.node }, dependencies);
+  const transport: Pick<Transport, "listen" | "close"> = {
+    listen: (options) => tcp.listen(options),
+    async close() {
+      await tcp.close();
+      await removeFile(path);
+    },
+  };
+  const listen = async (address: string) => (await node.listenLocally(transport, address)).address;
+  const listenOnSocket = async (): Promise<string> => {
+    await withShortPath(path, listen);
+    await chmod(path, 0o600);
+    return name;
+  };
+  for (const stale of await readdir(directory))
+    if (socketName.test(stale)) await removeFile(resolve(directory, stale));
+  // Some file systems have no sockets, such as FAT and the shared folders of virtual machines.
+  const address = await (process.platform === "win32"
+    ? listen(`\\\\.\\pipe\\octopii-${randomUUID()}`)
+    : listenOnSocket().catch(() => listen("127.0.0.1:0")));
+  await writeOwnerFile(directory, { address, isSingleNode, credentials: run.client });
+}
+
+/** Never rejects, because a leftover socket does not affect the next run. */
+const removeFile = (path: string): Promise<void> => rm(path).catch(() => undefined);
