@@ -99,7 +99,7 @@ export function createStoreNode<D extends StoreDefinition>(
   const features: Feature[] = [
     feed,
     recorder,
-    createTimerFeature(parts, jobHost, timerOptions),
+    createTimerFeature(parts, jobHost, dependencies.runsTimers === false ? null : timerOptions),
     createJobFeature(parts, jobHost, polls, (name) => jobs.hasWorkerFor(name)),
     createExpiryFeature(parts),
     new IndexBuilder(parts),
@@ -162,7 +162,7 @@ function createParts(
   const { engine = memoryEngine(), recordStacks = true, tracing } = options;
   const { clock, scheduler, logger } = resolveSystem(options.id, dependencies);
   const machine = new StoreMachine(definition.name, engine, { clock, scheduler });
-  const { wrapStateMachine, runContained = runInVm, onWorkScheduled, ...forCore } = dependencies;
+  const { wrapStateMachine, runContained, onWorkScheduled, runsTimers, ...forCore } = dependencies;
   const router = createRouter();
   const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
   const cluster: EmbeddedNode = createEmbeddedNode(toCoreOptions(options), {
@@ -199,7 +199,7 @@ function createParts(
   const reads = new Reads(machine, cluster, storeClock);
   const releaseGate = new ReleaseGate(createManifest(definition), machine.rows);
   const settings = { maxEntryBytes: executor.maxEntryBytes, recordStacks, random, releaseGate };
-  const guard = { clock, runContained, tracing };
+  const guard = { clock, runContained: runContained ?? runInVm, tracing };
   const { handlers, jobHost } = createHandlers(definition, settings, guard);
   const parts: StoreParts = {
     definition,

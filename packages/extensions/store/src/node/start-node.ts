@@ -24,6 +24,7 @@ import {
   isSingleNode,
   reportDirectory,
 } from "./io/environment.js";
+import { markIfProduction } from "./io/production-mark.js";
 import { closeReloadedNode, recordDevelopmentNode } from "./io/reloaded-nodes.js";
 import { serveDirectory } from "./io/serve-directory.js";
 import { issueRunCredentials, type RunCredentials } from "./issue-run-credentials.js";
@@ -82,6 +83,10 @@ export async function startNode<D extends StoreDefinition>(
   if (isSingle) reportDirectory(definition.name, nodeOptions.directory, logger);
   const { directory } = nodeOptions;
   const system = { logger, ...(dependencies.scheduler && { scheduler: dependencies.scheduler }) };
+  if (isAttachable)
+    await markIfProduction(directory).catch((error: unknown) =>
+      logger.warn({ error }, "Failed to mark the directory as a production directory"),
+    );
   if (run && isAttachable)
     await serveDirectory(
       node.cluster as EmbeddedNode,

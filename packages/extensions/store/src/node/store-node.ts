@@ -43,6 +43,8 @@ export interface StoreNodeDependencies
    * `testStore` can skip the time before it. The work may be cancelled later. Must not throw.
    */
   readonly onWorkScheduled?: (at: number) => void;
+  /** False leaves all timers pending while this node leads, for `startAlone()`. Default: true. */
+  readonly runsTimers?: boolean;
 }
 
 /** A cluster member that runs a store inside your process. */

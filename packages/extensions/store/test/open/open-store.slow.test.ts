@@ -118,22 +118,6 @@ it("takes the node back from a stale bundle through a method that was kept", asy
   expect(await word()).toBe("new");
 });
 
-it("does not stop the running node again for newer code that cannot start", async () => {
-  await using running = openStore(define("old"), { directory });
-  await running.start();
-  const wrapStateMachine = vi.fn(() => {
-    throw new Error("Broken release");
-  });
-  // Another spelling of the directory stands in for another process.
-  const options = { directory: `${directory}/.` };
-  await using broken = openStore({ ...define("new"), release: 2 }, options, { wrapStateMachine });
-  await expect(broken.start()).rejects.toThrow("Broken release");
-  expect(await running.queries.word()).toBe("old");
-  wrapStateMachine.mockClear();
-  await expect(broken.queries.word()).rejects.toThrow("Broken release");
-  expect(wrapStateMachine).not.toHaveBeenCalled();
-});
-
 it("keeps the node in production when another bundle opens the store", async () => {
   vi.stubEnv("NODE_ENV", "production");
   await using store = openStore(define("page"), { directory });

@@ -42,7 +42,6 @@ it("shares one node among scripts and servers", { timeout: 180_000 }, async () =
   const standby = launch(directory, "server");
   expect(await standby.read()).toBe("3");
   expect(await runScript("script")).toBe("4");
-  expect(await runScript("edited")).toBe("OCTOPII_STORE_SCHEMA_MISMATCH");
 
   standby.child.stdin.write("\n");
   expect(await standby.read()).toBe("writing");
@@ -53,15 +52,4 @@ it("shares one node among scripts and servers", { timeout: 180_000 }, async () =
   standby.child.kill("SIGTERM");
   await standby.exited;
   expect(isLocked()).toBe(false);
-});
-
-it("takes the node from a later script with different code", { timeout: 180_000 }, async () => {
-  const directory = await mkdtemp(join(tmpdir(), "octopii-open-"));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  const server = launch(directory, "lazy");
-  expect(await server.read()).toBe("waiting");
-  expect(await launch(directory, "edited", "--wait").read()).toBe("1");
-  server.child.stdin.write("\n");
-  expect(await server.read()).toBe("original");
-  expect(await server.read()).toBe("2");
 });

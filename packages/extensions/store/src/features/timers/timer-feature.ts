@@ -67,11 +67,14 @@ export function resolveTimerOptions(options: TimerRetryOptions = {}): Required<T
   return config;
 }
 
-/** The commands and queries behind `AdminClient.timers`, and the leader's timer runner. */
+/**
+ * The commands and queries behind `AdminClient.timers`, and the leader's timer runner.
+ * @param options - Null runs no timers.
+ */
 export function createTimerFeature(
   parts: StoreParts,
   jobHost: JobHost,
-  options: Required<TimerRetryOptions>,
+  options: Required<TimerRetryOptions> | null,
 ): Feature {
   const { commands } = parts.definition;
   let runner: TimerRunner | undefined;
@@ -85,7 +88,7 @@ export function createTimerFeature(
     };
   return {
     lead(signal) {
-      runner = new TimerRunner(parts, jobHost, options, signal);
+      if (options !== null) runner = new TimerRunner(parts, jobHost, options, signal);
     },
     drain: () => runner?.stop(),
     commands: {

@@ -1,100 +1,106 @@
+import { statSync } from "node:fs";
 import { join } from "node:path";
 import { aPath, checkArgument, getErrorCode, maxTimerMs, onAbort, sleep } from "@octopii/common";
-import type { FileLock, Logger } from "@octopii/interfaces";
-import { backgroundScheduler, nodeFileSystem, systemScheduler } from "@octopii/system";
+import type { Logger } from "@octopii/interfaces";
+import { backgroundScheduler, systemScheduler } from "@octopii/system";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import { StoreError } from "../../../definition/errors.js";
 import { type Link, openLink, type RemoteLink } from "../../../remote/client/connect.js";
-import { getRelease } from "../../../schema/release.js";
+import { mayEditMethod } from "../../../remote/rpc/protocol.js";
+import { readSchema } from "../../../schema/stored-schema.js";
 import { completeOptions, isSingleNode } from "../../io/environment.js";
-import { type Claim, claimMethod, getNodeLink, type NodeLink } from "../../node-link.js";
+import { isProductionDirectory, markIfProduction } from "../../io/production-mark.js";
+import { getNodeLink, type NodeLink } from "../../node-link.js";
 import { type StartOptions, startNode } from "../../start-node.js";
 import type { StoreNode, StoreNodeDependencies } from "../../store-node.js";
+import { getStanding, type Standing } from "../rank.js";
+import { ServerRegistry } from "./server-registry.js";
 
 /** The arguments of one call of `openStore`. */
-export interface Application extends Pick<Claim, "isReloaded" | "loadedAt"> {
+export interface Application {
   readonly definition: StoreDefinition;
   readonly options: StartOptions;
   readonly dependencies: StoreNodeDependencies;
+  /** The wall time at which hot reload loaded the code, if it did. */
+  readonly reloadedAt?: number;
 }
 
-/** The process that a candidate runs in. */
-interface CandidateOwner {
-  readonly logger: Logger;
-  isServer(): boolean;
-}
+/** What a process has declared: `start()`, `startAlone()` with its options, or nothing. */
+export type Role =
+  | { readonly kind: "server" | "undeclared" }
+  | {
+      readonly kind: "script";
+      readonly jobs?: boolean;
+      readonly timers?: boolean;
+      readonly migrations?: boolean;
+    };
+
+/**
+ * - `waiting`: no node can be used now.
+ * - `starting`, `running`: the node is in this process.
+ * - `attached`: another process runs the node, and responds.
+ * - `failed`: this process could not start the node. It tries again after `retryMs`.
+ */
+type State = "waiting" | "starting" | "running" | "attached" | "failed";
 
 const pollMs = 250;
-/** A successor polls faster, so that it gets the lock before the other processes do. */
+/** The process that will get the node polls faster, because all calls wait for it. */
 const successorPollMs = 20;
-/** How long a process that has closed its node leaves the lock to the others. */
-const yieldMs = 2_000;
-const claimTimeoutMs = 5_000;
-/** How long code that failed to start after a takeover leaves another process's node running. */
-const takeoverBackoffMs = 60_000;
-
-/** Outlives a candidate, because the next call replaces one that has failed. */
-const failedTakeovers = new WeakMap<Application, { error: unknown; until: number }>();
+const retryMs = 2_000;
+const pingTimeoutMs = 5_000;
 
 /** Keeps the process alive until the returned function is called. */
 export const holdProcess = (): (() => void) =>
   systemScheduler.setTimer(maxTimerMs, () => undefined).cancel;
 
 /**
- * Runs the node of a data directory whenever no other process does, and otherwise connects to that
- * process. It keeps its own process alive only while it starts or closes.
+ * Runs the node of a data directory while {@link getStanding} allows it, and otherwise attaches to
+ * the process that does. It keeps its own process alive only while it starts or closes.
  */
 export class Candidate {
   /** The options, completed from the environment. */
   readonly options: StartOptions;
-  /** Resolves after the first attempt to start or reach the node, or rejects with the failure. */
+  /** Resolves after the first attempt to start or reach the node. */
   readonly ready: Promise<void>;
   isReady = false;
-  /** Null while no node can be used. `lastError` then has the reason, if there is one. */
+  state: State = "waiting";
+  /** Null unless the state is `running` or `attached`. `lastError` may then have the reason. */
   link: Link | null = null;
   lastError: unknown;
-  /** Whether `lastError` has ended the attempts. */
-  hasFailed = false;
   /** The link to the node that runs in this process. */
   local: NodeLink | null = null;
   readonly #application: Application;
-  readonly #owner: CandidateOwner;
-  readonly #claim: Omit<Claim, "isServer">;
+  readonly #role: Role;
+  readonly #logger: Logger;
+  readonly #directory: string;
+  readonly #registry: ServerRegistry;
   readonly #closing = new AbortController();
   readonly #done: Promise<void>;
   #remote: RemoteLink | null = null;
-  #isSuccessor = false;
-  #yieldsUntil = 0;
+  #hasFailed = false;
   #onReady: () => void = () => undefined;
 
   /**
    * @param previous - Settles when this process has closed its previous node.
    * @throws {CoreError} `CONFIGURATION_INVALID`.
    */
-  constructor(application: Application, owner: CandidateOwner, previous: Promise<void>) {
-    const { definition, options, dependencies, isReloaded, loadedAt } = application;
+  constructor(application: Application, role: Role, logger: Logger, previous: Promise<void>) {
+    const { definition, options, dependencies } = application;
     this.options = completeOptions(definition.name, options, dependencies.logger);
     checkArgument("openStore()", "options.directory", this.options.directory, aPath);
     this.#application = application;
-    this.#owner = owner;
-    this.#claim = { ...getRelease(definition), isReloaded, loadedAt };
-    const attempted = new Promise<void>((resolve) => {
-      this.#onReady = resolve;
-    });
-    const running = previous.then(() => this.#run());
-    this.#done = running.catch((error: unknown) => {
-      this.link = null;
-      this.lastError = error;
-      this.hasFailed = true;
-      if (this.isReady) owner.logger.error({ error }, "Store unavailable; the next call retries");
-    });
+    this.#role = role;
+    this.#logger = logger;
+    this.#directory = this.options.directory as string;
+    this.#registry = new ServerRegistry(this.#directory);
     const release = holdProcess();
-    this.ready = Promise.race([attempted, running]).finally(release);
-    // If no call is waiting, the next one repeats the attempt and reports its error.
-    this.ready.then(
-      () => (this.isReady = true),
-      () => undefined,
-    );
+    this.ready = new Promise<void>((resolve) => {
+      this.#onReady = resolve;
+    }).then(() => {
+      this.isReady = true;
+      release();
+    });
+    this.#done = previous.then(() => this.#run());
   }
 
   /** Closes the node or the connection. It logs a failure instead of rejecting. */
@@ -106,111 +112,180 @@ export class Candidate {
 
   async #run(): Promise<void> {
     const { signal } = this.#closing;
+    while (!signal.aborted) {
+      const delayMs = await this.#step().catch((error: unknown) => this.#fail(error));
+      this.#onReady();
+      await sleep(backgroundScheduler, delayMs, signal);
+    }
+    this.link = null;
+    this.#onReady();
+    await this.#remote?.close();
+    await this.#registry.withdraw();
+  }
+
+  #enter(state: State, link: Link | null, error?: unknown): void {
+    this.state = state;
+    this.link = link;
+    this.lastError = error;
+  }
+
+  /** Returns the delay before the next step. A step that starts the node lasts until it closes. */
+  async #step(): Promise<number> {
+    // The process that runs the node closes it for a higher rank, so the others need not compare.
+    if (this.state === "attached") return this.#attach();
+    const standing = await this.#declare();
+    if (standing === "outranked") return this.#attach(this.#explainClient());
     try {
-      while (!signal.aborted) {
-        if (this.link === null && performance.now() >= this.#yieldsUntil) await this.#tryToOwn();
-        if (!signal.aborted) await this.#sendClaim();
-        this.#onReady();
-        await sleep(backgroundScheduler, this.#isSuccessor ? successorPollMs : pollMs, signal);
-      }
-    } finally {
-      this.link = null;
-      await this.#remote?.close();
+      await this.#runNode();
+      return this.#hasFailed ? retryMs : 0;
+    } catch (error) {
+      const code = getErrorCode(error);
+      if (code !== "ELOCKED" && code !== "OCTOPII_WALRUS_LOCKED") throw error;
+      // Only a node of `startNode` locks the log alone, and it closes for no other process.
+      if (standing === "tied" || code !== "ELOCKED") return this.#attach(error);
+      this.#enter("waiting", null, error);
+      return successorPollMs;
     }
   }
 
-  /** Returns when the node has closed, or at once if another process has the directory. */
-  async #tryToOwn(): Promise<void> {
-    const { definition, options, dependencies } = this.#application;
-    const { fileSystem = nodeFileSystem, runtime } = dependencies;
-    const directory = this.options.directory as string;
-    // Only members use QUIC, and a node warns if a bundle lacks its binary.
-    const isTcpOnly = isSingleNode(this.options) && !this.options.transport;
-    const resolved = { ...options, directory, ...(isTcpOnly && { transport: "tcp" as const }) };
-    // A node writes to its directory and binds its port before it locks its log, so processes that
-    // start together need an earlier lock.
-    const path = join(directory, "candidates");
-    let lock: FileLock | undefined;
-    try {
-      await fileSystem.makeDirectory(path);
-      lock = await fileSystem.lock(path);
-      await lock.confirm();
-      // An engine in memory still has the rows of the last node that used it.
-      if (options.engine && !options.engine.persistence) await options.engine.restore(noRows());
-      const all = runtime ? dependencies : { scheduler: backgroundScheduler, ...dependencies };
-      await this.#serve(await startNode(definition, resolved, all));
-    } catch (error) {
-      const code = getErrorCode(error);
-      if (code !== "ELOCKED" && code !== "OCTOPII_WALRUS_LOCKED") {
-        const until = performance.now() + takeoverBackoffMs;
-        if (this.#isSuccessor) failedTakeovers.set(this.#application, { error, until });
-        throw error;
-      }
-      this.lastError = error;
-    } finally {
-      await lock?.release();
+  /** Lowers this server's rank, so that the previous process resumes and keeps the node. */
+  async #fail(error: unknown): Promise<number> {
+    if (this.isReady && !this.#hasFailed) this.#logger.error({ error }, "Node failed to start");
+    this.#hasFailed = true;
+    await this.#declare().catch(() => undefined);
+    this.#enter("failed", null, error);
+    return retryMs;
+  }
+
+  /** Publishes this process's declaration, and compares it with those of the other servers. */
+  async #declare(): Promise<Standing> {
+    const registry = this.#registry;
+    if (this.#explainClient() !== undefined) {
+      await registry.withdraw();
+      return "outranked";
     }
+    const { version, release } = this.#application.definition;
+    const isDevelopment = !isProductionDirectory(this.#directory);
+    // A reloaded process counts as a server, so that an edit takes effect wherever the node ran.
+    const reloadedAt = (isDevelopment && this.#application.reloadedAt) || 0;
+    const isServer = this.#role.kind === "server" || reloadedAt > 0;
+    const own = isServer ? { version, release, reloadedAt, hasFailed: this.#hasFailed } : null;
+    if (own === null) await registry.withdraw();
+    else if (this.state !== "running") {
+      await registry.declare(own);
+      await markIfProduction(this.#directory);
+    }
+    return getStanding(own, await registry.listOthers(), await registry.readDataVersion());
+  }
+
+  /** Returns why this process may never run the node, or undefined if it may. */
+  #explainClient(): Error | undefined {
+    const directory = this.#directory;
+    if (!isProductionDirectory(directory)) return undefined;
+    if (this.#role.kind === "undeclared")
+      return new Error(
+        `No server responds in ${directory}, which NODE_ENV or its file "production" marks as a production directory. Start the server. If this process is the server, call store.start(). A script that must work without one calls store.startAlone().`,
+      );
+    const user = process.geteuid?.();
+    const owner = statSync(join(directory, "log"), { throwIfNoEntry: false })?.uid;
+    if (user === undefined || owner === undefined || owner === user) return undefined;
+    return new Error(
+      `No server responds in ${directory}, and its files belong to user ${owner}, so user ${user} may not run the node. Run as that user, or chown the files.`,
+    );
+  }
+
+  /** @param reason - Explains a missing node better than the error of the connection does. */
+  async #attach(reason?: unknown): Promise<number> {
+    if (this.#closing.signal.aborted) return 0;
+    this.#remote ??= this.#connect();
+    await this.#registry.touch();
+    try {
+      const client = await this.#remote.opening;
+      await client.call(mayEditMethod, null, { timeoutMs: pingTimeoutMs, retry: false });
+      this.#enter("attached", this.#remote);
+      return pollMs;
+    } catch (error) {
+      const delayMs = this.state === "attached" ? 0 : pollMs;
+      this.#enter("waiting", null, reason ?? error);
+      return delayMs;
+    }
+  }
+
+  /** Resolves when the node has closed. */
+  async #runNode(): Promise<void> {
+    const lock = await this.#registry.lockNode();
+    try {
+      await lock.confirm();
+      // A server may have declared itself since the comparison, and a migration would stop it.
+      if ((await this.#declare()) === "outranked") return;
+      this.#enter("starting", null);
+      await this.#serve(await this.#startNode());
+    } finally {
+      await lock.release();
+    }
+  }
+
+  async #startNode(): Promise<StoreNode> {
+    let { definition, options, dependencies } = this.#application;
+    const role = this.#role;
+    if (role.kind === "script") {
+      checkScript(this.options);
+      if (!role.jobs) options = { ...options, worker: false };
+      if (!role.timers) dependencies = { ...dependencies, runsTimers: false };
+      if (!role.migrations) {
+        checkVersion(definition.version, await this.#registry.readDataVersion());
+        // The check gives a clearer error, but the directory may not have recorded its version.
+        definition = { ...definition, migrations: {} };
+      }
+    }
+    // Only members use QUIC, and a node warns if a bundle lacks its binary.
+    if (isSingleNode(this.options) && !this.options.transport)
+      options = { ...options, transport: "tcp" };
+    if (!dependencies.runtime) dependencies = { scheduler: backgroundScheduler, ...dependencies };
+    // An engine in memory still has the rows of the last node that used it.
+    if (options.engine && !options.engine.persistence) await options.engine.restore(noRows());
+    return startNode(definition, { ...options, directory: this.#directory }, dependencies);
   }
 
   async #serve(node: StoreNode): Promise<void> {
-    const { logger } = this.#owner;
     const local = getNodeLink(node.cluster);
     const ended = new AbortController();
     const end = (): void => ended.abort(new StoreError("OCTOPII_CLOSED", "The node is closing."));
     const stopListening = onAbort(this.#closing.signal, end);
     if (this.#closing.signal.aborted) end();
-    node.cluster.events.on("node:stopped", end);
-    local.onClaim = (claim) => {
-      const own = { ...this.#claim, isServer: this.#owner.isServer() };
-      if (claim.isServer && outranks(claim, own)) end();
-      return ended.signal.aborted;
-    };
+    node.cluster.events.on("node:stopped", () => {
+      this.#hasFailed ||= !ended.signal.aborted;
+      end();
+    });
     void this.#remote?.close();
     this.#remote = null;
-    this.#isSuccessor = false;
-    failedTakeovers.delete(this.#application);
-    this.lastError = undefined;
+    this.#hasFailed = false;
+    await this.#declare().catch(() => undefined);
     this.local = local;
-    this.link = {
-      send: local.send,
-      reader: local.reader,
-      open: endSessionsWith(local, ended.signal),
-    };
+    const { send, reader } = local;
+    this.#enter("running", { send, reader, open: endSessionsWith(local, ended.signal) });
     this.#onReady();
-    if (!ended.signal.aborted) await new Promise((resolve) => onAbort(ended.signal, resolve));
+    while (!ended.signal.aborted) {
+      await sleep(backgroundScheduler, pollMs, ended.signal);
+      // A full disk or a lack of file descriptors must not stop the node. The next poll retries.
+      await this.#recordDataVersion(node, local).catch(() => undefined);
+      if ((await this.#declare().catch(() => "tied")) === "outranked") end();
+    }
     stopListening();
     const release = holdProcess();
-    await node.close().catch((error) => logger.error({ error }, "Closing the node failed"));
+    await node.close().catch((error) => this.#logger.error({ error }, "Closing the node failed"));
     release();
-    this.link = this.local = null;
-    this.#yieldsUntil = performance.now() + yieldMs;
+    this.local = null;
+    this.#enter("waiting", null);
   }
 
-  /** Checks that the owner is running, and whether this process may use it or should replace it. */
-  async #sendClaim(): Promise<void> {
-    const { definition } = this.#application;
-    const failed = failedTakeovers.get(this.#application);
-    if (failed !== undefined && performance.now() < failed.until) throw failed.error;
-    const isServer = this.#owner.isServer();
-    this.#remote ??= this.#connect();
-    const limits = { timeoutMs: claimTimeoutMs, retry: false };
-    const owner = await this.#remote.opening
-      .then((client) => client.call(claimMethod, { ...this.#claim, isServer }, limits))
-      .catch((error: unknown) => {
-        // The lock's error is more useful, because it names the owner.
-        this.lastError ??= error;
-        return null;
-      });
-    this.link = null;
-    if (owner === null) return;
-    this.#isSuccessor = isServer && owner.isYielding;
-    if (owner.isYielding) return;
-    if (!isServer && owner.fingerprint !== getRelease(definition, owner.ignoresText).fingerprint) {
-      const message = `Another process runs the store in ${this.options.directory} with different code, so this script's calls would not run its own handlers. Restart that process with this code, or stop it. If only a bundler makes the code differ, set "release" in defineStore(). If this process is a server, call store.start() first, and it takes over.`;
-      throw new StoreError("OCTOPII_STORE_SCHEMA_MISMATCH", message);
-    }
-    this.lastError = undefined;
-    this.link = this.#remote;
+  async #recordDataVersion(node: StoreNode, { rows }: NodeLink): Promise<void> {
+    const recorded = await this.#registry.readDataVersion();
+    const { version = 0, cursor } = readSchema(rows) ?? {};
+    const needed = cursor === undefined ? version : version + 1;
+    // Until the node executes commands, its rows may be behind its log.
+    if (needed > recorded || (needed < recorded && node.isExecuting))
+      await this.#registry.writeDataVersion(needed);
   }
 
   #connect(): RemoteLink {
@@ -220,7 +295,7 @@ export class Candidate {
     const defined = Object.entries(given).filter(([, value]) => value !== undefined);
     return openLink(
       { name, version, release, ...Object.fromEntries(defined) },
-      { scheduler: backgroundScheduler, logger: this.#owner.logger },
+      { scheduler: backgroundScheduler, logger: this.#logger },
     );
   }
 }
@@ -229,15 +304,17 @@ async function* noRows(): AsyncGenerator<never> {
   yield* [];
 }
 
-/**
- * Orders a server's claim by version, then release. If the code still differs, it outranks a script
- * or a server that loaded earlier. No two claims outrank each other.
- */
-function outranks(claim: Claim, own: Claim): boolean {
-  if (claim.version !== own.version) return claim.version > own.version;
-  if (claim.number !== own.number) return claim.number > own.number;
-  const isDifferent = claim.isReloaded || claim.fingerprint !== own.fingerprint;
-  return isDifferent && (!own.isServer || claim.loadedAt > own.loadedAt);
+/** A script could become a cluster's leader, which would stop the timers of all members. */
+function checkScript({ members, join, discovery }: StartOptions): void {
+  if (members?.length === 1 && !join && !discovery) return;
+  const message = `startAlone() cannot run a member of a cluster. Start this member's server, or use connect() to reach the others.`;
+  throw new StoreError("OCTOPII_UNAVAILABLE", message);
+}
+
+function checkVersion(version: number, storedVersion: number): void {
+  if (storedVersion === 0 || storedVersion >= version) return;
+  const message = `This script has schema version ${version}, but the data has version ${storedVersion}. Start a server with version ${version}, or call startAlone({ migrations: true }).`;
+  throw new StoreError("OCTOPII_STORE_SCHEMA_MISMATCH", message, { details: { storedVersion } });
 }
 
 /** A session in this process has no connection whose loss would end it when the node closes. */

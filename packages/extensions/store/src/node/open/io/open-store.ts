@@ -13,11 +13,22 @@ import { SharedStore } from "./shared-store.js";
 /** The result of {@link openStore}. */
 export interface OpenedStore<D extends StoreDefinition = StoreDefinition> extends Store<D> {
   /**
-   * Starts the store before its first call, so that jobs and timers run. The process then counts as
-   * a server, and stays alive until `close()` or a signal. It does nothing during `next build`.
-   * @throws as `startNode`, or as a query.
+   * Declares this process a server, which may run the node and its jobs and timers. The process
+   * stays alive until `close()` or a signal. Do not call it during a build, except `next build`,
+   * where it does nothing.
+   *
+   * It resolves once the process runs the node or is attached to it. Calls may still have to wait,
+   * for example until the servers of an older `version` have exited.
+   * @throws as `startNode`, or `UNAVAILABLE` if no node responds within `requestTimeoutMs`.
    */
   start(): Promise<void>;
+  /**
+   * Declares this process a script that runs the node while there is no server, and gives it up to
+   * any server. Its node runs jobs, timers and migrations only if `options` says so. It resolves
+   * like `start()`, but does not keep the process alive. In a server it changes nothing.
+   * @throws as `start()`, or `SCHEMA_MISMATCH` if the data needs a migration that is not allowed.
+   */
+  startAlone(options?: { jobs?: boolean; timers?: boolean; migrations?: boolean }): Promise<void>;
 }
 
 const signals = ["SIGTERM", "SIGINT"] as const;
@@ -28,14 +39,13 @@ const stores = new Map<string, Bundles>();
 const started = new Set<SharedStore>();
 
 /**
- * Returns a store that starts its node on first use. Call it at the top level of a module, with the
- * arguments of `startNode`.
+ * Returns a store that reaches its node on first use. Call it at the top level of a module, with
+ * the arguments of `startNode`.
  *
  * - Calls with the same store name and `directory` share one store, also across bundles. Unless
  *   `NODE_ENV` is `production`, a new definition replaces the running one, as hot reload needs.
- * - If another process runs the node, calls go there. One process takes over when it ends, and a
- *   server with newer code takes over at once. In a script with different code, calls reject with
- *   `SCHEMA_MISMATCH`.
+ * - If another process runs the node, calls go there and run its handlers. In production, only a
+ *   process that has called `start()` or `startAlone()` runs the node. In development, any may.
  * - It closes when the process has nothing else to do, and on SIGTERM or SIGINT. If the application
  *   handles the signal, only workers, watches and live queries end.
  *
@@ -54,8 +64,7 @@ export function openStore<D extends StoreDefinition>(
   const shared = globalThis as Record<symbol, typeof findOrCreate | undefined>;
   const key = Symbol.for("octopii.openStore");
   shared[key] ??= findOrCreate;
-  const loadedAt = performance.timeOrigin;
-  const application = { definition, options, dependencies, isReloaded: false, loadedAt };
+  const application = { definition, options, dependencies };
   const bundles = shared[key](application);
   const isProduction = process.env.NODE_ENV === "production";
   const store = isProduction ? bundles.shared.store : bundles.load(openStore, application);

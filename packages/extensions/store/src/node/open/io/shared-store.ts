@@ -1,5 +1,13 @@
 import { AsyncResource } from "node:async_hooks";
-import { adaptLogger, createDefaultLogger, getErrorCode, getErrorMessage } from "@octopii/common";
+import {
+  adaptLogger,
+  boolean,
+  checkOptions,
+  createDefaultLogger,
+  getErrorCode,
+  getErrorMessage,
+  sleep,
+} from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { StoreError } from "../../../definition/errors.js";
@@ -11,8 +19,7 @@ import { Caller, defaultRequestTimeoutMs } from "../../../remote/client/caller.j
 import { startCausalSession } from "../../../remote/client/causal-session.js";
 import type { Link } from "../../../remote/client/connect.js";
 import { createCallers } from "../../../remote/client/create-callers.js";
-import { isServing } from "../../io/process-kind.js";
-import { type Application, Candidate, holdProcess } from "./candidate.js";
+import { type Application, Candidate, holdProcess, type Role } from "./candidate.js";
 import { checkReload } from "./check-reload.js";
 
 /** The registry of a process's stores. */
@@ -22,6 +29,7 @@ interface SharedStoreOwner {
 }
 
 const system = { clock: systemClock, scheduler: systemScheduler, random: systemRandom };
+const startPollMs = 20;
 const closedMessage = "The store is closed.";
 
 /**
@@ -30,7 +38,7 @@ const closedMessage = "The store is closed.";
  * deduplicates the commands. Their timers keep the process alive.
  */
 export class SharedStore {
-  readonly store: Store & { start(): Promise<void> };
+  readonly store: Store & { start(): Promise<void>; startAlone(options?: object): Promise<void> };
   readonly logger: Logger;
   readonly #owner: SharedStoreOwner;
   /** All watches refer to this object, so that they follow a reload. */
@@ -43,7 +51,7 @@ export class SharedStore {
   #candidate: Candidate | null = null;
   #suspended: Promise<void> = Promise.resolve();
   #caller: Caller | undefined;
-  #isServer = false;
+  #role: Role = { kind: "undeclared" };
   #releaseProcess: (() => void) | undefined;
   #closing: Promise<void> | null = null;
   #isClosed = false;
@@ -69,22 +77,17 @@ export class SharedStore {
       watch: watch.bind(null, this.#feeds[1]) as Store["watch"],
       jobs: this.#jobs.createClient(),
       start: () => this.#start(),
+      startAlone: (allowed) => this.#startAlone(allowed),
       close: () => this.close(),
       [Symbol.asyncDispose]: () => this.close(),
     };
-  }
-
-  /** A server remains one after it has stopped listening. */
-  isServer(): boolean {
-    this.#isServer ||= isServing();
-    return this.#isServer;
   }
 
   /** Switches to the code of a reloaded module. Later calls wait for the node that runs it. */
   reload(application: Application): void {
     const { definition } = application;
     if (definition === this.#application.definition) return;
-    this.#application = { ...application, isReloaded: true, loadedAt: Date.now() };
+    this.#application = { ...application, reloadedAt: Date.now() };
     Object.assign(this.#release, { version: definition.version, number: definition.release });
     if (this.#candidate === null || this.#closing !== null) return;
     const rows = this.#candidate.local?.rows;
@@ -119,7 +122,7 @@ export class SharedStore {
 
   async #close(): Promise<void> {
     this.#owner.onClose();
-    await this.#candidate?.ready.catch(() => undefined);
+    await this.#candidate?.ready;
     await this.stopBackgroundWork();
     await this.#caller?.drain();
     this.#isClosed = true;
@@ -127,18 +130,39 @@ export class SharedStore {
   }
 
   async #start(): Promise<void> {
-    this.#isServer = true;
     if (isBuilding()) return;
-    await this.store.jobs.status();
+    await this.#declare({ kind: "server" });
     if (!this.#feeds[0].closed.aborted) this.#releaseProcess ??= holdProcess();
+  }
+
+  async #startAlone(allowed: object = {}): Promise<void> {
+    checkOptions("startAlone()", allowed, { jobs: boolean, timers: boolean, migrations: boolean });
+    if (!isBuilding()) await this.#declare({ ...allowed, kind: "script" });
+  }
+
+  /** Resolves once this process runs the node, or is attached to it. */
+  async #declare(role: Role): Promise<void> {
+    if (this.#role.kind !== "server") {
+      this.#role = role;
+      void this.suspend();
+    }
+    for (let waitedMs = 0; ; ) {
+      await this.#getCandidate().ready;
+      const { link, state, options } = this.#getCandidate();
+      if (link !== null) return;
+      const timeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
+      if (state === "failed" || waitedMs >= timeoutMs) throw this.#explainMissingLink();
+      // Replaying a long log must not use up the timeout.
+      if (state !== "starting") waitedMs += startPollMs;
+      await sleep(systemScheduler, startPollMs);
+    }
   }
 
   #getCandidate(): Candidate {
     if (this.#isClosed) throw new StoreError("OCTOPII_CLOSED", closedMessage);
-    if (this.#candidate?.hasFailed === false) return this.#candidate;
+    if (this.#candidate !== null) return this.#candidate;
     if (isBuilding()) throw createBuildError();
-    const previous = this.suspend();
-    const create = () => new Candidate(this.#application, this, previous);
+    const create = () => new Candidate(this.#application, this.#role, this.logger, this.#suspended);
     this.#candidate = this.#scope.runInAsyncScope(create);
     if (this.#closing === null) this.#owner.onStart();
     return this.#candidate;
@@ -148,6 +172,7 @@ export class SharedStore {
     const { isReady, ready, options } = this.#getCandidate();
     // Replaying a long log must not use up the call's timeout.
     if (!isReady) await ready;
+    if (this.#candidate?.state === "failed") throw this.#candidate.lastError;
     const send: Link["send"] = async (request, timeoutMs) =>
       this.#getLink()
         .send(request, timeoutMs)
@@ -157,12 +182,17 @@ export class SharedStore {
   }
 
   #getLink(): Link {
-    const { link, lastError: cause, hasFailed } = this.#candidate ?? {};
-    if (hasFailed) throw cause;
+    const link = this.#candidate?.link;
     if (link) return link;
+    throw this.#explainMissingLink();
+  }
+
+  #explainMissingLink(): unknown {
+    const { lastError: cause, state } = this.#candidate ?? {};
+    if (state === "failed") return cause;
     const reason = cause === undefined ? "It is starting." : getErrorMessage(cause);
     const message = `The store's node is not available. ${reason}`;
-    throw new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
+    return new StoreError("OCTOPII_UNAVAILABLE", message, { cause });
   }
 
   #createFeed(): FeedClient {

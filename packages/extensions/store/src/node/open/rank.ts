@@ -1,0 +1,46 @@
+/** What a server has declared to the other processes of its data directory. */
+export interface Server {
+  readonly version: number;
+  readonly release: number;
+  /** The wall time of its last hot reload in a development directory, or 0. */
+  readonly reloadedAt: number;
+  /** Whether its node failed to start or stopped by itself, or the process is paused. */
+  readonly hasFailed: boolean;
+}
+
+/**
+ * A process that is `outranked` must not start the node, and closes it if it runs it. One that is
+ * `tied` starts the node only if no other process runs it. One that is `first` can wait for the
+ * node, because every other process is outranked.
+ */
+export type Standing = "first" | "tied" | "outranked";
+
+/**
+ * Decides whether a process runs the node of its directory. All processes use the same order, so
+ * the node cannot move in a cycle.
+ * @param own - Null for a process that is not a server, which any server outranks.
+ * @param others - The other servers that are alive.
+ * @param dataVersion - The lowest schema version that can use the data, or 0 if it is not known.
+ */
+export function getStanding(
+  own: Server | null,
+  others: readonly Server[],
+  dataVersion: number,
+): Standing {
+  if (own === null) return others.length > 0 ? "outranked" : "tied";
+  const best = Math.max(...others.map((other) => compare(other, own, dataVersion)));
+  if (best === 0) return "tied";
+  return best > 0 ? "outranked" : "first";
+}
+
+/** Positive if `a` outranks `b`. */
+function compare(a: Server, b: Server, dataVersion: number): number {
+  return (
+    Number(a.version >= dataVersion) - Number(b.version >= dataVersion) ||
+    // The lower version wins, because a migration would stop the server that has it.
+    b.version - a.version ||
+    Number(b.hasFailed) - Number(a.hasFailed) ||
+    a.release - b.release ||
+    a.reloadedAt - b.reloadedAt
+  );
+}
