@@ -1,4 +1,20 @@
+import { execSync } from "node:child_process";
 import type { NextConfig } from "next";
 
-// The store needs no settings. This one makes a build that runs without the project's node_modules.
-export default { output: "standalone" } satisfies NextConfig;
+/** The time of the commit in seconds, or that of this build if there is no repository. */
+function readSourceTime(): string {
+  try {
+    const command = "git log -1 --no-show-signature --format=%ct";
+    return execSync(command, { encoding: "utf8", stdio: "pipe" }).trim();
+  } catch {
+    return String(Math.floor(Date.now() / 1000));
+  }
+}
+
+export default function configure(phase: string): NextConfig {
+  if (phase !== "phase-production-build") return { output: "standalone" };
+  // The build's workers inherit the variable, so that all bundles get the same release.
+  process.env.SOURCE_DATE_EPOCH ||= readSourceTime();
+  // A standalone build runs without the project's node_modules.
+  return { output: "standalone", env: { STORE_RELEASE: process.env.SOURCE_DATE_EPOCH } };
+}

@@ -23,6 +23,7 @@ function authenticate(db: ReadonlyDatabase<typeof tables>, session: string): str
 
 export const notebook = defineStore({
   name: "notebook",
+  release: Number(process.env.STORE_RELEASE ?? 0), // next.config.ts writes it into the build.
   tables,
 
   // A command is a synchronous transaction. It commits all of its writes or none.

@@ -8,6 +8,7 @@ import { Hono } from "hono";
 import { secureHeaders } from "hono/secure-headers";
 import { getMimeType } from "hono/utils/mime";
 import { createApi } from "./api.js";
+import { readRelease } from "./release.js";
 import { shop } from "./store.js";
 
 // The page imports a package, so it needs a bundler. A larger application would run it in its
@@ -18,7 +19,8 @@ const [script] = (await build({ entryPoints, bundle: true, format: "esm", write:
   .outputFiles;
 await stop();
 
-const node = await startNode(shop); // The OCTOPII_* variables describe the cluster.
+// The OCTOPII_* variables describe the cluster.
+const node = await startNode({ ...shop, release: readRelease() });
 const monitoring = createHttpHandler(node);
 
 const app = new Hono();

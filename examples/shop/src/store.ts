@@ -47,7 +47,6 @@ function findOrders(db: Database, tenant: number, by: z.infer<typeof filter>) {
 
 const store = defineStore({
   name: "shop",
-  release: 1,
   include: [requests, logins],
   tables,
 

@@ -5,10 +5,11 @@ import { closeOnSignal, startNode } from "@octopii/store";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { createApi } from "./api.js";
+import { readRelease } from "./release.js";
 import { store } from "./store.js";
 
 // The OCTOPII_* variables describe the cluster. Without them, this starts a single node.
-const node = await startNode(store);
+const node = await startNode({ ...store, release: readRelease() });
 
 const app = new Hono();
 app.use(bodyLimit({ maxSize: 1024 * 1024 }));

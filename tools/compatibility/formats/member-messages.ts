@@ -37,11 +37,10 @@ import { rpcStreamCodes } from "../../../packages/rpc/src/index.js";
 import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples } from "../samples.js";
 
-const release = { version: 3, number: 7, fingerprint: "0123456789abcdef" };
+const release = { version: 3, number: 7 };
 const manifest = {
   version: 2,
   number: 7,
-  fingerprint: "2-7",
   tables: new Map([
     ["users", { indexes: [{ name: "email", fields: ["email"], isUnique: true }], ttlMs: Infinity }],
   ]),

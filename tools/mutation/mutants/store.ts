@@ -181,7 +181,7 @@ export const storeMutants: readonly Mutant[] = [
     file: "packages/extensions/store/src/schema/release-gate.ts",
     patches: [
       {
-        find: "if (!this.#isNewer(caller)) return null;",
+        find: "if (!isNewer(caller, this.release)) return null;",
         replace: "if ((caller.version ?? 0) <= this.release.version) return null;",
       },
     ],

@@ -14,14 +14,11 @@ import {
   storeModel,
 } from "../../../packages/testkit/simulator/src/linearizability/index.js";
 import { OracleViolation } from "../../../packages/testkit/simulator/src/oracles/violation.js";
-import { isMembershipChange } from "../../../packages/testkit/simulator/src/plan/kinds.js";
-import type { ClusterPlan } from "../../../packages/testkit/simulator/src/plan/plan.js";
 import type { SimulatedService } from "../../../packages/testkit/simulator/src/service/service.js";
 import {
   createStoreService,
   type TablesOf,
 } from "../../../packages/testkit/simulator/src/store/store-service.js";
-import { readRows } from "../../../packages/testkit/simulator/src/store/stored-rows.js";
 import type { SeededRandom } from "../../../packages/testkit/testing/src/index.js";
 import { CausalChecker, drawSessionRequest, type SessionRequest } from "./causal-checker.js";
 import { FeedChecker } from "./feed-checker.js";
@@ -60,9 +57,6 @@ const tables = {
   violations: table<string>(),
 };
 
-const isTooNew = (caller: number, build: number, order: { isIgnored: boolean }): boolean =>
-  caller > build && (caller === lastBuild || !order.isIgnored);
-
 /**
  * Each write also transfers money, schedules a timer, enqueues a job and feeds the watchers, so
  * that a fault at any commit tests all of them.
@@ -71,14 +65,13 @@ const defineBank = (
   build: number,
   deliver: (number: number, id: string) => void,
   version: number,
-  order: { readonly hasRelease: boolean; isIgnored: boolean },
   sessions: CausalChecker["module"],
 ) =>
   defineStore({
     name: "bank",
     include: [sessions],
     version,
-    release: order.hasRelease ? build : 0,
+    release: build,
     // Clients and their watches outlive the deploy.
     minCallerVersion: 1,
     tables: {
@@ -91,7 +84,7 @@ const defineBank = (
         const { number, key, value } = write;
         const mismatch = findMismatch(db.accounts, version);
         if (mismatch !== null) return db.violations.set("migration", mismatch);
-        if (isTooNew(write.build, build, order))
+        if (write.build > build)
           return db.violations.set(
             "release",
             `a write of build ${write.build} ran on build ${build}`,
@@ -128,7 +121,7 @@ const defineBank = (
     },
     queries: {
       read: ({ db }, [key, callerBuild]: [string, number]) => {
-        if (isTooNew(callerBuild, build, order))
+        if (callerBuild > build)
           throw new Error(`a read of build ${callerBuild} ran on build ${build}`);
         const mismatch = findMismatch(db.accounts, version);
         if (mismatch !== null) throw new Error(mismatch);
@@ -161,21 +154,15 @@ type Bank = ReturnType<typeof defineBank>;
 type BankInput = StoreInput & { readonly number?: number; readonly session?: SessionRequest };
 
 /** Creates the service of the `store` profiles. Its history is that of a key-value store. */
-export function bankService(
-  sizes: KeyValueSizes & Pick<ClusterPlan, "learners" | "changes">,
-): SimulatedService<StoreInput, StoreOutput> {
+export function bankService(sizes: KeyValueSizes): SimulatedService<StoreInput, StoreOutput> {
   const keys = Array.from({ length: sizes.keys }, (_, i) => `key ${i}`);
   const padding = "-".repeat(sizes.valueBytes);
   const audit = new Audit();
   const feeds = new FeedChecker();
   const sessions = new CausalChecker();
   const deliver = audit.deliver.bind(audit);
-  // Without `release`, the leader serves newer code that cannot take over: that of a learner, or
-  // code that has lost the leadership five times.
-  const hasRelease = sizes.learners > 0 || sizes.changes.some(isMembershipChange);
-  const order = { hasRelease, isIgnored: false };
   const builds = [0, 1, lastBuild].map((build) =>
-    defineBank(build, deliver, build < lastBuild ? 1 : 2, order, sessions.module),
+    defineBank(build, deliver, build < lastBuild ? 1 : 2, sessions.module),
   );
   let deployed = 0;
   let mayDeploy = true;
@@ -210,9 +197,7 @@ export function bankService(
       feeds.watch(store, scheduler);
       sessions.add(clock, store);
     },
-    checkState: (db, rows) => {
-      const releases = readRows<[string, number][]>(rows, "$settings").get("releases") ?? [];
-      order.isIgnored ||= !hasRelease && releases.some(([, handovers]) => handovers >= 5);
+    checkState: (db) => {
       feeds.check();
       sessions.check();
       checkInvariants(db);

@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { arrayOf, aString, checkArgument, withMethods } from "@octopii/common";
 import { Command, CommanderError } from "commander";
 import { addBackupCommand } from "./backup/backup-command.js";
@@ -26,6 +25,7 @@ import { addNodeCommand } from "./node/node-command.js";
 import { addSchemaCommand } from "./schema/schema-command.js";
 import { addStatusCommand } from "./status/status-command.js";
 import { escapeOutput, limitBlockedOutput, watchOutput } from "./terminal/output.js";
+import { readVersion } from "./version.js";
 import { addWalCommand } from "./wal/wal-command.js";
 
 /** In the order in which the help lists them. */
@@ -145,9 +145,4 @@ function rejectOptionsAsValues(command: Command): void {
     if (String(values[option.attributeName()]).startsWith("--"))
       throw usageError(`option '${option.flags}' argument missing`);
   }
-}
-
-function readVersion(): string {
-  const manifest = readFileSync(new URL("../package.json", import.meta.url), "utf8");
-  return (JSON.parse(manifest) as { version: string }).version;
 }

@@ -32,7 +32,7 @@ const descriptions: Record<Strategy, string> = {
 /**
  * Like `simulateStore`, and restarts the nodes one at a time from `before` to `after`. Four
  * consecutive seeds cover a full rollout, a canary, and a rollback of each. A deploy that raises
- * `version` is not rolled back.
+ * `version` is not rolled back. If `after` has no `release`, it gets the one after that of `before`.
  *
  * A run also fails if the old code erases a field of the new code, a unique index has duplicates,
  * or the new code rejects a stored row or the input of a pending job or timer.
@@ -55,12 +55,13 @@ export async function simulateDeploy<Before extends StoreDefinition, After exten
   checkArgument(call, "after.version", after.version, aVersion);
   const strategies = listStrategies(after.version > version);
   const getStrategy = (seed: number) => strategies.at((seed - 1) % strategies.length) as Strategy;
+  // A release usually comes from the build, so a definition in a test has none.
+  const next = { ...after, release: after.release || before.release + 1 };
   return runSeeds(
     call,
     options,
     { newWorkload: aFunction },
-    // The copy tells the two apart, even if the caller passes one definition twice.
-    (seed) => runDeploy(seed, getStrategy(seed), [before, { ...after }], options as never),
+    (seed) => runDeploy(seed, getStrategy(seed), [before, next], options as never),
     (seed) => ` (${descriptions[getStrategy(seed)]})`,
   );
 }

@@ -196,11 +196,8 @@ function defineTables(build: Build) {
 const mapValues = <From, To>(record: Record<string, From>, map: (from: From, name: string) => To) =>
   Object.fromEntries(Object.entries(record).map(([name, value]) => [name, map(value, name)]));
 
-/**
- * Returns the definition of a build.
- * @param bundle - Stands for a bundler's choice of names. It changes only the text of a handler.
- */
-export function defineBuild(build: Build, runJob: JobHandler, bundle = "web"): Code {
+/** Returns the definition of a build. */
+export function defineBuild(build: Build, runJob: JobHandler): Code {
   const toSchema = (kind: InputKind) => createSchema(getInputShape(kind), build.isStrict);
   const countWrites = ({ db }: QueryContext<typeof modelTables>) => db.counters.get("writes") ?? 0;
   const versions = Array.from({ length: build.version - 1 }, (_, index) => index + 2);
@@ -218,7 +215,7 @@ export function defineBuild(build: Build, runJob: JobHandler, bundle = "web"): C
       finish,
       ...mapValues(build.timers, (kind) => ({ input: toSchema(kind), run: finish })),
     },
-    queries: { writes: Object.assign(countWrites, { toString: () => `${bundle} bundle` }) },
+    queries: { writes: countWrites },
     jobs: mapValues(build.jobs, (kind) => ({
       ...{ maxAttempts: 1_000, retryDelayMs: 10, retentionMs: 86_400_000 },
       input: toSchema(kind),

@@ -110,9 +110,8 @@ export function deployService(plan: ClusterPlan, seed: number): SimulatedService
     workerProcesses: workerId === null ? 1 : 0,
     createNodeParts: (_, { scheduler }, id) => {
       const handler = runner.createHandler(scheduler, "node");
-      const bundle = id === workerId ? "worker" : "web";
       return {
-        definition: defineBuild(rollout.getCode(id).build, handler, bundle),
+        definition: defineBuild(rollout.getCode(id).build, handler),
         timers: { maxAttempts: 1_000, retryDelayMs: 10 },
         worker: workerId === null || id === workerId ? { closeTimeoutMs: 1_000 } : false,
       };
@@ -145,7 +144,7 @@ export function deployService(plan: ClusterPlan, seed: number): SimulatedService
       runner.check();
       for (const { strategy, edits } of deploys.steps)
         for (const name of [strategy, ...edits]) sometimes(`deploy: ${name}`);
-      if (workerId !== null) sometimes("deploy: two bundles");
+      if (workerId !== null) sometimes("deploy: one worker");
     },
   });
 }

@@ -37,7 +37,7 @@ export interface Build {
 export interface Deploys {
   readonly builds: readonly Build[];
   readonly stages: readonly Stage<Build>[];
-  /** If set, only this node runs jobs, and its handlers have another text than the others'. */
+  /** If set, only this node runs jobs. */
   readonly workerId: number | null;
   /** The strategy and the edits of each deploy, for a failure message and for coverage. */
   readonly steps: readonly { readonly strategy: string; readonly edits: readonly string[] }[];
@@ -131,13 +131,13 @@ export function generateDeploys(random: SeededRandom, fixedVoters: number): Depl
     steps.push({ strategy, edits: hasMigration ? [...names, "migration"] : names });
     running = (stages.at(-1) as Stage<Build>).code;
   }
-  const ending = fixedVoters >= 3 ? random.pick(["stalled", "bundles", "plain"]) : "plain";
+  const ending = fixedVoters >= 3 ? random.pick(["stalled", "oneWorker", "plain"]) : "plain";
   if (ending === "stalled") {
     const code = addMigration({ ...running, number: builds.length }, true);
     builds.push(code);
     stages.push({ code, nodes: "allButOne" });
     steps.push({ strategy: "stalled", edits: ["migration"] });
   }
-  const workerId = ending === "bundles" ? random.between(1, fixedVoters) : null;
+  const workerId = ending === "oneWorker" ? random.between(1, fixedVoters) : null;
   return { builds, stages, workerId, steps };
 }

@@ -38,7 +38,7 @@ export function createSchema(shape: Shape, isStrict: boolean): StandardSchema<Fi
     const value = parse(shape, input, [], { isStrict, issues }) as Fields;
     return issues.length > 0 ? { issues } : { value };
   };
-  // A fingerprint covers a schema's own properties.
+  // The hash of a schema covers its own properties.
   const properties = { shape, isStrict };
   return { ...properties, "~standard": { version: 1, validate } };
 }

@@ -18,7 +18,7 @@ const prefix = "OCTOPII_";
 
 /** Variables of the CLI and the development tools, and those that Kubernetes sets for a service. */
 const foreignPattern =
-  /^(CONFIG|CLIENT_CONFIG|HTTP(_HOSTS)?|INBOX|LOG_(LEVEL|JSON)|SUPERVISED|COMMAND|NODE_VERSION|(BENCH|CONFORMANCE|TEST|LOCK|FENCING)_\w+)$|(^|_)(SERVICE_(HOST|PORT)\w*|PORT(_\d+_\w+)?)$/;
+  /^(CONFIG|CLIENT_CONFIG|HTTP(_HOSTS)?|INBOX|LOG_(LEVEL|JSON)|SUPERVISED\w*|COMMAND|NODE_VERSION|(BENCH|CONFORMANCE|TEST|LOCK|FENCING)_\w+)$|(^|_)(SERVICE_(HOST|PORT)\w*|PORT(_\d+_\w+)?)$/;
 
 /** The options that can weaken a safety guarantee, which a stray variable must not do. */
 const unreadableNames = ["tuning", "leaseReads", "insecureKeyLogFile"];

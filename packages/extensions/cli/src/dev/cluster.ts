@@ -110,6 +110,8 @@ export interface DevCluster {
   readonly members: readonly Member[];
   /** The address that forwards HTTP requests to the running nodes of `app`. Null without `app`. */
   readonly appUrl: string | null;
+  /** The release of the application's processes that start from now on. A deploy raises it. */
+  release: number;
   /** A client that administers the cluster. `close()` closes it. */
   readonly client: Client;
   /** A client for the cluster's keys, leases and locks, unless it runs an `app`. */
@@ -266,6 +268,7 @@ function createCluster(
   return {
     ...description,
     appUrl: proxy?.url ?? null,
+    release: Date.now(),
     client,
     store,
     report,
@@ -288,7 +291,9 @@ function createCluster(
     },
     kill: (id) => getProcess(id).kill(),
     stop: (id) => getProcess(id).stop(),
-    start: (id) => getProcess(id).start(),
+    start(id) {
+      return getProcess(id).start(this.release);
+    },
     killAll() {
       for (const { process } of watches) process.kill().catch(() => undefined);
     },

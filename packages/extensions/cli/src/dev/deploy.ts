@@ -18,6 +18,7 @@ export async function deploy(cluster: DevCluster, signal: AbortSignal): Promise<
     pid === null ? 0 : id === leader ? 2 : 1;
   const ids = reports.toSorted((a, b) => rank(a) - rank(b)).map(({ id }) => id);
   const servesHttp = (await Promise.all(ids.map((id) => isListening(cluster, id)))).includes(true);
+  cluster.release++;
   for (const id of ids) {
     await cluster.stop(id);
     signal.throwIfAborted();

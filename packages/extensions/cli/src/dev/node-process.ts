@@ -120,10 +120,11 @@ export class NodeProcess {
 
   /**
    * Starts the process. Resolves when the node has started.
+   * @param release - For an application whose definition has none.
    * @throws `OCTOPII_CLI_INVALID_INPUT` or `OCTOPII_CLI_FAILED`, with the node's last log
    *   line, if it exits first.
    */
-  async start(): Promise<void> {
+  async start(release: number): Promise<void> {
     if (this.#child !== null) return;
     const log = this.#openLog();
     const { size: logStart } = fstatSync(log);
@@ -137,7 +138,8 @@ export class NodeProcess {
     const inherited = Object.entries(process.env).filter(
       ([name]) => !deploymentVariable.test(name),
     );
-    const env = { ...Object.fromEntries(inherited), ...own, [supervisedVariable]: "1" };
+    const supervised = { [supervisedVariable]: "1", OCTOPII_SUPERVISED_RELEASE: String(release) };
+    const env = { ...Object.fromEntries(inherited), ...own, ...supervised };
     const child = spawn(process.execPath, args, {
       env,
       stdio: ["ignore", log, log, "ipc"],

@@ -56,9 +56,6 @@ export async function loadEtcd(
     definition: defineStore({
       name: coordinationStore.name,
       include: [coordination(), keys],
-      // Mark this definition as newer than the one without etcd. Otherwise a node started without
-      // --etcd could count as newer code, become the leader, and reject every etcd write.
-      release: 1,
     }),
     async serve(node, logger) {
       try {

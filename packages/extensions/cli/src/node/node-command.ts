@@ -20,7 +20,9 @@ import { validateDirectoryOwner } from "../files/ownership.js";
 import { logInboxEvent, openInbox } from "../lane/inbox.js";
 import { createLineLogger, jsonLine, type LogLevel, logLevels } from "../terminal/log.js";
 import { setNonBlocking } from "../terminal/output.js";
+import { readVersion } from "../version.js";
 import { addEtcdOptions, type EtcdFlags, loadEtcd } from "./etcd.js";
+import { getNodeRelease } from "./release.js";
 
 const help = `
 The node runs until SIGTERM or Ctrl-C. It then transfers leadership and finishes
@@ -150,7 +152,9 @@ async function runNode(
           logInboxEvent(logger, update),
         );
   const shutdown = new ShutdownListener();
-  const node = createStoreNode<StoreDefinition>(etcd?.definition ?? coordinationStore, options, {
+  const release = getNodeRelease(readVersion(), etcd !== null);
+  const definition = { ...(etcd?.definition ?? coordinationStore), release };
+  const node = createStoreNode<StoreDefinition>(definition, options, {
     logger,
     onOffer,
     onEvent: (event) => {

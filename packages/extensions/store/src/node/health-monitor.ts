@@ -5,6 +5,7 @@ import { JobReader } from "../features/jobs/job-rows.js";
 import { readStatus } from "../features/jobs/job-table.js";
 import { listUnready } from "../schema/build-indexes.js";
 import { readManifests } from "../schema/manifest.js";
+import { formatRelease } from "../schema/release.js";
 import type { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { StoreParts } from "../schema/store-parts.js";
 
@@ -134,8 +135,8 @@ function* findSchemaProblems(view: ReadTransaction): Generator<Problem> {
     if (state === "failed") yield { type: "indexFailed", message };
   }
   const manifests = [...readManifests(view)];
-  if (new Set(manifests.map(([, { fingerprint }]) => fingerprint)).size <= 1) return;
-  const releases = manifests.map(([id, { fingerprint }]) => `node ${id} has ${fingerprint}`);
-  const message = `The members still run different code: ${releases.join(", ")}. Finish the deploy or roll it back. If they have the same source, set release in the definition.`;
+  if (new Set(manifests.map(([, one]) => formatRelease(one))).size <= 1) return;
+  const releases = manifests.map(([id, one]) => `node ${id} has ${formatRelease(one)}`);
+  const message = `The members still run different releases: ${releases.join(", ")}. Finish the deploy or roll it back.`;
   yield { type: "deployStuck", message, delayMs: stalledMs };
 }

@@ -23,6 +23,7 @@ import {
   isDevelopmentNode,
   isSingleNode,
   reportDirectory,
+  withDevelopmentRelease,
 } from "./io/environment.js";
 import { markIfProduction } from "./io/production-mark.js";
 import { closeReloadedNode, recordDevelopmentNode } from "./io/reloaded-nodes.js";
@@ -114,7 +115,7 @@ async function createAndStart<D extends StoreDefinition>(
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies,
 ): Promise<StoreNode<D>> {
-  const node = createStoreNode(definition, options, dependencies);
+  const node = createStoreNode(withDevelopmentRelease(definition), options, dependencies);
   try {
     await node.start();
   } catch (error) {

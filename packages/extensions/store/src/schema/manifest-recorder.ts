@@ -28,6 +28,7 @@ export class ManifestRecorder implements Feature {
   readonly #getFeatures: () => readonly Feature[];
   /** Aborted unless this node serves as the leader. */
   #leading = AbortSignal.abort();
+  #hasWarned = false;
 
   /** @param getFeatures - Returns those to notify after `releaseGate.members` has changed. */
   constructor(parts: StoreParts, getFeatures: () => readonly Feature[]) {
@@ -102,6 +103,20 @@ export class ManifestRecorder implements Feature {
     if (this.#leading.aborted) return;
     reads.readIfIntact((view) => releaseGate.setMembers(readManifests(view)));
     for (const feature of this.#getFeatures()) feature.onMembersChanged?.();
+    this.#warnIfUnordered();
+  }
+
+  /** Warns once if members that count as equal code declare different things. */
+  #warnIfUnordered(): void {
+    const { releaseGate, logger } = this.#parts;
+    const { version } = releaseGate.release;
+    const equals = releaseGate.members.filter((one) => one.version === version && one.number === 0);
+    if (this.#hasWarned || equals.every((one) => isDeepStrictEqual(one, equals[0]))) return;
+    this.#hasWarned = true;
+    logger.warn(
+      {},
+      "Members run different code without a release, so calls may run on the older code; set release in defineStore()",
+    );
   }
 
   #listRemoved(view: ReadTransaction): NodeId[] {

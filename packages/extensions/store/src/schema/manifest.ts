@@ -5,7 +5,8 @@ import type { IndexDefinition } from "../definition/define-table.js";
 import type { StoreDefinition } from "../definition/definition.js";
 import { getPolicy, type JobPolicy } from "../definition/job-settings.js";
 import type { ReadTransaction } from "../execution/executor/transaction.js";
-import { getRelease, hashSchema, type Release } from "./release.js";
+import { hashSchema } from "./hash-schema.js";
+import type { Release } from "./release.js";
 
 /** What a member's definition declares, as data. The cluster stores one for each member. */
 export interface Manifest extends Release {
@@ -41,7 +42,8 @@ export function createManifest(definition: StoreDefinition): Manifest {
   const describe = <Part, Data>(parts: Readonly<Record<string, Part>>, map: (one: Part) => Data) =>
     new Map(Object.entries(parts).map(([name, one]) => [name, map(one)]));
   return {
-    ...getRelease(definition),
+    version: definition.version,
+    number: definition.release,
     tables: new Map(
       Object.entries(definition.tables).map(([name, table]) => {
         const { indexes, ttlMs = Infinity, isSystem = false, backfill } = table;

@@ -1,8 +1,7 @@
 import type { EngineReader } from "../data/engine/engine.js";
 import { StoreError } from "../definition/errors.js";
 import type { Manifest, Manifests } from "./manifest.js";
-import type { CallerRelease, Release } from "./release.js";
-import { isNewer } from "./release-history.js";
+import { type CallerRelease, isNewer, isSameRelease, type Release } from "./release.js";
 import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
 
 /**
@@ -13,19 +12,14 @@ import { isMatching, readSchema, type StoredSchema } from "./stored-schema.js";
 export class ReleaseGate {
   readonly manifest: Manifest;
   readonly release: Release;
-  /**
-   * The fingerprints that seem newer than this leader's but cannot take over, such as that of a
-   * learner. Their order is only a guess, so their calls run here instead of waiting without end.
-   */
-  readonly passedOver: Set<string> = new Set();
   readonly #engine: EngineReader;
   #members: readonly Manifest[] = [];
   #manifests: Manifests = new Map();
 
   constructor(manifest: Manifest, engine: EngineReader) {
-    const { version, number, fingerprint } = manifest;
+    const { version, number } = manifest;
     this.manifest = manifest;
-    this.release = { version, number, fingerprint };
+    this.release = { version, number };
     this.#engine = engine;
   }
 
@@ -43,7 +37,7 @@ export class ReleaseGate {
    * Whether a member runs this leader's code. One with older code would hand the leadership back.
    */
   isRunBy(id: number): boolean {
-    return this.#manifests.get(id)?.fingerprint === this.release.fingerprint;
+    return isSameRelease(this.#manifests.get(id), this.release);
   }
 
   /** Whether a member that may lead declares a command with another schema than this node does. */
@@ -66,13 +60,13 @@ export class ReleaseGate {
   /**
    * Whether a worker may claim jobs of a type. One with a lower `version` or `release` may not
    * understand their inputs, so it claims only while a member still runs its code, and only the
-   * jobs that this node would not run. A fingerprint never stops a worker.
+   * jobs that this node would not run.
    * @param isRunHere - Whether this node has a worker for the type.
    */
   mayClaim(worker: CallerRelease, name: string, isRunHere: boolean): boolean {
     const own = this.release;
     const { version = own.version, number = own.number } = worker;
-    if (!isNewer(own, { ...own, version, number }, this.#engine)) return true;
+    if (!isNewer(own, { version, number })) return true;
     if (isRunHere) return false;
     return this.#members.some(
       (one) => one.version === version && one.number === number && one.jobs.has(name),
@@ -88,7 +82,7 @@ export class ReleaseGate {
 
   /** Returns a retryable error if the caller's code is newer than this node's. */
   findNewerError(caller: CallerRelease): StoreError | null {
-    if (!this.#isNewer(caller)) return null;
+    if (!isNewer(caller, this.release)) return null;
     const remedy =
       (caller.version ?? 0) > this.release.version
         ? `Its migration starts when a majority of the voters runs version ${caller.version}.`
@@ -99,8 +93,8 @@ export class ReleaseGate {
 
   /**
    * Whether this node may run a caller's queries. Its code must match the stored schema version and
-   * be no older than the caller's. A remote client sends no fingerprint to compare, so for a client
-   * the code must also be no older than the leader's.
+   * be no older than the caller's. For a client that states no release, the code must also be no
+   * older than the leader's.
    * @throws {StoreError} `SCHEMA_MISMATCH`.
    */
   canQuery(caller: CallerRelease): boolean {
@@ -108,8 +102,8 @@ export class ReleaseGate {
     const obsolete = findObsoleteError(stored, caller.version);
     if (obsolete !== null) throw obsolete;
     if (stored !== undefined && !isMatching(stored, this.release.version)) return false;
-    if (caller.fingerprint === undefined && this.#isBehind(stored)) return false;
-    return !this.#isNewer(caller);
+    if (caller.number === undefined && this.#isBehind(stored)) return false;
+    return !isNewer(caller, this.release);
   }
 
   /**
@@ -117,8 +111,8 @@ export class ReleaseGate {
    * does not know may then be valid, so a watch on it must not fail with `UNKNOWN_NAME`.
    */
   mayLackTables(caller: CallerRelease): boolean {
-    if (caller.fingerprint !== undefined) return false;
-    return this.#isBehind(readSchema(this.#engine)) || this.#isNewer(caller);
+    if (isNewer(caller, this.release)) return true;
+    return caller.number === undefined && this.#isBehind(readSchema(this.#engine));
   }
 
   /**
@@ -143,14 +137,9 @@ export class ReleaseGate {
     throw new StoreError("OCTOPII_STORE_REVISION_UNAVAILABLE", message, { details });
   }
 
-  #isNewer(caller: CallerRelease): boolean {
-    if (!isNewer(caller, this.release, this.#engine)) return false;
-    return caller.fingerprint === undefined || !this.passedOver.has(caller.fingerprint);
-  }
-
   /** Whether the last leader that served has newer code than this node. */
   #isBehind(stored: StoredSchema | undefined): boolean {
-    return stored?.leader !== undefined && isNewer(stored.leader, this.release, this.#engine);
+    return stored?.leader !== undefined && isNewer(stored.leader, this.release);
   }
 }
 

@@ -8,18 +8,11 @@ import { deleteExpiredRows, maxRowsPerSweep } from "../data/tables/write-row.js"
 import { isExpiryBacklog, StoreError } from "../definition/errors.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { Announcer } from "./announcer.js";
+import { readHandovers, setHandovers, stableLeaderMs } from "./handovers.js";
 import type { Manifest } from "./manifest.js";
 import type { ManifestRecorder } from "./manifest-recorder.js";
 import { MigrationRun } from "./migration-run.js";
-import type { Release } from "./release.js";
-import {
-  addRelease,
-  getHandovers,
-  isNewer,
-  readReleases,
-  setHandovers,
-  stableLeaderMs,
-} from "./release-history.js";
+import { formatRelease, isNewer, isSameRelease, type Release } from "./release.js";
 import type { StoreParts } from "./store-parts.js";
 import {
   getSchema,
@@ -67,7 +60,7 @@ const maxHandovers = 5;
  *
  * It transfers leadership after an election instead of restricting who may be elected, because the
  * only node with the whole log may have the wrong code. A serving leader hands over only to a newer
- * release. All nodes use the same replicated order of releases, so handovers cannot form a cycle.
+ * release. Releases are totally ordered, so handovers cannot form a cycle.
  */
 export class SchemaMigrator {
   readonly #parts: StoreParts & { readonly release: Release; readonly engine: CheckedRows };
@@ -155,7 +148,7 @@ export class SchemaMigrator {
       // The previous leader had newer code, which clients may already depend on. Before serving,
       // try to hand over to another voter that has it.
       const last = readSchema(engine)?.leader;
-      if (last !== undefined && this.isMatching && isNewer(last, release, engine))
+      if (last !== undefined && this.isMatching && isNewer(last, release))
         await this.#handOver(signal);
       for (let polls = 0; !signal.aborted; polls++) {
         // Read the schema in a transaction. A new leader may not have applied all earlier entries,
@@ -187,8 +180,7 @@ export class SchemaMigrator {
     this.#migrationError = null;
     this.#hasCaughtUp = true;
     this.#leading = signal;
-    this.#parts.releaseGate.passedOver.clear();
-    if (engine.readIfIntact(() => getHandovers(readReleases(engine), release)))
+    if (engine.readIfIntact(() => readHandovers(engine, release)))
       void sleep(scheduler, stableLeaderMs, signal).then(() =>
         signal.aborted ? undefined : this.#clearHandovers(),
       );
@@ -197,19 +189,16 @@ export class SchemaMigrator {
   async #clearHandovers(): Promise<void> {
     const { engine, executor, release } = this.#parts;
     if (this.#leading.aborted) return;
-    if (!engine.readIfIntact(() => getHandovers(readReleases(engine), release))) return;
+    if (!engine.readIfIntact(() => readHandovers(engine, release))) return;
     // This fails if the leadership ends first. The count then keeps its value until the next reset.
     await executor.submit((tx) => setHandovers(tx, release, 0)).catch(() => undefined);
   }
 
   async #receive(report: CodeReport): Promise<boolean> {
-    const { engine, executor, release, releaseGate, scheduler } = this.#parts;
+    const { release, scheduler } = this.#parts;
     const signal = this.#leading;
-    if (report.fingerprint === release.fingerprint) return true;
     if (signal.aborted) return false;
-    if (getHandovers(readReleases(engine), report) === undefined)
-      await executor.submit((tx) => addRelease(tx, report, release));
-    if (!isNewer(report, release, engine)) return true;
+    if (!isNewer(report, release)) return true;
     if (this.#isHandingOver || report.hasFailed) return false;
     this.#isHandingOver = true;
     try {
@@ -217,51 +206,39 @@ export class SchemaMigrator {
     } finally {
       this.#isHandingOver = false;
     }
-    const isGuess = report.version === release.version && report.number === release.number;
-    if (!isGuess || signal.aborted) return false;
-    if (this.#getVoters().includes(report.id) && this.#hasHandoversLeft(report)) return false;
-    if (!releaseGate.passedOver.has(report.fingerprint))
-      this.#parts.logger.warn(
-        { member: report.id, release: report.fingerprint },
-        "A member's code seems newer but cannot lead, so its calls run here; set release to order the code",
-      );
-    releaseGate.passedOver.add(report.fingerprint);
-    return true;
+    return false;
   }
 
   /** Transfers leadership if a voter has newer code that can lead. Returns whether it tried. */
   async #handOver(signal: AbortSignal): Promise<boolean> {
     const { engine, executor, release } = this.#parts;
     const newer = this.#choose({ version: this.#version }, await this.#poll(signal)).filter(
-      (one) => one.isReady && isNewer(one, release, engine) && this.#hasHandoversLeft(one),
+      (one) => one.isReady && isNewer(one, release) && this.#hasHandoversLeft(one),
     );
-    const newest = newer.filter((one) => !newer.some((other) => isNewer(other, one, engine)));
+    const newest = newer.filter((one) => !newer.some((other) => isNewer(other, one)));
     const [target] = newest;
     if (target === undefined || signal.aborted || this.#isClosing) return false;
     // Commit the count before the transfer, because the target may crash as soon as it leads. If
     // this node still leads afterwards, the transfer failed, and the count is restored.
-    const count = getHandovers(readReleases(engine), target) ?? 0;
+    const count = readHandovers(engine, target);
     await executor.submit((tx) => setHandovers(tx, target, count + 1));
     await this.#transfer(newest, signal);
     if (!signal.aborted) await executor.submit((tx) => setHandovers(tx, target, count));
     return true;
   }
 
-  /**
-   * Whether a release is below `maxHandovers`. False if it is not in the release history yet,
-   * because it has no agreed place in the order of releases until it is announced.
-   */
+  /** Whether a release is below `maxHandovers`. Logs an error once if it is not. */
   #hasHandoversLeft(report: CodeReport): boolean {
     const { engine, logger } = this.#parts;
-    const handovers = getHandovers(readReleases(engine), report);
-    if (handovers === undefined) return false;
+    const handovers = readHandovers(engine, report);
     if (handovers < maxHandovers) return true;
-    if (this.#reportedRelease !== report.fingerprint)
+    const release = formatRelease(report);
+    if (this.#reportedRelease !== release)
       logger.error(
-        { target: report.id, release: report.fingerprint, handovers },
+        { target: report.id, release, handovers },
         "Newer release keeps losing the leadership; fix it or roll it back",
       );
-    this.#reportedRelease = report.fingerprint;
+    this.#reportedRelease = release;
     return false;
   }
 
@@ -274,11 +251,10 @@ export class SchemaMigrator {
     const stored = getSchema(tx);
     if (stored !== undefined && !isMatching(stored, this.#version)) return stored;
     const { version, minCallerVersion } = definition;
-    addRelease(tx, release, release);
     // Skip the write if this release is already recorded. That is never so after a migration, whose
     // steps clear `leader`, so the write below always clears `isMigrating`.
-    const isRecorded = stored?.leader?.fingerprint === release.fingerprint;
-    if (isRecorded && stored.minCallerVersion === minCallerVersion) return null;
+    const isRecorded = isSameRelease(stored?.leader, release);
+    if (isRecorded && stored?.minCallerVersion === minCallerVersion) return null;
     setSchema(tx, {
       version,
       minCallerVersion,
@@ -393,7 +369,7 @@ export class SchemaMigrator {
     await cluster.handOver(
       (voter) => !signal.aborted && find(voter) !== undefined,
       (target) => {
-        const { version, fingerprint: release } = find(target) as CodeReport;
+        const { version, number: release } = find(target) as CodeReport;
         logger.info({ target, version, release }, "Transferring leadership to another release");
       },
     );

@@ -8,8 +8,11 @@ import {
 } from "../../src/features/jobs/job-input.js";
 import { defineStore } from "../../src/index.js";
 
-const withSchema = (input: z.ZodType) => ({ work: { input, run: () => undefined } });
-const withNewHandler = (input: z.ZodType) => ({ work: { input, run: () => "changed" } });
+const withSchema = (input: z.ZodType, number = 1) => ({
+  jobs: { work: { input, run: () => undefined } },
+  release: { number },
+});
+const withNewRelease = (input: z.ZodType) => withSchema(input, 2);
 
 it.each([1, 1_000])("gives every attempt the input of the enqueue (%i bytes)", async (bytes) => {
   let references = 0;
@@ -87,7 +90,7 @@ it("keeps a default or a check that depends on the moment of the enqueue", () =>
   const [first, second] = [encodeJobInput(defaults, "work", {}), encodeJobInput(future, "work", 2)];
   now = 3;
   expect(readJobInput(defaults, "work", first)).toEqual({ coupon: null, seen: { at1: true } });
-  for (const jobs of [future, withNewHandler(future.work.input)])
+  for (const jobs of [future, withNewRelease(future.jobs.work.input)])
     expect(readJobInput(jobs, "work", second)).toBe(2);
 });
 
@@ -96,7 +99,7 @@ it("lets a newer schema convert what the older one left unchanged", () => {
   const stored = encodeJobInput(withSchema(older), "work", { amount: 5 });
   const newer = older.transform(({ amount }) => ({ amount: amount * 100, unit: "cents", id: 2 }));
   const expected = { amount: 500, unit: "cents", id: 1 };
-  expect(readJobInput(withNewHandler(newer), "work", stored)).toEqual(expected);
+  expect(readJobInput(withNewRelease(newer), "work", stored)).toEqual(expected);
 });
 
 it("keeps the result of a transform that differs on each call", () => {

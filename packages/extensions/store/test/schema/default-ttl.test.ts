@@ -32,7 +32,9 @@ async function startLinks(ttlMs?: number, size = 3) {
       return run((await elect()).queries.keys());
     },
     async deploy(next: number | undefined, ...ids: number[]) {
-      for (const id of ids) await restart(id, define(next));
+      // The first TTL keeps its release, so deploying it again is a rollback.
+      const release = next === ttlMs ? 0 : 1;
+      for (const id of ids) await restart(id, { ...define(next), release });
       await world.runFor(1_000);
     },
     countStored: () =>

@@ -10,12 +10,10 @@ import { validate } from "../../src/definition/validate.js";
 import {
   type ConnectOptions,
   connect,
-  defineModule,
-  defineStore,
   type StoreDefinition,
   type StoreNode,
 } from "../../src/index.js";
-import { getRelease } from "../../src/schema/release.js";
+import { hashSchema } from "../../src/schema/hash-schema.js";
 import { shops } from "./shop.js";
 
 type Shop = typeof shops.notes;
@@ -38,31 +36,20 @@ async function startShop(first: StoreDefinition = shops.base) {
   };
 }
 
-describe("a fingerprint", () => {
-  const of = (input: object, run: () => unknown = () => 1) => {
-    const module = defineModule({ commands: { set: { input: input as z.ZodAny, run } } });
-    return getRelease(defineStore({ name: "s", include: [module] })).fingerprint;
-  };
+describe("the hash of a schema", () => {
+  const of = (schema: object) => hashSchema(schema as z.ZodAny);
   const create = () => z.object({ at: z.date(), id: z.number().default(Math.random) });
 
   it("is equal for equal code, even with a random default", () => {
     expect(of(create())).toBe(of(create()));
   });
 
-  it("changes with a module's input schema or handler", () => {
+  it("changes with a new field", () => {
     expect(of(create().extend({ note: z.string() }))).not.toBe(of(create()));
-    expect(of(create(), () => 2)).not.toBe(of(create()));
   });
 
   it("changes with a field that is named default", () => {
     expect(of(z.object({ default: z.string() }))).not.toBe(of(z.object({ default: z.number() })));
-  });
-
-  it("ignores the code of a definition with a release", () => {
-    const [first, second] = [shops.base, shops.notes].map((one) =>
-      getRelease({ ...one, release: 3 }),
-    );
-    expect(first).toEqual(second);
   });
 
   it("covers a schema without JSON Schema by its properties", () => {
@@ -108,7 +95,7 @@ describe("a deploy without a migration", () => {
     expect(await run(added.commands.place(euros))).toMatchObject({ currency: "EUR" });
   });
 
-  it("orders releases by their number before their age", async () => {
+  it("orders releases by their number, not by when they start", async () => {
     const { world, run, restart, follower, leader } = await startShop({
       ...shops.base,
       release: 2,
@@ -122,23 +109,19 @@ describe("a deploy without a migration", () => {
 
   it("loses no field when the removal of that field is rolled back", async () => {
     const { world, settle, restart } = await startShop(shops.field);
-    await restart(1, shops.base);
+    await restart(1, { ...shops.base, release: 2 });
     await world.runFor(1_000);
     const { commands } = await restart(2, shops.field);
     expect(await settle(commands.place(euros))).toMatchObject({ outcome: "failed" });
   });
 
-  it.each([
-    [7, "OCTOPII_TIMEOUT"],
-    // Without a number the order is a guess, so the call runs, and the old schema rejects it.
-    [0, "OCTOPII_STORE_INVALID_INPUT"],
-  ])("stops handing over to release %i, which crashes whenever it leads", async (release, code) => {
+  it("stops handing over to a release that crashes whenever it leads", async () => {
     const { world, run, node, restart, follower, elect } = await startShop();
     const { id } = follower().cluster;
     const process = () => world.process(`n${id}`);
     let crashes = 0;
     for (let starts = 0; starts < 8; starts++) {
-      const { cluster } = await restart(id, { ...shops.field, release });
+      const { cluster } = await restart(id, shops.field);
       await world.runFor(1_000);
       if (!cluster.isLeader) continue;
       crashes++;
@@ -151,15 +134,35 @@ describe("a deploy without a migration", () => {
     }
     expect(crashes).toBe(5);
     await run(node((id % 3) + 1).commands.place({ id: "tea", amount: 1 }));
-    const refused = { code, outcome: "failed" };
+    const refused = { code: "OCTOPII_TIMEOUT", outcome: "failed" };
     await expect(run(node(id).commands.place(euros))).rejects.toMatchObject(refused);
   });
 
-  it("serves a learner whose bundle only seems newer", async () => {
-    const { run, startNode } = await startShop();
-    const options = { join: "n1:7000", members: [{ id: 4, address: "n4:7000" }] };
-    const learner = await startNode(4, { application: shops.notes, options });
-    expect(await run(learner.commands.place({ id: "tea", amount: 1 }))).toEqual({ amount: 1 });
+  it("counts all code without a release as equal, and warns once if it differs", async () => {
+    const { world, run, restart, follower, leader, logs } = await startShop();
+    const countWarnings = () => logs.filter((line) => line.includes("without a release")).length;
+    const [before, { id }] = [leader(), follower().cluster];
+    await restart(id, shops.base);
+    await world.runFor(1_000);
+    expect(countWarnings()).toBe(0);
+    for (const code of [shops.field, shops.notes]) {
+      const { commands } = await restart(id, { ...code, release: 0 });
+      expect(await run(commands.place({ id: "tea", amount: 1 }))).toEqual({ amount: 1 });
+      await world.runFor(1_000);
+    }
+    expect(leader()).toBe(before);
+    expect(countWarnings()).toBe(1);
+  });
+
+  it("runs the old code again when a rollback has replaced the last higher release", async () => {
+    const { world, run, restart } = await startShop({ ...shops.field, release: 2 });
+    const results = [];
+    for (const id of [1, 2, 3]) {
+      const { commands } = await restart(id, { ...shops.base, release: 1 });
+      await world.runFor(1_000);
+      results.push((await run(commands.place({ id: "tea", amount: 1 }))).currency);
+    }
+    expect(results).toEqual(["USD", "USD", undefined]);
   });
 
   it("follows a live query through the leader if its own code cannot run it", async () => {

@@ -27,10 +27,11 @@ const field = { ...base, commands: { place: { input: withCurrency, run: place } 
 /** The releases of one store. Each of the first three adds to the one before it. */
 export const shops = {
   base: defineStore(base),
-  field: defineStore(field),
+  field: defineStore({ ...field, release: 1 }),
   /** Adds a table, a command and a query, and changes a handler. */
   notes: defineStore({
     name: "shop",
+    release: 2,
     tables: { ...tables, notes: table<string>() },
     commands: { ...field.commands, note: ({ db }, id: string) => db.notes.set(id, id) },
     queries: {

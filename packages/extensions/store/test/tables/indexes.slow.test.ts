@@ -84,16 +84,16 @@ describe("a new index", () => {
   it("is ready before the first command if the table is small", async () => {
     const { run, leader, deploy } = await startDirectory(plain);
     await run(leader().commands.put(createPeople(200)));
-    await deploy(byBoth, 0, [1]);
+    await deploy(byBoth, 1, [1]);
     expect(await run(leader().queries.keys())).toHaveLength(200);
-    await deploy(byBoth, 0, [2, 3]);
+    await deploy(byBoth, 1, [2, 3]);
     expect(await run(leader().queries.inCity("c7"))).toEqual([7, 107]);
   });
 
   it("is built while commands run, and continues on older code after a failover", async () => {
     const { run, world, nodes, leader, elect, restart, logs } = await startDirectory(plain);
     await run(leader().commands.put(createPeople(16_000)));
-    const first = await restart(1, defineDirectory(byCity));
+    const first = await restart(1, defineDirectory(byCity, 1));
     await world.runUntil(() => first.isExecuting);
     expect(await run(first.queries.status("city"))).toMatchObject({ state: "building" });
     const live = first.live.status("city");
@@ -112,7 +112,7 @@ describe("a new index", () => {
     await world.runUntil(() => logs.some(({ message }) => message === "Index is ready"));
     const resumed = logs.findLast(({ message }) => message === "Building index");
     expect(resumed?.scannedRows).toBeGreaterThanOrEqual(scannedRows as number);
-    await restart(1, defineDirectory(byCity));
+    await restart(1, defineDirectory(byCity, 1));
     const { queries } = nodes[0] as typeof first;
     expect(await run(queries.inCity("moved"))).toEqual([7, 15_907]);
     expect(await run(queries.inCity("c7"))).toHaveLength(157);
@@ -223,7 +223,7 @@ describe("a deploy", () => {
 
   it("keeps an index while a member that is down declares it, and no longer", async () => {
     const { run, world, leader, deploy, countStored, crash, elect } = await startDirectory(plain);
-    await deploy(byBoth, 0, [1]);
+    await deploy(byBoth, 1, [1]);
     await world.runFor(1_000);
     crash(1);
     await run((await elect()).commands.put([[1, { email: "a" }]]));
@@ -236,7 +236,7 @@ describe("a deploy", () => {
 
   it("deletes an index as soon as its release is rolled back", async () => {
     const { run, world, leader, deploy, countStored } = await startDirectory(plain);
-    await deploy(byBoth, 0, [1]);
+    await deploy(byBoth, 1, [1]);
     await world.runFor(1_000);
     await run(leader().commands.put([[1, { email: "a" }]]));
     await deploy(plain, 0, [1]);
@@ -248,7 +248,7 @@ describe("a deploy", () => {
   it("keeps an index that a canary lacks, and shows who declares it", async () => {
     const { run, world, node, deploy } = await startDirectory(byBoth);
     await run(node(2).commands.put(createPeople(1_000)));
-    await deploy(plain, 0, [1]);
+    await deploy(plain, 1, [1]);
     await world.runUntil(() => node(1).isExecuting);
     const duplicate = node(1).commands.put([[-1, { email: "999@x" }]]);
     await expect(run(duplicate)).rejects.toThrow("unique index");
@@ -258,7 +258,7 @@ describe("a deploy", () => {
 
   it("names a violated index as the leader's code does", async () => {
     const { run, world, node, deploy } = await startDirectory(byBoth);
-    await deploy(byCity.unique("address", ["email"]), 0, [1]);
+    await deploy(byCity.unique("address", ["email"]), 1, [1]);
     await world.runUntil(() => node(1).isExecuting);
     const duplicates = node(1).commands.put([1, 2].map((key) => [key, { email: "a" }]));
     await expect(run(duplicates)).rejects.toMatchObject({ data: { index: "address" } });

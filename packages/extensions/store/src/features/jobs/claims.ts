@@ -201,7 +201,8 @@ function postpone(writer: JobWriter, job: JobRow, { id, error }: Report): void {
 /** Whether an input that a worker's schema rejected may be valid for another release. */
 function mayFitOtherRelease(writer: JobWriter, host: JobHost, id: string): boolean {
   const { name } = writer.get(id) as JobRow;
-  const error = findJobInputError(host.jobs, name, writer.getInput(id) as StoredInput);
+  const code = { jobs: host.jobs, release: host.releaseGate.release };
+  const error = findJobInputError(code, name, writer.getInput(id) as StoredInput);
   return error === undefined || host.releaseGate.hasOtherJob(name);
 }
 

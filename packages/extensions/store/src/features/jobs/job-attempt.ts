@@ -7,6 +7,7 @@ import type { JobDefinition, JobState } from "../../definition/jobs.js";
 import type { CommandOptions } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
 import type { CallLease } from "../../execution/requests/batch.js";
+import type { CallerRelease } from "../../schema/release.js";
 import { readJobInput, type StoredInput } from "./job-input.js";
 import {
   aRetryDelay,
@@ -26,6 +27,7 @@ type Call = (name: string, input: unknown, options?: CommandOptions) => Promise<
 /** What an attempt needs from its worker. */
 export interface AttemptHost {
   readonly jobs: ModuleDefinition["jobs"];
+  readonly release: CallerRelease;
   readonly command: (...args: [...Parameters<Call>, lease?: CallLease]) => Promise<unknown>;
   readonly query: Call;
   /** The `queries` of a handler's context. */
@@ -104,7 +106,7 @@ export class JobAttempt {
       const stored = inlineInput ?? ((await query("$jobs.input", this.id)) as StoredInput);
       if (inlineInput === null) this.#controller.signal.throwIfAborted();
       outcome = "invalid";
-      const input = readJobInput(jobs, name, stored);
+      const input = readJobInput(this.#host, name, stored);
       outcome = "failed";
       const job = jobs[name] as JobDefinition;
       const handler = typeof job === "function" ? job : job.run;

@@ -84,7 +84,8 @@ export class JobService {
     checkArgument("jobs.startWorker()", "definition.jobs", definition?.jobs, anObject);
     if (this.#isClosed) throw new StoreError("OCTOPII_CLOSED", "The node or client is closed.");
     const { version, release: number } = definition as { version?: number; release?: number };
-    const { release = { version, number }, closeTimeoutMs } = this.#node ?? {};
+    // Like a client without `release`, a worker without one accepts the jobs of any release.
+    const { release = { version, number: number || undefined }, closeTimeoutMs } = this.#node ?? {};
     const worker = new JobWorker(definition, options, this.#connection, release, closeTimeoutMs);
     for (const one of this.#workers) if (one.isStopped) this.#workers.delete(one);
     this.#workers.add(worker);

@@ -5,22 +5,28 @@ import type { ModuleDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
 import type { JobDefinition } from "../../definition/jobs.js";
 import { hasFields, validate } from "../../definition/validate.js";
-import { hashJob } from "../../schema/release.js";
+import { hashSchema } from "../../schema/hash-schema.js";
+import { type CallerRelease, formatRelease } from "../../schema/release.js";
 
 // A job's input is decided when it is enqueued: the schema's output is stored, so a generated
 // default is the same on every attempt. A worker validates the raw input again, never the output,
 // to which a transform must not be applied twice.
 
-type Jobs = ModuleDefinition["jobs"];
+/** The job types of a node or a worker, and its release. */
+interface Code {
+  readonly jobs: ModuleDefinition["jobs"];
+  readonly release: CallerRelease;
+}
+
 type Fields = Record<string, unknown>;
 
 /**
- * The encoded input of a job. With a schema, it has the result of `hashJob`, and its output if that
- * differs. `isPartial` says that the output lacks parts that cannot be stored.
+ * The encoded input of a job. With a schema, it has the schema's hash and the enqueuing release, as
+ * `HASH:RELEASE`, and the schema's output if that differs. `isPartial` says that the output lacks parts that cannot be stored.
  */
 export type StoredInput =
   | Uint8Array
-  | readonly [raw: Uint8Array, jobHash: string, output?: Uint8Array | null, isPartial?: boolean];
+  | readonly [raw: Uint8Array, origin: string, output?: Uint8Array | null, isPartial?: boolean];
 
 const toParts = (stored: StoredInput): Exclude<StoredInput, Uint8Array> =>
   stored instanceof Uint8Array ? [stored, ""] : stored;
@@ -37,8 +43,8 @@ export function decodeJobInput(stored: StoredInput): unknown {
 }
 
 /** @throws {StoreError} `UNKNOWN_NAME`, `INVALID_INPUT` or `INVALID_VALUE`. */
-export function encodeJobInput(jobs: Jobs, name: string, input: unknown): StoredInput {
-  const { schema, hash } = findSchema(jobs, name);
+export function encodeJobInput(code: Code, name: string, input: unknown): StoredInput {
+  const { schema, hash } = findSchema(code, name);
   const subject = `The input of ${name}`;
   // Encode first, because a schema may change its argument in place.
   const bytes = encodeValue(input, subject);
@@ -55,13 +61,13 @@ export function encodeJobInput(jobs: Jobs, name: string, input: unknown): Stored
  * Returns the input that the handler of this definition receives.
  * @throws {StoreError} `UNKNOWN_NAME` or `INVALID_INPUT` if the definition does not accept the job.
  */
-export function readJobInput(jobs: Jobs, name: string, stored: StoredInput): unknown {
-  const { schema, hash } = findSchema(jobs, name);
+export function readJobInput(code: Code, name: string, stored: StoredInput): unknown {
+  const { schema, hash } = findSchema(code, name);
   const decided = decodeJobInput(stored);
   if (schema === undefined) return decided;
-  const [raw, jobHash, , isPartial] = toParts(stored);
-  if (jobHash === hash && !isPartial) return decided;
-  const isSameSchema = jobHash.split(":")[0] === hash.split(":")[0];
+  const [raw, origin, , isPartial] = toParts(stored);
+  if (origin === hash && !isPartial) return decided;
+  const isSameSchema = origin.split(":")[0] === hash.split(":")[0];
   let own: unknown;
   try {
     own = validate(`Job ${name}`, schema, decodeValue(raw));
@@ -71,26 +77,29 @@ export function readJobInput(jobs: Jobs, name: string, stored: StoredInput): unk
     throw error;
   }
   if (isSameSchema && isPartial) return addUnstorable(decided, own);
-  // The hash does not cover transforms, so a new handler may expect other types from them.
+  // The hash does not cover transforms, so another release may expect other types from them.
   if (isSameSchema && hasSameShape(decided, own)) return decided;
   return keepGenerated(decided, own, decodeValue(raw), isSameSchema);
 }
 
 /** Returns why a definition does not accept a stored job, or undefined if it does. */
-export function findJobInputError(jobs: Jobs, name: string, stored: StoredInput): unknown {
+export function findJobInputError(code: Code, name: string, stored: StoredInput): unknown {
   try {
-    readJobInput(jobs, name, stored);
+    readJobInput(code, name, stored);
     return undefined;
   } catch (error) {
     return error;
   }
 }
 
-function findSchema(jobs: Jobs, name: string) {
+function findSchema({ jobs, release }: Code, name: string) {
   const job: JobDefinition | undefined = typeof name === "string" ? jobs[name] : undefined;
   if (job === undefined) throw createUnknownJobError(name);
   if (typeof job === "function") return { schema: undefined, hash: "" };
-  return { schema: job.input, hash: hashJob(job) };
+  return {
+    schema: job.input,
+    hash: `${hashSchema(job.input).slice(0, 8)}:${formatRelease(release)}`,
+  };
 }
 
 /** Replaces each part that cannot be stored, such as a URL, by the raw input at that path. */

@@ -155,7 +155,8 @@ export class Enqueuer {
     const tx = this.#tx;
     // The transaction cannot detect a late call, because it stays open for the next command.
     if (this.#hasEnded) throw createClosedError();
-    const stored = encodeJobInput(this.#host.jobs, name, input);
+    const { jobs, releaseGate } = this.#host;
+    const stored = encodeJobInput({ jobs, release: releaseGate.release }, name, input);
     const invalid = findEnqueueError(options);
     if (invalid !== null) throw new StoreError("OCTOPII_STORE_INVALID_INPUT", invalid.message);
     const { delayMs = 0, priority, deduplicationKey: key, deduplicateUntil, group } = options;

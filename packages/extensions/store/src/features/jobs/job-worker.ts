@@ -83,7 +83,6 @@ const optionRules = {
  */
 export class JobWorker implements Worker {
   readonly #connection: JobConnection;
-  readonly #release: CallerRelease;
   readonly #host: AttemptHost;
   readonly #types = new Map<string, Slots>();
   /** The attempts whose leases it renews: from their claim until the leader has their report. */
@@ -133,10 +132,10 @@ export class JobWorker implements Worker {
     this.#connection = connection;
     this.#starter = new JobStarter(connection);
     this.#id = connection.random.uint32();
-    this.#release = release;
     this.#closeTimeoutMs = closeTimeoutMs;
     this.#host = {
       ...connection,
+      release,
       jobs,
       queries: bindAll(definition.queries, connection.query),
       bindCommands: (call) => bindAll(definition.commands, call),
@@ -310,7 +309,7 @@ export class JobWorker implements Worker {
   async #sync(loop: Loop, attempts: readonly JobAttempt[], types: readonly Slots[]): Promise<void> {
     const { clock, command } = this.#connection;
     const request: SyncRequest = {
-      release: this.#release,
+      release: this.#host.release,
       worker: this.#id,
       reports: attempts.map(({ report }) => report),
       claims: types.map(({ name, free }) => [name, Math.min(free, maxJobsPerCall)]),

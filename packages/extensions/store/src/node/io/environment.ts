@@ -2,6 +2,7 @@ import { isAbsolute, join as joinPath, resolve } from "node:path";
 import { mergeOptions } from "@octopii/common";
 import { CoreError, type NodeOptions, readEnvironment } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
+import type { StoreDefinition } from "../../definition/definition.js";
 import type { CertificateOptions } from "../../remote/client/io/load-credentials.js";
 
 type Options = Partial<NodeOptions> & Pick<CertificateOptions, "dev">;
@@ -53,6 +54,12 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
   );
   if (problems.length > 0) throw createError(problems);
   return options;
+}
+
+/** Gives a definition without a `release` the one that `octopii dev` sets for each deploy. */
+export function withDevelopmentRelease<D extends StoreDefinition>(definition: D): D {
+  const release = Number(process.env.OCTOPII_SUPERVISED_RELEASE);
+  return release > 0 && definition?.release === 0 ? { ...definition, release } : definition;
 }
 
 /** Whether the result of {@link completeOptions} is a single node, which no option describes. */

@@ -117,7 +117,7 @@ function encodeRequest(request: BatchRequest): Uint8Array {
   }
   // The header is an array without trailing undefined values, which decodes faster than an object.
   const header: unknown[] = [id, time, labels, release.version, store, release.number];
-  header.push(release.fingerprint, consistency, isReserved || undefined, isSuspect || undefined);
+  header.push(consistency, isReserved || undefined, isSuspect || undefined);
   while (header.at(-1) === undefined) header.pop();
   return encodeMessage(
     header,
@@ -127,19 +127,9 @@ function encodeRequest(request: BatchRequest): Uint8Array {
 
 function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
   const [header, inputs] = decodeMessage(message, maxBatchCalls);
-  const [
-    id,
-    time,
-    labels,
-    version,
-    store,
-    number,
-    fingerprint,
-    consistency,
-    isReserved,
-    isSuspect,
-  ] = Array.isArray(header) ? header : [];
-  const release = { version, number, fingerprint };
+  const [id, time, labels, version, store, number, consistency, isReserved, isSuspect] =
+    Array.isArray(header) ? header : [];
+  const release = { version, number };
   const isValid =
     isText(id, 64) &&
     Number.isSafeInteger(time) &&

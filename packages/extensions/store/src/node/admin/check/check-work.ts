@@ -34,13 +34,15 @@ export function* checkPendingWork(
     }
   };
   const jobs = new JobReader(view);
+  // No stored job has this release, so the schema checks every input.
+  const code = { jobs: definition.jobs, release: { number: -1 } };
   // Every unfinished job has an input. The other inputs belong to timers and dead letters.
   for (const [rowKey, row] of view.reader.range(...getPrefixRange(inputsTable), false)) {
     const id = decodeKey(rowKey) as string;
     const job = jobs.get(id);
     if (job === undefined || isFinished(job) || job.isCancelled) continue;
     const input = decodeValue(row) as StoredInput;
-    check("job", job.name, id, () => readJobInput(definition.jobs, job.name, input));
+    check("job", job.name, id, () => readJobInput(code, job.name, input));
   }
   for (const [rowKey, row] of view.reader.range(...getPrefixRange(queuesTable), false)) {
     const [, , id] = decodeKey(rowKey) as [string, number, string];

@@ -1,0 +1,27 @@
+import { execFileSync } from "node:child_process";
+
+/**
+ * Returns the store's `release`, which tells the cluster which code is newer during a deploy: the
+ * time of the checked-out commit in seconds, or `SOURCE_DATE_EPOCH` where there is no repository.
+ */
+export function readRelease(): number {
+  const { NODE_ENV, SOURCE_DATE_EPOCH } = process.env;
+  if (NODE_ENV === "development") return 0; // `octopii dev` numbers its own deploys.
+  const release = Number(SOURCE_DATE_EPOCH || readCommitTime());
+  if (Number.isSafeInteger(release) && (release > 0 || NODE_ENV !== "production")) return release;
+  throw new Error(
+    "This code has no release. Run it from a git checkout, or set " +
+      "SOURCE_DATE_EPOCH to the output of `git log -1 --format=%ct` when you package it.",
+  );
+}
+
+function readCommitTime(): string {
+  try {
+    const cwd = new URL(".", import.meta.url);
+    // A service's user often does not own the checkout, which git refuses by default.
+    const args = "-c safe.directory=* log -1 --no-show-signature --format=%ct".split(" ");
+    return execFileSync("git", args, { cwd, encoding: "utf8", stdio: "pipe" });
+  } catch {
+    return "0";
+  }
+}

@@ -1,0 +1,50 @@
+import { createHash } from "node:crypto";
+import type { StandardSchema } from "@octopii/rpc";
+
+/** Describing a schema can take milliseconds, and each job needs the hash. */
+const schemaHashes = new WeakMap<StandardSchema, string>();
+
+/**
+ * Returns a hash of a schema's structure, or "" without a schema. It leaves out functions, such as
+ * refinements, so that it is the same in every bundle.
+ */
+export function hashSchema(schema: StandardSchema | undefined): string {
+  if (schema === undefined) return "";
+  if (!schemaHashes.has(schema)) {
+    const hash = createHash("sha256").update(describeSchema(schema)).digest("hex");
+    schemaHashes.set(schema, hash.slice(0, 16));
+  }
+  return schemaHashes.get(schema) as string;
+}
+
+/** Uses Standard JSON Schema if the library has it, and otherwise the schema's own properties. */
+function describeSchema(schema: StandardSchema): string {
+  const options = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } };
+  const { jsonSchema } = Object(schema["~standard"]);
+  for (const describe of [() => jsonSchema.input(options), () => ({ ...schema })]) {
+    try {
+      return stringify(describe());
+    } catch {
+      // The library cannot describe this schema.
+    }
+  }
+  return "";
+}
+
+function stringify(root: unknown): string {
+  const seen = new Map<unknown, number>();
+  const fieldLists = new Set<unknown>();
+  return JSON.stringify(root, function (this: unknown, key, value) {
+    // In a list of fields, a key is the name of an application's field, which may be "default".
+    const isKeyword = !fieldLists.has(this);
+    if (isKeyword && ["properties", "entries", "shape"].includes(key)) fieldLists.add(value);
+    // Leave default values out of the hash. One that is the current time or a random ID
+    // would give the same code a different hash in each process.
+    if (isKeyword && (key === "default" || key === "defaultValue")) return true;
+    if (typeof value === "bigint" || value instanceof RegExp) return String(value);
+    if (typeof value !== "object" || value === null) return value;
+    if (seen.has(value)) return seen.get(value);
+    seen.set(value, seen.size);
+    return value;
+  });
+}
