@@ -34,6 +34,7 @@ import { createTimerFeature, resolveTimerOptions } from "../features/timers/time
 import { Caller, defaultRequestTimeoutMs } from "../remote/client/caller.js";
 import { startCausalSession } from "../remote/client/causal-session.js";
 import { checkRuntime } from "../remote/client/io/check-runtime.js";
+import { monitorMethod } from "../remote/rpc/monitor.js";
 import {
   commandMethod,
   handlerStatsMethod,
@@ -47,6 +48,7 @@ import { ManifestRecorder } from "../schema/manifest-recorder.js";
 import { ReleaseGate } from "../schema/release-gate.js";
 import { announceMethod, reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
 import type { Feature, StoreParts } from "../schema/store-parts.js";
+import { addMonitor } from "./add-monitor.js";
 import { createAdminFeature } from "./admin/admin-feature.js";
 import { aDefinition, anEngine } from "./argument-rules.js";
 import { createHandlers } from "./create-handlers.js";
@@ -65,6 +67,7 @@ const serviceOperations = [
   [watchMethod.name, "query"],
   [handlerStatsMethod.name, "query"],
   [handlerTotalsMethod.name, "internal"],
+  [monitorMethod.name, "internal"],
   [reportMethod.name, "internal"],
   [announceMethod.name, "internal"],
 ] as const;
@@ -122,7 +125,7 @@ export function createStoreNode<D extends StoreDefinition>(
   const worker = workerOptions && jobs.createWorker(definition, workerOptions);
   const closing = { ...parts, caller, jobs, leadership, feed, engine };
   const shutdown: Shutdown = new Shutdown(closing, closeTimeoutMs);
-  return {
+  return addMonitor<StoreNode<D>>(parts, dependencies, {
     cluster,
     get isExecuting() {
       return leadership.isExecuting;
@@ -141,7 +144,7 @@ export function createStoreNode<D extends StoreDefinition>(
     backup: (target, limits) => cluster.backup(target, limits),
     close: () => shutdown.close(),
     [Symbol.asyncDispose]: () => shutdown.close(),
-  };
+  });
 }
 
 /** The calls from core's node to the components that are created after it. */
@@ -162,7 +165,8 @@ function createParts(
   const { engine = memoryEngine(), recordStacks = true, tracing } = options;
   const { clock, scheduler, logger } = resolveSystem(options.id, dependencies);
   const machine = new StoreMachine(definition.name, engine, { clock, scheduler });
-  const { wrapStateMachine, runContained, onWorkScheduled, runsTimers, ...forCore } = dependencies;
+  const { wrapStateMachine, createMonitor, runContained, onWorkScheduled, runsTimers, ...forCore } =
+    dependencies;
   const router = createRouter();
   const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
   const cluster: EmbeddedNode = createEmbeddedNode(toCoreOptions(options), {
@@ -292,6 +296,12 @@ function checkArguments(
   if (options.worker !== false)
     checkArgument(call, "options.worker", options.worker, optional(anObject));
   checkArgument(call, "dependencies", dependencies, anObject);
-  for (const name of ["wrapStateMachine", "runContained", "onWorkScheduled", "onEvent"] as const)
+  for (const name of [
+    "wrapStateMachine",
+    "createMonitor",
+    "runContained",
+    "onWorkScheduled",
+    "onEvent",
+  ] as const)
     checkArgument(call, `dependencies.${name}`, dependencies[name], optional(aFunction));
 }

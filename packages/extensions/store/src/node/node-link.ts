@@ -1,5 +1,6 @@
 import type { EngineReader } from "../data/engine/engine.js";
 import type { Link } from "../remote/client/connect.js";
+import type { Monitor } from "../remote/rpc/monitor.js";
 import type { StoreParts } from "../schema/store-parts.js";
 
 /** Gives `openStore` access to a node below its retries, so that a call can outlive the node. */
@@ -7,6 +8,7 @@ export interface NodeLink extends Link {
   /** The rows that the node has applied. */
   readonly rows: EngineReader;
   closeWorkers(): Promise<void>;
+  monitor?: Monitor;
 }
 
 const links = new WeakMap<object, NodeLink>();

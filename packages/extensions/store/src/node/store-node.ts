@@ -31,6 +31,14 @@ export interface StoreNodeOptions extends NodeOptions {
 /** The dependencies of `core`'s node. The store supplies the state machine. */
 export interface StoreNodeDependencies
   extends Omit<NodeDependencies, "stateMachine" | "remoteProposals" | "continuousBackup"> {
+  /**
+   * Creates the handler behind `monitor()` of `openStore`, for each node before it starts: pass
+   * `createHttpHandler` of `@octopii/http`. The node's `close()` closes it. Default: none.
+   */
+  readonly createMonitor?: (node: StoreNode) => {
+    fetch(request: Request): Promise<Response>;
+    close(): void;
+  };
   /** Wraps the store's state machine, so that a simulator can observe its calls. */
   readonly wrapStateMachine?: (machine: EmbeddedStateMachine) => EmbeddedStateMachine;
   /**

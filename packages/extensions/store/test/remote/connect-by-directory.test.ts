@@ -99,6 +99,7 @@ it("does not reach the original from a copy of its directory", async () => {
   await expectNoNode(join(root, "copy"));
 });
 
-it("rejects addresses together with a directory", () => {
+it("rejects addresses or certificates together with a directory", () => {
   expect(() => connect({ directory, addresses: ["a:1"] })).toThrow("absent if directory is set");
+  expect(() => connect({ directory, certificates: "a" })).toThrow("absent if directory is set");
 });

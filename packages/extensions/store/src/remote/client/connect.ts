@@ -205,6 +205,9 @@ export function openLink(
   const isByDirectory = options?.directory !== undefined;
   const addressRule = isByDirectory ? absent : addresses;
   checkArgument("connect()", "options.addresses", options?.addresses, addressRule);
+  // An attached process has all rights, so a certificate would only seem to limit them.
+  for (const name of isByDirectory ? (["certificates", "credentials", "transport"] as const) : [])
+    checkArgument("connect()", `options.${name}`, options[name], absent);
   checkDependencies("connect()", dependencies, { transport: aTransport });
   if (!isByDirectory && !dependencies.transport && !options.dev && !options.credentials)
     checkArgument("connect()", "options.certificates", options.certificates, aDirectory);

@@ -1,11 +1,24 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { aPath, checkArgument, getErrorCode, maxTimerMs, onAbort, sleep } from "@octopii/common";
+import {
+  aPath,
+  checkArgument,
+  getErrorCode,
+  maxTimerMs,
+  onAbort,
+  settlesWithin,
+  sleep,
+} from "@octopii/common";
 import type { Logger } from "@octopii/interfaces";
 import { backgroundScheduler, systemScheduler } from "@octopii/system";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import { StoreError } from "../../../definition/errors.js";
 import { type Link, openLink, type RemoteLink } from "../../../remote/client/connect.js";
+import {
+  type MonitorReply,
+  type MonitorRequest,
+  monitorMethod,
+} from "../../../remote/rpc/monitor.js";
 import { mayEditMethod } from "../../../remote/rpc/protocol.js";
 import { readSchema } from "../../../schema/stored-schema.js";
 import { completeOptions, isSingleNode } from "../../io/environment.js";
@@ -108,6 +121,17 @@ export class Candidate {
     this.#closing.abort();
     if (this.#remote !== null) void this.#remote.close();
     return this.#done.finally(holdProcess());
+  }
+
+  /** Passes a request to the node's monitor, whichever process and version runs the node. */
+  async monitor(request: MonitorRequest): Promise<MonitorReply> {
+    // A probe does not wait for a long replay of the log.
+    if (!this.isReady) await settlesWithin(this.ready, pingTimeoutMs, backgroundScheduler);
+    if (this.local?.monitor) return this.local.monitor(request);
+    this.#closing.signal.throwIfAborted();
+    this.#remote ??= this.#connect();
+    const client = await this.#remote.opening;
+    return client.call(monitorMethod, request, { timeoutMs: pingTimeoutMs, idempotent: true });
   }
 
   async #run(): Promise<void> {
@@ -290,11 +314,15 @@ export class Candidate {
 
   #connect(): RemoteLink {
     const { name, version, release } = this.#application.definition;
-    const { directory, certificates, credentials, transport, maxEntryBytes } = this.options;
-    const given = { directory, certificates, credentials, transport, maxEntryBytes };
-    const defined = Object.entries(given).filter(([, value]) => value !== undefined);
+    const { maxEntryBytes } = this.options;
     return openLink(
-      { name, version, release, ...Object.fromEntries(defined) },
+      {
+        name,
+        version,
+        release,
+        directory: this.#directory,
+        ...(maxEntryBytes && { maxEntryBytes }),
+      },
       { scheduler: backgroundScheduler, logger: this.#logger },
     );
   }

@@ -29,6 +29,12 @@ export interface OpenedStore<D extends StoreDefinition = StoreDefinition> extend
    * @throws as `start()`, or `SCHEMA_MISMATCH` if the data needs a migration that is not allowed.
    */
   startAlone(options?: { jobs?: boolean; timers?: boolean; migrations?: boolean }): Promise<void>;
+  /**
+   * Answers a health, metrics or dashboard request with the handler of `createMonitor`, in
+   * whichever process runs the node. It authenticates no requests. Resolves with status 503 if no
+   * node responds within 5 seconds.
+   */
+  readonly monitor: (request: Request) => Promise<Response>;
 }
 
 const signals = ["SIGTERM", "SIGINT"] as const;

@@ -19,6 +19,7 @@ import { Caller, defaultRequestTimeoutMs } from "../../../remote/client/caller.j
 import { startCausalSession } from "../../../remote/client/causal-session.js";
 import type { Link } from "../../../remote/client/connect.js";
 import { createCallers } from "../../../remote/client/create-callers.js";
+import { fetchMonitor } from "../../../remote/rpc/monitor.js";
 import { type Application, Candidate, holdProcess, type Role } from "./candidate.js";
 import { checkReload } from "./check-reload.js";
 
@@ -38,7 +39,11 @@ const closedMessage = "The store is closed.";
  * deduplicates the commands. Their timers keep the process alive.
  */
 export class SharedStore {
-  readonly store: Store & { start(): Promise<void>; startAlone(options?: object): Promise<void> };
+  readonly store: Store & {
+    monitor(request: Request): Promise<Response>;
+    start(): Promise<void>;
+    startAlone(options?: object): Promise<void>;
+  };
   readonly logger: Logger;
   readonly #owner: SharedStoreOwner;
   /** All watches refer to this object, so that they follow a reload. */
@@ -78,6 +83,7 @@ export class SharedStore {
       jobs: this.#jobs.createClient(),
       start: () => this.#start(),
       startAlone: (allowed) => this.#startAlone(allowed),
+      monitor: (request) => fetchMonitor((sent) => this.#getCandidate().monitor(sent), request),
       close: () => this.close(),
       [Symbol.asyncDispose]: () => this.close(),
     };

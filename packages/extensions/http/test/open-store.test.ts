@@ -1,0 +1,34 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { defineStore, openStore, type StoreNode, startNode } from "@octopii/store";
+import { Registry } from "prom-client";
+import { expect, it, onTestFinished } from "vitest";
+import { createHttpHandler } from "../src/index.js";
+
+it.each(["runs the node", "is attached"])(
+  "serves the routes in a store that %s",
+  async (kind) => {
+    const directory = await mkdtemp(join(tmpdir(), "octopii-http-"));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    const app = defineStore({ name: "app" });
+    const registry = new Registry();
+    const createMonitor = (node: StoreNode) =>
+      createHttpHandler(node, { basePath: "/ops", registry });
+    await using other =
+      kind === "is attached" ? await startNode(app, { directory }, { createMonitor }) : null;
+    await using store = openStore(app, { directory }, other ? {} : { createMonitor });
+    const get = (path: string) => store.monitor(new Request(`http://localhost/ops${path}`));
+
+    await expect.poll(async () => (await get("/readyz")).status, { timeout: 20_000 }).toBe(200);
+    expect(await (await get("/metrics")).text()).toContain('node="1"');
+    expect((await get("/")).headers.get("content-type")).toContain("text/html");
+    expect((await get("/unknown")).status).toBe(404);
+
+    await store.close();
+    await other?.close();
+    expect((await get("/readyz")).status).toBe(503);
+    expect(await registry.metrics()).not.toContain('node="1"');
+  },
+  30_000,
+);

@@ -1,0 +1,33 @@
+import { getErrorMessage } from "@octopii/common";
+import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
+
+/** The part of an HTTP request that reaches the node. It has no headers, such as cookies. */
+export interface MonitorRequest {
+  readonly method: string;
+  readonly url: string;
+}
+
+/** An HTTP response as plain data. */
+export interface MonitorReply {
+  readonly status: number;
+  readonly headers: [string, string][];
+  readonly body: string;
+}
+
+/** Answers a request in the process that runs the node. */
+export type Monitor = (request: MonitorRequest) => Promise<MonitorReply>;
+
+export const monitorMethod: Method<MonitorRequest, MonitorReply> = defineMethod(
+  "octopii-store.v1.monitor",
+  { request: cborCodec<MonitorRequest>(), response: cborCodec<MonitorReply>() },
+);
+
+/** Implements `OpenedStore.monitor`. */
+export async function fetchMonitor(monitor: Monitor, { method, url }: Request): Promise<Response> {
+  try {
+    const { body, ...init } = await monitor({ method, url });
+    return new Response(body || null, init);
+  } catch (error) {
+    return new Response(`notRunning: ${getErrorMessage(error)}\n`, { status: 503 });
+  }
+}
