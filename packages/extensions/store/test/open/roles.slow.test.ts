@@ -107,6 +107,12 @@ it("migrates, and runs jobs and timers, in a script that asks for them", async (
   await expect.poll(() => script.queries.timer(), patiently).toBe("script");
 });
 
+it("refuses to run a member of a cluster in a script", async () => {
+  const members = [1, 2, 3].map((id) => ({ id, address: `127.0.0.1:${id}` }));
+  await using script = openStore(define("script"), { directory, id: 1, cluster: "c", members });
+  await expect(script.startAlone()).rejects.toThrow("cannot run a member of a cluster");
+});
+
 it("migrates after the older servers have exited, and never returns to them", async () => {
   await using first = await serve("first");
   await first.commands.note();
