@@ -53,7 +53,3 @@ it("gives every built-in and module command the listed access", () => {
   const actual = names.map((name) => [name, getAccess(store.commands, name)]);
   expect(Object.fromEntries(actual)).toEqual(Object.fromEntries(listed));
 });
-
-it("opens no internal command of a module to a worker", () => {
-  expect(Object.values(store.internalCommands).flat()).toEqual([]);
-});

@@ -56,7 +56,7 @@ it("shows no caller's async context to a handler or a job", async () => {
   expect(seen).toEqual(Array(5).fill(undefined));
 });
 
-it("gives a handler's stack to the local caller, and logs it once", async () => {
+it("gives the local caller a copy of a handler's error, and logs its stack once", async () => {
   function buggyHelper(): never {
     throw new TypeError("a bug");
   }
@@ -71,7 +71,7 @@ it("gives a handler's stack to the local caller, and logs it once", async () => 
   for (const call of [leader().commands.bug, leader().queries.bug]) {
     for (let i = 0; i < 3; i++) {
       const { cause } = await run(call().catch((error: StoreError) => error));
-      expect((cause as Error).stack).toContain("buggyHelper");
+      expect(cause).toEqual(new TypeError("a bug"));
     }
   }
   const stack = expect.stringContaining("buggyHelper");

@@ -355,7 +355,7 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
     }
     return merged;
   };
-  const merged = {
+  return {
     tables: merge("tables"),
     ownedTables: [...new Set(include.flatMap((module) => module.ownedTables))],
     commands: merge("commands"),
@@ -369,12 +369,6 @@ function mergeModule(options: object, otherKeys: readonly string[]): ModuleDefin
       ]),
     ],
   };
-  const { commands, jobs } = options as Partial<ModuleDefinition>;
-  const internalCommands = Object.create(null);
-  for (const [name, command] of Object.entries(commands ?? {}))
-    if (Object(command).access === "internal") internalCommands[name] = Object.keys(jobs ?? {});
-  Object.assign(internalCommands, ...include.map((module) => module.internalCommands));
-  return { ...merged, internalCommands };
 }
 
 function getEntries(path: string, value: unknown): [string, unknown][] {

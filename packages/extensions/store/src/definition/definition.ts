@@ -4,7 +4,7 @@ import type { JobDefinition } from "./jobs.js";
 
 /**
  * Who may call a command: clients with at least the role `read-write` or `admin`, or no client. An
- * `internal` command runs from timers, from the jobs of its own module, and in a node's process.
+ * `internal` command runs from timers, and in the processes that have the node's data directory.
  */
 export type Access = "read-write" | "admin" | "internal";
 
@@ -58,8 +58,6 @@ export interface ModuleDefinition<Types extends ModuleTypes = ModuleTypes> {
   /** The names of the tables that only the handlers of a module may change, not operators. */
   readonly ownedTables: readonly string[];
   readonly commands: Readonly<Record<string, Handler<CommandContext>>>;
-  /** For each internal command, the jobs that may call it. */
-  readonly internalCommands: Readonly<Record<string, readonly string[]>>;
   readonly queries: Readonly<Record<string, Handler<QueryContext>>>;
   readonly jobs: Readonly<Record<string, JobDefinition>>;
   readonly settings: Readonly<Record<string, unknown>>;

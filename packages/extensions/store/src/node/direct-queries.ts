@@ -2,7 +2,6 @@ import type { Consistency } from "@octopii/core";
 import { copyPlain, notPlain } from "../data/encoding/copy-plain.js";
 import type { Head } from "../data/machine/store-machine.js";
 import { isStoreError, mustWait } from "../definition/errors.js";
-import { isStoreRejection } from "../definition/store.js";
 import {
   getSize,
   largeResponseBytes,
@@ -10,7 +9,7 @@ import {
   type StatePosition,
   unpack,
 } from "../execution/requests/batch.js";
-import { decodeError, encodeError } from "../execution/requests/wire-error.js";
+import { copyError } from "../execution/requests/wire-error.js";
 import { type DirectReader, notRun } from "../remote/client/caller.js";
 import type { RunQuery } from "../remote/rpc/gateway.js";
 import type { StoreParts } from "../schema/store-parts.js";
@@ -66,7 +65,7 @@ export class DirectQueries implements DirectReader {
       return unpack(packed);
     } catch (error) {
       if (isStoreError(error, "OCTOPII_UNAVAILABLE") || mustWait(error)) return notRun;
-      throw isStoreRejection(error) ? decodeError(encodeError(error)) : error;
+      throw copyError(error);
     } finally {
       this.#isRunning = false;
     }

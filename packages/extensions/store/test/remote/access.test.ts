@@ -21,6 +21,8 @@ const app = defineStore({
   commands: {
     open: () => "open",
     plan: ({ schedule }, afterMs: number) => schedule({ key: "k", afterMs }, "hidden", "timer"),
+    planFailure: ({ schedule }) => schedule({ key: "b", afterMs: 0 }, "broken"),
+    broken: { access: "internal", run: () => JSON.parse("") },
     hidden: {
       access: "internal",
       run({ db }, note: string) {
@@ -57,7 +59,10 @@ const settle = (...calls: Promise<unknown>[]) =>
 beforeAll(async () => {
   const warn = (fields: object) => void ("audit" in fields && audits.push(fields));
   const dependencies = { logger: { ...noopLogger, warn } };
-  cluster = await startCluster(app, { dependencies, options: { worker: false } });
+  cluster = await startCluster(app, {
+    dependencies,
+    options: { worker: false, timers: { maxAttempts: 1 } },
+  });
 });
 beforeEach(() => void audits.splice(0));
 
@@ -97,16 +102,37 @@ describe("the access of a command", () => {
     ]);
   });
 
-  it("opens only the internal commands of its own module to a remote job", async () => {
-    const client = connectAs(asClient(), "follower");
-    client.jobs.startWorker(app);
-    for (const via of ["commands", "complete"] as const) {
-      const results = ["hidden", "foreign", "refund"].map(async (name) =>
-        client.jobs.wait(await cluster.leader().jobs.enqueue("relay", [via, name])),
-      );
-      expect(await settle(...results)).toEqual(["hidden", denied, denied]);
+  it("gives a job the rights of its worker", async () => {
+    const workers = [
+      [connectAs(asClient(), "follower"), [denied, denied, denied]],
+      [connectAs(asClient("admin")), [denied, denied, "refund"]],
+      [cluster.follower(), ["hidden", "foreign", "refund"]],
+    ] as const;
+    for (const [store, expected] of workers) {
+      const worker = store.jobs.startWorker(app);
+      const { jobs } = cluster.leader();
+      for (const via of ["commands", "complete"] as const) {
+        const results = ["hidden", "foreign", "refund"].map(async (name) =>
+          jobs.wait(await jobs.enqueue("relay", [via, name])),
+        );
+        expect(await settle(...results)).toEqual(expected);
+      }
+      await cluster.run(worker.close());
     }
-    await cluster.run(client.close());
+  });
+
+  it("lets only an administrator retry the dead letter of an internal command", async () => {
+    const [writer, admin] = [connectAs(asClient(), "follower"), connectAs(asClient("admin"))];
+    await cluster.run(writer.command("planFailure", null));
+    await cluster.world.runFor(100);
+    const name = "timer:broken";
+    const { jobs } = await cluster.run(writer.jobs.list({ name, state: "failed" }));
+    const id = jobs[0]?.id as string;
+    expect(await settle(writer.jobs.retry(id), writer.jobs.retryAll(name))).toEqual([
+      denied,
+      denied,
+    ]);
+    expect(await settle(admin.jobs.retry(id))).toEqual([true]);
   });
 
   it("refuses a forged lease", async () => {
@@ -115,8 +141,9 @@ describe("the access of a command", () => {
     const results = await settle(
       send("hidden", "forged", undefined, ["1", 1]),
       send("$jobs.complete", { id: "1", token: 1, command: "hidden", input: "forged" }),
+      send("open", "forged", undefined, ["1", 1]),
     );
-    expect(results).toEqual(["OCTOPII_STORE_LEASE_LOST", "OCTOPII_STORE_LEASE_LOST"]);
+    expect(results).toEqual([denied, denied, "OCTOPII_STORE_LEASE_LOST"]);
   });
 
   it("is validated with the definition", () => {

@@ -17,8 +17,8 @@ export type Call = readonly [
   traceContext?: string | undefined,
 ];
 
-/** A call's encoded error. Only a caller in the same process gets the original, with its stack. */
-export type Failure = readonly [error: Uint8Array, original?: unknown];
+/** A call's encoded error. */
+export type Failure = readonly [error: Uint8Array];
 
 /** The value that a call returned, or its error. */
 export type Result = Packed | Failure;

@@ -9,7 +9,6 @@ import {
   type Call,
   checkLeaseCommand,
   getSize,
-  isFailure,
   pack,
   type Result,
   safeBatchBytes,
@@ -75,7 +74,7 @@ export function runBatch(
   const record = (getResults: () => Result[]): BatchResponse =>
     tx.attempt(() => {
       const results = getResults();
-      records.set([batch.time, batch.id], results.map(toRecorded));
+      records.set([batch.time, batch.id], results);
       tx.requests = [bytes + getRecordSize(results), keptFrom];
       if (tx.requests[0] > maxRecordBytes) deleteExpiredRecords(tx, expiredRecordsPerBatch);
       return { time, results };
@@ -90,9 +89,6 @@ export function runBatch(
     }
   }
 }
-
-/** Drops the original Error object from a failure, because only its encoded form can be stored. */
-const toRecorded = (result: Result): Result => (isFailure(result) ? [result[0]] : result);
 
 function runCalls(
   tx: Transaction,
@@ -122,7 +118,7 @@ function runCalls(
       // The earlier commands may have filled the log entry. Stop without a result for this one, so
       // that the caller sends it again at the start of a new batch.
       if (start > 0 && isStoreError(error, "OCTOPII_TOO_LARGE")) break;
-      next = [[encodeError(error), error]];
+      next = [[encodeError(error)]];
     }
     tx.endRevision();
     for (const result of next) {
@@ -162,7 +158,7 @@ function tryRunAll(tx: Transaction, calls: Call[], runAll: RunAll): Result[] | u
 
 function runCall(tx: Transaction, call: Call, run: RunCommand): Result {
   const [name, input, key, lease] = call;
-  if (lease !== undefined) run(tx, checkLeaseCommand, [lease, name]);
+  if (lease !== undefined) run(tx, checkLeaseCommand, lease);
   const execute = () => pack(run(tx, name, unpack(input)), "The result");
   if (key === undefined) return tx.attemptIfSpace(execute);
   const executeOrReject = (): Result => {

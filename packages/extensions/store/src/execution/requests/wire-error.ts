@@ -40,6 +40,9 @@ export function encodeError(error: unknown): Uint8Array {
 export const decodeError = (bytes: Uint8Array): Error =>
   fromWireError(decodeValue(bytes) as WireError);
 
+/** Returns an error as a caller in another process would receive it. */
+export const copyError = (error: unknown): Error => decodeError(encodeError(error));
+
 function toWireError(error: unknown, causes: number): WireError {
   if (!(error instanceof Error)) return { name: "Error", message: toText(describeCause(error)) };
   const { code, outcome, details } = error as Partial<WireError>;

@@ -2,6 +2,7 @@ import { getErrorCode, onAbort } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
+import { copyError } from "../../execution/requests/wire-error.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import type { Feed } from "./feed.js";
 import type { LiveQueryRunner } from "./live-queries.js";
@@ -199,7 +200,7 @@ export class FeedSession {
     } catch (error) {
       if (!endsOnlyWatch(watch, error)) throw error;
       this.#close(watch);
-      return { type: "error", id, error };
+      return { type: "error", id, error: copyError(error) };
     }
   }
 

@@ -1,6 +1,4 @@
 import { anArray, checkArgument, onAbort } from "@octopii/common";
-import type { ModuleDefinition } from "../../definition/definition.js";
-import { StoreError } from "../../definition/errors.js";
 import type { EnqueueOptions, JobSelection } from "../../definition/jobs.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { type CallLease, checkLeaseCommand, pollCommand } from "../../execution/requests/batch.js";
@@ -74,8 +72,7 @@ export function createJobFeature(
           mapUntil(leases, createBudget(writer, host), (lease) => renewLease(writer, host, lease)),
         );
       },
-      [checkLeaseCommand]: (tx, [[id, token], command]: [CallLease, string]) =>
-        checkLease(tx, parts.definition, { id, token }, command),
+      [checkLeaseCommand]: (tx, [id, token]: CallLease) => checkLease(tx, { id, token }),
       "$jobs.complete": (tx, completion: Completion) => complete(tx, host, parts, completion),
     },
     queries: {
@@ -145,22 +142,10 @@ function sync(
   });
 }
 
-/**
- * Any `read-write` client can obtain a lease by running a worker, so a lease opens only the
- * internal commands of its job's module.
- * @throws {StoreError} `LEASE_LOST` unless the attempt may still write, or `PERMISSION_DENIED`.
- */
-function checkLease(
-  tx: Transaction,
-  { internalCommands }: ModuleDefinition,
-  lease: Lease,
-  command: string,
-): void {
+/** @throws {StoreError} `LEASE_LOST` unless the attempt may still write. */
+function checkLease(tx: Transaction, lease: Lease): void {
   const job = findLeased(new JobReader(tx), lease);
   if (job === undefined || job.isCancelled) throw createLeaseLostError(lease.id, job !== undefined);
-  if (internalCommands[command]?.includes(job.name) !== false) return;
-  const message = `Command ${command} is internal to another module than job ${job.name}. Declare both in one module.`;
-  throw new StoreError("OCTOPII_PERMISSION_DENIED", message);
 }
 
 /**
@@ -170,12 +155,12 @@ function checkLease(
 function complete(
   tx: Transaction,
   host: JobHost,
-  { handlers, definition }: StoreParts,
+  { handlers }: StoreParts,
   completion: Completion,
 ): unknown {
   checkArgument("complete", "input", completion, aLease);
   const { id, token, progress, command, input } = completion;
-  checkLease(tx, definition, completion, command);
+  checkLease(tx, completion);
   JobWriter.run(tx, host, (writer) => {
     endAttempt(writer, host, { id, token, progress, outcome: "completed" });
   });

@@ -399,7 +399,7 @@ export class Batcher {
 function settle({ resolve, reject, stopListening }: PendingCall, result: Result): unknown {
   try {
     if (isFailure(result)) {
-      const error = result[1] ?? decodeError(result[0]);
+      const error = decodeError(result[0]);
       if (mustWait(error)) return error;
       reject(isStoreRejection(error) ? error : toStoreError(error, "failed"));
     } else resolve(unpack(result));

@@ -14,8 +14,17 @@ import {
   purgeCommand,
   unpack,
 } from "../../execution/requests/batch.js";
+import { timerPrefix } from "../../features/jobs/shared.js";
 
 type Commands = ModuleDefinition["commands"];
+
+/** The parts of a node that decide whether a call may run. */
+export interface AuthorizingStore {
+  readonly cluster: EmbeddedNode;
+  readonly commands: Commands;
+  /** Returns the type of a committed job or dead letter. */
+  readonly findJobName: (id: string) => string | undefined;
+}
 
 /** A built-in command that is not listed is internal (invariant: absence grants nothing). */
 const builtInAccess: Readonly<Record<string, Access | "audited">> = {
@@ -56,18 +65,17 @@ export function getAccess(commands: Commands, name: string): Access | "audited" 
  * that it reads no result of an idempotency key, and the other calls still run.
  */
 export function authorizeCalls(
-  { cluster, commands }: { readonly cluster: EmbeddedNode; readonly commands: Commands },
+  store: AuthorizingStore,
   calls: readonly Call[],
   context: RpcContext | undefined,
 ): Call[] {
+  const { cluster, commands } = store;
   return calls.map((call) => {
-    const [name, input, , lease] = call;
+    const [name, input] = call;
     const isCompletion = name === "$jobs.complete";
     const command = isCompletion ? String(Object(unpack(input)).command) : name;
-    const access = getAccess(commands, command);
-    // Only the transaction can check whether a lease is current, and which job it belongs to.
-    const isLeftToLease = access === "internal" && (isCompletion || lease !== undefined);
-    if (access === undefined || (isLeftToLease && command in commands)) return call;
+    const access = retriesRestrictedTimer(store, call) ? "admin" : getAccess(commands, command);
+    if (access === undefined) return call;
     const isControl = name[0] === "$" && !isCompletion && access !== "read-write";
     const details = isControl ? describeInput(name, unpack(input)) : undefined;
     const logged = access === "internal" ? shorten(command) : command;
@@ -80,6 +88,20 @@ export function authorizeCalls(
       return [denyCommand, pack(denial, "The denial")];
     }
   });
+}
+
+/** Whether a call retries a timer's dead letter, whose command a `read-write` client may not run. */
+function retriesRestrictedTimer(
+  { commands, findJobName }: AuthorizingStore,
+  [name, packed]: Call,
+): boolean {
+  if (name !== "$jobs.retry" && name !== "$jobs.changeAll") return false;
+  const input = unpack(packed);
+  const { action, name: selected } = Object(input);
+  const type: unknown =
+    typeof input === "string" ? findJobName(input) : action === "retry" && selected;
+  if (typeof type !== "string" || !type.startsWith(timerPrefix)) return false;
+  return getAccess(commands, type.slice(timerPrefix.length)) !== "read-write";
 }
 
 /** Summarizes a built-in command's input for the audit log: names and keys, but never values. */

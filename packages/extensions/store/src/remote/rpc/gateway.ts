@@ -1,12 +1,9 @@
 import { onAbort, TimeShare } from "@octopii/common";
 import { type Consistency, CoreError } from "@octopii/core";
 import { toRpcError } from "@octopii/core/client";
-import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { Clock, Outcome, Scheduler } from "@octopii/interfaces";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
-import type { ModuleDefinition } from "../../definition/definition.js";
 import { isStoreError } from "../../definition/errors.js";
-import { isStoreRejection } from "../../definition/store.js";
 import {
   type BatchResponse,
   type Call,
@@ -20,7 +17,7 @@ import {
 } from "../../execution/requests/batch.js";
 import { encodeError } from "../../execution/requests/wire-error.js";
 import type { CallerRelease } from "../../schema/release.js";
-import { authorizeCalls } from "./authorize-calls.js";
+import { type AuthorizingStore, authorizeCalls } from "./authorize-calls.js";
 import { mayEdit } from "./may-edit.js";
 import {
   type BatchReply,
@@ -44,10 +41,8 @@ interface ForwardOptions {
 }
 
 /** The operations that a node runs locally. */
-export interface LocalStore {
+export interface LocalStore extends AuthorizingStore {
   readonly name: string;
-  readonly cluster: EmbeddedNode;
-  readonly commands: ModuleDefinition["commands"];
   readonly maxEntryBytes: number;
   /** Aborts when this node closes, before it hands over its leadership. */
   readonly closed: AbortSignal;
@@ -259,8 +254,7 @@ export class Gateway {
     } catch (error) {
       // The rows are damaged. Failing the batch makes the caller retry it.
       if (isStoreError(error, "OCTOPII_UNAVAILABLE")) throw error;
-      // A caller in this process also gets a copy of a rejection's data.
-      return isStoreRejection(error) ? [encodeError(error)] : [encodeError(error), error];
+      return [encodeError(error)];
     }
   }
 }
