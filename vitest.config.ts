@@ -21,6 +21,8 @@ if (!hasQuic) exclude.push("packages/transport-quic/test/{*,namespaces/*}.test.t
 
 // Tests start hundreds of Node.js processes.
 const env = {
+  // Under Vitest's "test", each of them would have its own temporary data directory.
+  NODE_ENV: "",
   // With Node.js 22 or later, they share their compiled code.
   NODE_COMPILE_CACHE: join(import.meta.dirname, ".cache/compiled"),
   // Loading extra CA certificates adds 100 ms to each start, and the processes connect only to this

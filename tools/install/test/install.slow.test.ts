@@ -241,6 +241,7 @@ describe("create-app", () => {
     expect(stderr).toContain("one node runs");
     const names = readdirSync(join(cwd, ".octopii/debug"));
     expect(names.filter((name) => name.startsWith("node-"))).toEqual(["node-1"]);
+    expect(names).toContain(".gitignore");
   });
 
   it("checks a change before it deploys it", { timeout: 180_000 }, async () => {

@@ -62,29 +62,50 @@ it("runs the store on Bun", { timeout: 120_000 }, async ({ skip }) => {
 
 // Blocking the thread while the inspector is open has the same effect as a breakpoint.
 const pausingScript = `
+  import { setTimeout as sleep } from "node:timers/promises";
   const pause = (ms) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
-  let [commandRuns, queryRuns] = [0, 0];
+  let [commandRuns, queryRuns, jobRuns] = [0, 0, 0];
   const definition = defineStore({
     name: "app",
-    commands: { slow: () => pause(++commandRuns === 1 ? 5_000 : 0) },
+    commands: { slow: () => pause(++commandRuns === 1 ? 10_500 : 0) },
+    jobs: { slow: async () => (pause(++jobRuns === 1 ? 5_500 : 0), await sleep(100), jobRuns) },
     queries: { slow: () => pause(++queryRuns === 1 ? 2_500 : 0) },
   });
   const node = await startNode(definition, { directory: "data" });
   const report = (call) => call.then(() => "ok", (error) => error.code).then(console.log);
   await report(node.live.slow().next());
-  await report(node.commands.slow(undefined, { timeoutMs: 4_000 }));
-  console.log(commandRuns);
+  if (process.env.NODE_ENV !== "production") {
+    await report(node.commands.slow());
+    console.log(commandRuns, await node.jobs.wait(await node.jobs.enqueue("slow")));
+  }
   await node.close();`;
 
 it("fails and repeats nothing after a pause in the debugger", { timeout: 120_000 }, async () => {
   const lines = await runScript(process.execPath, ["--inspect=127.0.0.1:0"], pausingScript);
-  expect(lines).toEqual(["ok", "ok", "1"]);
+  expect(lines).toEqual(["ok", "ok", "1 1"]);
 });
 
 it("keeps its time limits under a debugger in production", { timeout: 120_000 }, async () => {
   const source = `process.env.NODE_ENV = "production";${pausingScript}`;
   const lines = await runScript(process.execPath, ["--inspect=127.0.0.1:0"], source);
-  expect(lines.slice(0, 2)).toEqual(["OCTOPII_STORE_HANDLER_FAILED", "OCTOPII_TIMEOUT"]);
+  expect(lines).toEqual(["OCTOPII_STORE_HANDLER_FAILED"]);
+});
+
+it("removes the data of a test process that exits, or that was killed", async () => {
+  const source = `
+    import { execFileSync } from "node:child_process";
+    import { mkdirSync, readdirSync } from "node:fs";
+    if (process.argv[2]) {
+      await startNode(defineStore({ name: "app" }));
+      process.argv[2] === "kill" ? process.kill(process.pid, "SIGKILL") : process.exit();
+    }
+    mkdirSync("tmp");
+    const env = { ...process.env, NODE_ENV: "test", TMPDIR: process.cwd() + "/tmp" };
+    for (const end of ["kill", "exit"]) {
+      try { execFileSync(process.execPath, ["app.mjs", end], { env }); } catch {}
+      console.log(readdirSync("tmp").length);
+    }`;
+  expect(await runScript(process.execPath, [], source)).toEqual(["1", "0"]);
 });
 
 it("runs an edit and its undo under Vite's SSR", { timeout: 120_000 }, async () => {

@@ -22,10 +22,15 @@ const shop = defineStore({
       db.holds.delete("a");
       db.events.set("released", now);
     },
+    poll({ db, schedule }) {
+      db.events.set("polled", Date.now());
+      schedule({ key: "poll", at: Date.now() + minuteMs }, "poll");
+    },
     keep: ({ db }, ttlMs: number) => db.holds.set(`${ttlMs}`, 1, { ttlMs }),
     record: ({ db, now }, name: string) => db.events.set(name, now),
   },
   queries: {
+    dates: () => [new Date(), new Date(7)],
     count: ({ db }) => db.holds.count(),
     time: ({ db }, name: string) => db.events.get(name),
   },
@@ -64,6 +69,16 @@ describe.each(["real", "fake"])("testStore with %s timers", (timers) => {
     if (timers === "fake") useFakeTimers();
     return start(options);
   };
+
+  it("gives a handler's Date the store's time", async () => {
+    const t = await startWithTimers();
+    const original = Date;
+    await t.commands.poll();
+    await t.advance(5 * minuteMs);
+    expect(await t.queries.time("polled")).toBe(now + 5 * minuteMs);
+    expect(await t.queries.dates()).toEqual([new Date(t.now()), new Date(7)]);
+    expect(Date).toBe(original);
+  });
 
   it("fires a timer at its time, and not earlier", async () => {
     const t = await startWithTimers();

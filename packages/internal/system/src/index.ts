@@ -1,4 +1,3 @@
-export { excludeDebuggerPauses, isDebugging } from "./debugger-pauses.js";
 export { isDirectoryLocked } from "./file-system/directory-lock.js";
 export { withShortPath } from "./file-system/short-path.js";
 export { blockingFileSystem, nodeFileSystem } from "./file-system.js";

@@ -1,5 +1,4 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { readPauses } from "./debugger-pauses.js";
 
 /** Node.js stores a delay in 32 bits, and fires a timer with a longer delay immediately. */
 const maxDelayMs = 2 ** 31 - 1;
@@ -24,21 +23,12 @@ export const backgroundScheduler: Scheduler = {
 
 /** The monotonic and wall clocks of the process. */
 export const systemClock: Clock = {
-  now: () => performance.now() - readPauses().totalMs,
-  wallTime: () => Date.now() - Math.floor(readPauses().wallLagMs),
+  now: () => performance.now(),
+  wallTime: () => Date.now(),
 };
 
-/** Starts a timer that is postponed by the debugger pauses that the clock excludes. */
 function setTimer(delayMs: number, callback: () => void, isBackground: boolean) {
-  const dueAt = systemClock.now() + delayMs;
-  let handle: NodeJS.Timeout;
-  const start = (remainingMs: number): void => {
-    const { totalMs } = readPauses();
-    const fire = (): void =>
-      readPauses().totalMs === totalMs ? callback() : start(Math.max(0, dueAt - systemClock.now()));
-    handle = setTimeout(fire, Math.min(remainingMs, maxDelayMs));
-    if (isBackground) handle.unref();
-  };
-  start(delayMs);
+  const handle = setTimeout(callback, Math.min(delayMs, maxDelayMs));
+  if (isBackground) handle.unref();
   return { cancel: () => clearTimeout(handle) };
 }

@@ -1,5 +1,5 @@
-import { rmSync } from "node:fs";
-import { resolve } from "node:path";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import {
   aFunction,
@@ -216,7 +216,10 @@ function getOwnExecutable(): string {
 async function lockDirectory(directory: string): Promise<FileLock> {
   validateDirectoryOwner(directory, { mayCreate: true });
   try {
+    const isNew = !existsSync(directory);
     makePrivateDirectory(directory);
+    // An existing directory may contain files that belong in git.
+    if (isNew) writeFileSync(join(directory, ".gitignore"), "*\n");
     const lock = await nodeFileSystem.lock(directory);
     await lock.confirm();
     return lock;

@@ -165,8 +165,8 @@ function createParts(
   const { engine = memoryEngine(), recordStacks = true, tracing } = options;
   const { clock, scheduler, logger } = resolveSystem(options.id, dependencies);
   const machine = new StoreMachine(definition.name, engine, { clock, scheduler });
-  const { wrapStateMachine, createMonitor, runContained, onWorkScheduled, runsTimers, ...forCore } =
-    dependencies;
+  const { runContained = runInVm, runHandler, runsTimers, ...others } = dependencies;
+  const { wrapStateMachine, createMonitor, onWorkScheduled, ...forCore } = others;
   const router = createRouter();
   const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
   const cluster: EmbeddedNode = createEmbeddedNode(toCoreOptions(options), {
@@ -203,7 +203,7 @@ function createParts(
   const reads = new Reads(machine, cluster, storeClock);
   const releaseGate = new ReleaseGate(createManifest(definition), machine.rows);
   const settings = { maxEntryBytes: executor.maxEntryBytes, recordStacks, random, releaseGate };
-  const guard = { clock, runContained: runContained ?? runInVm, tracing };
+  const guard = { clock, runContained, runHandler, tracing };
   const { handlers, jobHost } = createHandlers(definition, settings, guard);
   const parts: StoreParts = {
     definition,
@@ -264,7 +264,7 @@ function addServices(own: RpcRouter, application: RpcRouter | undefined): RpcRou
 const failureLogIntervalMs = 10_000;
 
 /**
- * Returns a function that logs a handler's exception with its stack, which a remote caller does not
+ * Returns a function that logs a handler's exception with its stack, which the caller does not
  * receive, and returns the error.
  */
 function createFailureLog(
@@ -296,12 +296,15 @@ function checkArguments(
   if (options.worker !== false)
     checkArgument(call, "options.worker", options.worker, optional(anObject));
   checkArgument(call, "dependencies", dependencies, anObject);
+  // `runContained` may also be false.
+  const functions = { ...dependencies, runContained: dependencies.runContained || undefined };
   for (const name of [
     "wrapStateMachine",
     "createMonitor",
     "runContained",
+    "runHandler",
     "onWorkScheduled",
     "onEvent",
   ] as const)
-    checkArgument(call, `dependencies.${name}`, dependencies[name], optional(aFunction));
+    checkArgument(call, `dependencies.${name}`, functions[name], optional(aFunction));
 }

@@ -15,18 +15,19 @@ import { printToStderr } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
 import { checkRuntime } from "../remote/client/io/check-runtime.js";
 import { type CertificateOptions, loadCredentials } from "../remote/client/io/load-credentials.js";
+import { aDefinition } from "./argument-rules.js";
 import { createStoreNode } from "./create-store-node.js";
-import { allowDebugging } from "./io/allow-debugging.js";
+import { extendJobTimeouts, ignoreInGit, isDebugging, stopOnDeletion } from "./io/development.js";
 import {
   completeOptions,
+  developmentRoot,
   fallBackToFreePort,
-  isDevelopmentNode,
+  hasDevelopmentDirectory,
   isSingleNode,
   reportDirectory,
   withDevelopmentRelease,
 } from "./io/environment.js";
 import { markIfProduction } from "./io/production-mark.js";
-import { closeReloadedNode, recordDevelopmentNode } from "./io/reloaded-nodes.js";
 import { serveDirectory } from "./io/serve-directory.js";
 import { issueRunCredentials, type RunCredentials } from "./issue-run-credentials.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
@@ -39,8 +40,9 @@ export interface StartOptions extends Partial<StoreNodeOptions>, Pick<Certificat
  *
  * Missing options come from the `OCTOPII_*` variables; see `readEnvironment` of `core`. If nothing
  * describes a cluster, it starts a single node that depends only on its `directory`. That option is
- * required if `NODE_ENV` is `production`. Otherwise it defaults to `.octopii/NAME` under the
- * working directory, with a warning. Other processes reach a node with `connect({ directory })`.
+ * required if `NODE_ENV` is `production`, and defaults to a temporary directory if it is `test`.
+ * Otherwise it defaults to `.octopii/NAME` under the working directory, with a warning. Other
+ * processes reach a node with `connect({ directory })`.
  * @throws {CoreError} `CONFIGURATION_INVALID`, or as `start()` of `core`'s node does.
  */
 export async function startNode<D extends StoreDefinition>(
@@ -49,15 +51,15 @@ export async function startNode<D extends StoreDefinition>(
   dependencies: StoreNodeDependencies = {},
 ): Promise<StoreNode<D>> {
   checkRuntime();
+  checkArgument("startNode()", "definition", definition, aDefinition);
   checkArgument("startNode()", "options", options, anObject);
   if (options.dev || typeof options.certificates !== "object")
     checkArgument("startNode()", "options.certificates", options.certificates, optional(aPath));
   checkArgument("startNode()", "options.dev", options.dev, optional(boolean));
   checkArgument("startNode()", "dependencies", dependencies, anObject);
-  const completed = completeOptions(String(definition?.name), options, dependencies.logger);
+  const completed = completeOptions(definition.name, options, dependencies.logger);
   const { certificates, dev, ...rest } = completed;
   const isSingle = isSingleNode(completed);
-  allowDebugging(completed, isSingle);
   // The directory of a node with injected I/O may not be real.
   const isAttachable = !dependencies.fileSystem && !dependencies.transport && !dependencies.runtime;
   const needsRun = isAttachable || (isSingle && !dependencies.transport);
@@ -68,11 +70,9 @@ export async function startNode<D extends StoreDefinition>(
   const anyPort = isSingle && !dev && { listenAddress: rest.listenAddress ?? "127.0.0.1:0" };
   const nodeOptions = { ...rest, ...anyPort, ...identity } as StoreNodeOptions;
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
-  const isReplaceable =
-    options.directory === undefined &&
-    !dependencies.fileSystem &&
-    isDevelopmentNode(String(definition?.name), completed);
-  if (isReplaceable) await closeReloadedNode(nodeOptions.directory, definition, logger);
+  const isInProject = hasDevelopmentDirectory(definition.name, nodeOptions.directory);
+  const hasRealFiles = !dependencies.fileSystem && !dependencies.runtime;
+  if (isInProject && hasRealFiles) ignoreInGit(developmentRoot);
   const node = await createAndStart(definition, nodeOptions, dependencies).catch((error) => {
     const mayMove = isSingle && nodeOptions.listenAddress === undefined;
     if (!isCoreError(error, "OCTOPII_CORE_ADDRESS_IN_USE") || !mayMove) throw error;
@@ -80,7 +80,8 @@ export async function startNode<D extends StoreDefinition>(
     const listenAddress = fallBackToFreePort(dependencies.logger);
     return createAndStart(definition, { ...nodeOptions, listenAddress }, dependencies);
   });
-  if (isReplaceable) recordDevelopmentNode(nodeOptions.directory, definition, node);
+  if (hasRealFiles && (isInProject || process.env.NODE_ENV === "development"))
+    void stopOnDeletion(node, nodeOptions.directory, logger);
   if (isSingle) reportDirectory(definition.name, nodeOptions.directory, logger);
   const { directory } = nodeOptions;
   const system = { logger, ...(dependencies.scheduler && { scheduler: dependencies.scheduler }) };
@@ -115,7 +116,13 @@ async function createAndStart<D extends StoreDefinition>(
   options: StoreNodeOptions,
   dependencies: StoreNodeDependencies,
 ): Promise<StoreNode<D>> {
-  const node = createStoreNode(withDevelopmentRelease(definition), options, dependencies);
+  const released = withDevelopmentRelease(definition);
+  const node = isDebugging()
+    ? createStoreNode(extendJobTimeouts(released), options, {
+        runContained: false,
+        ...dependencies,
+      })
+    : createStoreNode(released, options, dependencies);
   try {
     await node.start();
   } catch (error) {

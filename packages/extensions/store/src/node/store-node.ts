@@ -43,9 +43,12 @@ export interface StoreNodeDependencies
   readonly wrapStateMachine?: (machine: EmbeddedStateMachine) => EmbeddedStateMachine;
   /**
    * Runs a handler that another node may have died with, and throws if it exits or runs for more
-   * than `timeoutMs`. A simulator replaces it. Default: `node:vm`'s timeout, in real time.
+   * than `timeoutMs`. A simulator replaces it, and false turns the time limits of handlers off, for
+   * a debugger. Default: `node:vm`'s timeout, in real time.
    */
-  readonly runContained?: (run: () => unknown, timeoutMs: number) => unknown;
+  readonly runContained?: ((run: () => unknown, timeoutMs: number) => unknown) | false;
+  /** Wraps each synchronous call of a handler, so that `testStore` can set its `Date`. */
+  readonly runHandler?: (run: () => unknown) => unknown;
   /**
    * Called on the leader with the log time of its next timer, expiry or change of a job, so that
    * `testStore` can skip the time before it. The work may be cancelled later. Must not throw.

@@ -14,9 +14,12 @@ import type { Logger } from "@octopii/interfaces";
 import { printToStderr, systemClock } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
 import type { JobContext, TypesOf } from "../definition/store.js";
+import { runContained } from "../execution/executor/io/run-contained.js";
 import { aDefinition } from "../node/argument-rules.js";
 import { createStoreNode } from "../node/create-store-node.js";
+import { isDebugging } from "../node/io/development.js";
 import type { StoreNode, StoreNodeOptions } from "../node/store-node.js";
+import { runWithDate } from "./io/run-with-date.js";
 import { RunningJobs } from "./running-jobs.js";
 import { Stepper } from "./stepper.js";
 import { TestTime } from "./test-time.js";
@@ -127,6 +130,9 @@ export async function testStore<D extends StoreDefinition>(
       random: createRandom(1),
       fileSystem: createMemoryFileSystem(),
       transport: createMemoryTransport(createMemoryNetwork(time), { identity, host: "127.0.0.1" }),
+      runHandler: (run) => runWithDate(time, run),
+      // A timeout skips the `finally` block in which `runHandler` restores `Date`.
+      runContained: !isDebugging() && ((run, ms) => runWithDate(time, () => runContained(run, ms))),
       onWorkScheduled: (at) => stepper.addStop(at),
     },
   );

@@ -147,19 +147,6 @@ it("hands the node to a server with newer code, and takes it back when that ends
   expect(await old.jobs.wait(await old.jobs.enqueue("say"))).toBe("old");
 });
 
-it("replaces a development node when a reloaded module calls startNode again", async () => {
-  const cwd = process.cwd();
-  process.chdir(root);
-  try {
-    await using old = await startNode(define("old"));
-    await using node = await startNode(define("new"));
-    expect(await node.queries.word()).toBe("new");
-    await expect(old.queries.word()).rejects.toMatchObject({ code: "OCTOPII_CLOSED" });
-  } finally {
-    process.chdir(cwd);
-  }
-});
-
 it("uses a node of startNode, whose second call explains how to share it", async () => {
   await using _ = await startNode(define("first"), { directory });
   const error = await startNode(define("second"), { directory }).catch((error) => error);

@@ -1,12 +1,15 @@
-import { existsSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readdirSync, rmSync } from "node:fs";
 import { mkdtemp, realpath, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { noopLogger } from "@octopii/common";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { reservePort } from "../../../../../tools/suite/reserve-ports.js";
-import { restoreNode, type StartOptions, startNode } from "../../src/index.js";
+import { openStore, restoreNode, type StartOptions, startNode } from "../../src/index.js";
 import { defineCounter } from "./support.js";
 
 const counter = defineCounter();
@@ -45,6 +48,51 @@ it("says once that a node without a directory is for development", async () => {
   const directory = join(root, ".octopii", "counter");
   expect(await collectWarnings()).toEqual([[{ directory }, expect.stringMatching("development")]]);
   expect(await collectWarnings()).toEqual([]);
+});
+
+it("keeps a test's data out of the project, unless it names a directory", async () => {
+  vi.stubEnv("NODE_ENV", "test");
+  for (const count of [1, 2]) {
+    await using node = await startNode(counter);
+    expect(await node.commands.add({ by: 1 })).toBe(count);
+  }
+  expect(readdirSync(root)).toEqual([]);
+  vi.stubEnv("OCTOPII_DIRECTORY", "named");
+  await collectWarnings();
+  expect(readdirSync(root)).toEqual(["named"]);
+});
+
+it("hides the development directory from git", async () => {
+  await collectWarnings();
+  const git = (...args: string[]) => execFileSync("git", args, { encoding: "utf8" });
+  git("init", "--quiet");
+  expect(git("status", "--porcelain", "--ignored")).toBe("!! .octopii/\n");
+});
+
+it("refuses a second development node, and names openStore", async () => {
+  await using first = await startNode(counter);
+  await expect(startNode(defineCounter())).rejects.toThrow("call openStore()");
+  expect(await first.queries.count()).toBe(0);
+});
+
+it("stops an idle development node whose directory is deleted", async () => {
+  await using node = await startNode(counter);
+  await node.commands.add({ by: 1 });
+  // Let the node finish its writes, because a write detects the deletion too.
+  await setTimeout(1_000);
+  const stopped = once(node.cluster.events, "node:stopped");
+  rmSync(".octopii", { recursive: true });
+  expect((await stopped)[0].error.message).toMatch(/\.octopii.* was (deleted|removed)/);
+  await expect(node.queries.count()).rejects.toMatchObject({ code: "OCTOPII_CLOSED" });
+});
+
+it("resets an opened store whose directory is deleted", async () => {
+  await using store = openStore(counter);
+  await store.commands.add({ by: 1 });
+  rmSync(".octopii", { recursive: true });
+  await expect.poll(() => store.queries.count()).toBe(0);
+  expect(await store.commands.add({ by: 2 })).toBe(2);
+  expect(existsSync(".octopii/.gitignore")).toBe(true);
 });
 
 it("warns in production only about a relative directory", async () => {

@@ -37,8 +37,12 @@ export interface BuiltIns {
 /** What {@link Handlers} needs to guard and to trace a handler. */
 export interface GuardDependencies {
   readonly clock: Clock;
-  /** Runs synchronous code, and throws instead of letting it end or block the process. */
-  readonly runContained: (run: () => unknown, timeoutMs: number) => unknown;
+  /**
+   * Runs synchronous code, and throws instead of letting it end or block the process. If false,
+   * handlers have no time limit.
+   */
+  readonly runContained: ((run: () => unknown, timeoutMs: number) => unknown) | false;
+  readonly runHandler?: ((run: () => unknown) => unknown) | undefined;
   readonly tracing?: Tracing | undefined;
 }
 
@@ -119,11 +123,13 @@ export class Handlers {
    * @throws if `work` does not return in time.
    */
   guardQueries(work: () => void): void {
+    const { runContained } = this.#dependencies;
+    if (!runContained) return work();
     const promises: Promise<unknown>[] = [];
     const stop = onPromiseCreated((promise) => void promises.push(promise));
     this.#isGuardingQueries = true;
     try {
-      runDetached(this.#dependencies.runContained, work, 2 * maxGuardedMs);
+      runDetached(runContained, work, 2 * maxGuardedMs);
     } finally {
       this.#isGuardingQueries = false;
       stop();
@@ -265,10 +271,12 @@ export class Handlers {
     const base = { db: new this.#database(tx), now, revision: tx.revision, reject };
     const context = Object.assign(base, features) as never;
     if (onVolatile !== undefined) observeReads(base, ["now", "revision"], onVolatile);
-    const run = (): unknown =>
+    const invoke = (): unknown =>
       typeof handler === "function"
         ? handler(context, input as never)
         : handler.run(context, validate(subject, handler.input, input) as never);
+    const { runHandler } = this.#dependencies;
+    const run = runHandler ? () => runHandler(invoke) : invoke;
     const contained = this.#isGuarding ? () => this.#contain(tx, run) : run;
     const checked =
       this.#isGuarding || this.#looksAsync(handler)
@@ -306,6 +314,7 @@ export class Handlers {
 
   #contain(tx: ReadTransaction, run: () => unknown): unknown {
     const { clock, runContained } = this.#dependencies;
+    if (!runContained) return run();
     const deadline = clock.now() + maxGuardedMs;
     // The watchdog can terminate a handler in the middle of a write, so it is the last resort. A
     // slow handler that accesses its tables gets an ordinary exception after half of that time.

@@ -4,6 +4,8 @@ import { CoreError, type NodeOptions, readEnvironment } from "@octopii/core";
 import type { Logger } from "@octopii/interfaces";
 import type { StoreDefinition } from "../../definition/definition.js";
 import type { CertificateOptions } from "../../remote/client/io/load-credentials.js";
+import { debugTimeoutMs, isDebugging } from "./development.js";
+import { getTestDirectory } from "./test-directory.js";
 
 type Options = Partial<NodeOptions> & Pick<CertificateOptions, "dev">;
 
@@ -19,7 +21,14 @@ const missingDirectory =
   "NODE_ENV is production, and the node has no data directory. Set OCTOPII_DIRECTORY or the option directory to an absolute path on a disk that outlives a release, such as a volume";
 
 const isProduction = (): boolean => process.env.NODE_ENV === "production";
-const getDefaultDirectory = (name: string): string => joinPath(".octopii", name);
+
+/** Contains the default directories of development, under the working directory. */
+export const developmentRoot = ".octopii";
+
+function getDefaultDirectory(name: string): string {
+  if (isProduction()) throw createError([missingDirectory]);
+  return joinPath(process.env.NODE_ENV === "test" ? getTestDirectory() : developmentRoot, name);
+}
 
 /**
  * Completes the options from the `OCTOPII_*` variables. If neither describes a
@@ -29,7 +38,8 @@ const getDefaultDirectory = (name: string): string => joinPath(".octopii", name)
  */
 export function completeOptions(name: string, given: Options, logger: Logger | undefined): Options {
   const variables = readEnvironment({ names: ["timers", "worker"], logger });
-  const options = mergeOptions<Options>(variables, given);
+  const defaults = isDebugging() && { requestTimeoutMs: debugTimeoutMs };
+  const options = mergeOptions<Options>({ ...defaults, ...variables }, given);
   if (given.members !== undefined) return options;
   const { id, cluster, members, join, discovery, certificates, credentials, dev } = options;
   // A node that was meant for a cluster must never start alone and accept writes.
@@ -38,9 +48,7 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
       (one) => one === undefined,
     )
   ) {
-    const directory = options.directory ?? (isProduction() ? undefined : getDefaultDirectory(name));
-    if (directory === undefined) throw createError([missingDirectory]);
-    return { ...localNode, ...options, directory };
+    return { ...localNode, ...options, directory: options.directory ?? getDefaultDirectory(name) };
   }
   const required = {
     ...(discovery === undefined && { id }),
@@ -70,7 +78,7 @@ const reportedDirectories = new Set<string>();
 
 /** Warns once if a single node's data is under the working directory, which a release replaces. */
 export function reportDirectory(name: string, given: string, logger: Logger): void {
-  const isAtRisk = isProduction() ? !isAbsolute(given) : given === getDefaultDirectory(name);
+  const isAtRisk = isProduction() ? !isAbsolute(given) : hasDevelopmentDirectory(name, given);
   const directory = resolve(given);
   if (!isAtRisk || reportedDirectories.has(directory)) return;
   reportedDirectories.add(directory);
@@ -80,9 +88,11 @@ export function reportDirectory(name: string, given: string, logger: Logger): vo
   logger.warn({ directory }, message);
 }
 
-/** Whether the result of {@link completeOptions} has the default directory of development. */
-export const isDevelopmentNode = (name: string, { directory }: Options): boolean =>
-  !isProduction() && directory === getDefaultDirectory(name);
+/** Whether a store's directory is its default one of development. */
+export const hasDevelopmentDirectory = (name: string, directory: unknown): boolean =>
+  !isProduction() &&
+  typeof directory === "string" &&
+  resolve(directory) === resolve(developmentRoot, name);
 
 /** Warns that the default address is in use, and returns one with any free port. */
 export function fallBackToFreePort(logger: Logger | undefined): string {

@@ -1,5 +1,4 @@
 import { type Context, createContext, Script } from "node:vm";
-import { isDebugging } from "@octopii/system";
 
 const script = new Script("run()");
 let context: Context | undefined;
@@ -7,7 +6,6 @@ let context: Context | undefined;
 /**
  * Runs synchronous code, and throws if it calls `process.exit()` or has not returned after
  * `timeoutMs`. The timeout skips its `finally` blocks. Each call starts a watchdog thread.
- * There is no timeout under a debugger in development, because it would expire at a breakpoint.
  */
 export function runContained(run: () => unknown, timeoutMs: number): unknown {
   const { exit } = process;
@@ -17,10 +15,7 @@ export function runContained(run: () => unknown, timeoutMs: number): unknown {
     throw new Error("It called process.exit()");
   };
   try {
-    return script.runInContext(context, {
-      ...(!isDebugging() && { timeout: timeoutMs }),
-      displayErrors: false,
-    });
+    return script.runInContext(context, { timeout: timeoutMs, displayErrors: false });
   } finally {
     process.exit = exit;
     context.run = undefined;
