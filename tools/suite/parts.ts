@@ -27,6 +27,7 @@ const testsWithoutQuic = [
 const longTests = [
   "packages/core/test/storage/disk-errors.slow.test.ts",
   "packages/extensions/etcd/test/simulation",
+  "packages/extensions/store/test/open/sequences",
   "packages/raft/test/fuzz",
   "packages/raft/test/property",
   "packages/raft-server/test/server/random-faults.slow.test.ts",
