@@ -77,8 +77,7 @@ it("takes its identity, members and certificates from the variables", async () =
   try {
     expect(node.cluster.status()).toMatchObject({ id: 7, cluster: "shop", address });
     expect(await client.commands.add({ by: 2 })).toBe(2);
-    const files = { directory: join(root, "data"), certificates: join(root, "node") };
-    await using sibling = connect<Counter>(files);
+    await using sibling = connect<Counter>({ directory: join(root, "data") });
     expect(await sibling.commands.add({ by: 1 })).toBe(3);
   } finally {
     await Promise.all([client.close(), node.close()]);
