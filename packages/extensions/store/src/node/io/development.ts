@@ -60,7 +60,6 @@ export async function stopOnDeletion(
   if (!isRunning()) return;
   logger.warn({ directory }, "The data directory was deleted; closing its node");
   const error = new StoreError("OCTOPII_CLOSED", `${directory} was deleted. Start the node again.`);
-  const closed = node.close().catch(() => undefined);
+  await node.close().catch(() => undefined);
   node.cluster.events.emit("node:stopped", { error });
-  await closed;
 }

@@ -90,7 +90,7 @@ export function authorizeCalls(
   });
 }
 
-/** Whether a call retries a timer's dead letter, whose command a `read-write` client may not run. */
+/** Whether a call retries a timer's dead letter, whose command is `admin` or `internal`. */
 function retriesRestrictedTimer(
   { commands, findJobName }: AuthorizingStore,
   [name, packed]: Call,
