@@ -32,7 +32,7 @@ const descriptions: Record<Strategy, string> = {
 /**
  * Like `simulateStore`, and restarts the nodes one at a time from `before` to `after`. Four
  * consecutive seeds cover a full rollout, a canary, and a rollback of each. A deploy that raises
- * `version` is not rolled back. If `after` has no `release`, it gets the one after that of `before`.
+ * `version` is not rolled back. If `after` has no `release`, it counts as the next one.
  *
  * A run also fails if the old code erases a field of the new code, a unique index has duplicates,
  * or the new code rejects a stored row or the input of a pending job or timer.

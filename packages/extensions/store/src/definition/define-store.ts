@@ -154,8 +154,8 @@ export interface StoreOptions<M, T, C, Q, CN extends string, CS, QS, JN extends 
   readonly version?: number;
   /**
    * A build number that you increase with each deploy. A call never runs on a node with a lower
-   * release than its caller, and nodes with the same release count as equal. Without it, all code of
-   * one `version` counts as equal. Default: 0, which means none.
+   * release than its caller, and nodes with the same release count as equal. Without it, all code
+   * of one `version` counts as equal. Default: 0, which means none.
    */
   readonly release?: number;
   /**

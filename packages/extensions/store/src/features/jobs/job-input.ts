@@ -22,7 +22,8 @@ type Fields = Record<string, unknown>;
 
 /**
  * The encoded input of a job. With a schema, it has the schema's hash and the enqueuing release, as
- * `HASH:RELEASE`, and the schema's output if that differs. `isPartial` says that the output lacks parts that cannot be stored.
+ * `HASH:RELEASE`, and the schema's output if that differs. `isPartial` says that the output lacks
+ * parts that cannot be stored.
  */
 export type StoredInput =
   | Uint8Array
