@@ -18,7 +18,7 @@ export type Standing = "first" | "tied" | "outranked";
 /**
  * Decides whether a process runs the node of its directory. All processes use the same order, so
  * the node cannot move in a cycle.
- * @param own - Null for a process that is not a server, which any server outranks.
+ * @param own - Null for a process that is not a server.
  * @param others - The other servers that are alive.
  * @param dataVersion - The lowest schema version that can use the data, or 0 if it is not known.
  */
@@ -27,16 +27,17 @@ export function getStanding(
   others: readonly Server[],
   dataVersion: number,
 ): Standing {
-  if (own === null) return others.length > 0 ? "outranked" : "tied";
-  const best = Math.max(...others.map((other) => compare(other, own, dataVersion)));
+  // A server that is too old for the data can serve no call, so it ranks as a script does.
+  const rivals = others.filter(({ version }) => version >= dataVersion);
+  if (own === null || own.version < dataVersion) return rivals.length > 0 ? "outranked" : "tied";
+  const best = Math.max(...rivals.map((rival) => compare(rival, own)));
   if (best === 0) return "tied";
   return best > 0 ? "outranked" : "first";
 }
 
 /** Positive if `a` outranks `b`. */
-function compare(a: Server, b: Server, dataVersion: number): number {
+function compare(a: Server, b: Server): number {
   return (
-    Number(a.version >= dataVersion) - Number(b.version >= dataVersion) ||
     // The lower version wins, because a migration would stop the server that has it.
     b.version - a.version ||
     Number(b.hasFailed) - Number(a.hasFailed) ||
