@@ -26,7 +26,7 @@ export interface State {
   readonly version: number;
   /** The migration to this version throws in its first call. */
   readonly brokenVersion: number;
-  /** Whether a production server has used the directory. */
+  /** Whether a process with `NODE_ENV=production` has been a server or run the node. */
   readonly isMarked: boolean;
   /** The process that was seen to serve calls. */
   readonly owner: Process | undefined;
@@ -75,7 +75,8 @@ export function applyStep(before: State, step: Step): State {
     "start" in step
       ? [...before.processes, ...step.start]
       : before.processes.filter(({ id }) => id !== step.id);
-  const state = { ...before, processes, isMarked: before.isMarked || processes.some(isServer) };
+  const marks = (one: Program) => isServer(one) || (one.kind === "alone" && one.isProduction);
+  const state = { ...before, processes, isMarked: before.isMarked || processes.some(marks) };
   const upgrader = listRunners(state).find(
     (one) =>
       state.version === 0 ||
@@ -114,8 +115,11 @@ function generateProgram(random: SeededRandom, state: State): Program {
       asks: { jobs: random.chance(3, 10), migrations: random.chance(3, 10) },
     }),
   };
-  // Any of several scripts may get the node, so the model could not tell whether this one migrates.
-  const isAmbiguous =
-    isFallback(program, state) && mayRun("migrations", program) && listRunners(state).length > 0;
-  return isAmbiguous ? { ...program, version: current } : program;
+  if (!isFallback(program, state)) return program;
+  // Any of several scripts may get the node. The model could not tell whether this one did, so only
+  // a script that is certain to get it may migrate the data or mark the directory.
+  const hasRivals = listRunners(state).length > 0;
+  if (hasRivals && mayRun("migrations", program)) program.version = current;
+  if (!state.isMarked && (hasRivals || program.version !== current)) program.isProduction = false;
+  return program;
 }
