@@ -37,7 +37,9 @@ const definition = defineStore({
   queries: { counts: ({ db }) => [...db.counts.iterate()].map(({ key, value }) => [key, value]) },
   jobs: { report: async () => record("job") },
 });
-const store = openStore(definition, { directory, listenAddress: "127.0.0.1:0" });
+// This timeout also limits how long `start()` waits for another process's node on a busy machine.
+const requestTimeoutMs = 45_000;
+const store = openStore(definition, { directory, requestTimeoutMs, listenAddress: "127.0.0.1:0" });
 
 // Each line on stdin requests the rows. The end of stdin means that the test has ended.
 process.stdin.on("data", async () => record("rows", { rows: await store.queries.counts() }));
