@@ -16,8 +16,7 @@ import {
   runBatch,
 } from "../execution/requests/run-batch.js";
 import type { FeedFeature } from "../features/feed/feed-feature.js";
-import { isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
-import { JobReader } from "../features/jobs/job-rows.js";
+import { findJobName, isAttemptCommand, runWithoutClaims } from "../features/jobs/job-feature.js";
 import type { LongPolls } from "../features/jobs/long-polls.js";
 import type { Link } from "../remote/client/connect.js";
 import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
@@ -178,7 +177,7 @@ export function serveCalls(parts: StoreParts, services: Services): Omit<Link, "o
     cluster,
     commands,
     maxEntryBytes: executor.maxEntryBytes,
-    findJobName: (id) => reads.readIfIntact((view) => new JobReader(view).get(id)?.name),
+    findJobName: (id) => reads.readIfIntact((view) => findJobName(view, id)),
     closed: leadership.closed,
     isExecuting: () => leadership.isExecuting,
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),

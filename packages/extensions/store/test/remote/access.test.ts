@@ -132,7 +132,19 @@ describe("the access of a command", () => {
       denied,
       denied,
     ]);
-    expect(await settle(admin.jobs.retry(id))).toEqual([true]);
+    // The timer fails again, so some of these arrive while its dead letter is not committed yet.
+    const direct = connectAs(asClient());
+    const results = new Set<unknown>();
+    const repeat = async () => {
+      for (let count = 0; count < 10; count++)
+        results.add(await direct.jobs.retry(id).catch(({ code }) => code));
+    };
+    await cluster.run(admin.jobs.get(id));
+    for (let round = 0; round < 10; round++) {
+      expect(await settle(admin.jobs.retry(id), repeat())).toEqual([true, undefined]);
+      await cluster.world.runFor(100);
+    }
+    expect([...results]).toEqual([denied]);
   });
 
   it("refuses a forged lease", async () => {

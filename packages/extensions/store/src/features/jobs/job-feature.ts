@@ -1,6 +1,6 @@
 import { anArray, checkArgument, onAbort } from "@octopii/common";
 import type { EnqueueOptions, JobSelection } from "../../definition/jobs.js";
-import type { Transaction } from "../../execution/executor/transaction.js";
+import type { ReadTransaction, Transaction } from "../../execution/executor/transaction.js";
 import { type CallLease, checkLeaseCommand, pollCommand } from "../../execution/requests/batch.js";
 import type { RunCommand } from "../../execution/requests/run-batch.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
@@ -23,6 +23,7 @@ import {
   type SyncResponse,
   toCompleted,
 } from "./protocol.js";
+import { timerPrefix } from "./shared.js";
 
 const leaseList = listOf(aLease);
 
@@ -105,6 +106,15 @@ function adoptPolicies({ policies, releaseGate }: JobHost): void {
         deadLetterRetentionMs: Math.max(policy.deadLetterRetentionMs, other.deadLetterRetentionMs),
       });
     }
+}
+
+/**
+ * Returns the type of a job or dead letter. For the ID of a pending timer, whose dead letter may be
+ * committing, returns the type of a timer without a command.
+ */
+export function findJobName(view: ReadTransaction, id: string): string | undefined {
+  const reader = new JobReader(view);
+  return reader.get(id)?.name ?? (reader.getInput(id) === undefined ? undefined : timerPrefix);
 }
 
 /** Whether a command only ends or renews attempts, which code of any release may do. */

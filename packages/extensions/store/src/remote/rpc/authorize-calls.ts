@@ -22,7 +22,7 @@ type Commands = ModuleDefinition["commands"];
 export interface AuthorizingStore {
   readonly cluster: EmbeddedNode;
   readonly commands: Commands;
-  /** Returns the type of a committed job or dead letter. */
+  /** `findJobName` of the job feature, on the committed state. */
   readonly findJobName: (id: string) => string | undefined;
 }
 
@@ -90,7 +90,7 @@ export function authorizeCalls(
   });
 }
 
-/** Whether a call retries a timer's dead letter, whose command is `admin` or `internal`. */
+/** Whether a call retries a timer's dead letter, unless its command is known to be `read-write`. */
 function retriesRestrictedTimer(
   { commands, findJobName }: AuthorizingStore,
   [name, packed]: Call,
