@@ -27,7 +27,9 @@ it.each(["runs the node", "is attached"])(
 
     await store.close();
     await other?.close();
-    expect((await get("/readyz")).status).toBe(503);
+    const stopped = await get("/readyz");
+    expect(stopped.status).toBe(503);
+    expect(await stopped.text()).toBe("notRunning: The node is starting or has stopped.\n");
     expect(await registry.metrics()).not.toContain('node="1"');
   },
   30_000,

@@ -1,4 +1,3 @@
-import { getErrorMessage } from "@octopii/common";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
 
 /** The part of an HTTP request that reaches the node. It has no headers, such as cookies. */
@@ -27,7 +26,8 @@ export async function fetchMonitor(monitor: Monitor, { method, url }: Request): 
   try {
     const { body, ...init } = await monitor({ method, url });
     return new Response(body || null, init);
-  } catch (error) {
-    return new Response(`notRunning: ${getErrorMessage(error)}\n`, { status: 503 });
+  } catch {
+    // A readiness route is often public, and the error may name files and addresses.
+    return new Response("notRunning: The node is starting or has stopped.\n", { status: 503 });
   }
 }
