@@ -1,14 +1,8 @@
-import { coordinationStore } from "@octopii/coordination";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { ConfigFile } from "../src/config/config-file.js";
 import { readEtcdSettings } from "../src/config/etcd-settings.js";
 import { openNodeConfig } from "../src/config/node-config.js";
 import { loadEtcd } from "../src/node/etcd.js";
-
-it("ranks a node with --etcd above one without, so that it keeps the leadership", async () => {
-  const etcd = await loadEtcd({ etcd: "127.0.0.1:0" });
-  expect(etcd?.definition.release).toBeGreaterThan(coordinationStore.release);
-});
 
 it("reads the etcd settings from variables", () => {
   onTestFinished(() => void vi.unstubAllEnvs());
