@@ -14,7 +14,8 @@ function readSourceTime(): string {
 export default function configure(phase: string): NextConfig {
   if (phase !== "phase-production-build") return { output: "standalone" };
   // The build's workers inherit the variable, so that all bundles get the same release.
-  process.env.SOURCE_DATE_EPOCH ||= readSourceTime();
+  // Reproducible images often set it to 0, which orders nothing.
+  if (!Number(process.env.SOURCE_DATE_EPOCH)) process.env.SOURCE_DATE_EPOCH = readSourceTime();
   // A standalone build runs without the project's node_modules.
   return { output: "standalone", env: { STORE_RELEASE: process.env.SOURCE_DATE_EPOCH } };
 }

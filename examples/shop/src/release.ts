@@ -7,7 +7,8 @@ import { execFileSync } from "node:child_process";
 export function readRelease(): number {
   const { NODE_ENV, SOURCE_DATE_EPOCH } = process.env;
   if (NODE_ENV === "development") return 0; // `octopii dev` numbers its own deploys.
-  const release = Number(SOURCE_DATE_EPOCH || readCommitTime());
+  // Reproducible images often set the variable to 0, which orders nothing.
+  const release = Number(SOURCE_DATE_EPOCH) || Number(readCommitTime());
   if (Number.isSafeInteger(release) && (release > 0 || NODE_ENV !== "production")) return release;
   throw new Error(
     "This code has no release. Run it from a git checkout, or set " +
