@@ -34,3 +34,17 @@ it.each(["runs the node", "is attached"])(
   },
   30_000,
 );
+
+it("is ready while its migration waits for an older server, so that a deploy goes on", async () => {
+  const directory = await mkdtemp(join(tmpdir(), "octopii-http-"));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  const createMonitor = (node: StoreNode) => createHttpHandler(node, { registry: new Registry() });
+  await using old = openStore(defineStore({ name: "app" }), { directory }, { createMonitor });
+  await old.start();
+  const app = defineStore({ name: "app", version: 2, migrations: { 2: () => undefined } });
+  // Another spelling of the directory selects another store, as if in a second process.
+  await using next = openStore(app, { directory: `${directory}/.` });
+  await next.start();
+  const getStatus = async () => (await next.monitor(new Request("http://localhost/readyz"))).status;
+  await expect.poll(getStatus, { timeout: 20_000 }).toBe(200);
+}, 30_000);
