@@ -27,7 +27,7 @@ import {
   reportDirectory,
   withDevelopmentRelease,
 } from "./io/environment.js";
-import { markIfProduction } from "./io/production-mark.js";
+import { findUserConflict, markIfProduction } from "./io/production-mark.js";
 import { serveDirectory } from "./io/serve-directory.js";
 import { issueRunCredentials, type RunCredentials } from "./issue-run-credentials.js";
 import type { StoreNode, StoreNodeDependencies, StoreNodeOptions } from "./store-node.js";
@@ -44,6 +44,7 @@ export interface StartOptions extends Partial<StoreNodeOptions>, Pick<Certificat
  * Otherwise it defaults to `.octopii/NAME` under the working directory, with a warning. Other
  * processes reach a node with `connect({ directory })`.
  * @throws {CoreError} `CONFIGURATION_INVALID`, or as `start()` of `core`'s node does.
+ * @throws {StoreError} `UNAVAILABLE` if another Unix user owns a production directory's files.
  */
 export async function startNode<D extends StoreDefinition>(
   definition: D,
@@ -72,6 +73,10 @@ export async function startNode<D extends StoreDefinition>(
   const logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
   const isInProject = hasDevelopmentDirectory(definition.name, nodeOptions.directory);
   const hasRealFiles = !dependencies.fileSystem && !dependencies.runtime;
+  if (hasRealFiles && aPath.accepts(nodeOptions.directory)) {
+    const conflict = findUserConflict(nodeOptions.directory);
+    if (conflict) throw conflict;
+  }
   if (isInProject && hasRealFiles) ignoreInGit(developmentRoot);
   const node = await createAndStart(definition, nodeOptions, dependencies).catch((error) => {
     const mayMove = isSingle && nodeOptions.listenAddress === undefined;

@@ -73,12 +73,23 @@ it.each([
   await expect(cron.queries.owner(undefined, { timeoutMs: 2_000 })).rejects.toThrow();
 });
 
-it.skipIf(!process.geteuid)("lets only the Unix owner of the files run the node", async () => {
-  await (await serve("owner")).close();
+it.skipIf(!process.geteuid)("runs on a file system that gives all files to one user", async () => {
   const user = process.geteuid?.() as number;
   vi.spyOn(process as Required<typeof process>, "geteuid").mockReturnValue(user + 1);
-  await using other = openStore(define("other"), { directory, requestTimeoutMs: 100 });
-  await expect(other.start()).rejects.toThrow(`belong to user ${user}`);
+  await (await serve("first")).close();
+  await using second = await serve("second");
+  expect(await second.queries.owner()).toBe("second");
+});
+
+it("names the entry of an older server that it waits for", async () => {
+  const older = new ServerRegistry(directory);
+  await older.declare({ version: 1, release: 1, reloadedAt: 0, hasFailed: false });
+  await using next = openStore(define("next", { version: 2 }), {
+    directory,
+    requestTimeoutMs: 100,
+  });
+  await expect(next.start()).rejects.toThrow(`registered in ${join(directory, "processes")}`);
+  await older.withdraw();
 });
 
 it("runs no job or timer in a script, and gives the node to any server", async () => {

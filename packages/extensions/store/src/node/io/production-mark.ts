@@ -1,6 +1,7 @@
-import { existsSync } from "node:fs";
+import { existsSync, mkdtempSync, rmdirSync, statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { StoreError } from "../../definition/errors.js";
 
 const getPath = (directory: string): string => join(directory, "production");
 
@@ -12,4 +13,30 @@ export const isProductionDirectory = (directory: string): boolean =>
 export async function markIfProduction(directory: string): Promise<void> {
   if (process.env.NODE_ENV === "production" && !existsSync(getPath(directory)))
     await writeFile(getPath(directory), "");
+}
+
+/**
+ * Returns an error if this process must not run the node of a production directory, because the
+ * owner of the existing files could not use those that it creates.
+ */
+export function findUserConflict(directory: string): StoreError | undefined {
+  const user = process.geteuid?.();
+  if (user === undefined || !isProductionDirectory(directory)) return undefined;
+  const owner = statSync(join(directory, "log"), { throwIfNoEntry: false })?.uid;
+  if (owner === undefined || owner === user || owner === getOwnerOfNewFiles(directory))
+    return undefined;
+  const message = `The files of ${directory} belong to user ${owner}, so user ${user} may not run its node. Start the node as that user, or chown the files.`;
+  return new StoreError("OCTOPII_UNAVAILABLE", message);
+}
+
+/** SMB, and NFS with squashed users, give all files to one user, whoever creates them. */
+function getOwnerOfNewFiles(directory: string): number | undefined {
+  try {
+    const probe = mkdtempSync(join(directory, "probe-"));
+    const { uid } = statSync(probe);
+    rmdirSync(probe);
+    return uid;
+  } catch {
+    return undefined;
+  }
 }

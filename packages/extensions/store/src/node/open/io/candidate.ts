@@ -1,5 +1,3 @@
-import { statSync } from "node:fs";
-import { join } from "node:path";
 import {
   aPath,
   checkArgument,
@@ -22,7 +20,11 @@ import {
 import { mayEditMethod } from "../../../remote/rpc/protocol.js";
 import { readSchema } from "../../../schema/stored-schema.js";
 import { completeOptions, isSingleNode } from "../../io/environment.js";
-import { isProductionDirectory, markIfProduction } from "../../io/production-mark.js";
+import {
+  findUserConflict,
+  isProductionDirectory,
+  markIfProduction,
+} from "../../io/production-mark.js";
 import { getNodeLink, type NodeLink } from "../../node-link.js";
 import { type StartOptions, startNode } from "../../start-node.js";
 import type { StoreNode, StoreNodeDependencies } from "../../store-node.js";
@@ -158,7 +160,8 @@ export class Candidate {
     // The process that runs the node closes it for a higher rank, so the others need not compare.
     if (this.state === "attached") return this.#attach();
     const standing = await this.#declare();
-    if (standing === "outranked") return this.#attach(this.#explainClient());
+    if (standing === "outranked")
+      return this.#attach(this.#explainClient() ?? this.#registry.explainSilence());
     try {
       await this.#runNode();
       return this.#hasFailed ? retryMs : 0;
@@ -210,12 +213,7 @@ export class Candidate {
       return new Error(
         `No server responds in ${directory}, which NODE_ENV or its file "production" marks as a production directory. Start the server. If this process is the server, call store.start(). A script that must work without one calls store.startAlone().`,
       );
-    const user = process.geteuid?.();
-    const owner = statSync(join(directory, "log"), { throwIfNoEntry: false })?.uid;
-    if (user === undefined || owner === undefined || owner === user) return undefined;
-    return new Error(
-      `No server responds in ${directory}, and its files belong to user ${owner}, so user ${user} may not run the node. Run as that user, or chown the files.`,
-    );
+    return this.state === "running" ? undefined : findUserConflict(directory);
   }
 
   /** @param reason - Explains a missing node better than the error of the connection does. */

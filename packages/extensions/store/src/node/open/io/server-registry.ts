@@ -85,6 +85,13 @@ export class ServerRegistry {
     return servers;
   }
 
+  /** An entry whose lock cannot be judged, as after a crash on another host, counts as alive. */
+  explainSilence(): Error {
+    return new Error(
+      `A server that ranks higher is registered in ${this.#path}, but its node does not respond. If that server has ended, stop the others and remove that folder.`,
+    );
+  }
+
   /**
    * The lowest schema version that can use the data, or 0. It is only a copy: after a crash it may
    * be too low, until the next node has read its rows.
