@@ -176,6 +176,22 @@ it("does not wait for a higher release that is paused", async () => {
   await paused.withdraw();
 });
 
+it("waits in start() while another process needs longer than a timeout to open the node", async () => {
+  const opening = await new ServerRegistry(directory).lockNode();
+  await using server = openStore(
+    define("server"),
+    { directory, requestTimeoutMs: 200 },
+    { logger },
+  );
+  const starting = server.start();
+  const warning = [expect.anything(), "Waiting for the node of another process"];
+  await vi.waitFor(() => expect(logger.warn).toHaveBeenCalledWith(...warning), patiently);
+  await expect(server.queries.owner()).rejects.toThrow("is starting or closing its node");
+  await opening.release();
+  await starting;
+  expect(await server.queries.owner(undefined, { timeoutMs: 30_000 })).toBe("server");
+});
+
 it("runs an edit in development although another process had the node", async () => {
   vi.stubEnv("NODE_ENV", "development");
   await using other = await serve("other");

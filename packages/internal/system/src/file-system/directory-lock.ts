@@ -74,14 +74,18 @@ function describeOwner({ pid, host }: Owner): string {
   return `process ${pid} on ${host}${hint}`;
 }
 
-/** Whether a process that may be running has locked `directory`. Changes no file. */
-export function isDirectoryLocked(directory: string): Promise<boolean> {
+/**
+ * Whether a running process has locked `directory`. Changes no file.
+ * @param ifUnknown - The result for an owner that cannot be probed, such as one on another host.
+ */
+export function isDirectoryLocked(directory: string, ifUnknown = true): Promise<boolean> {
   return realpath(directory)
     .then((path) => readClaimChain(path, randomUUID()))
     .then(
       () => false,
       (error: unknown) => {
-        if (errnoCode(error) === "ELOCKED") return true;
+        if (errnoCode(error) === "ELOCKED")
+          return ifUnknown || Object(error).details?.runningOwner !== undefined;
         if (errnoCode(error) === "ENOENT" || errnoCode(error) === "ENOTDIR") return false;
         throw error;
       },

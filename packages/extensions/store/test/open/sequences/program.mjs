@@ -37,7 +37,7 @@ const definition = defineStore({
   queries: { counts: ({ db }) => [...db.counts.iterate()].map(({ key, value }) => [key, value]) },
   jobs: { report: async () => record("job") },
 });
-// This timeout also limits how long `start()` waits for another process's node on a busy machine.
+// A call must outlast several handovers on a busy machine.
 const requestTimeoutMs = 45_000;
 const store = openStore(definition, { directory, requestTimeoutMs, listenAddress: "127.0.0.1:0" });
 

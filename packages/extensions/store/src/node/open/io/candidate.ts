@@ -52,11 +52,12 @@ export type Role =
 
 /**
  * - `waiting`: no node can be used now.
+ * - `locked`: another running process has the node, which does not respond yet.
  * - `starting`, `running`: the node is in this process.
  * - `attached`: another process runs the node, and responds.
  * - `failed`: this process could not start the node. It tries again after `retryMs`.
  */
-type State = "waiting" | "starting" | "running" | "attached" | "failed";
+type State = "waiting" | "locked" | "starting" | "running" | "attached" | "failed";
 
 const pollMs = 250;
 /** The process that will get the node polls faster, because all calls wait for it. */
@@ -155,6 +156,14 @@ export class Candidate {
     this.lastError = error;
   }
 
+  /** @param reason - Why no node can be used, unless a running process has it. */
+  async #wait(reason: unknown): Promise<void> {
+    this.link = null;
+    if (!(await this.#registry.isNodeLocked())) return this.#enter("waiting", null, reason);
+    const message = `Another process in ${this.#directory} is starting or closing its node, or is paused. See its log.`;
+    this.#enter("locked", null, new Error(message, { cause: reason }));
+  }
+
   /** Returns the delay before the next step. A step that starts the node lasts until it closes. */
   async #step(): Promise<number> {
     // The process that runs the node closes it for a higher rank, so the others need not compare.
@@ -170,7 +179,7 @@ export class Candidate {
       if (code !== "ELOCKED" && code !== "OCTOPII_WALRUS_LOCKED") throw error;
       // Only a node of `startNode` locks the log alone, and it closes for no other process.
       if (standing === "tied" || code !== "ELOCKED") return this.#attach(error);
-      this.#enter("waiting", null, error);
+      await this.#wait(error);
       return successorPollMs;
     }
   }
@@ -228,7 +237,7 @@ export class Candidate {
       return pollMs;
     } catch (error) {
       const delayMs = this.state === "attached" ? 0 : pollMs;
-      this.#enter("waiting", null, reason ?? error);
+      await this.#wait(reason ?? error);
       return delayMs;
     }
   }

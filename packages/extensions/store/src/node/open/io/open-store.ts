@@ -19,7 +19,8 @@ export interface OpenedStore<D extends StoreDefinition = StoreDefinition> extend
    *
    * It resolves once the process runs the node or is attached to it. Calls may still have to wait,
    * for example until the servers of an older `version` have exited.
-   * @throws as `startNode`, or `UNAVAILABLE` if no node responds within `requestTimeoutMs`.
+   * @throws as `startNode`, or `UNAVAILABLE` if no process starts the node within
+   * `requestTimeoutMs`. While another process is starting it, this waits and logs a warning.
    */
   start(): Promise<void>;
   /**

@@ -115,6 +115,11 @@ export class ServerRegistry {
     await nodeFileSystem.makeDirectory(this.#path);
     return nodeFileSystem.lock(this.#path);
   }
+
+  /** Whether a process that is known to be running has called {@link lockNode}. Never rejects. */
+  isNodeLocked(): Promise<boolean> {
+    return isDirectoryLocked(this.#path, false).catch(() => false);
+  }
 }
 
 async function remove(...paths: string[]): Promise<void> {

@@ -152,14 +152,19 @@ export class SharedStore {
       this.#role = role;
       void this.suspend();
     }
-    for (let waitedMs = 0; ; ) {
+    for (let waitedMs = 0, lockedMs = 0; ; ) {
       await this.#getCandidate().ready;
-      const { link, state, options } = this.#getCandidate();
+      const { link, state, options, lastError: error } = this.#getCandidate();
       if (link !== null) return;
       const timeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
       if (state === "failed" || waitedMs >= timeoutMs) throw this.#explainMissingLink();
-      // Replaying a long log must not use up the timeout.
-      if (state !== "starting") waitedMs += startPollMs;
+      // Replaying a long log must not use up the timeout, in this process or in another one.
+      if (state === "waiting") waitedMs += startPollMs;
+      if (state === "locked") lockedMs += startPollMs;
+      if (lockedMs >= timeoutMs) {
+        this.logger.warn({ error }, "Waiting for the node of another process");
+        lockedMs = 0;
+      }
       await sleep(systemScheduler, startPollMs);
     }
   }
