@@ -1,4 +1,4 @@
-import { defineStore, table } from "@octopii/store";
+import { defineStore } from "@octopii/store";
 import { describe, expect, it } from "vitest";
 import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { coordination, createCoordinator } from "../src/index.js";
@@ -77,10 +77,7 @@ describe("a busy leader", { timeout: 60_000 }, () => {
 
   it("does not hand over to older code, which would hand back", async () => {
     const { world, leader, load, restart } = await start();
-    const canary = await restart(
-      1,
-      defineStore({ name: "app", include: [app], tables: { added: table() } }),
-    );
+    const canary = await restart(1, defineStore({ name: "app", release: 2, include: [app] }));
     await world.runFor(4_000);
     const { term } = canary.cluster.status();
     load(1);

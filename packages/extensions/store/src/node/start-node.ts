@@ -17,7 +17,13 @@ import { checkRuntime } from "../remote/client/io/check-runtime.js";
 import { type CertificateOptions, loadCredentials } from "../remote/client/io/load-credentials.js";
 import { aDefinition } from "./argument-rules.js";
 import { createStoreNode } from "./create-store-node.js";
-import { extendJobTimeouts, ignoreInGit, isDebugging, stopOnDeletion } from "./io/development.js";
+import {
+  extendJobTimeouts,
+  ignoreInGit,
+  isDebugging,
+  isDevelopment,
+  stopOnDeletion,
+} from "./io/development.js";
 import {
   completeOptions,
   developmentRoot,
@@ -85,7 +91,7 @@ export async function startNode<D extends StoreDefinition>(
     const listenAddress = fallBackToFreePort(dependencies.logger);
     return createAndStart(definition, { ...nodeOptions, listenAddress }, dependencies);
   });
-  if (hasRealFiles && (isInProject || process.env.NODE_ENV === "development"))
+  if (hasRealFiles && (isInProject || isDevelopment()))
     void stopOnDeletion(node, nodeOptions.directory, logger);
   if (isSingle) reportDirectory(definition.name, nodeOptions.directory, logger);
   const { directory } = nodeOptions;

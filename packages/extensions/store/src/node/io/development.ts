@@ -12,6 +12,8 @@ import type { StoreNode } from "../store-node.js";
 export const debugTimeoutMs = 600_000;
 const deletionPollMs = 200;
 
+export const isDevelopment = (): boolean => process.env.NODE_ENV === "development";
+
 /** Loads `node:inspector` on demand, because a build of Node.js may lack it. */
 export const isDebugging = (): boolean =>
   process.env.NODE_ENV !== "production" &&

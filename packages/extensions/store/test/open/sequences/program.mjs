@@ -42,7 +42,10 @@ const requestTimeoutMs = 45_000;
 const store = openStore(definition, { directory, requestTimeoutMs, listenAddress: "127.0.0.1:0" });
 
 // Each line on stdin requests the rows. The end of stdin means that the test has ended.
-process.stdin.on("data", async () => record("rows", { rows: await store.queries.counts() }));
+process.stdin.on(
+  "data",
+  () => void store.queries.counts().then((rows) => record("rows", { rows })),
+);
 process.stdin.on("end", () => process.exit(1));
 
 try {
