@@ -30,6 +30,8 @@ export interface Batch {
   /** The caller's estimate of the log time. The stored results expire relative to it. */
   readonly time: number;
   readonly calls: readonly Call[];
+  /** A random ID of the client instance or process that made the calls. It selects their lane. */
+  readonly caller?: string | undefined;
   /** Set if the calls are commands with the option `reserved`. */
   readonly isReserved?: boolean | undefined;
   /**

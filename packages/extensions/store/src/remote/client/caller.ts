@@ -9,6 +9,7 @@ import {
   orAborted,
   type Rules,
   rule,
+  toHex,
 } from "@octopii/common";
 import type { Consistency } from "@octopii/core";
 import type { Clock } from "@octopii/interfaces";
@@ -105,7 +106,7 @@ export class Caller {
 
   /** @param getReader - Returns the reader of the node, if that runs in this process. */
   constructor(
-    send: (request: BatchRequest, timeoutMs: number) => Promise<BatchResponse>,
+    sendRequest: (request: BatchRequest, timeoutMs: number) => Promise<BatchResponse>,
     options: CallerOptions,
     dependencies: BatcherDependencies,
     getReader: () => DirectReader | undefined = noReader,
@@ -115,6 +116,9 @@ export class Caller {
     this.#requestTimeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
     this.#maxInputBytes = options.maxEntryBytes ?? defaultMaxEntryBytes;
     this.#tracing = options.tracing;
+    const caller = toHex(dependencies.random.bytes(8));
+    const send: typeof sendRequest = (request, timeoutMs) =>
+      sendRequest({ ...request, caller }, timeoutMs);
     const frameBytes = this.#maxInputBytes + safeBatchBytes;
     const forQueries = (consistency: Consistency) =>
       new Batcher(

@@ -117,7 +117,7 @@ function encodeRequest(request: BatchRequest): Uint8Array {
   }
   // The header is an array without trailing undefined values, which decodes faster than an object.
   const header: unknown[] = [id, time, labels, release.version, store, release.number];
-  header.push(consistency, isReserved || undefined, isSuspect || undefined);
+  header.push(consistency, isReserved || undefined, isSuspect || undefined, request.caller);
   while (header.at(-1) === undefined) header.pop();
   return encodeMessage(
     header,
@@ -127,13 +127,14 @@ function encodeRequest(request: BatchRequest): Uint8Array {
 
 function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
   const [header, inputs] = decodeMessage(message, maxBatchCalls);
-  const [id, time, labels, version, store, number, consistency, isReserved, isSuspect] =
+  const [id, time, labels, version, store, number, consistency, isReserved, isSuspect, caller] =
     Array.isArray(header) ? header : [];
   const release = { version, number };
   const isValid =
     isText(id, 64) &&
     Number.isSafeInteger(time) &&
     (store === undefined || isText(store, 64)) &&
+    (caller === undefined || isText(caller, 64)) &&
     isCallerRelease(release) &&
     (isQuery
       ? ["linearizable", "lease", "stale"].includes(consistency)
@@ -152,7 +153,7 @@ function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
     return call as unknown as Call;
   });
   const flags = { isReserved: isReserved === true, isSuspect: isSuspect === true };
-  return { id, time, calls, ...flags, store, release, consistency };
+  return { id, time, calls, caller, ...flags, store, release, consistency };
 }
 
 function encodeReply(reply: BatchReply): Uint8Array {
