@@ -111,18 +111,30 @@ describe("jobsFailing", () => {
     expect(await runFor(80_000)).toEqual([]);
   });
 
-  it("ignores one failure, a short outage, and a minority of failures", async () => {
+  it("reports new dead letters among successes, until a minute after the last", async () => {
     const { provider, definition } = defineMail();
     const { run, leader, runFor, countRaised } = await start(definition);
-    const send = async (name: "mail" | "once", count: number, failures: number, ms: number) => {
+    await runFor(2_000);
+    for (let i = 0; i < 3; i++) {
+      provider.failuresLeft = 1;
+      await run(Promise.all([1, 2, 3].map(() => leader().jobs.enqueue("once", undefined))));
+      expect(await runFor(50_000)).toEqual(failing("once"));
+    }
+    expect([await runFor(25_000), countRaised()]).toEqual([[], 1]);
+  });
+
+  it("ignores one failure, a short outage, and a minority of failures, if retried", async () => {
+    const { provider, definition } = defineMail();
+    const { run, leader, runFor, countRaised } = await start(definition);
+    const send = async (count: number, failures: number, ms: number) => {
       provider.failuresLeft = failures;
-      const ids = Array.from({ length: count }, () => leader().jobs.enqueue(name, undefined));
+      const ids = Array.from({ length: count }, () => leader().jobs.enqueue("mail", undefined));
       await run(Promise.all(ids));
       await runFor(ms);
     };
-    await send("once", 1, 1, 20_000);
-    await send("mail", 10, 20, 20_000);
-    for (let i = 0; i < 20; i++) await send("once", 10, 3, 1_000);
+    await send(1, 1, 20_000);
+    await send(10, 20, 20_000);
+    for (let i = 0; i < 20; i++) await send(10, 3, 1_000);
     await runFor(20_000);
     expect(countRaised()).toBe(0);
   });

@@ -16,6 +16,8 @@ const stalledMs = 15 * 60_000;
 /** A longer time between two checks is an outage, which does not count towards any delay. */
 const maxStepMs = 2_000;
 const minFailures = 3;
+/** How long a dead letter counts as new. */
+const newDeadLetterMs = 60_000;
 const maxListedProblems = 5;
 
 interface Problem {
@@ -25,8 +27,18 @@ interface Problem {
   readonly delayMs?: number;
   /** A change restarts the delay. */
   readonly progress?: number;
+  /** When it ends by itself, in the monitor's time. */
+  readonly endsAt?: number;
   /** Whether only this node knows of it. */
   readonly isLocal?: true;
+}
+
+/** A job type at the last check. */
+interface JobTypeRecord extends JobTypeStatus {
+  /** The failures since it last succeeded. */
+  readonly failures: number;
+  /** When its number of dead letters last grew, in the monitor's time. */
+  readonly deadLetterAt: number;
 }
 
 /**
@@ -37,8 +49,7 @@ export class HealthMonitor {
   readonly #parts: StoreParts;
   readonly #schema: SchemaMigrator;
   readonly #tracked = new Map<string, Problem & { raiseAt: number; seenAt: number }>();
-  /** Each job type at the last check, with its failures since it last succeeded. */
-  readonly #jobTypes = new Map<string, JobTypeStatus & { failures: number }>();
+  readonly #jobTypes = new Map<string, JobTypeRecord>();
   #replicated: readonly Problem[] = [];
   /** The last entry that `#replicated` reflects. */
   #entryId = "";
@@ -69,7 +80,8 @@ export class HealthMonitor {
     this.#checkedAt = checkedAt;
     const now = this.#timeMs;
     for (const problem of problems) {
-      const { message, progress, delayMs = settleMs } = problem;
+      const { message, progress, delayMs = settleMs, endsAt = Infinity } = problem;
+      if (now > endsAt) continue;
       const key = `${message} ${progress}`;
       const raiseAt = this.#tracked.get(key)?.raiseAt ?? now + delayMs;
       this.#tracked.set(key, { ...problem, raiseAt, seenAt: now });
@@ -92,8 +104,12 @@ export class HealthMonitor {
   *#findJobProblems(view: ReadTransaction): Generator<Problem> {
     for (const status of readStatus(view, [])) {
       const { name, isPaused, counts, attempts, oldestWaitingMs, rateLimitedUntil } = status;
-      const failures = countFailures(status, this.#jobTypes.get(name));
-      this.#jobTypes.set(name, { ...status, failures });
+      const last = this.#jobTypes.get(name);
+      const failures = countFailures(status, last);
+      // The dead letters at the monitor's first check may be of any age.
+      const hasNew = this.#entryId !== "" && counts.failed > (last?.counts.failed ?? 0);
+      const deadLetterAt = hasNew ? this.#timeMs : (last?.deadLetterAt ?? -Infinity);
+      this.#jobTypes.set(name, { ...status, failures, deadLetterAt });
       if (isPaused) continue;
       const { isClaimable, starts, hasFailedLast } = new JobReader(view).getType(name);
       const failing = {
@@ -101,6 +117,7 @@ export class HealthMonitor {
         message: `Jobs of type ${name} are failing. Find the error with "octopii jobs list", fix its cause, and retry or delete the dead letters.`,
       } as const;
       if (failures >= minFailures) yield failing;
+      if (counts.failed > 0) yield { ...failing, endsAt: deadLetterAt + newDeadLetterMs };
       // A type that runs rarely would take days to reach `minFailures`.
       if (hasFailedLast && counts.failed > 0)
         yield { ...failing, delayMs: overdueMs, progress: attempts.ended - attempts.failed };
@@ -116,7 +133,7 @@ export class HealthMonitor {
 /** Counts failed attempts, and dead letters without an attempt, such as those of timers. */
 function countFailures(
   { attempts, counts }: JobTypeStatus,
-  last: (JobTypeStatus & { failures: number }) | undefined,
+  last: JobTypeRecord | undefined,
 ): number {
   const failed = attempts.failed - (last?.attempts.failed ?? 0);
   const succeeded = attempts.ended - (last?.attempts.ended ?? 0) - failed;
