@@ -30,8 +30,10 @@ async function start(options: { maxEntryBytes?: number } = {}) {
     },
     jobs: { work: { concurrency: 7, run: (index: number) => void started.push(index) } },
   });
-  const cluster = await startCluster(definition, { options });
+  const cluster = await startCluster(definition, { options: { ...options, worker: false } });
   const node = cluster.leader();
+  // Several workers would start their shares at the same time.
+  node.jobs.startWorker(definition);
   await cluster.run(node.jobs.pause("work"));
   const list = (state: JobState, limit: number, cursor?: string) =>
     cluster.run(node.jobs.list({ name: "work", state, limit, cursor }));

@@ -42,12 +42,16 @@ export function createBudget(writer: JobWriter, { maxCallBytes }: JobHost): () =
   return () => writer.bytes >= end;
 }
 
-/** Claims up to `count` jobs, and stops once `isFull` returns true. */
+/**
+ * Claims up to `count` jobs, and stops once `isFull` returns true. Leaves an equal share for each
+ * of `idleWorkers` other workers.
+ */
 export function claimJobs(
   writer: JobWriter,
   host: JobHost,
   name: string,
   count: number,
+  idleWorkers: number,
   isFull: () => boolean,
 ): Claim {
   const { now } = writer.tx;
@@ -56,7 +60,8 @@ export function claimJobs(
   const countLeft = () => countClaimable(writer.getType(name), host.policies.get(name), now);
   const token = host.random.uint32() * 2 ** 20 + (host.random.uint32() >>> 12);
   const jobs: Claim["jobs"] = [];
-  for (const id of writer.listFirst(name, "waiting", Math.min(count, countLeft()))) {
+  const share = Math.ceil(countLeft() / (idleWorkers + 1));
+  for (const id of writer.listFirst(name, "waiting", Math.min(count, share))) {
     if (isFull()) break;
     const job = writer.get(id) as JobRow;
     if (isLastChance(job, policy, 1) && !tryIsolate(writer, id)) {

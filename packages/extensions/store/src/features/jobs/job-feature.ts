@@ -43,6 +43,8 @@ export function createJobFeature(
     (tx: Transaction, id: string) => new JobCommands(tx, host)[method](id),
   ];
   const listTypes = () => parts.reads.readIfIntact((view) => new JobReader(view).listTypes()) ?? [];
+  const runSync = (tx: Transaction, request: SyncRequest) =>
+    sync(tx, host, polls, request, isRunHere);
   let scheduler: JobScheduler | undefined;
   return {
     lead(signal) {
@@ -65,8 +67,8 @@ export function createJobFeature(
         return Enqueuer.run(tx, host, (enqueuer) => enqueuer.enqueue(name, input, options));
       },
       "$jobs.changeAll": (tx, request: BulkRequest) => runBulkStep(tx, host, request),
-      "$jobs.sync": (tx, request: SyncRequest) => sync(tx, host, request, isRunHere),
-      [pollCommand]: (tx, request: SyncRequest) => sync(tx, host, request, isRunHere),
+      "$jobs.sync": runSync,
+      [pollCommand]: runSync,
       "$jobs.renew"(tx, leases: Lease[]) {
         checkArgument("renew", "input", leases, leaseList);
         return JobWriter.run(tx, host, (writer) =>
@@ -136,6 +138,7 @@ export const runWithoutClaims =
 function sync(
   tx: Transaction,
   host: JobHost,
+  polls: LongPolls,
   request: SyncRequest,
   isRunHere: (name: string) => boolean,
 ): SyncResponse {
@@ -146,7 +149,7 @@ function sync(
     const claim = ([name, count]: SyncRequest["claims"][number]) =>
       getCount(writer.getType(name), "waiting") > 0 &&
       (host.releaseGate.mayClaim(request.release, name, isRunHere(name))
-        ? claimJobs(writer, host, name, count, isFull)
+        ? claimJobs(writer, host, name, count, polls.count(name), isFull)
         : null);
     return { states, claims: request.claims.map(claim) };
   });
