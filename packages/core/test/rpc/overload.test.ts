@@ -74,6 +74,23 @@ describe("maxRpcMemoryBytes", () => {
       expect(error).toMatchObject({ code: "OCTOPII_BUSY", outcome: "unknown" });
   });
 
+  it("drains a client's full send queue while a loop retries at once", async () => {
+    const { connect, settle } = await open(1);
+    const client = connect({ addresses: ["n1:7000"], maxEntryBytes: 100_000 });
+    await settle([client.propose(request)]);
+    const command = new Uint8Array(100_000);
+    const writes = Array.from({ length: 20 }, () => client.propose(command));
+    let [refusals, isNextTurn] = [0, false];
+    const loop = async (): Promise<void> => {
+      while (!isNextTurn && refusals < 100) await client.propose(command).catch(() => refusals++);
+    };
+    const looping = loop();
+    for (let tick = 0; tick < 5_000; tick++) await null;
+    isNextTurn = true;
+    await settle([...writes, looping]);
+    expect(refusals).toBe(1);
+  });
+
   it("applies no command that it reports as failed", async () => {
     const { seen, connect, settle } = await open(1, options);
     const client = connect({ addresses: ["n1:7000"] });

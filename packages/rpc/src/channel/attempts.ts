@@ -147,6 +147,10 @@ export class Attempts {
         link.client.connection.closed,
         new Promise<void>((resolve) => scheduler.nextTurn(resolve)),
       ]);
+    // A full send queue rejects a call without any I/O. If the caller retried in the same turn, the
+    // queue would never drain.
+    if (isRpcError(error, "OCTOPII_RPC_RESOURCE_EXHAUSTED"))
+      await new Promise<void>((resolve) => scheduler.nextTurn(resolve));
     const failure = policy.classify?.({
       error,
       method: this.method,
