@@ -194,6 +194,7 @@ export const memberMessages: Format = defineSamples({
   [queryMethod.name]: createSample(
     {
       id: "batch",
+      caller: "caller",
       time: 1_700_000_000_000,
       calls: [["add", 1.5, "key", undefined]],
       store: "ledger",

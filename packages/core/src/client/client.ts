@@ -112,6 +112,10 @@ export interface ClientDependencies {
  * `IDENTITY_REJECTED`, `PERMISSION_DENIED`, `TOO_MANY_CLIENTS` or `CLOSED`.
  */
 export interface Client extends ClusterAdmin, CallTarget<ChannelCallOptions> {
+  /** The values that a call's `address` may have: `addresses`, and the DNS records of its names. */
+  readonly addresses: readonly string[];
+  /** The member to which a call without an `address` goes first. */
+  readonly preferredAddress: string;
   /**
    * Like `Node.propose`. Retries automatically only if the command was certainly not applied.
    * @throws {CoreError} also `IDENTITY_REJECTED`, without retrying, if authentication fails in
@@ -228,6 +232,14 @@ class ClusterClient extends AdminBase implements Client {
       },
     );
     this.#tracker = new LeaderTracker(this.#channel, addresses, clock, connectTimeoutMs);
+  }
+
+  get addresses(): readonly string[] {
+    return this.#channel.addresses;
+  }
+
+  get preferredAddress(): string {
+    return this.#channel.preferredAddress;
   }
 
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {

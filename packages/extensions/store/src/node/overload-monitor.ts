@@ -1,7 +1,7 @@
 import { StoreError } from "../definition/errors.js";
 import type { HandlerTotals } from "../definition/operations.js";
 import type { Transaction } from "../execution/executor/transaction.js";
-import type { Batch, BatchResponse } from "../execution/requests/batch.js";
+import type { BatchResponse } from "../execution/requests/batch.js";
 import type { StoreParts } from "../schema/store-parts.js";
 
 /**
@@ -27,7 +27,6 @@ export class OverloadMonitor {
 
   /** Returns the work to queue now for a batch of commands, which `run` runs. */
   watch(
-    batch: Batch,
     timeoutMs: number,
     run: (tx: Transaction) => BatchResponse,
   ): (tx: Transaction) => BatchResponse {
@@ -36,8 +35,7 @@ export class OverloadMonitor {
     const { turns } = executor;
     return (tx) => {
       if (!this.check(queuedAt, executor.turns - turns)) return run(tx);
-      if (clock.now() - queuedAt < timeoutMs)
-        return { ...run(tx), isOverloaded: !batch.isReserved };
+      if (clock.now() - queuedAt < timeoutMs) return run(tx);
       // The caller no longer waits, so running the batch would only delay the others.
       const message = `The command waited ${Math.round(timeoutMs)} ms behind other commands, and did not run. Send fewer at once.`;
       throw new StoreError("OCTOPII_BUSY", message);

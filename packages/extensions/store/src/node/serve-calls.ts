@@ -129,7 +129,7 @@ function createExecute(
   const { executor, handlers, clock } = parts;
   const refuse = () => Promise.reject(schema.explain() ?? createNotLeaderError());
   const execute = (batch: Batch, timeoutMs: number, run: RunCommand, find?: FindRunAll) => {
-    const work = overload.watch(batch, timeoutMs, (tx) => runBatch(tx, batch, run, clock, find));
+    const work = overload.watch(timeoutMs, (tx) => runBatch(tx, batch, run, clock, find));
     return leadership.isExecuting
       ? metrics.measure(submitBatch(parts, work, getLane(batch)))
       : refuse();

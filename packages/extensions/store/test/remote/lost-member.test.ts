@@ -20,6 +20,36 @@ function connectTo({ createHost }: Awaited<ReturnType<typeof startCounter>>, fir
   );
 }
 
+it("uses another member after 2 s on a silent link, also after a pause of the client", async () => {
+  const cluster = await startCounter();
+  const { world, leader, run } = cluster;
+  const { commands, queries, process, host } = cluster.connect();
+  const callBoth = () => Promise.all([commands.add({ by: 1 }), queries.count()]);
+  await run(callBoth());
+  await world.runFor(200);
+  cluster.hooks.onAdd = () => {
+    delete cluster.hooks.onAdd;
+    process.pause();
+  };
+  const slow = callBoth();
+  await world.runFor(4_000);
+  process.resume();
+  await run(slow);
+  await world.runFor(3_000);
+  // The leader responds once more after these calls were sent, so the channel stays with it.
+  const last = commands.add({ by: 1 }, { timeoutMs: 9_000 });
+  let calls: Promise<unknown> | undefined;
+  cluster.hooks.onAdd = () => {
+    delete cluster.hooks.onAdd;
+    world.network.cut(host, leader.process.name);
+    calls = callBoth();
+  };
+  const startedAt = world.now();
+  await run(last);
+  expect(await run(calls as Promise<unknown>)).toEqual([4, expect.any(Number)]);
+  expect(world.now() - startedAt).toBeLessThan(2_300);
+});
+
 describe.each(["kill", "pause"] as const)("after %s() of a member", (fault) => {
   it("applies a pending command once, right after the election", async () => {
     const cluster = await startCounter({ options: { tickMs: 40 } });

@@ -26,10 +26,9 @@ describe("the batch format", () => {
     {
       time: 1,
       results: [7, [Uint8Array.of(1)] as const, Uint8Array.of(2), undefined],
-      isOverloaded: true,
       position: { revision: 2 ** 50, entries: 3 },
     },
-    { time: 1, results: null, isOverloaded: false, position: { revision: 0, entries: 0 } },
+    { time: 1, results: null, position: { revision: 0, entries: 0 } },
     Uint8Array.of(3),
   ])("keeps the reply %j", (reply) => {
     expect(response.decode(response.encode(reply))).toEqual(reply);

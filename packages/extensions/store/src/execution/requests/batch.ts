@@ -60,8 +60,6 @@ export interface BatchResponse {
    * same caller.
    */
   readonly results: readonly Result[] | null;
-  /** Set if the batch had to wait long behind other calls. */
-  readonly isOverloaded?: boolean;
   /** A state that includes all that the calls have read and written. */
   readonly position?: StatePosition;
 }

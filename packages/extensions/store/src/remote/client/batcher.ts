@@ -17,14 +17,19 @@ import {
   unpack,
 } from "../../execution/requests/batch.js";
 import { decodeError } from "../../execution/requests/wire-error.js";
-import { Backlog, maxBacklogMs } from "./backlog.js";
 
 /**
  * Sends a batch once, without retrying. It may reject with the outcome `failed` only if this
  * attempt did not run and never will. `TOO_LARGE` means that the first call is too large, not the
- * batch.
+ * batch. A batch that is sent while an earlier attempt is pending should take another route.
  */
 export type SendBatch = (batch: Batch, timeoutMs: number) => Promise<BatchResponse>;
+
+/**
+ * The outcome of queries is never `unknown`. The store's own commands, such as keep-alives, are
+ * retried if the leader refuses them.
+ */
+type CallKind = "queries" | "commands" | "ownCommands";
 
 export interface BatcherDependencies {
   readonly clock: Clock;
@@ -45,31 +50,27 @@ interface PendingCall {
 }
 
 /**
- * Calls that were made in the same turn with the same timeout. They are sent as one batch. If the
- * response covers only some of them, the rest are sent as a new batch of the same group.
+ * Calls with the same timeout that were made in one turn, or while their batch waited to be sent.
+ * If the response covers only some of them, the rest are sent as a new batch of the same group.
  */
 interface Group {
   calls: PendingCall[];
   /** `count` and `bytes` are the group's share of the limits on pending calls. */
   count: number;
   bytes: number;
-  readonly deadline: number;
-  /**
-   * A batch that is known not to have run is not retried after this time. The retry could be in
-   * flight at the deadline, and the caller would get the outcome `unknown` instead of `failed`.
-   */
-  readonly lastRetryAt: number;
-  timer: Timer | null;
-  retryTimer: Timer | null;
+  readonly startedAt: number;
+  readonly timeoutMs: number;
+  readonly timer: Timer;
+  /** The next hedge or retry, or the delivery of a refusal. */
+  nextStep: Timer | null;
   /** The batch that retries must repeat unchanged. If null, the next attempt creates a new one. */
   batch: Batch | null;
-  isSending: boolean;
-  /** The history of the attempts to send `batch`. */
+  /** The attempts to send `batch` that are in flight. */
+  attempts: number;
+  /** The history of the failed attempts to send `batch`. */
   retries: RetryState;
-  /** The attempts that had no response, including those of the group's earlier batches. */
+  /** The attempts that ended without a response. The calls may have crashed or blocked a node. */
   lostAttempts: number;
-  /** The timeout of one attempt. It doubles after timing out, so that a slow batch can finish. */
-  attemptTimeoutMs: number;
   /** The next delay for calls that wait for an index, or for the deletion of expired rows. */
   backlogDelayMs: number;
 }
@@ -86,10 +87,19 @@ const maxSendingBytes = 4 * 1024 * 1024;
 /** If the leader refuses a batch's time, it is resent with a corrected time after this delay. */
 const correctedTimeDelayMs = 50;
 /**
- * About the duration of an election. Attempts need their own timeout because a node that loses
- * power does not close its connections, so the call would wait for its whole deadline.
+ * A batch without a response is sent again after this long, about the duration of an election. A
+ * node that loses power closes no connections, so the call would wait for its whole deadline.
  */
-const firstAttemptTimeoutMs = 2_000;
+const hedgeDelayMs = 2_000;
+/** A failed attempt is replaced after this long if another one is still in flight. */
+const replacementDelayMs = 250;
+/**
+ * The leader's refusal is returned no sooner than this after the call. Loops that retry at once
+ * would otherwise keep the leader busy with refusing them.
+ */
+const minRefusalMs = 500;
+/** The delay of a refusal at the limits on pending calls, so that such loops yield. */
+const excessDelayMs = 50;
 /** The delay of a waiting call doubles, to leave the leader time for the work that it waits for. */
 const firstBacklogDelayMs = 250;
 const maxBacklogDelayMs = 2_000;
@@ -101,7 +111,7 @@ const maxRetryMarginMs = 250;
  */
 export class Batcher {
   readonly #send: SendBatch;
-  readonly #isReadOnly: boolean;
+  readonly #kind: CallKind;
   readonly #maxBytes: number;
   readonly #maxSendingBytes: number;
   readonly #clock: Clock;
@@ -112,35 +122,32 @@ export class Batcher {
   readonly #groups = new Set<Group>();
   /** The groups that wait for room among the batches in flight, in order. */
   readonly #waiting = new Set<Group>();
+  /** The groups in flight, oldest first, with their share of `#sendingBytes`. */
+  readonly #sending = new Map<Group, number>();
   readonly #work = new PendingWork();
-  readonly #backlog = new Backlog();
-  /** The backlog before this turn's first call. A burst is thus accepted or refused as a whole. */
-  #backlogMs = 0;
+  /** The calls beyond the limits on pending calls. This group is never sent. */
+  #excess: Group | null = null;
   #sequence = 0;
   #pendingCalls = 0;
   #pendingBytes = 0;
-  #sendingBatches = 0;
   #sendingBytes = 0;
   /** The expected size of a response to queries: the last size, or half the previous estimate. */
   #responseBytes = 0;
   /** The leader's log time minus the local monotonic clock, as of the last response. */
   #timeOffset: number;
-  /** How long the slowest recent response took. In a busy cluster, attempts get more time. */
-  #latencyMs = 0;
+  /** When the oldest batch of queries in flight last had its response. */
+  #respondedAt = -Infinity;
   #isClosed = false;
 
-  /**
-   * @param isReadOnly - Whether the calls are queries, whose outcome is never `unknown`.
-   * @param frameBytes - The size of the largest batch. An RPC connection queues four of them.
-   */
+  /** @param frameBytes - The size of the largest batch. An RPC connection queues four of them. */
   constructor(
     send: SendBatch,
-    isReadOnly: boolean,
+    kind: CallKind,
     frameBytes: number,
     { clock, scheduler, random }: BatcherDependencies,
   ) {
     this.#send = send;
-    this.#isReadOnly = isReadOnly;
+    this.#kind = kind;
     this.#maxBytes = Math.min(maxBatchBytes, frameBytes);
     this.#maxSendingBytes = Math.min(maxSendingBytes, frameBytes);
     this.#clock = clock;
@@ -149,7 +156,7 @@ export class Batcher {
     this.#timeOffset = clock.wallTime() - clock.now();
   }
 
-  /** @throws {StoreError} `CLOSED` or `BUSY`, synchronously. */
+  /** @throws {StoreError} `CLOSED`, synchronously. */
   add(
     call: Call,
     timeoutMs: number,
@@ -157,18 +164,8 @@ export class Batcher {
     onPosition?: OnPosition,
   ): Promise<unknown> {
     if (this.#isClosed) throw createClosedError("failed");
-    if (this.#pendingCalls >= maxPendingCalls || this.#pendingBytes >= maxPendingBytes) {
-      const message = `${this.#pendingCalls} calls with ${this.#pendingBytes} bytes are pending. Wait for some of them, then retry.`;
-      throw new StoreError("OCTOPII_BUSY", message);
-    }
-    const bytes = getCallSize(call);
-    const open = this.#open.get(timeoutMs);
-    const hasRoom = open && open.count < maxBatchCalls && open.bytes + bytes <= this.#maxBytes;
-    const group = hasRoom ? open : this.#openGroup(timeoutMs);
-    group.bytes += bytes;
-    this.#pendingBytes += bytes;
-    this.#pendingCalls++;
-    group.count++;
+    const isFull = this.#pendingCalls >= maxPendingCalls || this.#pendingBytes >= maxPendingBytes;
+    const group = isFull ? this.#getExcess() : this.#reserve(getCallSize(call), timeoutMs);
     return new Promise((resolve, reject) => {
       const stopListening = signal && onAbort(signal, reject);
       group.calls.push({ call, signal, onPosition, resolve, reject, stopListening });
@@ -184,42 +181,74 @@ export class Batcher {
   /** Rejects the pending calls and all later ones. */
   close(): void {
     this.#isClosed = true;
+    this.#waiting.clear();
     for (const group of this.#groups) this.#end(group, createClosedError(this.#getOutcome(group)));
   }
 
+  #getExcess(): Group {
+    this.#excess ??= this.#createGroup(excessDelayMs, (group) => {
+      this.#excess = null;
+      const message = `The caller has reached its limit of ${maxPendingCalls} pending calls or ${maxPendingBytes} bytes. Wait for some of them, then retry.`;
+      this.#end(group, new StoreError("OCTOPII_BUSY", message));
+    });
+    return this.#excess;
+  }
+
+  /** Counts a call as pending, and returns its group. */
+  #reserve(bytes: number, timeoutMs: number): Group {
+    const open = this.#open.get(timeoutMs);
+    const group = open && this.#hasRoom(open, bytes) ? open : this.#openGroup(timeoutMs);
+    group.bytes += bytes;
+    this.#pendingBytes += bytes;
+    this.#pendingCalls++;
+    group.count++;
+    return group;
+  }
+
+  /**
+   * A group that waits to be sent accepts further calls. Otherwise small batches would pile up
+   * here, where the leader cannot refuse them. Such a call loses up to 1 % of its timeout.
+   */
+  #hasRoom(group: Group, bytes: number): boolean {
+    if (group.count >= maxBatchCalls || group.bytes + bytes > this.#maxBytes) return false;
+    return !this.#waiting.has(group) || this.#getAgeMs(group) < group.timeoutMs / 100;
+  }
+
   #openGroup(timeoutMs: number): Group {
+    const group = this.#createGroup(timeoutMs, () => this.#timeOut(group));
+    this.#open.set(timeoutMs, group);
+    this.#scheduler.nextTurn(() => this.#enqueue(group));
+    return group;
+  }
+
+  #createGroup(timeoutMs: number, onTimeout: (group: Group) => void): Group {
     const group: Group = {
       calls: [],
       count: 0,
       bytes: 0,
-      deadline: this.#clock.now() + timeoutMs,
-      lastRetryAt: this.#clock.now() + Math.max(0.9 * timeoutMs, timeoutMs - maxRetryMarginMs),
-      timer: this.#scheduler.setTimer(timeoutMs, () => this.#timeOut(group, timeoutMs)),
-      retryTimer: null,
+      startedAt: this.#clock.now(),
+      timeoutMs,
+      timer: this.#scheduler.setTimer(timeoutMs, () => onTimeout(group)),
+      nextStep: null,
       batch: null,
-      isSending: false,
+      attempts: 0,
       retries: new RetryState(true),
       lostAttempts: 0,
-      attemptTimeoutMs: Math.max(firstAttemptTimeoutMs, 3 * this.#latencyMs),
       backlogDelayMs: firstBacklogDelayMs,
     };
-    if (this.#open.size === 0) this.#backlogMs = this.#backlog.estimateMs(this.#pendingCalls);
-    const backlogMs = this.#backlogMs;
-    this.#open.set(timeoutMs, group);
     this.#groups.add(group);
     this.#work.begin();
-    this.#scheduler.nextTurn(() => {
-      if (this.#open.get(timeoutMs) === group) this.#open.delete(timeoutMs);
-      // Refuse here instead of in `add`, so that a loop of retries cannot block the event loop.
-      if (backlogMs > maxBacklogMs) this.#end(group, createOverloadError(backlogMs));
-      else this.#enqueue(group);
-    });
     return group;
   }
 
   #enqueue(group: Group): void {
-    this.#waiting.add(group);
+    if (this.#groups.has(group)) this.#waiting.add(group);
     this.#sendWaiting();
+  }
+
+  #dequeue(group: Group): void {
+    this.#waiting.delete(group);
+    if (this.#open.get(group.timeoutMs) === group) this.#open.delete(group.timeoutMs);
   }
 
   #sendWaiting(): void {
@@ -227,77 +256,82 @@ export class Batcher {
       // Cap the estimate at half the limit, so that two batches can be in flight even with large
       // responses. The node then prepares one response while the caller processes the other.
       const bytes = Math.max(group.bytes, Math.min(this.#responseBytes, this.#maxSendingBytes / 2));
-      const isFull =
-        this.#sendingBatches >= maxSendingBatches ||
-        (this.#sendingBatches > 0 && this.#sendingBytes + bytes > this.#maxSendingBytes);
-      if (isFull) return;
-      this.#waiting.delete(group);
-      this.#sendingBatches++;
-      this.#sendingBytes += bytes;
-      void this.#attempt(group).then(() => {
-        this.#sendingBatches--;
-        this.#sendingBytes -= bytes;
-        this.#sendWaiting();
-      });
+      const { size } = this.#sending;
+      const exceedsBytes = size > 0 && this.#sendingBytes + bytes > this.#maxSendingBytes;
+      if (size >= maxSendingBatches || exceedsBytes) return;
+      this.#dequeue(group);
+      if (group.batch === null && this.#getAgeMs(group) >= getLastSendMs(group)) continue;
+      group.batch ??= this.#createBatch(group);
+      if (group.calls.length === 0) this.#end(group, null);
+      else {
+        this.#sending.set(group, bytes);
+        this.#sendingBytes += bytes;
+        void this.#attempt(group);
+      }
     }
+  }
+
+  /** Cancels the group's next step, and passes its room among the batches in flight on. */
+  #stopSending(group: Group): void {
+    group.nextStep?.cancel();
+    this.#sendingBytes -= this.#sending.get(group) ?? 0;
+    if (this.#sending.delete(group)) this.#sendWaiting();
+  }
+
+  #schedule(group: Group, delayMs: number, step: () => void): void {
+    group.nextStep?.cancel();
+    group.nextStep = this.#scheduler.setTimer(delayMs, step);
   }
 
   async #attempt(group: Group): Promise<void> {
-    const startedAt = this.#clock.now();
-    if (!this.#groups.has(group) || startedAt >= group.deadline) return;
-    group.batch ??= this.#createBatch(group, startedAt);
-    if (group.calls.length === 0) return this.#end(group, null);
-    const timeoutMs = Math.min(group.attemptTimeoutMs, group.deadline - startedAt);
     const { batch } = group;
-    // An earlier attempt may still get the response while this one is in flight.
-    const isCurrent = (): boolean => this.#groups.has(group) && group.batch === batch;
-    const receive = (response: BatchResponse): void => {
-      this.#latencyMs = Math.max(this.#clock.now() - startedAt, 0.8 * this.#latencyMs);
-      if (!isCurrent()) return;
-      group.isSending = false;
-      group.retryTimer?.cancel();
-      this.#waiting.delete(group);
-      this.#receive(group, response);
-    };
-    group.isSending = true;
+    const leftMs = group.timeoutMs - this.#getAgeMs(group);
+    if (batch === null || leftMs <= 0) return;
+    const isSuspect = group.attempts + group.lostAttempts > 0;
+    this.#schedule(group, hedgeDelayMs * 2 ** group.attempts++, () => this.#hedge(group));
+    let handle: () => void;
     try {
-      const sent = group.lostAttempts > 0 ? { ...batch, isSuspect: true } : batch;
-      if (this.#isReadOnly) receive(await this.#send(sent, timeoutMs));
-      else
-        await this.#limitWait(
-          this.#send(sent, group.deadline - startedAt).then(receive),
-          timeoutMs,
-        );
+      const response = await this.#send(isSuspect ? { ...batch, isSuspect } : batch, leftMs);
+      handle = () => this.#receive(group, response, isSuspect);
     } catch (error) {
-      if (!isCurrent()) return;
-      group.isSending = false;
-      const delayMs = group.retries.recordFailure(error);
-      if (!group.retries.mayHaveRun && isStoreError(error, "OCTOPII_TOO_LARGE"))
-        return this.#rejectFirst(group, error);
-      if (delayMs === null) return this.#end(group, toStoreError(error, this.#getOutcome(group)));
-      if (Object(error).outcome !== "failed") group.lostAttempts++;
-      // A query that got no response twice may be crashing the nodes that run it. Unlike commands,
-      // queries leave no record from which nodes could detect that, so stop retrying here.
-      if (this.#isReadOnly && group.lostAttempts > 1)
-        return this.#end(group, createLostError(error));
-      if (this.#isReadOnly && group.lostAttempts > 0) group.attemptTimeoutMs = Infinity;
-      if (this.#clock.now() - startedAt >= 0.75 * timeoutMs) group.attemptTimeoutMs *= 2;
-      this.#retry(group, delayMs);
+      handle = () => this.#fail(group, error);
     }
+    // Another attempt may have had the response.
+    if (!this.#groups.has(group) || group.batch !== batch) return;
+    group.attempts--;
+    handle();
   }
 
-  /**
-   * Rejects if an attempt takes longer than `timeoutMs`, so that the batch is sent again. It does
-   * not cancel the attempt, because a leader that is only slow responds to that one first.
-   */
-  #limitWait(attempt: Promise<void>, timeoutMs: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const timer = this.#scheduler.setTimer(timeoutMs, () => {
-        const message = `There was no response within ${Math.round(timeoutMs)} ms.`;
-        reject(new StoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" }));
-      });
-      void attempt.then(resolve, reject).then(() => timer.cancel());
-    });
+  /** Makes another attempt without cancelling those in flight, whose node may only be slow. */
+  #hedge(group: Group): void {
+    if (this.#kind === "queries") {
+      // Queries leave no record, so each attempt runs them. They may be crashing the nodes, which
+      // limits them to two attempts, and they keep their place in a queue that moves.
+      if (group.attempts + group.lostAttempts > 1) return;
+      const delayMs = this.#respondedAt + hedgeDelayMs - this.#clock.now();
+      if (delayMs > 0) return this.#schedule(group, delayMs, () => this.#hedge(group));
+    }
+    void this.#attempt(group);
+  }
+
+  #fail(group: Group, error: unknown): void {
+    const delayMs = group.retries.recordFailure(error);
+    if (Object(error).outcome !== "failed") group.lostAttempts++;
+    // An attempt that is in flight may still run, so this error cannot decide the outcome.
+    if (group.attempts > 0)
+      return this.#schedule(group, replacementDelayMs, () => this.#hedge(group));
+    this.#stopSending(group);
+    const outcome = this.#getOutcome(group);
+    if (!group.retries.mayHaveRun && isStoreError(error, "OCTOPII_TOO_LARGE"))
+      return this.#rejectFirst(group, error);
+    if (delayMs === null) return this.#end(group, toStoreError(error, outcome));
+    if (this.#kind === "queries" && group.lostAttempts > 1)
+      return this.#end(group, createLostError(error));
+    // The leader refuses with a StoreError. The limits of the layers below pass, and are retried.
+    const isRefused = outcome === "failed" && isStoreError(error, "OCTOPII_BUSY");
+    if (!isRefused || this.#kind === "ownCommands") return this.#retry(group, delayMs);
+    const holdMs = Math.min(minRefusalMs, group.timeoutMs / 2) - this.#getAgeMs(group);
+    this.#schedule(group, Math.max(0, holdMs), () => this.#end(group, error));
   }
 
   #rejectFirst(group: Group, error: unknown): void {
@@ -312,34 +346,38 @@ export class Batcher {
     // If no attempt can have run, the retry needs no deduplication. Create a new batch then, with
     // the current time and without the calls that were aborted meanwhile.
     if (!group.retries.mayHaveRun) group.batch = null;
-    if (!group.retries.mayHaveRun && this.#clock.now() + delayMs > group.lastRetryAt) return;
-    group.retryTimer = this.#scheduler.setTimer(delayMs, () => this.#enqueue(group));
+    this.#schedule(group, delayMs, () => this.#enqueue(group));
   }
 
-  #createBatch(group: Group, now: number): Batch {
+  #createBatch(group: Group): Batch {
     group.calls = group.calls.filter(({ signal }) => !signal?.aborted);
     return {
       id: this.#idPrefix + (this.#sequence++).toString(36),
-      time: Math.ceil(now + this.#timeOffset),
+      time: Math.ceil(this.#clock.now() + this.#timeOffset),
       calls: group.calls.map(({ call }) => call),
     };
   }
 
-  #receive(group: Group, response: BatchResponse): void {
+  #receive(group: Group, response: BatchResponse, wasSuspect: boolean): void {
     const { time, results } = response;
-    if (this.#isReadOnly) {
+    if (this.#kind === "queries") {
       const bytes = results === null ? this.#maxSendingBytes : getResponseSize(response);
       this.#responseBytes = Math.max(bytes, this.#responseBytes >> 1);
-      if (results === null) return this.#enqueue(group);
+      const [oldest] = this.#sending.keys();
+      if (group === oldest) this.#respondedAt = this.#clock.now();
     }
-    const now = this.#clock.now();
-    this.#timeOffset = time - now;
+    this.#timeOffset = time - this.#clock.now();
+    if (results === null && group.attempts > 0) return;
+    this.#stopSending(group);
     if (results === null) {
+      if (this.#kind === "queries") return this.#enqueue(group);
       if (group.retries.mayHaveRun) this.#end(group, createExpiredError(group.retries.lastError));
       else this.#retry(group, correctedTimeDelayMs);
       return;
     }
-    this.#backlog.record(results.length, this.#pendingCalls, response.isOverloaded === true, now);
+    // If only a repetition got a response, the call that stopped a node may be among the rest.
+    group.lostAttempts = wasSuspect ? 1 : 0;
+    group.attempts = 0;
     const answered = group.calls.splice(0, results.length);
     const isComplete = group.calls.length === 0;
     let backlog: unknown;
@@ -364,36 +402,46 @@ export class Batcher {
     group.backlogDelayMs = Math.min(2 * group.backlogDelayMs, maxBacklogDelayMs);
   }
 
-  #timeOut(group: Group, timeoutMs: number): void {
-    if (this.#open.get(timeoutMs) === group) this.#open.delete(timeoutMs);
+  #timeOut(group: Group): void {
     const { lastError: cause } = group.retries;
     const outcome = this.#getOutcome(group);
     const why = cause === undefined ? "" : ` The last attempt failed: ${getErrorMessage(cause)}`;
     const remedy = outcome === "failed" ? "Nothing was changed." : mayHaveRunRemedy;
-    const message = `The call did not finish within ${timeoutMs} ms. ${remedy}${why}`;
+    const message = `The call did not finish within ${group.timeoutMs} ms. ${remedy}${why}`;
     this.#end(group, new StoreError("OCTOPII_TIMEOUT", message, { outcome, cause }));
   }
 
-  #getOutcome({ isSending, retries }: Group): Outcome {
-    if (this.#isReadOnly) return "failed";
-    return isSending ? "unknown" : retries.outcome;
+  #getOutcome({ attempts, retries }: Group): Outcome {
+    if (this.#kind === "queries") return "failed";
+    return attempts > 0 ? "unknown" : retries.outcome;
+  }
+
+  #getAgeMs({ startedAt }: Group): number {
+    return this.#clock.now() - startedAt;
   }
 
   /** Rejects the calls that are left with `error`. */
   #end(group: Group, error: unknown): void {
-    this.#waiting.delete(group);
+    this.#dequeue(group);
     if (!this.#groups.delete(group)) return;
     this.#work.end();
     this.#pendingCalls -= group.count;
     this.#pendingBytes -= group.bytes;
-    group.timer?.cancel();
-    group.retryTimer?.cancel();
+    group.timer.cancel();
+    this.#stopSending(group);
     for (const { reject, stopListening } of group.calls) {
       stopListening?.();
       reject(error);
     }
   }
 }
+
+/**
+ * Returns the age after which a group sends no new batch. The batch could be in flight at the
+ * deadline, and the caller would get the outcome `unknown` instead of `failed`.
+ */
+const getLastSendMs = ({ timeoutMs }: Group): number =>
+  Math.max(0.9 * timeoutMs, timeoutMs - maxRetryMarginMs);
 
 /** Settles a call, or returns its error if it must wait and be sent again. */
 function settle({ resolve, reject, stopListening }: PendingCall, result: Result): unknown {
@@ -426,12 +474,6 @@ const createLostError = (cause: unknown): StoreError =>
     "OCTOPII_UNAVAILABLE",
     `Two attempts had no response, so the query is not sent again: it may end or block the nodes that run it. Check their logs. The last attempt failed: ${getErrorMessage(cause)}`,
     { cause },
-  );
-
-const createOverloadError = (backlogMs: number): StoreError =>
-  new StoreError(
-    "OCTOPII_BUSY",
-    `The node is overloaded, and this caller's earlier calls need ${Math.round(backlogMs)} ms more. Nothing was changed. Retry later, or send fewer calls at once. The node's alarm "overloaded" names the cause.`,
   );
 
 const createClosedError = (outcome: Outcome): StoreError =>

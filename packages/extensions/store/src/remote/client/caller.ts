@@ -123,17 +123,17 @@ export class Caller {
     const forQueries = (consistency: Consistency) =>
       new Batcher(
         (batch, timeoutMs) => send({ ...batch, consistency }, timeoutMs),
-        true,
+        "queries",
         frameBytes,
         dependencies,
       );
     this.#batchers = {
-      command: new Batcher(send, false, frameBytes, dependencies),
-      // The leader holds polls, so they must not share a batch or a latency with other commands.
-      poll: new Batcher(send, false, frameBytes, dependencies),
+      command: new Batcher(send, "commands", frameBytes, dependencies),
+      // The leader holds polls, so they must not share a batch with other commands.
+      poll: new Batcher(send, "ownCommands", frameBytes, dependencies),
       reserved: new Batcher(
         (batch, timeoutMs) => send({ ...batch, isReserved: true }, timeoutMs),
-        false,
+        "ownCommands",
         frameBytes,
         dependencies,
       ),

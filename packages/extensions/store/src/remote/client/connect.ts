@@ -327,6 +327,7 @@ async function openTransport(
   return withCertificateReload(transport, { certificates, credentials, ...logging });
 }
 
+/** Returns a `SendBatch` that sends a hedge through a member with no attempt of its batch. */
 function createSender(
   opening: Promise<Client>,
   store: string | undefined,
@@ -335,23 +336,40 @@ function createSender(
 ) {
   let client: Client | undefined;
   let nodeLimit: number | null = null;
+  /** The members that have a pending attempt, by the ID of its batch. */
+  const routes = new Map<string, string[]>();
+  let hedges = 0;
   return async (request: BatchRequest, timeoutMs: number): Promise<BatchResponse> => {
     client ??= await opening;
     let { calls } = request;
     const isQuery = request.consistency !== undefined;
     const deadline = clock.now() + timeoutMs;
+    const used = routes.get(request.id) ?? [];
+    const { addresses, preferredAddress } = client;
+    // Hedges take turns among the other members, because one of them may be down.
+    const others = used.includes(preferredAddress)
+      ? addresses.filter((one) => !used.includes(one))
+      : [];
+    const address = others.length > 0 ? others[hedges++ % others.length] : undefined;
+    const pinned = address === undefined ? undefined : { address };
+    const route = address ?? preferredAddress;
+    used.push(route);
+    routes.set(request.id, used);
     try {
       if (!isSmall(calls)) {
-        nodeLimit ??= await fetchInputLimit(client, timeoutMs);
+        nodeLimit ??= await fetchInputLimit(client, timeoutMs, pinned);
         calls = takeFitting(calls, nodeLimit);
       }
-      const limits = { timeoutMs: Math.max(1, deadline - clock.now()), retry: false };
+      const limits = { timeoutMs: Math.max(1, deadline - clock.now()), retry: false, ...pinned };
       const sent = { ...request, calls, store, release };
       return fromReply(await client.call(isQuery ? queryMethod : commandMethod, sent, limits));
     } catch (error) {
       // The next node may have another limit.
       nodeLimit = null;
       throw toAttemptError(error);
+    } finally {
+      used.splice(used.indexOf(route), 1);
+      if (used.length === 0) routes.delete(request.id);
     }
   };
 }
@@ -360,10 +378,18 @@ function createSender(
  * Fetches the node's `maxEntryBytes`. This precedes sending the batch, so any error has the outcome
  * `failed`.
  */
-const fetchInputLimit = (client: Client, timeoutMs: number): Promise<number> =>
-  client.call(inputLimitMethod, null, { timeoutMs, retry: false }).catch((error: unknown) => {
-    throw toStoreError(toAttemptError(error), "failed");
-  });
+const fetchInputLimit = (
+  client: Client,
+  timeoutMs: number,
+  pinned?: { address: string },
+): Promise<number> =>
+  client
+    .call(inputLimitMethod, null, { timeoutMs, retry: false, ...pinned })
+    .catch((error: unknown) => {
+      const cause = toAttemptError(error);
+      // As a StoreError, the RPC layer's `BUSY` would pass for the leader's refusal.
+      throw Object(cause).outcome === "failed" ? cause : toStoreError(cause, "failed");
+    });
 
 // A node's `maxEntryBytes` may be lower than the client's, so the client checks large batches
 // against the node's limit. An oversized frame would reset the stream, and fail every call in

@@ -206,7 +206,7 @@ export class Gateway {
       await turn;
       slices++;
     }
-    const isOverloaded = this.#local.isLate(queuedAt, slices);
+    this.#local.isLate(queuedAt, slices);
     while (this.#bulk !== null && this.#bulk.bytes >= maxQueryResponseBytes) {
       const { readers, ended } = this.#bulk;
       // Wait even if the batch is then refused. A caller in this process resends at once, and would
@@ -231,7 +231,7 @@ export class Gateway {
     // Without this, the share would count the batch as other work.
     void this.#share.step();
     if (bytes >= largeResponseBytes) this.#countBulkRead(context?.connection, bytes);
-    return { time: 0, results, isOverloaded, position: this.#local.getPosition() };
+    return { time: 0, results, position: this.#local.getPosition() };
   }
 
   #countBulkRead(reader: unknown, bytes: number): void {

@@ -1,7 +1,7 @@
 import type { Consistency } from "@octopii/core";
 import { toRpcError } from "@octopii/core/client";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
-import { StoreError } from "../../definition/errors.js";
+import { isStoreError, StoreError } from "../../definition/errors.js";
 import type { HandlerStats, HandlerTotals } from "../../definition/operations.js";
 import { aTraceContext } from "../../definition/tracing-rules.js";
 import {
@@ -83,7 +83,8 @@ export function checkStoreName(expected: string | undefined, name: string): void
  * @throws {RpcError} for an error that the store shares with core, so that a client can fail over.
  */
 export function toErrorReply(error: unknown): Uint8Array {
-  const converted = toRpcError(error);
+  // Every member would forward the batch to the leader that has refused it.
+  const converted = isStoreError(error, "OCTOPII_BUSY") ? error : toRpcError(error);
   if (converted !== error) throw converted;
   return encodeError(error);
 }
@@ -158,19 +159,19 @@ function decodeRequest(message: Uint8Array, isQuery: boolean): BatchRequest {
 
 function encodeReply(reply: BatchReply): Uint8Array {
   if (reply instanceof Uint8Array) return encodeMessage(reply, []);
-  const { time, results, isOverloaded = false, position } = reply;
-  const header = [time, isOverloaded, position?.revision ?? 0, position?.entries ?? 0];
+  const { time, results, position } = reply;
+  const header = [time, position?.revision ?? 0, position?.entries ?? 0];
   return encodeMessage(header, results ?? []);
 }
 
 function decodeReply(message: Uint8Array): BatchReply {
   const [header, results] = decodeMessage(message, maxBatchCalls);
   if (header instanceof Uint8Array) return header;
-  const [time, isOverloaded, revision, entries] = Array.isArray(header) ? header : [];
+  const [time, revision, entries] = Array.isArray(header) ? header : [];
   if (typeof time !== "number" || !Number.isSafeInteger(revision) || !Number.isSafeInteger(entries))
     throw new TypeError("The response is malformed.");
   const position = { revision, entries };
-  return { time, results: results.length === 0 ? null : results, isOverloaded, position };
+  return { time, results: results.length === 0 ? null : results, position };
 }
 
 const isText = (value: unknown, maxChars: number): boolean =>
