@@ -12,6 +12,11 @@ export interface Clock {
    * only for certificate validity, file ages and display.
    */
   wallTime(): number;
+  /**
+   * Returns the total milliseconds for which the event loop has waited for events, like
+   * `performance.nodeTiming.idleTime`. Without it, a node never takes over from a busy leader.
+   */
+  idleTime?(): number;
 }
 
 /** A callback scheduled with {@link Scheduler.setTimer}. */

@@ -170,7 +170,7 @@ export const memberMessages: Format = defineSamples({
         wantsReply: false,
       },
       hashes: { skips: 1, results: [[4, 9, 77]], digests: [[4, 9, 78]], hasMajority: true },
-      turnMs: 3,
+      settleMs: 3,
     },
     memberReportMethod.message,
   ),

@@ -1,4 +1,3 @@
-import { sleep } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
 import type { Components, Feature, Settings } from "../components/components.js";
@@ -9,104 +8,134 @@ import {
   handoverMethod,
 } from "../leadership/handover.js";
 
-/** A turn of the event loop that takes this long is slow. A write needs about seven turns. */
+/** The event loop's utilization is measured over at least this long. */
+const windowMs = 2_000;
+/** A leader is busy above this utilization, not counting the work that follows the leadership. */
+const minBusyUtilization = 0.5;
+/** A voter is idle below this utilization. */
+const maxIdleUtilization = 0.25;
+/** A busy leader delays calls only if its turns take this long. A write needs about seven turns. */
 const slowTurnMs = 100;
-/** A process is busy once this many turns in a row were slow, which one long pause is not. */
-const minSlowTurns = 3;
-/** A voter is idle if a timer of `idleProbeMs` is at most `maxIdleDelayMs` late. */
-const idleProbeMs = 150;
-const maxIdleDelayMs = 25;
-/**
- * How long after a leader was busy its successor keeps the leadership. A load that follows the
- * leader would otherwise move it without end.
- */
-const settleMs = 30_000;
+/** The least time between two handovers in the cluster. */
+const minIntervalMs = 30_000;
 
-/** Measures the receiver's event loop now, and returns whether it is idle. */
+/** Returns whether the receiver's event loop is idle. */
 export const idleMethod: Method<void, boolean> = defineMethod("octopii.idle", {
   request: voidCodec,
   response: cborCodec<boolean>(),
 });
 
-type Context = HandoverSettings & Settings<"mayHandOverTo">;
+type Context = HandoverSettings & Settings<"mayHandOverTo" | "measureLeaderWork">;
 type Parts = HandoverParts & Pick<Components, "rpc">;
 
-/** Measures this node's event loop, and moves the leadership from a busy node to an idle voter. */
+/** Running totals, in milliseconds. */
+interface Sample {
+  readonly at: number;
+  readonly activeMs: number;
+  readonly leaderWorkMs: number;
+}
+
+/** Moves the leadership from a node that is busy with other work to an idle voter. */
 export class BusyLeaderRelief implements Feature {
-  /** The duration of the last turn that was measured, in milliseconds. */
-  turnMs = 0;
   readonly #context: Context;
   readonly #parts: Parts;
+  /** One for each round, back to the start of the window. */
+  readonly #samples: Sample[] = [];
   #isRunning = false;
+  #handedOverAt = -Infinity;
   #settlesAt = -Infinity;
 
   constructor(context: Context, parts: Parts) {
     this.#context = context;
     this.#parts = parts;
-    const { clock, scheduler } = context.dependencies;
-    // Use a timer, because a busy process also has short turns between its long ones.
-    parts.rpc.router.handle(idleMethod, async (_, { signal }) => {
-      const startedAt = clock.now();
-      await sleep(scheduler, idleProbeMs, signal);
-      return clock.now() - startedAt <= idleProbeMs + maxIdleDelayMs;
+    parts.rpc.router.handle(idleMethod, () => {
+      const utilization = this.#measureUtilization(this.#takeSample());
+      return utilization !== null && utilization.total < maxIdleUtilization;
     });
   }
 
-  /** Records the {@link turnMs} of another member. */
-  receive(from: NodeId, turnMs: number): void {
-    if (turnMs >= slowTurnMs && from === this.#parts.group.raft.leaderId)
-      this.#settlesAt = this.#context.dependencies.clock.now() + settleMs;
+  /** For how much longer this node's last handover forbids another. */
+  get settleMs(): number {
+    return Math.max(0, this.#handedOverAt + minIntervalMs - this.#context.dependencies.clock.now());
+  }
+
+  /** Forbids a handover for the given time, such as another member's {@link settleMs}. */
+  postpone(settleMs: number): void {
+    if (settleMs > 0)
+      this.#settlesAt = Math.max(
+        this.#settlesAt,
+        this.#context.dependencies.clock.now() + settleMs,
+      );
   }
 
   runRound(): void {
-    if (this.#isRunning || this.#parts.group.raft.status().configuration.voters.length <= 1) return;
+    const sample = this.#takeSample();
+    this.#samples.push(sample);
+    const { other = 0 } = this.#measureUtilization(sample) ?? {};
+    const isLeader = this.#parts.group.raft.leaderId === this.#context.config.id;
+    if (this.#isRunning || !isLeader || other < minBusyUtilization) return;
     this.#isRunning = true;
-    void this.#relieveIfBusy().then(() => {
+    void this.#relieve().then(() => {
       this.#isRunning = false;
     });
   }
 
-  async #relieveIfBusy(): Promise<void> {
-    // The round starts in the middle of a turn. If the rest of that turn is slow, it counts as the
-    // first slow turn. If it is short, it proves nothing, and the count starts with the next turn.
-    const isRestOfTurnSlow = await this.#areTurnsSlow(1);
-    if (!isRestOfTurnSlow && !(await this.#areTurnsSlow(1))) return;
+  #takeSample(): Sample {
+    const { clock, measureLeaderWork } = this.#context.dependencies;
+    const at = clock.now();
+    return { at, activeMs: at - (clock.idleTime?.() ?? 0), leaderWorkMs: measureLeaderWork() };
+  }
+
+  /**
+   * Returns the active share of the window that ends at `last`: in total, and for other work than
+   * the leader's. Returns null until the samples cover a window.
+   */
+  #measureUtilization(last: Sample): { total: number; other: number } | null {
+    const isOld = ({ at }: Sample) => last.at - at >= windowMs;
+    const first = this.#samples.findLast(isOld);
+    if (first === undefined) return null;
+    this.#samples.splice(0, this.#samples.indexOf(first));
+    const getShare = (key: keyof Sample) => (last[key] - first[key]) / (last.at - first.at);
+    return { total: getShare("activeMs"), other: getShare("activeMs") - getShare("leaderWorkMs") };
+  }
+
+  async #relieve(): Promise<void> {
     const { clock, logger } = this.#context.dependencies;
     const handover = new Handover(this.#context, this.#parts, {
       isEligible: (voter) => this.#isIdleSuccessor(voter),
-      onTransfer: (target) =>
-        logger.warn(
-          { target, turnMs: this.turnMs },
-          "Event loop is busy; handing the leadership to an idle voter",
-        ),
+      onTransfer: (target) => {
+        this.#handedOverAt = clock.now();
+        this.postpone(minIntervalMs);
+        logger.warn({ target }, "Event loop is busy; handing the leadership to an idle voter");
+      },
       // Every step is slow in a busy process. The probes and the transfer have their own timeouts.
       timeoutMs: Infinity,
     });
     // Each message takes a turn too, so the voters are asked during the measurement.
     void handover.prepare();
-    if (!(await this.#areTurnsSlow(minSlowTurns - 1))) return;
-    if (this.#parts.group.raft.leaderId !== this.#context.config.id) return;
-    // If this node has been busy since it took over, the load follows the leader.
-    if (clock.now() < this.#settlesAt) this.#settlesAt = clock.now() + settleMs;
+    // One long pause also raises the utilization, but the turns after it are short.
+    if ((await this.#measureTurn()) < slowTurnMs) return;
+    // A load that appears soon after a handover has followed the leader, and would follow it again.
+    if (clock.now() < this.#settlesAt) this.postpone(minIntervalMs);
     else await handover.run();
   }
 
-  async #areTurnsSlow(count: number): Promise<boolean> {
+  /** Skips the rest of the current turn, and returns the milliseconds that the next one takes. */
+  async #measureTurn(): Promise<number> {
     const { clock, scheduler } = this.#context.dependencies;
-    for (let turns = 0; turns < count; turns++) {
-      const startedAt = clock.now();
-      await new Promise<void>((resolve) => scheduler.nextTurn(resolve));
-      this.turnMs = Math.round(clock.now() - startedAt);
-      if (this.turnMs < slowTurnMs) return false;
-    }
-    return true;
+    const endTurn = () => new Promise<void>((resolve) => scheduler.nextTurn(resolve));
+    await endTurn();
+    const startedAt = clock.now();
+    await endTurn();
+    return clock.now() - startedAt;
   }
 
   /** Asks now instead of using the reports, because all nodes may have become busy at once. */
   async #isIdleSuccessor(voter: NodeId): Promise<boolean> {
     const { config, dependencies } = this.#context;
     if (!dependencies.mayHandOverTo(voter)) return false;
-    const options = { timeoutMs: config.electionTimeoutMs + 4 * this.turnMs };
+    // The responses wait for this node's slow turns.
+    const options = { timeoutMs: config.electionTimeoutMs + windowMs };
     const answers = [idleMethod, handoverMethod].map(async (method) =>
       this.#parts.memberCalls.callNow(voter, method, undefined, options),
     );

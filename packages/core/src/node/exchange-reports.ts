@@ -14,8 +14,8 @@ export interface MemberReport {
   readonly time: TimeReport;
   /** Null between rounds, and while the sender has no state to compare. */
   readonly hashes: HashReport | null;
-  /** How long a turn of the sender's event loop takes, in milliseconds. */
-  readonly turnMs: number;
+  /** For how many more milliseconds the sender's last handover as a busy leader forbids another. */
+  readonly settleMs: number;
   /** The end of the continuous backup, if the sender knows of one. */
   readonly backup?: BackupMoment;
 }
@@ -50,7 +50,7 @@ export function exchangeReports(
     const from = listMembers(raft.status().configuration).find((member) => member === peer.nodeId);
     if (from === undefined || (peer.cluster ?? cluster) !== cluster) return;
     timekeeper.receive(from, report.time);
-    busyLeader.receive(from, report.turnMs);
+    busyLeader.postpone(report.settleMs);
     if (from === raft.leaderId) backup.position = report.backup ?? null;
     if (report.hashes !== null) stateChecker.receive(from, report.hashes);
   });
@@ -58,7 +58,7 @@ export function exchangeReports(
     const report = {
       time,
       hashes,
-      turnMs: busyLeader.turnMs,
+      settleMs: busyLeader.settleMs,
       ...(backup.position && { backup: backup.position }),
     };
     memberCalls.notify(member, memberReportMethod, report, {});

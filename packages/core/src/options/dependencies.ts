@@ -149,6 +149,8 @@ export interface EmbeddedNodeDependencies extends NodeDependencies {
   readonly replicatedTime?: ReplicatedTime;
   /** Whether a leader whose process is busy may hand over to a voter. Default: to any. */
   readonly mayHandOverTo?: (id: number) => boolean;
+  /** Returns the total milliseconds of work that would follow the leadership. Default: 0. */
+  readonly measureLeaderWork?: () => number;
   /** Returns the application's active alarms, one of each type at most. Called once a second. */
   readonly findAlarms?: () => readonly Alarm[];
 }
@@ -172,6 +174,7 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly beforeClose: ((signal: AbortSignal) => Promise<void>) | null;
   readonly replicatedTime: ReplicatedTime | null;
   readonly mayHandOverTo: (id: number) => boolean;
+  readonly measureLeaderWork: () => number;
   readonly findAlarms: () => readonly Alarm[];
   readonly continuousBackup: BackupExtension | null;
   readonly faults: NetworkFaults | null;
@@ -217,6 +220,7 @@ export function validateDependencies(
       remoteProposals: boolean,
       beforeClose: aFunction,
       mayHandOverTo: aFunction,
+      measureLeaderWork: aFunction,
       findAlarms: aFunction,
       replicatedTime: withMethods("a replicated time", "measureLead", "reset"),
       continuousBackup: withMethods("the export of @octopii/backup", "configure"),
@@ -295,6 +299,7 @@ export function resolveDependencies(
     beforeClose: provided.beforeClose ?? null,
     replicatedTime: provided.replicatedTime ?? null,
     mayHandOverTo: provided.mayHandOverTo ?? (() => true),
+    measureLeaderWork: provided.measureLeaderWork ?? (() => 0),
     findAlarms: provided.findAlarms ?? (() => []),
     continuousBackup: provided.continuousBackup ?? null,
     faults: provided.faults ?? null,

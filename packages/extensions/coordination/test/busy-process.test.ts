@@ -1,10 +1,17 @@
 import { defineStore } from "@octopii/store";
 import { describe, expect, it } from "vitest";
+import { makeBlockable } from "../../../../tools/suite/make-blockable.js";
 import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { coordination, createCoordinator } from "../src/index.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 
-const app = defineStore({ name: "app", include: [coordination()] });
+/** Simulates the time that a handler takes on the leader. */
+let blockLeader: (ms: number) => void = () => undefined;
+const app = defineStore({
+  name: "app",
+  include: [coordination()],
+  commands: { compute: () => blockLeader(200) },
+});
 
 async function start() {
   const cluster = await startCluster(app, { options: { tickMs: 100 } });
@@ -73,6 +80,48 @@ describe("a busy leader", { timeout: 60_000 }, () => {
     load(second.cluster.id);
     await world.runFor(60_000);
     expect(leader()).toBe(second);
+  });
+
+  it("keeps the leadership if its own commands are the load", async () => {
+    const { world, run, leader, leaderProcess } = await start();
+    const first = leader();
+    const { term } = first.cluster.status();
+    blockLeader = makeBlockable(world, leaderProcess().name);
+    const end = world.now() + 10_000;
+    const callInLoop = async (): Promise<void> => {
+      while (world.now() < end) await first.commands.compute();
+    };
+    await run(Promise.allSettled(Array.from({ length: 10 }, callInLoop)));
+    expect(world.now()).toBeGreaterThan(end);
+    expect(leader().cluster.status().term).toBe(term);
+  });
+
+  it("does not hand over to a voter that is busy with short turns", async () => {
+    const { world, leader, load, getProcess } = await start();
+    const { id } = leader().cluster;
+    const { term } = leader().cluster.status();
+    for (const member of members) if (member.id !== id) getProcess(member.id).slowDown(10);
+    load(id);
+    await world.runFor(8_000);
+    expect(leader().cluster.status().term).toBe(term);
+  });
+
+  it("hands over again only after 30 s, although the leader has changed", async () => {
+    const { world, leader, load } = await start();
+    const first = leader();
+    const stop = load(first.cluster.id);
+    await world.runFor(5_000);
+    stop();
+    const second = leader();
+    await world.runFor(19_000);
+    const stopSecond = load(second.cluster.id);
+    await world.runFor(8_000);
+    stopSecond();
+    expect([second === first, leader() === second]).toEqual([false, true]);
+    await world.runFor(33_000);
+    load(second.cluster.id);
+    await world.runFor(5_000);
+    expect(leader()).not.toBe(second);
   });
 
   it("does not hand over to older code, which would hand back", async () => {

@@ -25,6 +25,8 @@ export const backgroundScheduler: Scheduler = {
 export const systemClock: Clock = {
   now: () => performance.now(),
   wallTime: () => Date.now(),
+  // Only Node.js has `nodeTiming`.
+  idleTime: () => performance.nodeTiming?.idleTime ?? 0,
 };
 
 function setTimer(delayMs: number, callback: () => void, isBackground: boolean) {

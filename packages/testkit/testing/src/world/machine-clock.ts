@@ -90,6 +90,8 @@ export class MachineClock {
 export class ProcessClock implements Clock {
   readonly #machine: MachineClock;
   readonly #bootMs: number;
+  #pausedMs = 0;
+  #pausedAt: number | null = null;
 
   constructor(machine: MachineClock) {
     this.#machine = machine;
@@ -102,5 +104,16 @@ export class ProcessClock implements Clock {
 
   wallTime(): number {
     return this.#machine.wallTime();
+  }
+
+  /** Callbacks take no simulated time, so the event loop is idle unless the process is paused. */
+  idleTime(): number {
+    return (this.#pausedAt ?? this.#machine.monotonic()) - this.#bootMs - this.#pausedMs;
+  }
+
+  setPaused(isPaused: boolean): void {
+    const now = this.#machine.monotonic();
+    this.#pausedMs += now - (this.#pausedAt ?? now);
+    this.#pausedAt = isPaused ? now : null;
   }
 }

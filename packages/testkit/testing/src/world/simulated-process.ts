@@ -37,6 +37,7 @@ export class SimulatedProcess {
   readonly datagrams: DatagramSocket;
   readonly #machine: Machine<SimulatedProcess>;
   readonly #lifetime: Lifetime;
+  readonly #clock: ProcessClock;
   readonly #disks: DiskDevice[];
   #transport: Transport | null = null;
   #refusal: NetworkFault | null = null;
@@ -49,7 +50,8 @@ export class SimulatedProcess {
     machine.starts += 1;
     this.incarnation = machine.starts;
     this.#lifetime = new Lifetime(machine.name, context.nextPid());
-    this.clock = new ProcessClock(machine.clock);
+    this.#clock = new ProcessClock(machine.clock);
+    this.clock = this.#clock;
     this.scheduler = new ProcessScheduler(context.loop, this.#lifetime, machine.clock);
     this.random = context.random.fork(`process/${machine.name}/${this.incarnation}`);
     this.disk = machine.disk;
@@ -187,6 +189,7 @@ export class SimulatedProcess {
   pause(): void {
     if (this.#lifetime.state !== "running") return;
     this.#lifetime.state = "paused";
+    this.#clock.setPaused(true);
     this.#note("pause", 0);
   }
 
@@ -241,6 +244,7 @@ export class SimulatedProcess {
   resume(): void {
     if (this.#lifetime.state !== "paused") return;
     this.#lifetime.state = "running";
+    this.#clock.setPaused(false);
     this.#note("resume", this.#lifetime.held.length);
     const held = this.#lifetime.held;
     this.#lifetime.held = [];
