@@ -22,7 +22,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "run a retried batch of commands again",
     file: "packages/extensions/store/src/execution/requests/run-batch.ts",
-    patches: [{ find: "if (recorded !== undefined)", replace: "if (false)" }],
+    patches: [{ find: "if (recorded !== undefined && !isResumed)", replace: "if (false)" }],
     profile: "store-leaders",
   },
   {
@@ -153,7 +153,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "serve the executor's lanes without charging them",
     file: "packages/extensions/store/src/execution/executor/executor.ts",
-    patches: [{ find: "this.#queue.charge(queued, cost);", replace: "" }],
+    patches: [{ find: "this.#queue.charge(cost);", replace: "" }],
     tests: ["executor"],
   },
   {

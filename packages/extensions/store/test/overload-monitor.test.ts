@@ -10,6 +10,6 @@ it("reports the overload of a store that has no commands or queries", () => {
     handlers: { readTotals: () => [] },
     executor: { isWaitingForLog: false },
   } as never);
-  for (now of [500, 1_000, 1_500]) expect(monitor.check(0, 2)).toBe(true);
+  for (now of [500, 1_000, 1_500]) monitor.check(0, 2);
   expect(reportOverload).toHaveBeenCalledWith(expect.stringContaining("calls. Send fewer calls"));
 });

@@ -6,7 +6,9 @@ import {
   members,
   startCluster,
 } from "../../../../tools/suite/simulated-cluster.js";
+import { type BatchResponse, isFailure } from "../src/execution/requests/batch.js";
 import { connect, defineStore, type Store, type StoreError, table } from "../src/index.js";
+import { commandMethod } from "../src/remote/rpc/protocol.js";
 
 /** Simulates the time that handlers take on the leader. */
 let blockLeader: (ms: number) => void = () => undefined;
@@ -24,19 +26,28 @@ const app = defineStore({
     report: () => blockLeader(costMs),
     count: ({ db }) => db.rows.get("count") ?? 0,
   },
+  jobs: {
+    charge: { maxAttempts: 1, run: (_: number, { complete }) => complete.work() },
+    bulk: {
+      maxAttempts: 1,
+      run: (_: number, { complete }) => complete.work(undefined, { timeoutMs: 1_000 }),
+      concurrency: 150,
+    },
+  },
 });
 
 async function start() {
   const cluster = await startCluster(app, { options: { tickMs: 100 } });
   const { world, run, leaderProcess } = cluster;
-  const process = world.process("client", { identity: asClient() });
   const addresses = members.map(({ address }) => address);
-  const client = connect<typeof app>({ addresses }, getSystem(process));
-  // The client finds the leader.
-  await run(client.queries.count());
+  const open = (name: string) =>
+    connect<typeof app>({ addresses }, getSystem(world.process(name, { identity: asClient() })));
+  const [client, other] = [open("client"), open("other")];
+  // The clients find the leader.
+  await run(Promise.all([client.queries.count(), other.queries.count()]));
   await world.runFor(200);
   blockLeader = makeBlockable(world, leaderProcess().name);
-  return { ...cluster, client };
+  return { ...cluster, client, other };
 }
 
 const calls = {
@@ -45,39 +56,42 @@ const calls = {
 };
 
 describe("three times the calls that the leader can run", { timeout: 60_000 }, () => {
-  it.each(Object.entries(calls))("refuses the excess at once: %s", async (handler, call) => {
-    const { world, run, client, leader } = await start();
-    const { term } = leader().cluster.status();
-    const served: number[] = [];
-    const refused: [code: string, outcome: string, isPrompt: boolean][] = [];
-    for (let ms = 0; ms < 12_000; ms += 20) {
+  it.each(Object.entries(calls))(
+    "refuses only the excess of that caller: %s",
+    async (handler, call) => {
+      const { world, run, client, other, leader } = await start();
+      const { term } = leader().cluster.status();
+      const served: number[] = [];
+      const otherMs: Promise<number>[] = [];
+      const refused: [code: string, outcome: string, isPrompt: boolean][] = [];
+      for (let ms = 0; ms < 12_000; ms += 20) {
+        const startedAt = world.now();
+        for (let i = 0; i < (3 * 20) / costMs; i++)
+          call(client).then(
+            () => served.push(world.now() - startedAt),
+            ({ code, outcome }: StoreError) =>
+              refused.push([code, outcome, world.now() - startedAt < 1_000]),
+          );
+        if (ms % 500 === 0) otherMs.push(call(other).then(() => world.now() - startedAt));
+        await world.runFor(20);
+      }
+      expect(leader().cluster.status().alarms).toEqual([
+        { type: "overloaded", message: expect.stringContaining(handler) },
+      ]);
+      await world.runFor(7_000);
+      expect(Math.max(...(await Promise.all(otherMs)))).toBeLessThan(500);
+      expect(served.length + refused.length).toBe((3 * 12_000) / costMs);
+      expect(new Set(refused.map(String))).toEqual(new Set(["OCTOPII_BUSY,failed,true"]));
+      expect(served.length * costMs).toBeGreaterThan(0.8 * 12_000);
       const startedAt = world.now();
-      for (let i = 0; i < (3 * 20) / costMs; i++)
-        call(client).then(
-          () => served.push(world.now() - startedAt),
-          ({ code, outcome }: StoreError) =>
-            refused.push([code, outcome, world.now() - startedAt < 10]),
-        );
-      await world.runFor(20);
-      // Once the first burst has been served, the backlog stays at about a second of work.
-      const pending = (3 * (ms + 20)) / costMs - served.length - refused.length;
-      if (ms > 4_000) expect(pending * costMs).toBeLessThan(1_500);
-    }
-    expect(leader().cluster.status().alarms).toEqual([
-      { type: "overloaded", message: expect.stringContaining(handler) },
-    ]);
-    await world.runFor(2_000);
-    expect(served.length + refused.length).toBe((3 * 12_000) / costMs);
-    expect(new Set(refused.map(String))).toEqual(new Set(["OCTOPII_BUSY,failed,true"]));
-    expect(served.length * costMs).toBeGreaterThan(0.8 * 12_000);
-    const startedAt = world.now();
-    await run(call(client));
-    expect(world.now() - startedAt).toBeLessThan(100);
-    if (handler === "command work")
-      expect(await run(client.queries.count())).toBe(served.length + 1);
-    await world.runFor(3_000);
-    expect(leader().cluster.status()).toMatchObject({ term, alarms: [] });
-  });
+      await run(call(client));
+      expect(world.now() - startedAt).toBeLessThan(100);
+      if (handler === "command work")
+        expect(await run(client.queries.count())).toBe(served.length + otherMs.length + 1);
+      await world.runFor(3_000);
+      expect(leader().cluster.status()).toMatchObject({ term, alarms: [] });
+    },
+  );
 });
 
 it("serves a burst that takes several seconds", { timeout: 60_000 }, async () => {
@@ -86,18 +100,81 @@ it("serves a burst that takes several seconds", { timeout: 60_000 }, async () =>
   expect(await run(client.queries.count())).toBe(1_500);
 });
 
-it("serves a pool with a fixed concurrency, whose calls wait longer", {
-  timeout: 60_000,
-}, async () => {
-  const { run, sleep, client } = await start();
-  const work = async (_: unknown, index: number): Promise<void> => {
-    for (let i = 0; i < 4; i++) {
-      await sleep((7 * index + i) % 50);
-      await client.commands.work();
-    }
+it.each(Object.entries(calls))(
+  "serves a pool whose long batches precede short ones: %s",
+  { timeout: 60_000 },
+  async (_handler, call) => {
+    const { world, run, sleep, client } = await start();
+    const endAt = world.now() + 7_000;
+    let slowestMs = 0;
+    const work = async (_: unknown, index: number): Promise<void> => {
+      for (let startedAt = world.now(); startedAt < endAt; startedAt = world.now()) {
+        await call(client);
+        slowestMs = Math.max(slowestMs, world.now() - startedAt);
+        await sleep(index % 50);
+      }
+    };
+    await run(Promise.all(Array.from({ length: 750 }, work)));
+    expect(slowestMs).toBeLessThan(1.5 * 750 * costMs);
+  },
+);
+
+it("shares the leader among the lanes behind one follower", { timeout: 60_000 }, async () => {
+  const { world, run, follower, client } = await start();
+  const flood = [true, false].flatMap((reserved) =>
+    Array.from({ length: 1_500 }, () => follower().commands.work(undefined, { reserved })),
+  );
+  const settled = Promise.allSettled(flood);
+  await world.runFor(1_000);
+  const startedAt = world.now();
+  await run(client.commands.work(undefined, { reserved: true }));
+  await run(follower().jobs.wait(await run(client.jobs.enqueue("charge", 1))));
+  expect(world.now() - startedAt).toBeLessThan(2_000);
+  const results = await run(settled);
+  const errors = results.flatMap((one) => (one.status === "rejected" ? [one.reason] : []));
+  expect(new Set(errors.map(({ code, outcome }) => `${code} ${outcome}`))).toEqual(
+    new Set(["OCTOPII_BUSY failed"]),
+  );
+  expect(await run(client.queries.count())).toBe(3_002 - errors.length);
+});
+
+it("joins a hedge to its original, and records the refusal of any other retry", async () => {
+  const { world, run, client, leader, follower, leaderProcess } = await start();
+  const time = Math.round(leaderProcess().clock.wallTime());
+  const send = (id: string, length: number, timeoutMs: number, isSuspect = false) => {
+    const calls = Array.from({ length }, () => ["work", null] as const);
+    const batch = { id, time, calls, caller: "a", isSuspect };
+    const reply = follower().cluster.call(leader().cluster.id, commandMethod, batch, { timeoutMs });
+    return reply as Promise<BatchResponse>;
   };
-  await run(Promise.all(Array.from({ length: 400 }, work)));
-  expect(await run(client.queries.count())).toBe(1_600);
+  const first = send("first", 250, 10_000);
+  await world.runFor(100);
+  // Without joining, it would get the results that the first attempt has recorded so far.
+  const hedge = send("first", 250, 10_000, true);
+  const refused = await run(send("late", 1, 1_000, true));
+  expect(refused.results?.map(isFailure)).toEqual([true]);
+  expect((await run(hedge)).results).toHaveLength(250);
+  expect(await run(first)).toEqual(await hedge);
+  expect((await run(send("late", 1, 10_000))).results).toEqual(refused.results);
+  expect(await run(client.queries.count())).toBe(250);
+});
+
+it("retries a refused `complete` without using an attempt", { timeout: 60_000 }, async () => {
+  const { run, client } = await start();
+  const ids = await run(
+    Promise.all(Array.from({ length: 450 }, (_, i) => client.jobs.enqueue("bulk", i))),
+  );
+  for (const id of ids) await run(client.jobs.wait(id));
+  expect(await run(client.queries.count())).toBe(450);
+});
+
+it("runs each call once if the leader changes within a batch", { timeout: 60_000 }, async () => {
+  const { world, run, client, leader, follower } = await start();
+  const done = Promise.all(Array.from({ length: 500 }, () => client.commands.work()));
+  await world.runFor(300);
+  await run(leader().cluster.transferLeadership(follower().cluster.id));
+  await run(done);
+  expect(await run(client.queries.count())).toBe(500);
 });
 
 it("stops running the commands whose callers have timed out", { timeout: 60_000 }, async () => {

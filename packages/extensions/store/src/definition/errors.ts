@@ -71,6 +71,12 @@ export const mustWait = (error: unknown): boolean =>
 export const isExpiryBacklog = (error: unknown): boolean =>
   isStoreError(error, "OCTOPII_BUSY") && error.details.reason === "expiredRows";
 
+/** Whether a node refused a call because it would not have finished within its timeout. */
+export function isOverloadRefusal(error: unknown): boolean {
+  const { code, details } = Object(error) as Partial<StoreError>;
+  return code === "OCTOPII_BUSY" && details?.reason === "overloaded";
+}
+
 /**
  * Converts the final error of a call or a watch to a StoreError. Keeps the code if it is one of
  * {@link StoreErrorCode}, and otherwise uses `OCTOPII_INTERNAL`.

@@ -1,7 +1,4 @@
-import { StoreError } from "../definition/errors.js";
 import type { HandlerTotals } from "../definition/operations.js";
-import type { Transaction } from "../execution/executor/transaction.js";
-import type { BatchResponse } from "../execution/requests/batch.js";
 import type { StoreParts } from "../schema/store-parts.js";
 
 /**
@@ -25,32 +22,15 @@ export class OverloadMonitor {
     this.#parts = parts;
   }
 
-  /** Returns the work to queue now for a batch of commands, which `run` runs. */
-  watch(
-    timeoutMs: number,
-    run: (tx: Transaction) => BatchResponse,
-  ): (tx: Transaction) => BatchResponse {
-    const { clock, executor } = this.#parts;
-    const queuedAt = clock.now();
-    const { turns } = executor;
-    return (tx) => {
-      if (!this.check(queuedAt, executor.turns - turns)) return run(tx);
-      if (clock.now() - queuedAt < timeoutMs) return run(tx);
-      // The caller no longer waits, so running the batch would only delay the others.
-      const message = `The command waited ${Math.round(timeoutMs)} ms behind other commands, and did not run. Send fewer at once.`;
-      throw new StoreError("OCTOPII_BUSY", message);
-    };
-  }
-
   /**
-   * Records a batch that is about to run, and returns whether it is late.
+   * Records a batch that is about to run.
    * @param slices - The number of event-loop turns in which other calls ran since `queuedAt`.
    */
-  check(queuedAt: number, slices: number): boolean {
-    if (slices < lateSlices) return false;
+  check(queuedAt: number, slices: number): void {
+    if (slices < lateSlices) return;
     const { clock, cluster, handlers } = this.#parts;
     const now = clock.now();
-    if (now - queuedAt < lateMs) return false;
+    if (now - queuedAt < lateMs) return;
     if (this.#start === null || now - this.#lateAt > alarmMs) {
       this.#start = { at: now, totals: handlers.readTotals() };
       this.#cause = null;
@@ -60,7 +40,6 @@ export class OverloadMonitor {
       this.#cause ??= this.#findCause(this.#start.totals, now - this.#start.at);
       cluster.reportOverload(this.#cause);
     }
-    return true;
   }
 
   #findCause(before: readonly HandlerTotals[], elapsedMs: number): string {

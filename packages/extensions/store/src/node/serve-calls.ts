@@ -1,12 +1,14 @@
 import type { Node } from "@octopii/core";
 import type { RpcRouter } from "@octopii/rpc";
-import { StoreError } from "../definition/errors.js";
+import { isOverloadRefusal, StoreError } from "../definition/errors.js";
 import type { HandlerStats } from "../definition/operations.js";
 import { boundsMs } from "../execution/executor/call-counter.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
 import { type Handlers, maxGuardedMs } from "../execution/executor/handlers.js";
 import type { Transaction } from "../execution/executor/transaction.js";
-import { type Batch, type BatchResponse, getLane, isPoll } from "../execution/requests/batch.js";
+import { Admission } from "../execution/requests/admission.js";
+import { type Batch, type BatchResponse, isPoll } from "../execution/requests/batch.js";
+import { joinDuplicates } from "../execution/requests/join-duplicates.js";
 import {
   claimBatch,
   type FindRunAll,
@@ -33,6 +35,7 @@ import type { StoreParts } from "../schema/store-parts.js";
 import { DirectQueries } from "./direct-queries.js";
 import type { Leadership } from "./leadership.js";
 import { OverloadMonitor } from "./overload-monitor.js";
+import { QueuedBatch } from "./queued-batch.js";
 import type { StoreMetrics } from "./store-metrics.js";
 
 /** The components that a node builds on its {@link StoreParts}. */
@@ -119,6 +122,9 @@ function createRunners({ handlers, reads, machine, logFailure }: StoreParts) {
   return { runCommand, runQuery };
 }
 
+/** The lane for the bookkeeping of retried batches. It runs no handler. */
+const retryLane = "retries";
+
 /** Returns the function that runs a batch of commands on this node. */
 function createExecute(
   parts: StoreParts,
@@ -128,38 +134,60 @@ function createExecute(
 ): LocalStore["execute"] {
   const { executor, handlers, clock } = parts;
   const refuse = () => Promise.reject(schema.explain() ?? createNotLeaderError());
+  const admission = new Admission(parts, leadership.closed);
   const execute = (batch: Batch, timeoutMs: number, run: RunCommand, find?: FindRunAll) => {
-    const work = overload.watch(timeoutMs, (tx) => runBatch(tx, batch, run, clock, find));
-    return leadership.isExecuting
-      ? metrics.measure(submitBatch(parts, work, getLane(batch)))
-      : refuse();
+    if (!leadership.isExecuting) return refuse();
+    const { turns } = executor;
+    const queued: QueuedBatch = new QueuedBatch(
+      parts,
+      admission,
+      batch,
+      timeoutMs,
+      (tx, isResumed) => {
+        overload.check(queued.queuedAt, executor.turns - turns);
+        return runBatch(tx, batch, run, clock, find, isResumed);
+      },
+    );
+    return metrics.measure(queued.response);
   };
   const findRunAll: FindRunAll = (command) => handlers.findRunAll(command);
   const processId = parts.random.uint32();
   const runGuarded: RunCommand = (...call) => handlers.guard(() => runCommand(...call));
   const executeSuspect = async (batch: BatchRequest, timeoutMs: number) => {
     if (!leadership.isExecuting) return refuse();
+    const deadline = clock.now() + timeoutMs;
+    const runAtOnce = (run: RunCommand) =>
+      submitBatch(parts, (tx) => runBatch(tx, batch, run, clock), retryLane);
     const isClaimed = await executor.submit(
-      (tx) => claimBatch(tx, batch, processId, clock),
-      getLane(batch),
+      (tx) => (findResponse(tx, batch) ? null : claimBatch(tx, batch, processId, clock)),
+      retryLane,
     );
-    return (
-      refuseBatch(parts, leadership, batch, runCommand) ??
-      execute(batch, timeoutMs, isClaimed ? runGuarded : refuseCommand)
-    );
+    // The batch has already run, so this only returns its record.
+    if (isClaimed === null) return runAtOnce(refuseCommand);
+    try {
+      return await (refuseBatch(parts, leadership, batch, runCommand) ??
+        execute(batch, deadline - clock.now(), isClaimed ? runGuarded : refuseCommand));
+    } catch (error) {
+      if (!isOverloadRefusal(error)) throw error;
+      // Record the refusal, so that the attempt without a response cannot run either.
+      return runAtOnce(() => {
+        throw error;
+      });
+    }
   };
   const runOrRefuse: LocalStore["execute"] = (batch, timeoutMs) =>
     refuseBatch(parts, leadership, batch, runCommand) ??
     (batch.isSuspect
       ? executeSuspect(batch, timeoutMs)
       : execute(batch, timeoutMs, runCommand, findRunAll));
-  return (batch, timeoutMs, context) => {
+  // Joining also keeps a retry from responding with a record to which a later slice adds results.
+  return joinDuplicates((batch, timeoutMs, context) => {
     if (!isPoll(batch) || !leadership.isExecuting) return runOrRefuse(batch, timeoutMs);
     // A repeated poll only returns a recorded result. If it claimed jobs, a late response to the
     // first attempt could make the worker miss them.
     if (batch.isSuspect) return submitBatch(parts, (tx) => runBatch(tx, batch, () => null, clock));
     return polls.hold(batch, timeoutMs, context?.signal, async () => runOrRefuse(batch, timeoutMs));
-  };
+  });
 }
 
 /** Serves the calls of clients and other members, and returns the link for this node's own. */
@@ -183,7 +211,7 @@ export function serveCalls(parts: StoreParts, services: Services): Omit<Link, "o
     waitUntilExecuting: (timeoutMs) => leadership.waitUntilExecuting(timeoutMs),
     execute: createExecute(parts, services, runCommand, overload),
     getPosition: () => machine.head,
-    isLate: (queuedAt, slices) => overload.check(queuedAt, slices),
+    recordWait: (queuedAt, slices) => overload.check(queuedAt, slices),
     barrier: (consistency, timeoutMs) => reads.barrier({ consistency, timeoutMs, retry: false }),
     getQueryRunner(caller, isSuspect) {
       if (canQuery(caller)) return isSuspect ? guardQueries(runQuery, parts) : runQuery;

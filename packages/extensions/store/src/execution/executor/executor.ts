@@ -21,8 +21,11 @@ import {
   type Transaction,
 } from "./transaction.js";
 
-/** The most transactions that may wait in one lane of the queue. Further ones fail with `BUSY`. */
-const maxQueuedTransactions = 65_536;
+/**
+ * The most transactions that may wait. Further ones fail with `BUSY`. Those of the new one's own
+ * lane count twice, so that a lane leaves room for the others.
+ */
+const maxQueuedTransactions = 131_072;
 /** Limits on the entries that are proposed but not yet applied, whose writes are held in memory. */
 const maxEntriesInFlight = 16;
 const maxBytesInFlight = 16 * 1024 * 1024;
@@ -159,19 +162,23 @@ export class Executor implements Submitter {
     return new Promise((resolve, reject) => this.enqueue(work, resolve, reject, lane));
   }
 
-  /** Like {@link submit}, without a promise. The callbacks must not throw. */
+  /**
+   * Like {@link submit}, without a promise. The callbacks must not throw.
+   * @param isFirst - Whether the work goes to the front of its lane.
+   */
   enqueue<T>(
     work: (tx: Transaction) => T,
     resolve: (result: T) => void,
     reject: (error: unknown) => void,
     lane = "system",
+    isFirst = false,
   ): void {
     if (this.#idPrefix === null) reject(createNotLeaderError());
-    else if (this.#queue.getLaneLength(lane) >= maxQueuedTransactions) {
-      const message = `${maxQueuedTransactions} commands are waiting on the leader. Retry later.`;
+    else if (this.#queue.length + this.#queue.getLaneLength(lane) >= maxQueuedTransactions) {
+      const message = `${this.#queue.length} commands are waiting on the leader. Retry later.`;
       reject(new StoreError("OCTOPII_BUSY", message));
     } else {
-      this.#queue.push({
+      this.#queue[isFirst ? "unshift" : "push"]({
         lane,
         next: null,
         work,
@@ -223,7 +230,7 @@ export class Executor implements Submitter {
       // Charge the lane for the fraction of the turn's time or bytes that it used, whichever is
       // more.
       const cost = Math.max((now - startedAt) / sliceMs, tx.bytes / maxBytes, minTransactionCost);
-      this.#queue.charge(queued, cost);
+      this.#queue.charge(cost);
       if (tx.writes.length > 0) {
         const bytes = transactionHeaderBytes + tx.bytes;
         if (entry.bytes + bytes > maxBytes && entry.waiters.length > 0) {
@@ -320,7 +327,7 @@ export class Executor implements Submitter {
     if (reason === null || stepBytes > maxToleratedStepBytes) return reason;
     const dataBytes = this.#dependencies.machine.head.dataBytes + pendingBytes;
     this.#toleratedDataBytes ??= dataBytes + maxToleratedGrowthBytes;
-    const reservedBytes = lane === reservedLane ? maxToleratedGrowthBytes : 0;
+    const reservedBytes = lane.startsWith(reservedLane) ? maxToleratedGrowthBytes : 0;
     return dataBytes + stepBytes > this.#toleratedDataBytes + reservedBytes ? reason : null;
   }
 

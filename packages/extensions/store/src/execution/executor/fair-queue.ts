@@ -5,23 +5,25 @@ export interface Queued<Item> {
 }
 
 interface Lane<Item> {
+  readonly name: string;
   first: Item | null;
   last: Item | null;
   length: number;
-  /** The virtual time at which the lane's next item may start. */
-  startAt: number;
+  /** What the lane has used, in turns. Each of its turns pays off 1. */
+  debt: number;
 }
 
 /**
- * A set of FIFO lanes that get equal shares of a resource, by start-time fair queuing (Goyal et
- * al., SIGCOMM 1996). A lane that uses less than its share waits for at most one item of each other
- * lane, and no lane starves. Lanes are never deleted, so their names must come from a small set.
+ * A set of FIFO lanes that take turns, and so get equal shares of a resource: deficit round robin
+ * (Shreedhar and Varghese, SIGCOMM 1995). A lane that overruns its turn skips later ones. It is
+ * deleted once it has neither items nor debt.
  */
 export class FairQueue<Item extends Queued<Item>> {
+  /** In the order of their turns. */
   readonly #lanes = new Map<string, Lane<Item>>();
-  /** The lanes that have items. */
-  readonly #active = new Set<Lane<Item>>();
-  #virtualTime = 0;
+  /** Never ends, because a lane is inserted again after its turn. */
+  readonly #turns = this.#lanes.values();
+  #current: Lane<Item> | undefined;
   #length = 0;
 
   get length(): number {
@@ -40,7 +42,7 @@ export class FairQueue<Item extends Queued<Item>> {
     lane.last = item;
   }
 
-  /** Puts an item back at the front of its lane. */
+  /** Puts an item at the front of its lane. */
   unshift(item: Item): void {
     const lane = this.#grow(item.lane);
     item.next = lane.first;
@@ -48,40 +50,41 @@ export class FairQueue<Item extends Queued<Item>> {
     lane.last ??= item;
   }
 
-  /** Removes the first item of the lane that has used the least. */
+  /** Removes the first item of the lane whose turn it is. */
   shift(): Item | undefined {
-    let lane: Lane<Item> | undefined;
-    for (const one of this.#active)
-      if (lane === undefined || one.startAt < lane.startAt) lane = one;
-    if (lane === undefined) return undefined;
-    const item = lane.first as Item;
-    this.#virtualTime = lane.startAt;
+    if (this.#length === 0) return undefined;
+    let lane = this.#current;
+    while (!lane?.first || lane.debt >= 1) {
+      if (lane !== undefined) this.#endTurn(lane);
+      lane = this.#turns.next().value;
+    }
+    this.#current = lane;
+    const item = lane.first;
     this.#length--;
     lane.first = item.next;
-    if (--lane.length === 0) {
-      lane.last = null;
-      this.#active.delete(lane);
-    }
+    if (--lane.length === 0) lane.last = null;
     return item;
   }
 
-  /** Records how much of the resource an item has used. */
-  charge(item: Item, cost: number): void {
-    (this.#lanes.get(item.lane) as Lane<Item>).startAt += cost;
+  /** Records how much the item that was last removed has used, in turns. */
+  charge(cost: number): void {
+    (this.#current as Lane<Item>).debt += cost;
+  }
+
+  #endTurn(lane: Lane<Item>): void {
+    this.#lanes.delete(lane.name);
+    lane.debt = Math.max(0, lane.debt - 1);
+    if (lane.length > 0 || lane.debt > 0) this.#lanes.set(lane.name, lane);
   }
 
   #grow(name: string): Lane<Item> {
     let lane = this.#lanes.get(name);
     if (lane === undefined) {
-      lane = { first: null, last: null, length: 0, startAt: 0 };
+      lane = { name, first: null, last: null, length: 0, debt: 0 };
       this.#lanes.set(name, lane);
     }
     this.#length++;
-    if (lane.length++ === 0) {
-      // Advance an idle lane to the current virtual time, so that it earns no credit while idle.
-      lane.startAt = Math.max(lane.startAt, this.#virtualTime);
-      this.#active.add(lane);
-    }
+    lane.length++;
     return lane;
   }
 }

@@ -77,10 +77,10 @@ export interface Transaction extends ReadTransaction {
 }
 
 /**
- * The executor's lane for commands with the option `reserved`. While the store is full, it has an
- * extra allowance for slight growth, so that other commands cannot make keep-alives fail.
+ * The prefix of the lanes for commands with the option `reserved`. While the store is full, they
+ * have an extra allowance for slight growth, so that other commands cannot make keep-alives fail.
  */
-export const reservedLane = "reservedCalls";
+export const reservedLane = "reserved/";
 
 const largeTransactionBytes = 128 * 1024;
 

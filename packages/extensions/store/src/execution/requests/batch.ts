@@ -115,8 +115,16 @@ export function packResult(query: string, value: unknown, maxEntryBytes: number)
 export const unpack = (packed: Packed): unknown =>
   packed instanceof Uint8Array ? decodeValue(packed) : packed;
 
-/** Returns the executor's lane for a batch of commands. */
-export const getLane = ({ isReserved }: Batch): string => (isReserved ? reservedLane : "calls");
+/** Whether a call is one of a worker, or of a job that it runs. */
+export const isJobCall = ([name, , , lease]: Call): boolean =>
+  lease !== undefined || name === "$jobs.sync" || name === "$jobs.complete" || name === pollCommand;
+
+/**
+ * Returns the executor's lane for a batch of commands. A caller has three, so that its backlog
+ * delays neither its keep-alives nor its jobs. No lane has priority, so none can starve another.
+ */
+export const getLane = ({ caller = "", isReserved, calls }: Batch): string =>
+  (isReserved ? reservedLane : calls.every(isJobCall) ? "worker/" : "calls/") + caller;
 
 export const isFailure = (result: Result): result is Failure => Array.isArray(result);
 

@@ -23,6 +23,12 @@ export type RunCommand = (tx: Transaction, name: string, input: unknown) => unkn
 /** Returns the function that runs several calls of a command, if it has one. */
 export type FindRunAll = (name: string) => RunAll | undefined;
 
+/** The results that a batch has after one of its transactions. */
+export interface BatchSlice extends BatchResponse {
+  /** Set if this transaction ran some calls, and the response has room for more. */
+  readonly canResume?: boolean;
+}
+
 /**
  * How long the results of a batch are kept to answer retries. A batch whose time is further than
  * this from the leader's is not run.
@@ -31,8 +37,8 @@ const recordRetentionMs = 120_000;
 /** Beyond this total size, the oldest records expire early. */
 const maxRecordBytes = 64 * 1024 * 1024;
 /**
- * A batch stops after this long, so that slow handlers do not delay Raft heartbeats. The caller
- * sends the remaining commands in a new batch.
+ * A transaction starts no command after this long, so that slow handlers delay neither Raft
+ * heartbeats nor the other lanes.
  */
 const maxRunMs = 20;
 /** The most calls passed to one `runAll`, during which `maxRunMs` cannot be checked. */
@@ -56,6 +62,8 @@ export function findResponse(view: ReadTransaction, batch: Batch): BatchResponse
  *
  * A missing record could also mean that it has expired. A batch is therefore refused unless it is
  * newer than every deleted record. This prevents duplicates even if clocks are wrong.
+ * @param isResumed - Whether to run the calls after the recorded ones. That is safe only if no
+ *   attempt has responded with the record, or can do so before this transaction.
  */
 export function runBatch(
   tx: Transaction,
@@ -63,28 +71,35 @@ export function runBatch(
   run: RunCommand,
   clock: Clock,
   findRunAll?: FindRunAll,
-): BatchResponse {
+  isResumed = false,
+): BatchSlice {
   const { now: time } = tx;
   const records = getRecords(tx);
   const recorded = records.get([batch.time, batch.id]);
-  if (recorded !== undefined) return { time, results: recorded };
+  if (recorded !== undefined && !isResumed) return { time, results: recorded };
   const [bytes, keptFrom] = tx.requests;
   if (batch.time < keptFrom || Math.abs(time - batch.time) > recordRetentionMs)
     return { time: Math.max(time, keptFrom), results: null };
-  const record = (getResults: () => Result[]): BatchResponse =>
+  const record = (getResults: () => Result[]): BatchSlice =>
     tx.attempt(() => {
       const results = getResults();
       records.set([batch.time, batch.id], results);
-      tx.requests = [bytes + getRecordSize(results), keptFrom];
+      const size = getRecordSize(results);
+      tx.requests = [bytes + size - (recorded ? getRecordSize(recorded) : 0), keptFrom];
       if (tx.requests[0] > maxRecordBytes) deleteExpiredRecords(tx, expiredRecordsPerBatch);
-      return { time, results };
+      const hasMore =
+        results.length > (recorded?.length ?? 0) && results.length < batch.calls.length;
+      return hasMore && size < safeBatchBytes
+        ? { time, results, canResume: true }
+        : { time, results };
     });
   // The writes and the record together may exceed the size of a log entry. If so, roll back and run
   // only the first command. If even that does not fit, record the error as its result.
   for (let calls = batch.calls; ; calls = calls.slice(0, 1)) {
     try {
-      return record(() => runCalls(tx, calls, run, clock, findRunAll));
+      return record(() => runCalls(tx, calls, run, clock, findRunAll, recorded));
     } catch (error) {
+      if (recorded !== undefined) return { time, results: recorded };
       if (calls.length === 1) return record(() => [[encodeError(error)]]);
     }
   }
@@ -96,10 +111,11 @@ function runCalls(
   run: RunCommand,
   clock: Clock,
   findRunAll: FindRunAll | undefined,
+  recorded: readonly Result[] = [],
 ): Result[] {
   const deadline = clock.now() + maxRunMs;
-  const results: Result[] = [];
-  let bytes = 0;
+  const results = [...recorded];
+  let bytes = getRecordSize(recorded);
   /** The end of the last group passed to `runAll`. If that failed, its calls run one by one. */
   let triedEnd = 0;
   while (results.length < calls.length) {

@@ -2,7 +2,12 @@ import { runDetached } from "@octopii/common";
 import type { Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { encodeValue } from "../../data/encoding/values.js";
 import type { ModuleDefinition } from "../../definition/definition.js";
-import { isIndexBuilding, isStoreError, StoreError } from "../../definition/errors.js";
+import {
+  isIndexBuilding,
+  isOverloadRefusal,
+  isStoreError,
+  StoreError,
+} from "../../definition/errors.js";
 import type { JobDefinition, JobState } from "../../definition/jobs.js";
 import type { CommandOptions } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
@@ -41,6 +46,13 @@ export interface AttemptHost {
   readonly onProgress: () => void;
   /** Called once, when the attempt no longer occupies a slot. */
   readonly onEnded: (attempt: JobAttempt) => void;
+}
+
+/** Whether a call did not run because it was refused for overload, or timed out while it waited. */
+function wasCrowdedOut(error: unknown): boolean {
+  if (!isStoreError(error) || error.outcome !== "failed") return false;
+  const reason = error.code === "OCTOPII_TIMEOUT" ? error.cause : error;
+  return reason === undefined || isOverloadRefusal(reason);
 }
 
 /** One run of a job's handler in a worker. */
@@ -278,6 +290,8 @@ export class JobAttempt {
       return result;
     } catch (error) {
       this.#completions--;
+      // The job has done its work, so a refusal must not fail it. The leader paces these retries.
+      if (wasCrowdedOut(error) && !this.#hasEnded) return this.#complete(command, input, options);
       throw error;
     }
   }

@@ -27,6 +27,7 @@ import {
   type Call,
   type CallLease,
   getSize,
+  isJobCall,
   maxIdempotencyKeyChars,
   type Packed,
   pack,
@@ -97,7 +98,9 @@ const noReader = (): undefined => undefined;
 
 /** Validates and encodes the calls of one node or client, and batches those of each kind. */
 export class Caller {
-  readonly #batchers: Readonly<Record<Consistency | "command" | "reserved" | "poll", Batcher>>;
+  readonly #batchers: Readonly<
+    Record<Consistency | "command" | "reserved" | "poll" | "job", Batcher>
+  >;
   readonly #requestTimeoutMs: number;
   readonly #maxInputBytes: number;
   readonly #tracing: Tracing | undefined;
@@ -129,6 +132,7 @@ export class Caller {
       );
     this.#batchers = {
       command: new Batcher(send, "commands", frameBytes, dependencies),
+      job: new Batcher(send, "ownCommands", frameBytes, dependencies),
       // The leader holds polls, so they must not share a batch with other commands.
       poll: new Batcher(send, "ownCommands", frameBytes, dependencies),
       reserved: new Batcher(
@@ -154,7 +158,7 @@ export class Caller {
       options?.signal?.throwIfAborted();
       const packed = this.#pack(name, input);
       const call: Call = [name, packed, options?.idempotencyKey, lease, traceContext];
-      const kind = name === pollCommand ? "poll" : "command";
+      const kind = name === pollCommand ? "poll" : isJobCall(call) ? "job" : "command";
       const batcher = this.#batchers[options?.reserved ? "reserved" : kind];
       return batcher.add(call, this.#getTimeoutMs(options), options?.signal, session?.confirm);
     };

@@ -4,9 +4,11 @@ import { toRpcError } from "@octopii/core/client";
 import type { Clock, Outcome, Scheduler } from "@octopii/interfaces";
 import type { Method, RpcContext, RpcRouter } from "@octopii/rpc";
 import { isStoreError } from "../../definition/errors.js";
+import { Admission, type Waiter } from "../../execution/requests/admission.js";
 import {
   type BatchResponse,
   type Call,
+  getResponseSize,
   getSize,
   isPoll,
   largeResponseBytes,
@@ -15,6 +17,7 @@ import {
   type StatePosition,
   unpack,
 } from "../../execution/requests/batch.js";
+import { joinDuplicates } from "../../execution/requests/join-duplicates.js";
 import { encodeError } from "../../execution/requests/wire-error.js";
 import type { CallerRelease } from "../../schema/release.js";
 import { type AuthorizingStore, authorizeCalls } from "./authorize-calls.js";
@@ -54,7 +57,7 @@ export interface LocalStore extends AuthorizingStore {
   execute(batch: BatchRequest, timeoutMs: number, context?: RpcContext): Promise<BatchResponse>;
   getPosition(): StatePosition;
   /** See `OverloadMonitor.check`. */
-  isLate(queuedAt: number, slices: number): boolean;
+  recordWait(queuedAt: number, slices: number): void;
   /** Makes one attempt to catch up until reads have the given consistency. */
   barrier(consistency: Consistency, timeoutMs: number): Promise<unknown>;
   /**
@@ -71,8 +74,8 @@ export interface LocalStore extends AuthorizingStore {
  */
 const maxQueryResponseBytes = 1024 * 1024;
 /**
- * A batch of queries ends after this long. The batches of a turn together get as much, or more in a
- * process that is busy with other work.
+ * A batch of queries yields after this long. The batches of a turn together get as much, or more in
+ * a process that is busy with other work.
  */
 const maxQueryRunMs = 20;
 
@@ -85,6 +88,9 @@ export class Gateway {
   readonly #scheduler: Scheduler;
   readonly #clock: Clock;
   readonly #share: TimeShare;
+  readonly #queueQueries = joinDuplicates(this.#runInLane.bind(this));
+  /** Has a lane for the queries of each caller. Only its first batch waits for the share. */
+  readonly #admission: Admission;
   /**
    * The large responses of the current turn: their total size, the connections that requested them
    * (undefined for this node's own calls), and a promise that resolves in the next turn.
@@ -101,6 +107,7 @@ export class Gateway {
     this.#scheduler = scheduler;
     this.#clock = clock;
     this.#share = new TimeShare({ clock, scheduler }, maxQueryRunMs);
+    this.#admission = new Admission({ clock, scheduler }, local.closed);
     for (const method of [commandMethod, queryMethod])
       router.handle(method, (request, context) =>
         // Time out slightly before the client does, so that it receives an error with the cause.
@@ -194,44 +201,87 @@ export class Gateway {
   }
 
   async #query(
-    { calls, isSuspect, release = {} }: BatchRequest,
+    request: BatchRequest,
     consistency: Consistency,
     timeoutMs: number,
     context: RpcContext | undefined,
   ): Promise<BatchResponse | null> {
+    const deadline = this.#clock.now() + timeoutMs;
     await this.#local.barrier(consistency, timeoutMs);
+    return this.#queueQueries(request, deadline, context);
+  }
+
+  async #runInLane(
+    request: BatchRequest,
+    deadline: number,
+    context: RpcContext | undefined,
+  ): Promise<BatchResponse | null> {
+    const { caller: lane = "", calls, consistency, isSuspect, release = {} } = request;
     const queuedAt = this.#clock.now();
-    let slices = 0;
-    for (let turn = this.#share.step(); turn !== null; turn = this.#share.step()) {
-      await turn;
-      slices++;
-    }
-    this.#local.isLate(queuedAt, slices);
-    while (this.#bulk !== null && this.#bulk.bytes >= maxQueryResponseBytes) {
-      const { readers, ended } = this.#bulk;
-      // Wait even if the batch is then refused. A caller in this process resends at once, and would
-      // otherwise loop without ever yielding to the event loop.
-      await ended;
-      // If this connection just got a large response, make it resend the batch. Queuing its batches
-      // here would produce responses faster than the connection can carry them.
-      if (readers.has(context?.connection)) return { time: 0, results: null };
-    }
-    const run = this.#local.getQueryRunner(release, isSuspect);
-    if (run === null) return null;
+    const timeoutMs = deadline - queuedAt;
+    let waiter!: Waiter;
+    await new Promise<void>((onFirst, refuse) => {
+      waiter = { lane, queuedAt, timeoutMs, calls: calls.length, onFirst, refuse };
+      this.#admission.add(waiter);
+    });
     const results: Result[] = [];
+    let response: BatchResponse | null = null;
+    // An admitted batch has already waited behind the caller's earlier ones.
+    let slices = waiter.isAdmitted ? 1 : 0;
+    try {
+      do {
+        for (let turn = this.#share.step(); turn !== null; turn = this.#share.step()) {
+          await turn;
+          slices++;
+        }
+        this.#local.recordWait(queuedAt, slices);
+        while (this.#bulk !== null && this.#bulk.bytes >= maxQueryResponseBytes) {
+          const { readers, ended } = this.#bulk;
+          // Wait even if the batch is then refused. A caller in this process resends at once, and
+          // would otherwise loop without ever yielding to the event loop.
+          await ended;
+          // If this connection just got a large response, make it resend the batch. Queuing its
+          // batches here would produce responses faster than the connection can carry them.
+          if (readers.has(context?.connection)) return response ?? { time: 0, results: null };
+        }
+        const run = this.#local.getQueryRunner(release, isSuspect);
+        const position = this.#local.getPosition();
+        // A causal session checks the position of a stale read, so all results must share it.
+        const hasMoved = consistency === "stale" && response && response.position !== position;
+        if (run === null || hasMoved) break;
+        response = { time: 0, results, position };
+        if (this.#runSlice(run, calls, results, waiter, context)) break;
+        // Let the other lanes ask for the next turn first.
+        if (waiter.calls > 0) await Promise.resolve();
+      } while (waiter.calls > 0 && !waiter.isRefused);
+      return response;
+    } finally {
+      this.#admission.remove(waiter);
+    }
+  }
+
+  /** Appends the results of the next calls. Returns whether the response is too large to go on. */
+  #runSlice(
+    run: RunQuery,
+    calls: readonly Call[],
+    results: Result[],
+    waiter: Waiter,
+    context: RpcContext | undefined,
+  ): boolean {
     const deadline = this.#clock.now() + maxQueryRunMs;
-    let bytes = 0;
-    for (const call of calls) {
+    let bytes = getResponseSize({ time: 0, results });
+    for (const call of calls.slice(results.length)) {
       const result = this.#runQuery(run, call);
       bytes += getSize(result);
       if (results.length > 0 && bytes > this.#local.maxEntryBytes) break;
       results.push(result);
       if (bytes >= maxQueryResponseBytes || this.#clock.now() >= deadline) break;
     }
+    this.#admission.advance(waiter, calls.length - results.length);
     // Without this, the share would count the batch as other work.
     void this.#share.step();
     if (bytes >= largeResponseBytes) this.#countBulkRead(context?.connection, bytes);
-    return { time: 0, results, position: this.#local.getPosition() };
+    return bytes >= Math.min(largeResponseBytes, this.#local.maxEntryBytes);
   }
 
   #countBulkRead(reader: unknown, bytes: number): void {

@@ -1,0 +1,126 @@
+import { onAbort } from "@octopii/common";
+import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import { StoreError } from "../../definition/errors.js";
+
+/** A batch that waits in a lane, or has started to run. */
+export interface Waiter {
+  readonly lane: string;
+  readonly queuedAt: number;
+  readonly timeoutMs: number;
+  /** The number of its calls that have not run. */
+  calls: number;
+  isAdmitted?: boolean;
+  isRefused?: boolean;
+  /** Called when the batch becomes the first of its lane. */
+  readonly onFirst?: () => void;
+  /** Called after the batch has been removed. Its remaining calls must not run. */
+  readonly refuse: (error: StoreError) => void;
+}
+
+interface Lane {
+  readonly waiters: Set<Waiter>;
+  /** The lane has recently run `ranCalls` in `elapsedMs`, which includes its waits for its turn. */
+  ranCalls: number;
+  elapsedMs: number;
+  measuredAt: number;
+}
+
+/**
+ * A batch is admitted or refused once it has waited this long. The speed of its lane is known by
+ * then, and a loop that retries refused calls at once costs the node little.
+ */
+const decideAfterMs = 500;
+/** A batch is admitted if it will finish within this fraction of its timeout. */
+const admittedFraction = 2 / 3;
+/** No call starts after this fraction of its timeout, so that its response arrives in time. */
+const lastStartFraction = 0.8;
+/** The speed of a lane is measured over about this time. */
+const windowMs = 2_000;
+const checkIntervalMs = 50;
+
+/** Tracks the batches that wait in each lane, and refuses those that would not finish in time. */
+export class Admission {
+  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
+  readonly #closed: AbortSignal;
+  /** The lanes that have waiters. */
+  readonly #lanes = new Map<string, Lane>();
+  #timer: Timer | null = null;
+  /** Whether any call has run since the last check. */
+  #hasRun = false;
+
+  constructor({ clock, scheduler }: { clock: Clock; scheduler: Scheduler }, closed: AbortSignal) {
+    this.#clock = clock;
+    this.#scheduler = scheduler;
+    this.#closed = closed;
+    onAbort(closed, () => this.#timer?.cancel());
+  }
+
+  add(waiter: Waiter): void {
+    const lane = this.#lanes.get(waiter.lane);
+    if (lane !== undefined) return void lane.waiters.add(waiter);
+    const waiters = new Set<Waiter>().add(waiter);
+    const measuredAt = waiter.queuedAt;
+    this.#lanes.set(waiter.lane, { waiters, ranCalls: 0, elapsedMs: 0, measuredAt });
+    this.#scheduleCheck();
+    waiter.onFirst?.();
+  }
+
+  /** Records that some calls of a batch have run. */
+  advance(waiter: Waiter, callsLeft: number): void {
+    const lane = this.#lanes.get(waiter.lane);
+    if (lane !== undefined) lane.ranCalls += waiter.calls - callsLeft;
+    waiter.calls = callsLeft;
+    this.#hasRun = true;
+  }
+
+  /** Does nothing if the batch has already been removed. */
+  remove(waiter: Waiter): void {
+    const waiters = this.#lanes.get(waiter.lane)?.waiters;
+    if (!waiters?.delete(waiter)) return;
+    if (waiters.size === 0) this.#lanes.delete(waiter.lane);
+    else waiters.values().next().value?.onFirst?.();
+  }
+
+  #scheduleCheck(): void {
+    if (this.#lanes.size === 0 || this.#closed.aborted) return;
+    this.#timer ??= this.#scheduler.setTimer(checkIntervalMs, () => {
+      for (const lane of this.#lanes.values()) this.#check(lane, this.#clock.now());
+      this.#hasRun = false;
+      this.#timer = null;
+      this.#scheduleCheck();
+    });
+  }
+
+  #check(lane: Lane, now: number): void {
+    // If nothing ran, the log has stalled. That says nothing about the speed after the stall.
+    if (this.#hasRun) lane.elapsedMs += now - lane.measuredAt;
+    lane.measuredAt = now;
+    if (lane.elapsedMs > windowMs) {
+      lane.elapsedMs /= 2;
+      lane.ranCalls /= 2;
+    }
+    const canDecide = this.#hasRun && lane.ranCalls > 0;
+    let callsAhead = 0;
+    for (const waiter of lane.waiters) {
+      const { timeoutMs, calls } = waiter;
+      const waitedMs = now - waiter.queuedAt;
+      let isRefused = waitedMs > lastStartFraction * timeoutMs;
+      if (canDecide && !waiter.isAdmitted && waitedMs >= decideAfterMs) {
+        const leftMs = ((callsAhead + calls) * lane.elapsedMs) / lane.ranCalls;
+        // Admit the first batch in any case, or one that is too long would never run.
+        isRefused ||= callsAhead > 0 && waitedMs + leftMs > admittedFraction * timeoutMs;
+        waiter.isAdmitted = !isRefused;
+      }
+      if (isRefused) this.#refuse(waiter, callsAhead);
+      else callsAhead += calls;
+    }
+  }
+
+  #refuse(waiter: Waiter, callsAhead: number): void {
+    const message = `The node is overloaded, and cannot finish the call within its timeout: ${callsAhead} calls of this caller are ahead of it. Nothing was changed. Retry later, or send fewer calls at once.`;
+    waiter.isRefused = true;
+    this.remove(waiter);
+    waiter.refuse(new StoreError("OCTOPII_BUSY", message, { details: { reason: "overloaded" } }));
+  }
+}

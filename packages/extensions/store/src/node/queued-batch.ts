@@ -1,0 +1,111 @@
+import type { Transaction } from "../execution/executor/transaction.js";
+import type { Admission, Waiter } from "../execution/requests/admission.js";
+import { type Batch, type BatchResponse, getLane } from "../execution/requests/batch.js";
+import type { BatchSlice } from "../execution/requests/run-batch.js";
+import type { StoreParts } from "../schema/store-parts.js";
+
+/** Calls `runBatch`. */
+type RunSlice = (tx: Transaction, isResumed: boolean) => BatchSlice;
+
+/**
+ * A batch of commands in its lane on the leader. It runs in slices, each a transaction that queues
+ * the next at the front of the lane. It responds only when all of them have settled, because the
+ * caller sends the calls without a result again.
+ */
+export class QueuedBatch implements Waiter {
+  readonly lane: string;
+  readonly queuedAt: number;
+  readonly timeoutMs: number;
+  calls: number;
+  readonly response: Promise<BatchResponse>;
+  readonly #parts: StoreParts;
+  readonly #admission: Admission;
+  readonly #length: number;
+  /** Null once no further call may run. That also frees the inputs of a refused batch. */
+  #run: RunSlice | null;
+  #resolve!: (response: BatchResponse) => void;
+  #reject!: (error: unknown) => void;
+  #hasStarted = false;
+  #unsettledSlices = 0;
+  /** The response of the last slice that was applied. */
+  #applied: BatchResponse | null = null;
+  #error: unknown;
+
+  constructor(
+    parts: StoreParts,
+    admission: Admission,
+    batch: Batch,
+    timeoutMs: number,
+    run: RunSlice,
+  ) {
+    this.lane = getLane(batch);
+    this.queuedAt = parts.clock.now();
+    this.timeoutMs = timeoutMs;
+    this.calls = this.#length = batch.calls.length;
+    this.#parts = parts;
+    this.#admission = admission;
+    this.#run = run;
+    this.response = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+    admission.add(this);
+    this.#enqueueSlice(false);
+  }
+
+  /** A batch that has started responds with the results that it has. */
+  refuse(error: unknown): void {
+    this.#run = null;
+    if (!this.#hasStarted) this.#reject(error);
+  }
+
+  #enqueueSlice(isResumed: boolean): void {
+    const { executor, machine } = this.#parts;
+    /** Set once the slice has run. The executor repeats it if its entry is discarded. */
+    let repeat: RunSlice | null = null;
+    const work = (tx: Transaction): BatchSlice | null => {
+      if (repeat === null) {
+        repeat = this.#run;
+        return repeat && this.#runSlice(tx, repeat, isResumed);
+      }
+      // Another leader may have responded with the recorded results, so add none to them.
+      this.#stop();
+      return repeat(tx, false);
+    };
+    const onApplied = (slice: BatchSlice | null): void => {
+      // The record may expire between two slices. The earlier results are then final.
+      if (slice !== null && (slice.results !== null || this.#applied === null))
+        this.#applied = { time: slice.time, results: slice.results, position: machine.head };
+      this.#onSettled();
+    };
+    const onFailed = (error: unknown): void => {
+      if (!isUnknown(this.#error)) this.#error = error;
+      this.#stop();
+      this.#onSettled();
+    };
+    this.#unsettledSlices++;
+    executor.enqueue(work, onApplied, onFailed, this.lane, isResumed);
+  }
+
+  #runSlice(tx: Transaction, run: RunSlice, isResumed: boolean): BatchSlice {
+    this.#hasStarted = true;
+    const slice = run(tx, isResumed);
+    if (slice.results !== null) this.#admission.advance(this, this.#length - slice.results.length);
+    if (slice.canResume) this.#enqueueSlice(true);
+    else this.#stop();
+    return slice;
+  }
+
+  #stop(): void {
+    this.#run = null;
+    this.#admission.remove(this);
+  }
+
+  #onSettled(): void {
+    if (--this.#unsettledSlices > 0) return;
+    if (this.#applied === null || isUnknown(this.#error)) this.#reject(this.#error);
+    else this.#resolve(this.#applied);
+  }
+}
+
+const isUnknown = (error: unknown): boolean => Object(error).outcome === "unknown";
