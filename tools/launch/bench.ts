@@ -18,7 +18,7 @@ Benchmarks (default: all):
   rpc                 unary calls and a server stream between two processes, against grpc-js
   shipping-lane       a 1 GiB file over TCP and QUIC, compared with rsync over SSH
     shipping-lane-small-files   only a directory of 3,000 small files
-  busy                nodes beside a busy application, overload, and firewalls (6 minutes)
+  busy                nodes beside a busy application, overload, and firewalls (31 minutes)
   large               memory, disk and catch-up with 1 GB under updates (25 minutes); needs 16 GB of disk
   backup              writes with and without a continuous backup, and a restore of 1 GB (6 minutes)
   wan                 snapshots and the shipping lane at 80 ms, against plain TCP; needs root and cc

@@ -5,6 +5,7 @@ import { runIsolated } from "./isolated.js";
 import {
   callRepeatedly,
   countFailures,
+  type Figures,
   isSelected,
   type LoadCluster,
   type Progress,
@@ -14,11 +15,9 @@ import {
   withLoadCluster,
 } from "./load-cluster.js";
 import { loadStore } from "./load-store.js";
+import { overload } from "./overload.js";
 
 const turnMs = 500;
-
-/** A result, by name. Less is better. */
-type Figures = Record<string, readonly [value: number, unit: string, goal?: number]>;
 
 const writeAndRead = ({ client }: LoadCluster) =>
   callRepeatedly(() => Promise.all([client.commands.put([0]), client.queries.has(0)]), 100);
@@ -63,27 +62,6 @@ async function allBusy(cluster: LoadCluster): Promise<Figures> {
     "lost-locks": [lost.filter(Boolean).length, "of 4", 0],
     "repeated-jobs": [repeated, "of 3", 0],
     elections: [elections, "terms", 1],
-  };
-}
-
-/** Sends three times the commands that the leader can run. */
-async function overload({ nodes, client }: LoadCluster): Promise<Figures> {
-  const stop = callRepeatedly(() => client.commands.compute(2), 10, 15);
-  await sleep(8_000);
-  const statuses = await Promise.all(nodes.map((node) => node.call("status")));
-  const hasCause = statuses.some(({ alarms }) =>
-    alarms.some(({ message }) => /compute/.test(message)),
-  );
-  const stopped = stop();
-  const isPrompt = async () =>
-    (await time(() => client.commands.put([0]).catch(() => sleep(100)))) < 50;
-  const recoveryMs = await time(() => waitFor(isPrompt));
-  const failures = (await stopped).filter(({ error }) => error !== null);
-  return {
-    "slowest-refusal": [Math.max(...failures.map(({ ms }) => ms)), "ms", 1_000],
-    unknown: [failures.filter(({ error }) => error?.outcome !== "failed").length, "calls", 0],
-    "missing-alarm": [Number(!hasCause), "of 1", 0],
-    recovery: [recoveryMs, "ms", 2_000],
   };
 }
 
@@ -135,14 +113,16 @@ export async function benchBusy(progress: Progress): Promise<Row[]> {
       progress(`busy: ${workload}, ${transport}`);
       // Each engine gets one transport, because the two hardly interact.
       const engine = transport === "tcp" ? "lmdb" : "memory";
-      const figures = await withLoadCluster({ size: 3, transport, engine }, run);
-      for (const [figure, [value, unit, goal]] of Object.entries(figures)) {
+      const figures = await withLoadCluster({ size: 3, transport, engine }, (cluster) =>
+        run(cluster, progress),
+      );
+      for (const [figure, [value, unit, goal, better = "less"]] of Object.entries(figures)) {
         const name = `busy/${transport}-${engine}-${workload}-${figure}`;
         rows.push(
           createRow({
             name,
             unit,
-            better: "less",
+            better,
             samples: [value],
             ...(goal !== undefined && { goal }),
           }),

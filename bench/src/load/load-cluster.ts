@@ -18,6 +18,11 @@ import type { loadStore } from "./load-store.js";
 
 export type TransportName = "tcp" | "auto";
 export type Progress = (line: string) => void;
+/** The results of a workload, by name. By default, less is better. */
+export type Figures = Record<
+  string,
+  readonly [value: number, unit: string, goal?: number | undefined, better?: "more"]
+>;
 export const mebibyte: number = 2 ** 20;
 
 /** One process of {@link loadStore}, with default options. */
@@ -98,6 +103,8 @@ export interface LoadCluster {
   /** The first one leads at the start. */
   readonly nodes: readonly [LoadNode, LoadNode, LoadNode];
   readonly client: Store<typeof loadStore>;
+  /** Connects another client with the same certificate. The caller closes it. */
+  connectClient(): Store<typeof loadStore>;
 }
 
 /** Starts a cluster, calls `run`, and stops it. */
@@ -144,15 +151,17 @@ export function withLoadCluster<Result>(
     const nodes = (await Promise.all(places.map(create))) as [LoadNode, LoadNode, LoadNode];
     const issued = await issueClientCertificate(authority, { cluster, name: "client" });
     const addresses = members.map(({ address }) => address);
-    const client = connect<typeof loadStore>({
-      addresses,
-      transport,
-      credentials: { ...issued, authorities },
-    });
+    const connectClient = () =>
+      connect<typeof loadStore>({
+        addresses,
+        transport,
+        credentials: { ...issued, authorities },
+      });
+    const client = connectClient();
     try {
       for (const node of nodes) node.start();
       await nodes[0].call("lead");
-      return await run({ directory, nodes, client });
+      return await run({ directory, nodes, client, connectClient });
     } finally {
       await client.close();
       await Promise.all(nodes.map((node) => node.kill()));
@@ -186,13 +195,12 @@ export interface Sample {
 }
 
 /**
- * Starts `count` calls every `intervalMs`, without waiting for the earlier ones.
+ * Starts a call every `intervalMs`, without waiting for the earlier ones.
  * @returns A function that stops, and resolves when all calls have ended.
  */
 export function callRepeatedly(
   call: () => Promise<unknown>,
   intervalMs: number,
-  count = 1,
 ): () => Promise<Sample[]> {
   const samples: Promise<Sample>[] = [];
   const start = async (): Promise<Sample> => {
@@ -203,10 +211,7 @@ export function callRepeatedly(
     );
     return { startedAt, ms: performance.now() - startedAt, error };
   };
-  const timer = setInterval(
-    () => samples.push(...Array.from({ length: count }, start)),
-    intervalMs,
-  );
+  const timer = setInterval(() => samples.push(start()), intervalMs);
   // A benchmark that fails must not keep the process alive.
   timer.unref();
   return () => {

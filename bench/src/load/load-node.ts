@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createCoordinator, type Lock } from "@octopii/coordination";
 import { startNode } from "@octopii/store";
 import { lmdbEngine } from "@octopii/store-lmdb";
+import { type ExcessLoad, sendExcess } from "./excess-load.js";
 import { block, loadStore } from "./load-store.js";
 
 const { engine, ...options } = JSON.parse(process.argv[2] as string);
@@ -56,6 +57,7 @@ const probes = {
   },
   hasLostLock: async () => lock?.signal.aborted,
   work: async () => void (await starting).jobs.startWorker(loadStore, { concurrency: 10 }),
+  sendExcess: async (excess: ExcessLoad) => sendExcess(await starting, excess),
   async collectGarbage() {
     globalThis.gc?.();
     // V8 frees buffers in the background.

@@ -22,6 +22,7 @@ export const loadStore = defineStore({
       for (const key of keys) db.rows.delete(key);
     },
     compute: (_context, ms: number) => block(ms),
+    echo: (_context, value: number) => value,
   },
   queries: {
     has: ({ db }, key: number) => db.rows.get(key) !== undefined,
@@ -31,6 +32,12 @@ export const loadStore = defineStore({
     wait: {
       timeoutMs: 120_000,
       run: (ms: number, { attempt }) => sleep(attempt === 1 ? ms : 0, attempt),
+    },
+    charge: {
+      async run(ms: number, { attempt, complete }): Promise<number> {
+        await sleep(ms);
+        return complete.echo(attempt);
+      },
     },
     compute: {
       async run(ms: number, { attempt }) {

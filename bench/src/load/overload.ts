@@ -1,0 +1,104 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Store } from "@octopii/store";
+import { readSize } from "../store/cluster.js";
+import {
+  type ExcessLoad,
+  factors,
+  measureCapacity,
+  measureRecovery,
+  sendExcess,
+} from "./excess-load.js";
+import {
+  callRepeatedly,
+  countFailures,
+  type Figures,
+  type LoadCluster,
+  type Progress,
+} from "./load-cluster.js";
+import { loadStore } from "./load-store.js";
+
+const durationMs = readSize("OCTOPII_BENCH_ROUND_MS", 60_000);
+const defaultTimeoutMs = 10_000;
+
+/** Runs the loads of one sender, and measures what they do to it and to the `other` client. */
+async function measure(
+  { nodes, client }: LoadCluster,
+  other: Store<typeof loadStore>,
+  sender: "client" | "node",
+  load: ExcessLoad,
+) {
+  const [leader] = nodes;
+  await leader.call("lead");
+  const { term } = await leader.call("status");
+  const stopCalls = callRepeatedly(() => other.commands.put([0]), 20);
+  const stopJobs = callRepeatedly(async () => {
+    const attempt = await other.jobs.wait(await other.jobs.enqueue("charge", 50));
+    if (attempt !== 1) throw new Error("The job was repeated.");
+  }, 200);
+  const sending = sender === "node" ? leader.call("sendExcess", load) : sendExcess(client, load);
+  await sleep(factors.length * durationMs);
+  const [calls, jobs, { alarms }, otherRecoveryMs, sent] = await Promise.all([
+    stopCalls(),
+    stopJobs(),
+    leader.call("status"),
+    measureRecovery(other),
+    sending,
+  ]);
+  // A percentile of all calls could hide the slow calls of one load.
+  const p99s = factors.map((_, at) => {
+    const count = Math.floor(calls.length / factors.length);
+    const times = calls.slice(at * count, (at + 1) * count).map(({ ms }) => ms);
+    return times.sort((a, b) => a - b)[Math.floor(0.99 * count)] ?? Number.NaN;
+  });
+  return {
+    ...sent,
+    otherFailed: countFailures(calls),
+    otherP99Ms: Math.max(...p99s),
+    otherRecoveryMs,
+    harmedJobs: countFailures(jobs),
+    elections: (await leader.call("status")).term - term,
+    missingAlarms: Number(!alarms.some(({ message }) => /compute/.test(message))),
+  };
+}
+
+type Run = Awaited<ReturnType<typeof measure>>;
+type Count = Exclude<keyof Run, "shares">;
+
+/** Sends more commands than the leader can run, beside jobs and another client's cheap calls. */
+export async function overload(cluster: LoadCluster, progress: Progress): Promise<Figures> {
+  const { nodes, client } = cluster;
+  // A new cluster first records which code its members run.
+  await sleep(1_500);
+  const capacity = await measureCapacity(client);
+  client.jobs.startWorker(loadStore, { concurrency: 10 });
+  await nodes[0].call("work");
+  const other = cluster.connectClient();
+  const runs: Run[] = [];
+  const shares: Figures = {};
+  try {
+    for (const sender of ["client", "node"] as const)
+      for (const loop of ["open", "closed"] as const) {
+        const run = await measure(cluster, other, sender, { loop, capacity, durationMs });
+        progress(`busy: ${loop} loop from a ${sender}: ${JSON.stringify(run)}`);
+        runs.push(run);
+        shares[`${sender}-${loop}`] = [Math.min(...run.shares), "of the capacity", 0.8, "more"];
+      }
+  } finally {
+    await other.close();
+  }
+  const sum = (name: Count) => runs.reduce((total, run) => total + run[name], 0);
+  const worst = (name: Count) => Math.max(...runs.map((run) => run[name]));
+  return {
+    capacity: [capacity, "commands a second", undefined, "more"],
+    ...shares,
+    "other-failed": [sum("otherFailed"), "calls", 0],
+    "other-p99": [worst("otherP99Ms"), "ms", 500],
+    unknown: [sum("unknown"), "calls", 0],
+    elections: [sum("elections"), "terms", 0],
+    "repeated-or-dead": [sum("harmedJobs"), "jobs", 0],
+    "other-recovery": [worst("otherRecoveryMs"), "ms", 2_000],
+    "sender-recovery": [worst("recoveryMs"), "ms", defaultTimeoutMs],
+    "slowest-refusal": [worst("slowestRefusalMs"), "ms", 1_000],
+    "missing-alarm": [sum("missingAlarms"), "of 4", 0],
+  };
+}
