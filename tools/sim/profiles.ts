@@ -22,7 +22,15 @@ interface ServiceProfile extends Profile {
   /** One line for `--help`. */
   readonly summary: string;
   /** `keyValue` is the key-value state machine of core. The others are stores. */
-  readonly service: "keyValue" | "bank" | "locks" | "crashes" | "tables" | "jobs" | "deploys";
+  readonly service:
+    | "keyValue"
+    | "bank"
+    | "locks"
+    | "crashes"
+    | "overload"
+    | "tables"
+    | "jobs"
+    | "deploys";
   /** Makes the key-value state machine asynchronous. */
   readonly isAsync?: boolean;
   /** Returns ranges that replace the profile's for one seed. */
@@ -227,6 +235,32 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     faults: ["power", "kill", "close", "pause", "isolate", "lostResponse"],
     changes: nonMembershipChanges,
     operations: [60, 120],
+  },
+  "store-overload": {
+    ...everything,
+    name: "store-overload",
+    summary: "more calls than the leader can run, alone and with faults",
+    service: "overload",
+    sizes: [1, 3, 3, 3],
+    faults: ["power", "kill", "close", "pause", "isolate", "clog", "lateLeader", "lostResponse"],
+    changes: nonMembershipChanges,
+    operations: [30, 60],
+    tuning: deployProfile.tuning ?? {},
+    // The end of a costly command would resume a leader that was paused to leave a bare quorum.
+    fixed: { coreFirst: false },
+    // Only a run without other faults shows that overload repeats no job and starts no election.
+    vary: (seed) =>
+      createRandom(`${seed}/variant`).pick<Partial<Profile>>([
+        {
+          faults: [],
+          changes: [],
+          fixed: { ...noBackgroundFaults, coreFirst: false },
+          // A heartbeat can wait for eight costly commands, which would outlast a short election timeout.
+          tuning: { ...deployProfile.tuning, tickMs: 100, electionTicks: 10 },
+        },
+        {},
+        {},
+      ]),
   },
   "store-leaders": {
     ...everything,

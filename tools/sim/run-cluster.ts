@@ -15,6 +15,7 @@ import { deployService } from "./workloads/deploys/deploy-service.js";
 import { jobService } from "./workloads/job-service.js";
 import { keyValueService } from "./workloads/key-value-service.js";
 import { lockService } from "./workloads/lock-service.js";
+import { overloadService } from "./workloads/overload-service.js";
 import { tableService } from "./workloads/table-service.js";
 import { withBackup } from "./workloads/with-backup.js";
 
@@ -32,6 +33,7 @@ const services = {
   locks: lockService,
   jobs: jobService,
   crashes: crashService,
+  overload: overloadService,
   tables: tableService,
   deploys: deployService,
 };
@@ -69,7 +71,8 @@ export async function runCluster(options: ClusterRunOptions): Promise<ClusterRun
     ...(isAsync && { source: createAsyncMachine }),
   };
   const random = drawBackup(options.seed);
-  if (random === null) return runService(options, plan, plain);
+  // A run has room for one side task.
+  if (random === null || plain.sideTask) return runService(options, plan, plain);
   // The workloads of the other stores watch from the first revision.
   return runService(options, plan, withBackup(plain, random, service === "tables"));
 }

@@ -30,6 +30,10 @@ it.each([
     ],
   ],
   ["deploys", ["deploy: canaryRollback", "deploy: migration", "deploy: job"]],
+  [
+    "store-overload",
+    ["flood refused", "served after a flood", "job completed by the sender of a flood"],
+  ],
   ["store-rows", ["damaged rows repaired"]],
   ["store-tables", ["duplicate fixed", "index build resumed", "index removed"]],
   [
