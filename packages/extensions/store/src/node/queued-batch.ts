@@ -2,6 +2,7 @@ import type { Transaction } from "../execution/executor/transaction.js";
 import type { Admission, Waiter } from "../execution/requests/admission.js";
 import { type Batch, type BatchResponse, getLane } from "../execution/requests/batch.js";
 import type { BatchSlice } from "../execution/requests/run-batch.js";
+import { encodeError } from "../execution/requests/wire-error.js";
 import type { StoreParts } from "../schema/store-parts.js";
 
 /** Calls `runBatch`. */
@@ -30,6 +31,7 @@ export class QueuedBatch implements Waiter {
   /** The response of the last slice that was applied. */
   #applied: BatchResponse | null = null;
   #error: unknown;
+  #refusal: unknown;
 
   constructor(
     parts: StoreParts,
@@ -53,9 +55,10 @@ export class QueuedBatch implements Waiter {
     this.#enqueueSlice(false);
   }
 
-  /** A batch that has started responds with the results that it has. */
+  /** A batch that has started responds with its results, followed by `error`. */
   refuse(error: unknown): void {
     this.#run = null;
+    this.#refusal = error;
     if (!this.#hasStarted) this.#reject(error);
   }
 
@@ -104,7 +107,17 @@ export class QueuedBatch implements Waiter {
   #onSettled(): void {
     if (--this.#unsettledSlices > 0) return;
     if (this.#applied === null || isUnknown(this.#error)) this.#reject(this.#error);
-    else this.#resolve(this.#applied);
+    else this.#resolve(this.#refuseRest(this.#applied));
+  }
+
+  /**
+   * Without a result, the caller would send the refused calls again, too late for their commit. The
+   * refusal needs no record, because a batch that has one never runs again.
+   */
+  #refuseRest(response: BatchResponse): BatchResponse {
+    const { results } = response;
+    if (this.#refusal === undefined || results === null) return response;
+    return { ...response, results: [...results, [encodeError(this.#refusal)]] };
   }
 }
 

@@ -2,6 +2,7 @@ import { CoreError } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { World } from "../../../../testkit/testing/src/index.js";
 import type { Batch, BatchResponse } from "../../src/execution/requests/batch.js";
+import { encodeError } from "../../src/execution/requests/wire-error.js";
 import { StoreError } from "../../src/index.js";
 import { Batcher } from "../../src/remote/client/batcher.js";
 import { fromReply, toErrorReply } from "../../src/remote/rpc/protocol.js";
@@ -56,6 +57,21 @@ describe("the leader's refusal", () => {
     await world.runFor(10);
     for (const [index, error] of [...errors, null].entries()) await settle(index, error, 100);
     expect(settled).toEqual([1]);
+  });
+
+  it.each([
+    ["fails the rest of a batch", "commands", [1, refused, refused]],
+    ["is retried for the store's own commands", "ownCommands", [1, 1, 1]],
+  ] as const)("as the last result %s", async (_, kind, expected) => {
+    const world = new World({ seed: 1 });
+    const error = new StoreError("OCTOPII_BUSY", "Full.", { details: { reason: "overloaded" } });
+    const send = async ({ time, calls }: Batch): Promise<BatchResponse> => ({
+      time,
+      results: calls.length === 3 ? [1, [encodeError(error)]] : calls.map(() => 1),
+    });
+    const batcher = new Batcher(send, kind, 2 ** 24, world.process("caller"));
+    const add = () => batcher.add(["work", null], 10_000, undefined).catch((cause) => cause);
+    expect(await world.runUntilSettled(Promise.all([add(), add(), add()]))).toMatchObject(expected);
   });
 
   it("is a reply, on which a client does not change its member", () => {

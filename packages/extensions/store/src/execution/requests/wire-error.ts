@@ -1,8 +1,14 @@
 import { describeCause } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
-import { StoreError, type StoreErrorCode, StoreRejection } from "../../definition/errors.js";
+import {
+  isOverloadRefusal,
+  StoreError,
+  type StoreErrorCode,
+  StoreRejection,
+} from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
+import { isFailure, type Result } from "./batch.js";
 
 /** An error as data. Stack traces stay on the node. */
 interface WireError {
@@ -39,6 +45,15 @@ export function encodeError(error: unknown): Uint8Array {
 /** Rebuilds an error with its class, code, outcome, details and causes. */
 export const decodeError = (bytes: Uint8Array): Error =>
   fromWireError(decodeValue(bytes) as WireError);
+
+/** Whether a result is a refusal for overload. One that cannot be decoded is not. */
+export function isRefusal(result: Result): boolean {
+  try {
+    return isFailure(result) && isOverloadRefusal(decodeError(result[0]));
+  } catch {
+    return false;
+  }
+}
 
 /** Returns an error as a caller in another process would receive it. */
 export const copyError = (error: unknown): Error => decodeError(encodeError(error));

@@ -1,7 +1,13 @@
 import { getErrorMessage, onAbort, PendingWork, toHex } from "@octopii/common";
 import { RetryState } from "@octopii/core/client";
 import type { Clock, Outcome, Random, Scheduler, Timer } from "@octopii/interfaces";
-import { isStoreError, mustWait, StoreError, toStoreError } from "../../definition/errors.js";
+import {
+  isOverloadRefusal,
+  isStoreError,
+  mustWait,
+  StoreError,
+  toStoreError,
+} from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
 import {
   type Batch,
@@ -16,7 +22,7 @@ import {
   type StatePosition,
   unpack,
 } from "../../execution/requests/batch.js";
-import { decodeError } from "../../execution/requests/wire-error.js";
+import { decodeError, isRefusal } from "../../execution/requests/wire-error.js";
 
 /**
  * Sends a batch once, without retrying. It may reject with the outcome `failed` only if this
@@ -378,12 +384,16 @@ export class Batcher {
     // If only a repetition got a response, the call that stopped a node may be among the rest.
     group.lostAttempts = wasSuspect ? 1 : 0;
     group.attempts = 0;
-    const answered = group.calls.splice(0, results.length);
+    const last = results.length - 1;
+    const answered = group.calls.splice(
+      0,
+      isRefusal(results[last]) ? group.calls.length : last + 1,
+    );
     const isComplete = group.calls.length === 0;
     let backlog: unknown;
     for (const [index, pending] of answered.entries()) {
       if (response.position) pending.onPosition?.(response.position);
-      const error = settle(pending, results[index]);
+      const error = settle(pending, results[Math.min(index, last)], this.#kind);
       if (error === undefined) continue;
       backlog = error;
       group.calls.push(pending);
@@ -444,11 +454,15 @@ const getLastSendMs = ({ timeoutMs }: Group): number =>
   Math.max(0.9 * timeoutMs, timeoutMs - maxRetryMarginMs);
 
 /** Settles a call, or returns its error if it must wait and be sent again. */
-function settle({ resolve, reject, stopListening }: PendingCall, result: Result): unknown {
+function settle(
+  { resolve, reject, stopListening }: PendingCall,
+  result: Result,
+  kind: CallKind,
+): unknown {
   try {
     if (isFailure(result)) {
       const error = decodeError(result[0]);
-      if (mustWait(error)) return error;
+      if (mustWait(error) || (kind === "ownCommands" && isOverloadRefusal(error))) return error;
       reject(isStoreRejection(error) ? error : toStoreError(error, "failed"));
     } else resolve(unpack(result));
   } catch (error) {
