@@ -255,7 +255,7 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
           faults: [],
           changes: [],
           fixed: { ...noBackgroundFaults, coreFirst: false },
-          // A heartbeat can wait for eight costly commands, which would outlast a short election timeout.
+          // A heartbeat can wait for eight costly commands, longer than a short election timeout.
           tuning: { ...deployProfile.tuning, tickMs: 100, electionTicks: 10 },
         },
         {},

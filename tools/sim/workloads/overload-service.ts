@@ -33,8 +33,8 @@ interface Flood {
   readonly factor: number;
   readonly durationMs: number;
   /**
-   * The leader leaves a fifth of it for the commit, which takes up to half a second here. The longer
-   * one allows a queue in which calls wait until they are sent a second time.
+   * The leader leaves a fifth of it for the commit, which takes up to half a second here. The
+   * longer one allows a queue in which calls wait until they are sent a second time.
    */
   readonly timeoutMs: 3_000 | 5_000;
 }
