@@ -17,6 +17,7 @@ const app = defineStore({
   name: "app",
   tables: { rows: table<number>() },
   commands: {
+    ping: () => undefined,
     work({ db }) {
       blockLeader(costMs);
       db.rows.set("count", (db.rows.get("count") ?? 0) + 1);
@@ -47,7 +48,7 @@ async function start() {
   await run(Promise.all([client.queries.count(), other.queries.count()]));
   await world.runFor(200);
   blockLeader = makeBlockable(world, leaderProcess().name);
-  return { ...cluster, client, other };
+  return { ...cluster, open, client, other };
 }
 
 const calls = {
@@ -212,4 +213,22 @@ it("builds an index while every node's turns take 500 ms", { timeout: 60_000 }, 
   expect(
     await run(leader().queries.first(undefined, { consistency: "stale", timeoutMs: 1_000 })),
   ).toBe(1);
+});
+
+it("serves a light caller before 50 others that have a backlog", { timeout: 60_000 }, async () => {
+  const { world, run, open, other } = await start();
+  const clients = Array.from({ length: 50 }, (_, index) => open(`busy${index}`));
+  await run(Promise.all(clients.map((client) => client.queries.count())));
+  const backlog = clients.flatMap(({ commands }) =>
+    Array.from({ length: 30 }, () => commands.work()),
+  );
+  await world.runFor(2_500);
+  let slowestMs = 0;
+  for (let i = 0; i < 10; i++) {
+    const startedAt = world.now();
+    await run(other.commands.ping());
+    slowestMs = Math.max(slowestMs, world.now() - startedAt);
+  }
+  expect(slowestMs).toBeLessThan(300);
+  await run(Promise.all(backlog));
 });

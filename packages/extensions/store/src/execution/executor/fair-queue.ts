@@ -13,10 +13,15 @@ interface Lane<Item> {
   debt: number;
 }
 
+const canRun = ({ length, debt }: Lane<unknown>): boolean => length > 0 && debt < 1;
+
 /**
  * A set of FIFO lanes that take turns, and so get equal shares of a resource: deficit round robin
  * (Shreedhar and Varghese, SIGCOMM 1995). A lane that overruns its turn skips later ones. It is
  * deleted once it has neither items nor debt.
+ *
+ * As in FQ-CoDel (RFC 8290), a lane that was empty does not wait for its turn, until it has used a
+ * turn's worth. Such lanes get half of the resource at most, so new ones cannot starve the others.
  */
 export class FairQueue<Item extends Queued<Item>> {
   /** In the order of their turns. */
@@ -24,6 +29,12 @@ export class FairQueue<Item extends Queued<Item>> {
   /** Never ends, because a lane is inserted again after its turn. */
   readonly #turns = this.#lanes.values();
   #current: Lane<Item> | undefined;
+  /** The lanes that got an item while they were empty. */
+  readonly #sparse = new Set<Lane<Item>>();
+  /** How much more was used out of turn than in turn. */
+  #sparseLead = 0;
+  /** The lane of the item that was last removed, if that was out of turn. */
+  #early: Lane<Item> | undefined;
   #length = 0;
 
   get length(): number {
@@ -50,16 +61,12 @@ export class FairQueue<Item extends Queued<Item>> {
     lane.last ??= item;
   }
 
-  /** Removes the first item of the lane whose turn it is. */
+  /** Removes the first item of a sparse lane, or else of the lane whose turn it is. */
   shift(): Item | undefined {
     if (this.#length === 0) return undefined;
-    let lane = this.#current;
-    while (!lane?.first || lane.debt >= 1) {
-      if (lane !== undefined) this.#endTurn(lane);
-      lane = this.#turns.next().value;
-    }
-    this.#current = lane;
-    const item = lane.first;
+    this.#early = this.#findSparse();
+    const lane = this.#early ?? this.#findCurrent();
+    const item = lane.first as Item;
     this.#length--;
     lane.first = item.next;
     if (--lane.length === 0) lane.last = null;
@@ -68,7 +75,24 @@ export class FairQueue<Item extends Queued<Item>> {
 
   /** Records how much the item that was last removed has used, in turns. */
   charge(cost: number): void {
-    (this.#current as Lane<Item>).debt += cost;
+    ((this.#early ?? this.#current) as Lane<Item>).debt += cost;
+    this.#sparseLead = Math.max(0, this.#sparseLead + (this.#early ? cost : -cost));
+  }
+
+  #findSparse(): Lane<Item> | undefined {
+    for (const lane of this.#sparse) {
+      if (canRun(lane)) return this.#sparseLead < 1 ? lane : undefined;
+      this.#sparse.delete(lane);
+    }
+    return undefined;
+  }
+
+  #findCurrent(): Lane<Item> {
+    while (this.#current === undefined || !canRun(this.#current)) {
+      if (this.#current !== undefined) this.#endTurn(this.#current);
+      this.#current = this.#turns.next().value;
+    }
+    return this.#current;
   }
 
   #endTurn(lane: Lane<Item>): void {
@@ -83,6 +107,7 @@ export class FairQueue<Item extends Queued<Item>> {
       lane = { name, first: null, last: null, length: 0, debt: 0 };
       this.#lanes.set(name, lane);
     }
+    if (lane.length === 0 && this.#length > 0) this.#sparse.add(lane);
     this.#length++;
     lane.length++;
     return lane;
