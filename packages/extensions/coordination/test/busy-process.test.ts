@@ -10,7 +10,11 @@ let blockLeader: (ms: number) => void = () => undefined;
 const app = defineStore({
   name: "app",
   include: [coordination()],
-  commands: { compute: () => blockLeader(200) },
+  commands: {
+    compute: () => blockLeader(200),
+    // The getter runs when the result is encoded, after the handler.
+    encode: () => Object.defineProperty({}, "a", { enumerable: true, get: () => blockLeader(200) }),
+  },
 });
 
 async function start() {
@@ -82,19 +86,22 @@ describe("a busy leader", { timeout: 60_000 }, () => {
     expect(leader()).toBe(second);
   });
 
-  it("keeps the leadership if its own commands are the load", async () => {
-    const { world, run, leader, leaderProcess } = await start();
-    const first = leader();
-    const { term } = first.cluster.status();
-    blockLeader = makeBlockable(world, leaderProcess().name);
-    const end = world.now() + 10_000;
-    const callInLoop = async (): Promise<void> => {
-      while (world.now() < end) await first.commands.compute();
-    };
-    await run(Promise.allSettled(Array.from({ length: 10 }, callInLoop)));
-    expect(world.now()).toBeGreaterThan(end);
-    expect(leader().cluster.status().term).toBe(term);
-  });
+  it.each(["compute", "encode"] as const)(
+    "stays if its commands are the load: %s",
+    async (name) => {
+      const { world, run, leader, leaderProcess } = await start();
+      const first = leader();
+      const { term } = first.cluster.status();
+      blockLeader = makeBlockable(world, leaderProcess().name);
+      const end = world.now() + 10_000;
+      const callInLoop = async (): Promise<void> => {
+        while (world.now() < end) await first.commands[name]();
+      };
+      await run(Promise.allSettled(Array.from({ length: 10 }, callInLoop)));
+      expect(world.now()).toBeGreaterThan(end);
+      expect(leader().cluster.status().term).toBe(term);
+    },
+  );
 
   it("does not hand over to a voter that is busy with short turns", async () => {
     const { world, leader, load, getProcess } = await start();

@@ -179,7 +179,7 @@ function createParts(
     remoteProposals: false,
     ...hooks,
     mayHandOverTo: (id) => releaseGate.isRunBy(id),
-    measureLeaderWork: () => handlers.readTotals().reduce((sum, one) => sum + one.durationMs, 0),
+    measureLeaderWork: () => executor.runMs + handlers.measureQueries(),
     replicatedTime: { measureLead: () => storeClock.measureLead(), reset: resetTime },
     onEvent(event) {
       if (event.type === "alarm" && event.alarm.type === "stateDamaged")

@@ -88,6 +88,8 @@ interface PendingEntry extends StoreEntry {
 export class Executor implements Submitter {
   /** The number of event-loop turns in which transactions have run. */
   turns = 0;
+  /** The total time of those turns, in milliseconds, with the encoding of results and entries. */
+  runMs = 0;
   readonly #dependencies: ExecutorDependencies;
   readonly #overlay: Overlay;
   readonly #queue = new FairQueue<QueuedTransaction>();
@@ -194,9 +196,12 @@ export class Executor implements Submitter {
   #schedule(): void {
     if (this.#isScheduled || this.#queue.length === 0) return;
     this.#isScheduled = true;
-    this.#dependencies.scheduler.nextTurn(() => {
+    const { clock, scheduler } = this.#dependencies;
+    scheduler.nextTurn(() => {
       this.#isScheduled = false;
+      const startedAt = clock.now();
       this.#runTurn();
+      this.runMs += clock.now() - startedAt;
     });
   }
 

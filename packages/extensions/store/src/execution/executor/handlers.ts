@@ -238,6 +238,12 @@ export class Handlers {
     return all.map(({ counter }) => counter.read());
   }
 
+  /** Returns the total time in the handlers of queries, in milliseconds. */
+  measureQueries(): number {
+    const totals = [...this.#queries.values()].map(({ counter }) => counter.read());
+    return totals.reduce((sum, { durationMs }) => sum + durationMs, 0);
+  }
+
   #count(counter: CallCounter, run: () => unknown): unknown {
     const { clock } = this.#dependencies;
     const startedAt = clock.now();
