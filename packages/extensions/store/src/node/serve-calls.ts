@@ -156,14 +156,15 @@ function createExecute(
   const executeSuspect = async (batch: BatchRequest, timeoutMs: number) => {
     if (!leadership.isExecuting) return refuse();
     const deadline = clock.now() + timeoutMs;
-    const runAtOnce = (run: RunCommand) =>
-      submitBatch(parts, (tx) => runBatch(tx, batch, run, clock), retryLane);
-    const isClaimed = await executor.submit(
-      (tx) => (findResponse(tx, batch) ? null : claimBatch(tx, batch, processId, clock)),
+    const runAtOnce = (run: RunCommand, isResumed = false) =>
+      submitBatch(parts, (tx) => runBatch(tx, batch, run, clock, undefined, isResumed), retryLane);
+    const [isClaimed, hasRun] = await executor.submit(
+      (tx) => [claimBatch(tx, batch, processId, clock), findResponse(tx, batch) !== undefined],
       retryLane,
     );
-    // The batch has already run, so this only returns its record.
-    if (isClaimed === null) return runAtOnce(refuseCommand);
+    // Return the record. If another process claimed the batch, a call after the recorded ones may
+    // have ended it. Refuse those, or the caller would send them to a third node as a new batch.
+    if (hasRun) return runAtOnce(refuseCommand, !isClaimed);
     try {
       return await (refuseBatch(parts, leadership, batch, runCommand) ??
         execute(batch, deadline - clock.now(), isClaimed ? runGuarded : refuseCommand));

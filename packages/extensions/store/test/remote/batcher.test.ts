@@ -7,7 +7,9 @@ import { StoreError } from "../../src/index.js";
 import { Batcher } from "../../src/remote/client/batcher.js";
 import { fromReply, toErrorReply } from "../../src/remote/rpc/protocol.js";
 
-const refusal = new StoreError("OCTOPII_BUSY", "The queue is full.");
+const refusal = new StoreError("OCTOPII_BUSY", "The queue is full.", {
+  details: { reason: "overloaded" },
+});
 const lost = new CoreError("OCTOPII_UNAVAILABLE", "Disconnected.", { outcome: "unknown" });
 const refused = { code: "OCTOPII_BUSY", outcome: "failed" };
 
@@ -36,13 +38,11 @@ function setUp(kind: ConstructorParameters<typeof Batcher>[1] = "commands") {
 }
 
 describe("the leader's refusal", () => {
-  it.each(["commands", "queries"] as const)("ends %s after half a second", async (kind) => {
+  it.each(["commands", "queries"] as const)("ends %s", async (kind) => {
     const { world, attempts, settled, call, settle } = setUp(kind);
     call();
     await world.runFor(10);
-    await settle(0, refusal, 400);
-    expect(settled).toEqual([]);
-    await world.runFor(100);
+    await settle(0, refusal, 500);
     expect(settled).toMatchObject([refused]);
     expect(attempts).toHaveLength(1);
   });

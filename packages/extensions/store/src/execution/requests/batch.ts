@@ -53,7 +53,7 @@ export interface BatchResponse {
   readonly time: number;
   /**
    * The results of a prefix of the calls, at least one. The remaining calls did not run, and the
-   * caller sends them in a new batch, unless the last result is a refusal for overload. That also
+   * caller sends them in a new batch, unless the last result is a refusal (`isRefusal`). That also
    * stands for them.
    *
    * Null if this attempt ran nothing. For commands, the batch's time is outside the period in which

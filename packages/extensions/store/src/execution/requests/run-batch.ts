@@ -62,8 +62,9 @@ export function findResponse(view: ReadTransaction, batch: Batch): BatchResponse
  *
  * A missing record could also mean that it has expired. A batch is therefore refused unless it is
  * newer than every deleted record. This prevents duplicates even if clocks are wrong.
- * @param isResumed - Whether to run the calls after the recorded ones. That is safe only if no
- *   attempt has responded with the record, or can do so before this transaction.
+ * @param isResumed - Whether to run the calls after the recorded ones. Unless `run` only
+ *   throws, that is safe only if no attempt has responded with the record, or can do so before this
+ *   transaction.
  */
 export function runBatch(
   tx: Transaction,
@@ -238,5 +239,6 @@ export const refuseCommand: RunCommand = (_tx, name) => {
   throw new StoreError(
     "OCTOPII_UNAVAILABLE",
     `Command ${name} changed nothing, and is not run again: two leaders stopped before they committed it. It, or a command sent with it, may end or block the process. Check their logs.`,
+    { details: { reason: "interrupted" } },
   );
 };

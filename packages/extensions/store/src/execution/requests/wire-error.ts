@@ -3,6 +3,7 @@ import type { Outcome } from "@octopii/interfaces";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import {
   isOverloadRefusal,
+  isStoreError,
   StoreError,
   type StoreErrorCode,
   StoreRejection,
@@ -46,10 +47,15 @@ export function encodeError(error: unknown): Uint8Array {
 export const decodeError = (bytes: Uint8Array): Error =>
   fromWireError(decodeValue(bytes) as WireError);
 
-/** Whether a result is a refusal for overload. One that cannot be decoded is not. */
+/**
+ * Whether a result is a refusal of the rest of its batch: for overload, or because the batch may
+ * end the process. One that cannot be decoded is not.
+ */
 export function isRefusal(result: Result): boolean {
   try {
-    return isFailure(result) && isOverloadRefusal(decodeError(result[0]));
+    const error = isFailure(result) && decodeError(result[0]);
+    const isInterrupted = isStoreError(error) && error.details?.reason === "interrupted";
+    return isInterrupted || isOverloadRefusal(error);
   } catch {
     return false;
   }

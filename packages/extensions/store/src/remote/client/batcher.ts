@@ -67,7 +67,7 @@ interface Group {
   readonly startedAt: number;
   readonly timeoutMs: number;
   readonly timer: Timer;
-  /** The next hedge or retry, or the delivery of a refusal. */
+  /** The next hedge or retry. */
   nextStep: Timer | null;
   /** The batch that retries must repeat unchanged. If null, the next attempt creates a new one. */
   batch: Batch | null;
@@ -99,12 +99,7 @@ const correctedTimeDelayMs = 50;
 const hedgeDelayMs = 2_000;
 /** A failed attempt is replaced after this long if another one is still in flight. */
 const replacementDelayMs = 250;
-/**
- * The leader's refusal is returned no sooner than this after the call. Loops that retry at once
- * would otherwise keep the leader busy with refusing them.
- */
-const minRefusalMs = 500;
-/** The delay of a refusal at the limits on pending calls, so that such loops yield. */
+/** The delay of a refusal at the limits on pending calls, so that retry loops yield. */
 const excessDelayMs = 50;
 /** The delay of a waiting call doubles, to leave the leader time for the work that it waits for. */
 const firstBacklogDelayMs = 250;
@@ -333,11 +328,10 @@ export class Batcher {
     if (delayMs === null) return this.#end(group, toStoreError(error, outcome));
     if (this.#kind === "queries" && group.lostAttempts > 1)
       return this.#end(group, createLostError(error));
-    // The leader refuses with a StoreError. The limits of the layers below pass, and are retried.
-    const isRefused = outcome === "failed" && isStoreError(error, "OCTOPII_BUSY");
-    if (!isRefused || this.#kind === "ownCommands") return this.#retry(group, delayMs);
-    const holdMs = Math.min(minRefusalMs, group.timeoutMs / 2) - this.#getAgeMs(group);
-    this.#schedule(group, Math.max(0, holdMs), () => this.#end(group, error));
+    // The leader refuses only a batch that has waited, so a loop that retries at once cannot spin.
+    if (outcome === "failed" && isOverloadRefusal(error) && this.#kind !== "ownCommands")
+      return this.#end(group, error);
+    this.#retry(group, delayMs);
   }
 
   #rejectFirst(group: Group, error: unknown): void {
