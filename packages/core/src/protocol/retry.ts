@@ -139,6 +139,10 @@ export class RetryContext {
           const error = toCallerError(cause);
           const previous = state.lastError;
           const delayMs = state.recordFailure(error);
+          // A full queue rejects without any I/O. If the application retried in the same turn, the
+          // queue would never drain.
+          if (delayMs === null && retry !== false && getErrorKind(error) === "overload")
+            await this.#retryTimers.sleep(0, signal);
           if (delayMs === null || retry === false) throw this.#explain(error, previous);
           if (this.#clock.now() + maxRetryDelayMs >= this.#deadline)
             throw this.#explain(deadlineError(error), previous);

@@ -149,3 +149,23 @@ describe("a query that may be expensive", () => {
     },
   );
 });
+
+it("drains a node's full queue of proposals while a loop retries at once", async () => {
+  const { leader, settle } = await open(1, { tuning: { maxQueuedProposals: 10 } });
+  const writes = Array.from({ length: 10 }, () => leader().propose(request));
+  let [attempts, isNextTurn] = [0, false];
+  const loop = async (): Promise<unknown> => {
+    let result: unknown;
+    while (!isNextTurn && ++attempts < 100)
+      result = await leader()
+        .propose(request)
+        .catch((error: unknown) => error);
+    return result;
+  };
+  const looping = loop();
+  for (let tick = 0; tick < 5_000; tick++) await null;
+  isNextTurn = true;
+  const [refusal] = await settle([looping, ...writes]);
+  expect(refusal).toMatchObject({ code: "OCTOPII_BUSY", outcome: "failed" });
+  expect(attempts).toBe(1);
+});
