@@ -52,7 +52,7 @@ it.each([
   // Any change to the protocol changes what a given seed reaches.
   let faultCount = 0;
   let missing = marks;
-  for (let seed = 1; seed <= 60 && missing.length > 0; seed++) {
+  for (let seed = 1; seed <= 60 && (missing.length > 0 || faultCount === 0); seed++) {
     const { failure, reached, faults } = await runCluster({ profile, seed, plan });
     expect(failure).toBeNull();
     missing = missing.filter((mark) => !(mark in reached));
