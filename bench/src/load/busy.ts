@@ -110,6 +110,8 @@ export async function benchBusy(progress: Progress): Promise<Row[]> {
   const rows: Row[] = [];
   for (const transport of selectVariants(["tcp", "auto"] as const))
     for (const [workload, run] of Object.entries(workloads).filter(([name]) => isSelected(name))) {
+      // It takes 13 minutes, and the leader's queue does not depend on the transport.
+      if (workload === "overload" && transport !== "auto") continue;
       progress(`busy: ${workload}, ${transport}`);
       // Each engine gets one transport, because the two hardly interact.
       const engine = transport === "tcp" ? "lmdb" : "memory";

@@ -37,6 +37,11 @@ const targetEntryBytes = 256 * 1024;
 /** How long transactions run in a turn, unless the process is busy with other work. */
 const sliceMs = 10;
 /**
+ * The same while there is a backlog. A commit takes about ten turns, so with longer ones the
+ * backlog of one caller would slow the commands of all others.
+ */
+const backlogSliceMs = 3;
+/**
  * The minimum cost of a transaction in the fair queue, as a fraction of a turn. Without it, a lane
  * of transactions that are too fast to measure would never yield to the other lanes.
  */
@@ -255,7 +260,7 @@ export class Executor implements Submitter {
     this.turns++;
     this.#wasBlocked = false;
     if (this.#queue.length === 0) this.#share = null;
-    else this.#share ??= new TimeShare(this.#dependencies, sliceMs);
+    else this.#share ??= new TimeShare(this.#dependencies, backlogSliceMs);
     // Propose an entry even if it has no writes. Only applying it proves that its transactions read
     // the current state, and not that of a deposed leader.
     for (const one of entries) this.#propose(one);

@@ -40,7 +40,7 @@ const maxRecordBytes = 64 * 1024 * 1024;
  * A transaction starts no command after this long, so that slow handlers delay neither Raft
  * heartbeats nor the other lanes.
  */
-const maxRunMs = 20;
+const maxRunMs = 3;
 /** The most calls passed to one `runAll`, during which `maxRunMs` cannot be checked. */
 const maxRunAllCalls = 64;
 const rowOverheadBytes = 64;
