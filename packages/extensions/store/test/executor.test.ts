@@ -248,3 +248,16 @@ describe("StoreMachine", () => {
     expect(rejections).toBeGreaterThan(0);
   });
 });
+
+it("works off a backlog in a busy process after a transaction has queued another", async () => {
+  const { executor, time, turn } = createManualLog();
+  const work = (): void => void (time.now += 4);
+  void executor.submit(() => void executor.submit(work));
+  for (let i = 0; i < 100; i++) void executor.submit(work);
+  for (let i = 0; i < 6; i++) {
+    turn();
+    await Promise.resolve();
+    time.now += 500;
+  }
+  expect(executor.queueLength).toBe(0);
+});

@@ -1,4 +1,4 @@
-import { describeCause, TimeShare, toHex } from "@octopii/common";
+import { describeCause, toHex } from "@octopii/common";
 import type { Clock, Outcome, Random, Scheduler } from "@octopii/interfaces";
 import { maxToleratedGrowthBytes, maxToleratedStepBytes } from "../../data/machine/data-size.js";
 import {
@@ -34,13 +34,15 @@ const maxBytesInFlight = 16 * 1024 * 1024;
  * an entry with a single transaction can be larger.
  */
 const targetEntryBytes = 256 * 1024;
-/** How long transactions run in a turn, unless the process is busy with other work. */
+/** How long transactions run in a turn that finds no backlog. */
 const sliceMs = 10;
 /**
- * The same while there is a backlog. A commit takes about ten turns, so with longer ones the
- * backlog of one caller would slow the commands of all others.
+ * With a backlog, a turn lasts as long as the process's other work since the previous one, within
+ * these limits. The minimum is short because a commit takes about ten turns, and so the backlog of
+ * one caller slows the commands of all others.
  */
-const backlogSliceMs = 3;
+const minBacklogSliceMs = 3;
+const maxBacklogSliceMs = 100;
 /**
  * The minimum cost of a transaction in the fair queue, as a fraction of a turn. Without it, a lane
  * of transactions that are too fast to measure would never yield to the other lanes.
@@ -109,8 +111,8 @@ export class Executor implements Submitter {
   #sequence = 0;
   #isScheduled = false;
   #wasBlocked = false;
-  /** Set while transactions are left in the queue after a turn. */
-  #share: TimeShare | null = null;
+  /** When the last turn ended, if it left transactions in the queue. */
+  #pausedAt: number | null = null;
 
   constructor(dependencies: ExecutorDependencies) {
     this.#dependencies = dependencies;
@@ -219,7 +221,7 @@ export class Executor implements Submitter {
     if (this.#queue.length === 0) return;
     if (!this.#hasRoom()) {
       this.#wasBlocked = true;
-      this.#share = null;
+      this.#pausedAt = null;
       return;
     }
     const { clock, storeClock, scheduler, maxEntryBytes } = this.#dependencies;
@@ -227,7 +229,7 @@ export class Executor implements Submitter {
     // deadlines, such as that of a lease, too early.
     if (storeClock.isWaiting) return void scheduler.setTimer(clockPollMs, () => this.#schedule());
     let now = clock.now();
-    const deadline = now + sliceMs;
+    const deadline = now + this.#getSliceMs(now);
     const maxBytes = Math.min(maxEntryBytes, targetEntryBytes);
     const entries = [this.#openEntry()];
     let entry = entries[0] as PendingEntry;
@@ -256,19 +258,19 @@ export class Executor implements Submitter {
         entry.growthBytes += tx.growthBytes;
       }
       entry.waiters.push(queued);
-    } while (this.#queue.length > 0 && entries.length === 1 && this.#hasTime(now, deadline));
+    } while (this.#queue.length > 0 && entries.length === 1 && now < deadline);
     this.turns++;
     this.#wasBlocked = false;
-    if (this.#queue.length === 0) this.#share = null;
-    else this.#share ??= new TimeShare(this.#dependencies, backlogSliceMs);
+    this.#pausedAt = this.#queue.length === 0 ? null : now;
     // Propose an entry even if it has no writes. Only applying it proves that its transactions read
     // the current state, and not that of a deposed leader.
     for (const one of entries) this.#propose(one);
     this.#schedule();
   }
 
-  #hasTime(now: number, deadline: number): boolean {
-    return this.#share === null ? now < deadline : this.#share.step() === null;
+  #getSliceMs(now: number): number {
+    if (this.#pausedAt === null) return sliceMs;
+    return Math.min(Math.max(minBacklogSliceMs, now - this.#pausedAt), maxBacklogSliceMs);
   }
 
   #openEntry(now = this.now()): PendingEntry {
