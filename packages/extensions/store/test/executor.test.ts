@@ -176,6 +176,8 @@ describe("Executor", () => {
     add("bulk", 20, 65_536);
     log.turn();
     add("expiry", 0.01, 500);
+    // With a backlog, these 5 ms take two turns.
+    log.turn();
     log.turn();
     expect([count("bulk"), count("expiry")]).toEqual([2, 500]);
     // A lane that is empty after each of its slow jobs gets no more than its share either.
