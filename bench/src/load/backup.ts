@@ -4,15 +4,9 @@ import { restoreBackup } from "@octopii/core";
 import { createStoreMachine } from "@octopii/store/admin";
 import { createRow, type Row } from "../row.js";
 import { readSize } from "../store/cluster.js";
-import {
-  isSelected,
-  type LoadCluster,
-  type Progress,
-  time,
-  waitFor,
-  withLoadCluster,
-} from "./load-cluster.js";
+import { isSelected, type LoadCluster, type Progress, withLoadCluster } from "./load-cluster.js";
 import { loadStore } from "./load-store.js";
+import { time, waitFor } from "./timing.js";
 
 /** Rounds differ by far more than the cost of a backup, so the ratio needs many. */
 const rounds = readSize("OCTOPII_BENCH_ROUNDS", 11);

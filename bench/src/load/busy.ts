@@ -10,12 +10,11 @@ import {
   type LoadCluster,
   type Progress,
   selectVariants,
-  time,
-  waitFor,
   withLoadCluster,
 } from "./load-cluster.js";
 import { loadStore } from "./load-store.js";
 import { overload } from "./overload.js";
+import { time, waitFor } from "./timing.js";
 
 const turnMs = 500;
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Store, StoreError } from "@octopii/store";
-import { time, waitFor } from "./load-cluster.js";
 import type { loadStore } from "./load-store.js";
+import { time, waitFor } from "./timing.js";
 
 type LoadStore = Store<typeof loadStore>;
 

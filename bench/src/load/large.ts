@@ -16,9 +16,9 @@ import {
   mebibyte,
   type Progress,
   selectVariants,
-  time,
   withLoadCluster,
 } from "./load-cluster.js";
+import { time } from "./timing.js";
 
 const rowCount = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
 const updatesPerSecond = 1_000;

@@ -2,7 +2,6 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import {
   createAuthority,
   issueClientCertificate,
@@ -180,13 +179,6 @@ export function selectVariants<Name extends string>(all: readonly Name[]): reado
 export const isSelected = (workload: string): boolean =>
   new RegExp(process.env.OCTOPII_BENCH_WORKLOADS ?? "").test(workload);
 
-/** Returns the milliseconds that `work` takes. */
-export async function time(work: () => Promise<unknown>): Promise<number> {
-  const startedAt = performance.now();
-  await work();
-  return performance.now() - startedAt;
-}
-
 /** One call that {@link callRepeatedly} made. */
 export interface Sample {
   readonly startedAt: number;
@@ -222,12 +214,6 @@ export function callRepeatedly(
 
 export const countFailures = (samples: readonly Sample[]): number =>
   samples.filter(({ error }) => error !== null).length;
-
-/** Polls until `isDone`. Throws after `limitMs`. */
-export async function waitFor(isDone: () => Promise<boolean>, limitMs = 600_000): Promise<void> {
-  for (const end = performance.now() + limitMs; !(await isDone()); await sleep(50))
-    if (performance.now() > end) throw new Error(`Timed out waiting for ${String(isDone)}.`);
-}
 
 /**
  * Returns the disk space that the files below `path` use. Skips those that are removed meanwhile.

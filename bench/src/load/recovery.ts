@@ -5,7 +5,8 @@ import type { Host } from "../cluster/cluster.js";
 import { createNetwork } from "../failover/network.js";
 import { createRow, type Row } from "../row.js";
 import { readSize } from "../store/cluster.js";
-import { callRepeatedly, type LoadCluster, time, withLoadCluster } from "./load-cluster.js";
+import { callRepeatedly, type LoadCluster, withLoadCluster } from "./load-cluster.js";
+import { time } from "./timing.js";
 
 const rounds = readSize("OCTOPII_BENCH_ROUNDS", 5);
 const { hosts, close } = await createNetwork();

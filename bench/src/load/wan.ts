@@ -19,10 +19,9 @@ import {
   mebibyte,
   selectVariants,
   type TransportName,
-  time,
-  waitFor,
   withLoadCluster,
 } from "./load-cluster.js";
+import { time, waitFor } from "./timing.js";
 
 const [near, far] = ["10.77.0.1", "10.77.0.2"];
 const transferMebibytes = 200;

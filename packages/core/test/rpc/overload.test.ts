@@ -85,7 +85,7 @@ describe("maxRpcMemoryBytes", () => {
       while (!isNextTurn && refusals < 100) await client.propose(command).catch(() => refusals++);
     };
     const looping = loop();
-    for (let tick = 0; tick < 5_000; tick++) await null;
+    for (let tick = 0; tick < 5_000; tick++) await Promise.resolve();
     isNextTurn = true;
     await settle([...writes, looping]);
     expect(refusals).toBe(1);
@@ -163,7 +163,7 @@ it("drains a node's full queue of proposals while a loop retries at once", async
     return result;
   };
   const looping = loop();
-  for (let tick = 0; tick < 5_000; tick++) await null;
+  for (let tick = 0; tick < 5_000; tick++) await Promise.resolve();
   isNextTurn = true;
   const [refusal] = await settle([looping, ...writes]);
   expect(refusal).toMatchObject({ code: "OCTOPII_BUSY", outcome: "failed" });

@@ -253,7 +253,9 @@ describe("StoreMachine", () => {
 
 it("works off a backlog in a busy process after a transaction has queued another", async () => {
   const { executor, time, turn } = createManualLog();
-  const work = (): void => void (time.now += 4);
+  const work = (): void => {
+    time.now += 4;
+  };
   void executor.submit(() => void executor.submit(work));
   for (let i = 0; i < 100; i++) void executor.submit(work);
   for (let i = 0; i < 6; i++) {

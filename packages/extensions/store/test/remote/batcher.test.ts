@@ -1,6 +1,6 @@
 import { CoreError } from "@octopii/core";
+import { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { World } from "../../../../testkit/testing/src/index.js";
 import type { Batch, BatchResponse } from "../../src/execution/requests/batch.js";
 import { encodeError } from "../../src/execution/requests/wire-error.js";
 import { StoreError } from "../../src/index.js";
