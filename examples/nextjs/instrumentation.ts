@@ -1,4 +1,4 @@
-/** Starts the store with the server, so that pending jobs run before the first request. */
+/** Declares this process a server. In production, only a server runs the node and its jobs. */
 export async function register(): Promise<void> {
   if (process.env.NEXT_RUNTIME === "nodejs") {
     const { store } = await import("./lib/store");

@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 
 /**
- * Returns the store's `release`, which tells the cluster which code is newer during a deploy: the
- * time of the checked-out commit in seconds, or `SOURCE_DATE_EPOCH` where there is no repository.
+ * Returns the store's `release`, which orders the code during a deploy: `SOURCE_DATE_EPOCH` if it
+ * is set, and otherwise the time of the checked-out commit in seconds.
  */
 export function readRelease(): number {
   const { NODE_ENV, SOURCE_DATE_EPOCH } = process.env;

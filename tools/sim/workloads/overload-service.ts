@@ -103,7 +103,7 @@ type Overload = ReturnType<typeof defineOverload>;
 class Floods {
   /** Set before the first node starts. */
   context!: RunContext;
-  /** Whether the run has no fault other than its floods, which must then harm nobody else. */
+  /** Whether the run has no fault other than its floods, which must then harm no other caller. */
   readonly #isCalm: boolean;
   #isStopped = false;
   #nextCall = 0;

@@ -39,7 +39,7 @@ interface Sample {
 export class BusyLeaderRelief implements Feature {
   readonly #context: Context;
   readonly #parts: Parts;
-  /** One for each round, back to the start of the window. */
+  /** One sample for each round since the start of the window. */
   readonly #samples: Sample[] = [];
   #isRunning = false;
   #handedOverAt = -Infinity;
@@ -111,7 +111,7 @@ export class BusyLeaderRelief implements Feature {
       // Every step is slow in a busy process. The probes and the transfer have their own timeouts.
       timeoutMs: Infinity,
     });
-    // Each message takes a turn too, so the voters are asked during the measurement.
+    // Probe the voters during the measurement, because each message also takes a slow turn.
     void handover.prepare();
     // One long pause also raises the utilization, but the turns after it are short.
     if ((await this.#measureTurn()) < slowTurnMs) return;
@@ -130,7 +130,7 @@ export class BusyLeaderRelief implements Feature {
     return clock.now() - startedAt;
   }
 
-  /** Asks now instead of using the reports, because all nodes may have become busy at once. */
+  /** Probes the voter instead of using its report, because all nodes may have just become busy. */
   async #isIdleSuccessor(voter: NodeId): Promise<boolean> {
     const { config, dependencies } = this.#context;
     if (!dependencies.mayHandOverTo(voter)) return false;

@@ -119,7 +119,7 @@ export interface MemoryAlarm {
 }
 
 /**
- * Calls have been queuing up on this node for a second, and callers refuse new ones with `BUSY`.
+ * Calls have been queuing up on this node for a second, and it refuses the excess with `BUSY`.
  * Clears two to three seconds after the last late call. Only a store raises it.
  */
 export interface OverloadAlarm {

@@ -1,6 +1,6 @@
 /**
  * Returns the `release` of the store that `octopii node` runs, which rises with the CLI's version.
- * @param version - Such as `1.2.3`. A prerelease counts as its release.
+ * @param version - Such as `1.2.3`. A suffix such as `-rc.1` is ignored.
  * @param hasEtcd - Ranks above every version, because a leader without `--etcd` would reject every
  *   etcd write.
  */

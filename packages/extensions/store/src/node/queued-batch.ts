@@ -111,8 +111,8 @@ export class QueuedBatch implements Waiter {
   }
 
   /**
-   * Without a result, the caller would send the refused calls again, too late for their commit. The
-   * refusal needs no record, because a batch that has one never runs again.
+   * Appends the refusal to the results. Otherwise the caller would resend the remaining calls just
+   * before their deadline. It is not recorded, because a batch with a record never runs again.
    */
   #refuseRest(response: BatchResponse): BatchResponse {
     const { results } = response;

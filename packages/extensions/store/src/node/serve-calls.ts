@@ -163,7 +163,7 @@ function createExecute(
       retryLane,
     );
     // Return the record. If another process claimed the batch, a call after the recorded ones may
-    // have ended it. Refuse those, or the caller would send them to a third node as a new batch.
+    // have crashed it. Refuse those, or the caller would send them to a third node as a new batch.
     if (hasRun) return runAtOnce(refuseCommand, !isClaimed);
     try {
       return await (refuseBatch(parts, leadership, batch, runCommand) ??

@@ -22,8 +22,8 @@ import {
 } from "./transaction.js";
 
 /**
- * The most transactions that may wait. Further ones fail with `BUSY`. Those of the new one's own
- * lane count twice, so that a lane leaves room for the others.
+ * The most transactions that may wait. Further ones fail with `BUSY`. Those in the caller's lane
+ * count twice, so that one lane cannot fill the queue.
  */
 const maxQueuedTransactions = 131_072;
 /** Limits on the entries that are proposed but not yet applied, whose writes are held in memory. */
@@ -239,8 +239,7 @@ export class Executor implements Submitter {
       const tx = this.#run(queued, entry);
       const startedAt = now;
       now = clock.now();
-      // Charge the lane for the fraction of the turn's time or bytes that it used, whichever is
-      // more.
+      // A lane's quantum is `sliceMs` or one full entry, whichever it uses first.
       const cost = Math.max((now - startedAt) / sliceMs, tx.bytes / maxBytes, minTransactionCost);
       this.#queue.charge(cost);
       if (tx.writes.length > 0) {

@@ -9,7 +9,7 @@ interface Lane<Item> {
   first: Item | null;
   last: Item | null;
   length: number;
-  /** What the lane has used, in turns. Each of its turns pays off 1. */
+  /** The cost charged to the lane, in quanta. The end of each of its turns subtracts 1. */
   debt: number;
 }
 
@@ -21,17 +21,17 @@ const canRun = ({ length, debt }: Lane<unknown>): boolean => length > 0 && debt 
  * deleted once it has neither items nor debt.
  *
  * As in FQ-CoDel (RFC 8290), a lane that was empty does not wait for its turn, until it has used a
- * turn's worth. Such lanes get half of the resource at most, so new ones cannot starve the others.
+ * quantum. Such sparse lanes get half of the resource at most, so they cannot starve the others.
  */
 export class FairQueue<Item extends Queued<Item>> {
   /** In the order of their turns. */
   readonly #lanes = new Map<string, Lane<Item>>();
-  /** Never ends, because a lane is inserted again after its turn. */
+  /** Never ends, because a Map iterator also visits each lane that is reinserted after its turn. */
   readonly #turns = this.#lanes.values();
   #current: Lane<Item> | undefined;
   /** The lanes that got an item while they were empty. */
   readonly #sparse = new Set<Lane<Item>>();
-  /** How much more was used out of turn than in turn. */
+  /** The cost charged out of turn minus that charged in turn, but at least 0. */
   #sparseLead = 0;
   /** The lane of the item that was last removed, if that was out of turn. */
   #early: Lane<Item> | undefined;
@@ -73,7 +73,7 @@ export class FairQueue<Item extends Queued<Item>> {
     return item;
   }
 
-  /** Records how much the item that was last removed has used, in turns. */
+  /** Charges the lane of the last removed item. A cost of 1 is the quantum of one turn. */
   charge(cost: number): void {
     ((this.#early ?? this.#current) as Lane<Item>).debt += cost;
     this.#sparseLead = Math.max(0, this.#sparseLead + (this.#early ? cost : -cost));

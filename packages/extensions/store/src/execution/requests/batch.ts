@@ -53,8 +53,8 @@ export interface BatchResponse {
   readonly time: number;
   /**
    * The results of a prefix of the calls, at least one. The remaining calls did not run, and the
-   * caller sends them in a new batch, unless the last result is a refusal (`isRefusal`). That also
-   * stands for them.
+   * caller sends them in a new batch, unless the last result is a refusal (`isRefusal`). They then
+   * fail with the same error.
    *
    * Null if this attempt ran nothing. For commands, the batch's time is outside the period in which
    * the leader can detect duplicates. For queries, the node is busy with large responses to the

@@ -49,7 +49,7 @@ export class LongPolls {
     const names = requests.flatMap(({ claims }) => claims.map(([name]) => name));
     const keys = [...names, ...requests.map(({ worker }) => worker)];
     return new Promise((resolve) => {
-      // If the claims were refused, the jobs go to the next worker.
+      // Wakes the next worker if jobs are left, as after a refused claim.
       const passOn = (): void => {
         for (const name of names) if (this.#isClaimable(name)) this.wake(name);
       };

@@ -5,7 +5,7 @@ import { StoreError } from "../../definition/errors.js";
 
 const getPath = (directory: string): string => join(directory, "production");
 
-/** Whether the rules of production apply. The mark binds cron and sudo, which drop `NODE_ENV`. */
+/** Whether the rules of production apply. The file covers cron and sudo, which drop `NODE_ENV`. */
 export const isProductionDirectory = (directory: string): boolean =>
   process.env.NODE_ENV === "production" || existsSync(getPath(directory));
 
@@ -29,7 +29,7 @@ export function findUserConflict(directory: string): StoreError | undefined {
   return new StoreError("OCTOPII_UNAVAILABLE", message);
 }
 
-/** SMB, and NFS with squashed users, give all files to one user, whoever creates them. */
+/** SMB, and NFS with squashed users, give all files to one user, regardless of the creator. */
 function getOwnerOfNewFiles(directory: string): number | undefined {
   try {
     const probe = mkdtempSync(join(directory, "probe-"));

@@ -136,7 +136,7 @@ export class Batcher {
   #responseBytes = 0;
   /** The leader's log time minus the local monotonic clock, as of the last response. */
   #timeOffset: number;
-  /** When the oldest batch of queries in flight last had its response. */
+  /** When a response last arrived for the oldest batch of queries in flight. */
   #respondedAt = -Infinity;
   #isClosed = false;
 
@@ -272,7 +272,7 @@ export class Batcher {
     }
   }
 
-  /** Cancels the group's next step, and passes its room among the batches in flight on. */
+  /** Cancels the group's next step, and frees its share of the limits on batches in flight. */
   #stopSending(group: Group): void {
     group.nextStep?.cancel();
     this.#sendingBytes -= this.#sending.get(group) ?? 0;
@@ -297,7 +297,7 @@ export class Batcher {
     } catch (error) {
       handle = () => this.#fail(group, error);
     }
-    // Another attempt may have had the response.
+    // Another attempt may already have received a response.
     if (!this.#groups.has(group) || group.batch !== batch) return;
     group.attempts--;
     handle();
@@ -306,8 +306,8 @@ export class Batcher {
   /** Makes another attempt without cancelling those in flight, whose node may only be slow. */
   #hedge(group: Group): void {
     if (this.#kind === "queries") {
-      // Queries leave no record, so each attempt runs them. They may be crashing the nodes, which
-      // limits them to two attempts, and they keep their place in a queue that moves.
+      // Another node would run the queries again, and they may be what crashes the nodes. So make
+      // two attempts at most, and the second only once earlier queries get no responses either.
       if (group.attempts + group.lostAttempts > 1) return;
       const delayMs = this.#respondedAt + hedgeDelayMs - this.#clock.now();
       if (delayMs > 0) return this.#schedule(group, delayMs, () => this.#hedge(group));
@@ -375,7 +375,7 @@ export class Batcher {
       else this.#retry(group, correctedTimeDelayMs);
       return;
     }
-    // If only a repetition got a response, the call that stopped a node may be among the rest.
+    // After a response to a retry, the remaining calls stay suspect: one may have crashed a node.
     group.lostAttempts = wasSuspect ? 1 : 0;
     group.attempts = 0;
     const last = results.length - 1;

@@ -89,7 +89,7 @@ export class Gateway {
   readonly #clock: Clock;
   readonly #share: TimeShare;
   readonly #queueQueries = joinDuplicates(this.#runInLane.bind(this));
-  /** Has a lane for the queries of each caller. Only its first batch waits for the share. */
+  /** Has one lane for the queries of each caller. A lane runs one batch at a time. */
   readonly #admission: Admission;
   /**
    * The large responses of the current turn: their total size, the connections that requested them
@@ -251,7 +251,7 @@ export class Gateway {
         if (run === null || hasMoved) break;
         response = { time: 0, results, position };
         if (this.#runSlice(run, calls, results, waiter, context)) break;
-        // Let the other lanes ask for the next turn first.
+        // Yield, so that the other lanes queue for the next turn before this one.
         if (waiter.calls > 0) await Promise.resolve();
       } while (waiter.calls > 0 && !waiter.isRefused);
       return response;

@@ -33,7 +33,7 @@ export interface OpenedStore<D extends StoreDefinition = StoreDefinition> extend
   /**
    * Answers a health, metrics or dashboard request with the handler of `createMonitor`, in
    * whichever process runs the node. It authenticates no requests. Resolves with status 503 if no
-   * node responds within 5 seconds.
+   * node responds within 5 seconds, or 10 while this process starts.
    */
   readonly monitor: (request: Request) => Promise<Response>;
 }

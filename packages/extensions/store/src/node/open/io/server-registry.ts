@@ -8,7 +8,7 @@ import { isDirectoryLocked, nodeFileSystem } from "@octopii/system";
 import type { Server } from "../rank.js";
 
 const entryPattern = /^([\w-]+)\.(\d+)\.(\d+)\.(\d+)\.(ok|failed)$/;
-/** A server whose entry is not touched for this long cannot take its turn, so it ranks lower. */
+/** A server that does not touch its entry for this long counts as paused, and ranks lower. */
 const maxSilenceMs = 3_000;
 
 /**
@@ -85,7 +85,7 @@ export class ServerRegistry {
     return servers;
   }
 
-  /** An entry whose lock cannot be judged, as after a crash on another host, counts as alive. */
+  /** Names a likely cause: an entry counts as alive if its lock cannot be probed from this host. */
   explainSilence(): Error {
     return new Error(
       `A server that ranks higher is registered in ${this.#path}, but its node does not respond. If that server has ended, stop the others and remove that folder.`,

@@ -28,7 +28,7 @@ const fileName = "owner.json";
 /** Matches the name of the socket of a run. */
 export const socketName: RegExp = /^owner\.\w+\.sock$/;
 
-/** Differs in a copy. Unlike the path, it is the same in each container that mounts a volume. */
+/** Returns an ID that differs in a copy, but not between containers that mount one volume. */
 async function getDirectoryId(directory: string): Promise<string> {
   const { dev, ino } = await stat(directory, { bigint: true });
   return `${dev}:${ino}`;
