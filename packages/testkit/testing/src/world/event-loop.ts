@@ -85,9 +85,13 @@ export class EventLoop {
     else if (lifetime.state === "paused") this.post(0, lifetime, delivery, 0, callback);
   }
 
-  /** Requeues events that were held during a pause, to run now. */
+  /**
+   * Requeues events that were held during a pause, to run now. The `nextTurn` callbacks keep their
+   * order, as in Node.js, so that one that pauses the process again cannot starve the others.
+   */
   repost(events: readonly SimulatedEvent[]): void {
-    for (const event of events) if (event.callback !== null) this.#insert(0, event);
+    for (const [index, event] of events.entries())
+      if (event.callback !== null) this.#insert(0, event, event.isTurn ? index : undefined);
   }
 
   /** Stops time for the events of `lifetime` until {@link thaw} is called. */
@@ -133,7 +137,7 @@ export class EventLoop {
     this.#eventsAtInstant = 0;
   }
 
-  #insert(delayUs: number, event: SimulatedEvent): void {
+  #insert(delayUs: number, event: SimulatedEvent, rank?: number): void {
     if (event.lifetime.frozen !== null) return void event.lifetime.frozen.push([delayUs, event]);
     let phase = 0;
     if (delayUs <= 0) {
@@ -144,7 +148,7 @@ export class EventLoop {
     }
     this.#heap.push(
       this.now + Math.max(0, delayUs),
-      phase * ranksPerPhase + this.#order.uint32(),
+      phase * ranksPerPhase + (rank ?? this.#order.uint32()),
       event,
     );
   }

@@ -65,3 +65,21 @@ describe("planned disk faults", () => {
     ).resolves.toBeDefined();
   });
 });
+
+test("a turn that pauses its process each time does not starve the other turns", async () => {
+  const { world, process } = begin();
+  const turns = { pausing: 0, other: 0 };
+  const repeat = (name: keyof typeof turns): void =>
+    process.scheduler.nextTurn(() => {
+      turns[name]++;
+      repeat(name);
+      if (name === "pausing") process.pause();
+    });
+  repeat("pausing");
+  repeat("other");
+  for (let round = 0; round < 50; round++) {
+    await world.runFor(1);
+    expect(Math.abs(turns.pausing - turns.other)).toBeLessThanOrEqual(1);
+    process.resume();
+  }
+});
