@@ -1,6 +1,7 @@
 import type { Transaction } from "../execution/executor/transaction.js";
 import type { Admission, Waiter } from "../execution/requests/admission.js";
 import { type Batch, type BatchResponse, getLane } from "../execution/requests/batch.js";
+import type { ObservableResponse } from "../execution/requests/join-duplicates.js";
 import type { BatchSlice } from "../execution/requests/run-batch.js";
 import { encodeError } from "../execution/requests/wire-error.js";
 import type { StoreParts } from "../schema/store-parts.js";
@@ -13,7 +14,7 @@ type RunSlice = (tx: Transaction, isResumed: boolean) => BatchSlice;
  * the next at the front of the lane. It responds only when all of them have settled, because the
  * caller sends the calls without a result again.
  */
-export class QueuedBatch implements Waiter {
+export class QueuedBatch implements Waiter, ObservableResponse<BatchResponse> {
   readonly lane: string;
   readonly queuedAt: number;
   readonly timeoutMs: number;
@@ -27,6 +28,8 @@ export class QueuedBatch implements Waiter {
   #resolve!: (response: BatchResponse) => void;
   #reject!: (error: unknown) => void;
   #hasStarted = false;
+  #hasResponded = false;
+  #onResponse: (() => void) | undefined;
   #unsettledSlices = 0;
   /** The response of the last slice that was applied. */
   #applied: BatchResponse | null = null;
@@ -59,7 +62,20 @@ export class QueuedBatch implements Waiter {
   refuse(error: unknown): void {
     this.#run = null;
     this.#refusal = error;
-    if (!this.#hasStarted) this.#reject(error);
+    if (this.#hasStarted) return;
+    this.#reject(error);
+    this.#finish();
+  }
+
+  whenSettled(listener: () => void): void {
+    if (this.#hasResponded) listener();
+    else this.#onResponse = listener;
+  }
+
+  /** Runs twice for a refused batch, whose slice still leaves the executor's queue later. */
+  #finish(): void {
+    if (!this.#hasResponded) this.#onResponse?.();
+    this.#hasResponded = true;
   }
 
   #enqueueSlice(isResumed: boolean): void {
@@ -108,6 +124,7 @@ export class QueuedBatch implements Waiter {
     if (--this.#unsettledSlices > 0) return;
     if (this.#applied === null || isUnknown(this.#error)) this.#reject(this.#error);
     else this.#resolve(this.#refuseRest(this.#applied));
+    this.#finish();
   }
 
   /**

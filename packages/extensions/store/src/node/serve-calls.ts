@@ -8,7 +8,7 @@ import { type Handlers, maxGuardedMs } from "../execution/executor/handlers.js";
 import type { Transaction } from "../execution/executor/transaction.js";
 import { Admission } from "../execution/requests/admission.js";
 import { type Batch, type BatchResponse, isPoll } from "../execution/requests/batch.js";
-import { joinDuplicates } from "../execution/requests/join-duplicates.js";
+import { getResponse, joinDuplicates } from "../execution/requests/join-duplicates.js";
 import {
   claimBatch,
   type FindRunAll,
@@ -148,7 +148,8 @@ function createExecute(
         return runBatch(tx, batch, run, clock, find, isResumed);
       },
     );
-    return metrics.measure(queued.response);
+    metrics.measure(queued.response);
+    return queued;
   };
   const findRunAll: FindRunAll = (command) => handlers.findRunAll(command);
   const processId = parts.random.uint32();
@@ -167,7 +168,9 @@ function createExecute(
     if (hasRun) return runAtOnce(refuseCommand, !isClaimed);
     try {
       return await (refuseBatch(parts, leadership, batch, runCommand) ??
-        execute(batch, deadline - clock.now(), isClaimed ? runGuarded : refuseCommand));
+        getResponse(
+          execute(batch, deadline - clock.now(), isClaimed ? runGuarded : refuseCommand),
+        ));
     } catch (error) {
       if (!isOverloadRefusal(error)) throw error;
       // Record the refusal, so that the attempt without a response cannot run either.
@@ -176,7 +179,7 @@ function createExecute(
       });
     }
   };
-  const runOrRefuse: LocalStore["execute"] = (batch, timeoutMs) =>
+  const runOrRefuse = (batch: BatchRequest, timeoutMs: number) =>
     refuseBatch(parts, leadership, batch, runCommand) ??
     (batch.isSuspect
       ? executeSuspect(batch, timeoutMs)
@@ -187,7 +190,9 @@ function createExecute(
     // A repeated poll only returns a recorded result. If it claimed jobs, a late response to the
     // first attempt could make the worker miss them.
     if (batch.isSuspect) return submitBatch(parts, (tx) => runBatch(tx, batch, () => null, clock));
-    return polls.hold(batch, timeoutMs, context?.signal, async () => runOrRefuse(batch, timeoutMs));
+    return polls.hold(batch, timeoutMs, context?.signal, async () =>
+      getResponse(runOrRefuse(batch, timeoutMs)),
+    );
   });
 }
 

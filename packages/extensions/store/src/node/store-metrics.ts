@@ -34,9 +34,9 @@ export class StoreMetrics {
     };
   }
 
-  /** Records a batch of commands once it has been applied. Returns `response`. */
-  measure(response: Promise<BatchResponse>): Promise<BatchResponse> {
-    if (this.#recorders.size === 0) return response;
+  /** Records a batch of commands once it has been applied. */
+  measure(response: Promise<BatchResponse>): void {
+    if (this.#recorders.size === 0) return;
     const { clock } = this.#parts;
     const startedAt = clock.now();
     const record = ({ results }: BatchResponse): void => {
@@ -45,7 +45,6 @@ export class StoreMetrics {
     };
     // The caller handles a rejection, and sends the batch again.
     response.then(record, () => undefined);
-    return response;
   }
 
   *#sample(): Generator<MetricSample> {
