@@ -57,7 +57,10 @@ async function measure(
     otherRecoveryMs,
     harmedJobs: countFailures(jobs),
     elections: (await leader.call("status")).term - term,
-    missingAlarms: Number(!alarms.some(({ message }) => /compute/.test(message))),
+    // The alarm's message must also name the slow command for the operator.
+    missingAlarms: Number(
+      !alarms.some(({ type, message }) => type === "overloaded" && message.includes("compute")),
+    ),
   };
 }
 

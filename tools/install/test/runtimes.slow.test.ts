@@ -102,7 +102,12 @@ it("removes the data of a test process that exits, or that was killed", async ()
     mkdirSync("tmp");
     const env = { ...process.env, NODE_ENV: "test", TMPDIR: process.cwd() + "/tmp" };
     for (const end of ["kill", "exit"]) {
-      try { execFileSync(process.execPath, ["app.mjs", end], { env }); } catch {}
+      try {
+        execFileSync(process.execPath, ["app.mjs", end], { env });
+      } catch (error) {
+        // Only the run that kills itself may fail.
+        if (end !== "kill" || error.signal !== "SIGKILL") throw error;
+      }
       console.log(readdirSync("tmp").length);
     }`;
   expect(await runScript(process.execPath, [], source)).toEqual(["1", "0"]);

@@ -37,6 +37,7 @@ function getOwnerOfNewFiles(directory: string): number | undefined {
     rmdirSync(probe);
     return uid;
   } catch {
+    // A user who cannot create a file here cannot run the node either, and gets the conflict.
     return undefined;
   }
 }

@@ -64,5 +64,6 @@ for (let count = 0; ; count++) {
     (owner) => record("acknowledged", { key, owner }),
     ({ code, outcome, message }) => record("failed", { key, code, outcome, message }),
   );
+  // Limits the rate of the writes. No check depends on this delay.
   await sleep(150);
 }
