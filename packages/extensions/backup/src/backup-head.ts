@@ -1,0 +1,124 @@
+import { crc32 } from "node:zlib";
+
+/** Where a history ends. */
+export interface HistoryEnd {
+  /** The history's ID, which is also the name of its folder. */
+  readonly history: number;
+  /** The ID of its newest object; 0 if it has none yet. */
+  readonly last: number;
+  /** It has every write that was acknowledged before this time, in milliseconds since 1970. */
+  readonly completeAt: number;
+}
+
+/**
+ * The only mutable object of a destination. It names the current history, and is replaced
+ * conditionally. It is not encrypted, because its writer has no private key, so it must hold no
+ * user data.
+ */
+export interface BackupHead extends HistoryEnd {
+  /** Counts the destination's histories from 1. */
+  readonly sequence: number;
+  /** The end of the history that this one replaced; null if there was no head. */
+  readonly parent: HistoryEnd | null;
+  readonly cluster: string;
+  /** 0 from a claim by `restoreIfEmpty` until the restored node first leads. */
+  readonly clusterId: number;
+  /** See {@link fingerprintKey}. */
+  readonly key: number;
+  /** The entry that the next log object follows; null until the first snapshot. */
+  readonly position: {
+    readonly index: number;
+    readonly time: number;
+    readonly revision: number;
+  } | null;
+  /**
+   * Identifies the writer's log: the nonce of its term, and an index in that term which no object
+   * exceeds. Only a cluster with that nonce and that entry continues the history.
+   */
+  readonly writer: { readonly nonce: number; readonly index: number };
+  /** For how long the history's owners have been running, by their monotonic clocks. */
+  readonly ageMs: number;
+  /** The lease of `restoreIfEmpty`; null if the owner has not opted in. */
+  readonly lease: "held" | "released" | null;
+  /** Grows with each write, so that no two heads have the same bytes and so the same ETag. */
+  readonly writes: number;
+}
+
+/** How often an idle owner writes the head. */
+export const renewalIntervalMs = 10_000;
+
+const headFormat = 1;
+
+/** The head is two lines of text: JSON, and its CRC-32. */
+export function encodeHead(head: BackupHead): Uint8Array {
+  const json = JSON.stringify({ format: headFormat, ...head });
+  return new TextEncoder().encode(`${json}\n${crc32(json)}\n`);
+}
+
+/** @throws if the head is damaged, or has another format. */
+export function decodeHead(bytes: Uint8Array): BackupHead {
+  const [json = "", checksum] = new TextDecoder().decode(bytes).split("\n");
+  if (checksum !== String(crc32(json))) throw new Error("the checksum of its head does not match");
+  const { format, ...head } = JSON.parse(json) as BackupHead & { format: number };
+  if (format !== headFormat)
+    throw new Error(`its head has format ${format}, but this release reads format ${headFormat}`);
+  return head;
+}
+
+/** Identifies a set of age recipients, regardless of order and comments. 0 means no encryption. */
+export const fingerprintKey = (publicKey = ""): number =>
+  crc32(
+    (publicKey.match(/^\s*age1\S+/gm) ?? [])
+      .map((line) => line.trim())
+      .sort()
+      .join(),
+  );
+
+/** Returns the first head of a new history, which replaces `old`. */
+export function createHead(
+  old: BackupHead | null,
+  own: Pick<BackupHead, "history" | "cluster" | "clusterId" | "key" | "lease" | "writer">,
+): BackupHead {
+  // A history without objects is never restored, so it hands its own parent on.
+  const parent = old?.last === 0 ? old.parent : old;
+  return {
+    ...own,
+    sequence: (old?.sequence ?? 0) + 1,
+    parent: parent && { history: parent.history, last: parent.last, completeAt: parent.completeAt },
+    last: 0,
+    completeAt: 0,
+    position: null,
+    ageMs: 0,
+    writes: (old?.writes ?? 0) + 1,
+  };
+}
+
+/** The part of a data object's name that places it in its history. */
+export interface Link {
+  /** Random, and never 0. */
+  readonly id: number;
+  /** The head's `last` when the object was written. */
+  readonly previous: number;
+}
+
+/**
+ * Returns the objects that belong to a history, without those whose writer failed to advance the
+ * head. A writer names an object as its predecessor only after the head has named it, so that is
+ * proof. An object whose successor is missing is kept too, unless a rival has the same predecessor.
+ * @param objects - All snapshots and log objects of the history, listed after the head was read.
+ * @param last - The head's `last`; null if the head is missing.
+ */
+export function selectLinked<Item extends Link>(
+  objects: readonly Item[],
+  last: number | null,
+): Item[] {
+  const successors = Map.groupBy(objects, ({ previous }) => previous);
+  // The owner may have continued since the head was read.
+  const later = new Set(last === null ? [] : successors.get(last));
+  for (const { id } of later) for (const next of successors.get(id) ?? []) later.add(next);
+  return objects.filter(
+    (one) =>
+      !later.has(one) &&
+      (one.id === last || successors.has(one.id) || successors.get(one.previous)?.length === 1),
+  );
+}
