@@ -1,38 +1,68 @@
+import { crc32 } from "node:zlib";
 import type { BackupDestination } from "../../packages/extensions/backup/src/index.js";
 
-/** An object store in memory that all simulated nodes share. */
+/** An object store in memory that all simulated nodes share. The head is the object `head`. */
 export class MemoryDestination implements BackupDestination {
   readonly objects = new Map<string, Uint8Array>();
-  /** The name of every object that was stored, in order. */
+  /** The name of every object that was stored, in order, except for the head. */
   readonly puts: string[] = [];
+  readonly #times = new Map<string, number>();
   /** Runs before each operation, and may delay or fail it. */
-  before: () => Promise<void> | void = () => undefined;
+  before: (operation: keyof BackupDestination, name: string) => Promise<void> | void = () =>
+    undefined;
+  /** The destination's clock, in milliseconds since 1970. */
+  now: () => number = () => 0;
 
   async put(name: string, bytes: Uint8Array): Promise<void> {
-    await this.before();
-    this.objects.set(name, bytes.slice());
+    await this.before("put", name);
+    this.#store(name, bytes);
     this.puts.push(name);
   }
 
   async get(name: string): Promise<Uint8Array | null> {
-    await this.before();
+    await this.before("get", name);
     return this.objects.get(name) ?? null;
   }
 
-  async *list(folder: string, after = ""): AsyncGenerator<string> {
-    await this.before();
-    for (const name of this.find(`${folder}/`))
-      if (name.startsWith(folder) && name.slice(folder.length + 1) > after)
-        yield name.slice(folder.length + 1);
+  async *list(folder: string, after = ""): AsyncGenerator<{ name: string; storedAt: number }> {
+    await this.before("list", folder);
+    const start = folder && `${folder}/`;
+    const paths = this.find(start).filter((path) => path.startsWith(start));
+    const names = new Set(paths.map((path) => path.slice(start.length).replace(/\/.*/, "/")));
+    for (const name of names)
+      if (name > after) yield { name, storedAt: this.#times.get(start + name) ?? 0 };
   }
 
   async delete(name: string): Promise<void> {
-    await this.before();
+    await this.before("delete", name);
     this.objects.delete(name);
+    this.#times.delete(name);
+  }
+
+  async getHead(): Promise<{ bytes: Uint8Array; version: string } | null> {
+    await this.before("getHead", "head");
+    const bytes = this.objects.get("head");
+    return bytes === undefined ? null : { bytes, version: getVersion(bytes) };
+  }
+
+  async putHead(bytes: Uint8Array, version: string | null): Promise<string | null> {
+    await this.before("putHead", "head");
+    const current = this.objects.get("head");
+    if ((current === undefined ? null : getVersion(current)) !== version) return null;
+    this.#store("head", bytes);
+    return getVersion(bytes);
   }
 
   /** Returns the names that contain `part`, in order. */
   find(part: string): string[] {
     return [...this.objects.keys()].filter((name) => name.includes(part)).sort();
   }
+
+  #store(name: string, bytes: Uint8Array): void {
+    this.objects.set(name, new Uint8Array(bytes));
+    this.#times.set(name, Math.floor(this.now()));
+  }
 }
+
+/** Depends only on the bytes, as an ETag does. */
+const getVersion = (bytes: Uint8Array): string => `${bytes.length}-${crc32(bytes)}`;

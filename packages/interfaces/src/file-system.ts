@@ -140,6 +140,11 @@ export interface FileSystem {
    * `syncDirectory()` on the parents.
    */
   rename(from: string, to: string): Promise<void>;
+  /**
+   * Gives a file a second name (a hard link). Rejects with `EEXIST` if `to` exists. Durable after
+   * `syncDirectory()` on the parent of `to`.
+   */
+  link(from: string, to: string): Promise<void>;
   /** Removes a file. Durable after `syncDirectory` on the parent. */
   remove(path: string): Promise<void>;
   /**

@@ -85,9 +85,12 @@ class BackupTask implements SideTask {
       put: (name: string, bytes: Uint8Array) => send(() => stored.put(name, bytes)),
       get: (name: string) => send(() => stored.get(name)),
       delete: (name: string) => send(() => stored.delete(name)),
+      getHead: () => send(() => stored.getHead()),
+      putHead: (bytes: Uint8Array, version: string | null) =>
+        send(() => stored.putHead(bytes, version)),
       async *list(folder: string, after?: string) {
         yield* await send(async () => {
-          const names: string[] = [];
+          const names = [];
           for await (const name of stored.list(folder, after)) names.push(name);
           return names;
         });

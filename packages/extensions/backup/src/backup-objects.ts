@@ -69,7 +69,7 @@ function split(name: string, count: number): Numbers | null {
 /** Lists the histories of all clusters in a destination, oldest first. */
 export async function listHistories(destination: BackupDestination): Promise<HistoryObject[]> {
   const histories: HistoryObject[] = [];
-  for await (const base of destination.list("histories")) {
+  for await (const { name: base } of destination.list("histories")) {
     const at = base.lastIndexOf(".");
     const numbers = split(base.slice(0, at), 3);
     if (numbers === null) continue;
@@ -125,7 +125,7 @@ export class HistoryObjects extends HistoryNames {
   /** Returns the snapshots, oldest first. */
   async listSnapshots(): Promise<SnapshotObject[]> {
     const snapshots: SnapshotObject[] = [];
-    for await (const name of this.destination.list(`${this.clusterId}/snapshots`)) {
+    for await (const { name } of this.destination.list(`${this.clusterId}/snapshots`)) {
       const numbers = split(name, 7);
       if (numbers === null) continue;
       const [index, time, revision, nodeId, bytes, confirmed, lastHash] = numbers;
@@ -152,7 +152,7 @@ export class HistoryObjects extends HistoryNames {
 
   /** Yields the log objects that end at `index` or later. Those of two leaders may overlap. */
   async *listLog(index: number): AsyncGenerator<LogObject, void, void> {
-    for await (const name of this.destination.list(`${this.clusterId}/log`, join(index))) {
+    for await (const { name } of this.destination.list(`${this.clusterId}/log`, join(index))) {
       const numbers = split(name, 5);
       if (numbers === null) continue;
       const [last, time, revision, firstIndex, lastHash] = numbers;
@@ -186,14 +186,14 @@ export class HistoryObjects extends HistoryNames {
     folder: "snapshots" | "parts" | "log",
     index: number,
   ): AsyncGenerator<string, void, void> {
-    for await (const name of this.destination.list(`${this.clusterId}/${folder}`)) {
+    for await (const { name } of this.destination.list(`${this.clusterId}/${folder}`)) {
       if (name >= join(index)) return;
       if (/^\d{16}\./.test(name)) yield `${this.clusterId}/${folder}/${name}`;
     }
   }
 
   async isSuperseded(): Promise<boolean> {
-    for await (const name of this.destination.list(`${this.clusterId}/state`))
+    for await (const { name } of this.destination.list(`${this.clusterId}/state`))
       if (name === "superseded") return true;
     return false;
   }

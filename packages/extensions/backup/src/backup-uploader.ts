@@ -12,7 +12,6 @@ import {
   type SnapshotObject,
   type TimedEntry,
 } from "./backup-objects.js";
-import { limitOperations } from "./limit-operations.js";
 import { openDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
 import { describeSuperseded } from "./prepare-backup.js";
@@ -107,8 +106,8 @@ export class BackupUploader {
     const { fileSystem, random, scheduler } = this.#node.dependencies;
     const expectSpace = (directory: string, bytes: number): Promise<void> =>
       this.#node.expectSpace(directory, bytes);
-    const opened = await openDestination(this.#options, { fileSystem, random, expectSpace });
-    const destination = limitOperations(opened, scheduler, this.#signal);
+    const dependencies = { fileSystem, random, scheduler, expectSpace };
+    const destination = await openDestination(this.#options, dependencies, this.#signal);
     this.#objects = new HistoryObjects(destination, this.#node.clusterId);
     await this.#expectCurrent();
     this.#snapshots = await this.#objects.listSnapshots();

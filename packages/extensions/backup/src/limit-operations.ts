@@ -1,47 +1,125 @@
-import { onAbort, orAborted } from "@octopii/common";
-import type { Scheduler } from "@octopii/interfaces";
+import { getErrorCode, getErrorMessage, onAbort, orAborted, sleep } from "@octopii/common";
+import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { BackupDestination } from "./types.js";
 
-const operationTimeoutMs = 60_000;
+/** How long a request may make no progress. A slow transfer may take longer. */
+const idleTimeoutMs = 60_000;
+/** The delay doubles with each retry, so a request outlasts an outage of 12 seconds. */
+const firstRetryDelayMs = 100;
+const maxRetries = 7;
+/** The errors of a file system that a retry does not cure. */
+const lastingCode = /^E(ACCES|PERM|ROFS|NOSPC|DQUOT|NOTDIR|ISDIR|NOTSUP)$/;
+/** One page of an S3 listing. */
+const maxListEntries = 1_000;
+/** A transfer reports its progress after this much, which takes 2 s at 1 Mbit/s. */
+const progressBytes = 256 * 1024;
 
-/** Ends each operation after a timeout, or when `signal` aborts. */
+/** A request has failed, and is not retried any more. This says nothing about the stored data. */
+export class DestinationError extends Error {}
+
+type Request<Result> = (signal: AbortSignal, onProgress: () => void) => Promise<Result>;
+
+/** Yields `bytes` in slices, and reports each one that the consumer has taken. */
+export function* sliceWithProgress(
+  bytes: Uint8Array,
+  onProgress?: () => void,
+): Generator<Uint8Array> {
+  for (let at = 0; at < bytes.length; at += progressBytes) {
+    yield bytes.subarray(at, at + progressBytes);
+    onProgress?.();
+  }
+}
+
+/**
+ * Adds timeouts and retries to a destination, and verifies that it enforces conditions. Each
+ * operation rejects with a {@link DestinationError}, or with the reason of `signal`.
+ */
 export function limitOperations(
   destination: BackupDestination,
   scheduler: Scheduler,
   signal: AbortSignal,
 ): BackupDestination {
-  const timedOut = new Error(`it has not responded for ${operationTimeoutMs} ms`);
-  async function limit<Result>(
-    controller: AbortController,
-    operation: (signal: AbortSignal) => Promise<Result>,
-  ): Promise<Result> {
-    signal.throwIfAborted();
-    const timer = scheduler.setTimer(operationTimeoutMs, () => controller.abort(timedOut));
-    const stopListening = onAbort(signal, (reason) => controller.abort(reason));
-    try {
-      return await orAborted(operation(controller.signal), controller.signal);
-    } finally {
-      timer.cancel();
-      stopListening();
-    }
-  }
+  const send = <Result>(request: Request<Result>) => sendWithRetries(request, scheduler, signal);
+  const getHead = () => send((own) => destination.getHead(own));
+  const putHead = (bytes: Uint8Array, version: string | null) =>
+    send((own) => destination.putHead(bytes, version, own));
+  let enforcesConditions = false;
   return {
-    put: (name, bytes) => limit(new AbortController(), (own) => destination.put(name, bytes, own)),
-    get: (name) => limit(new AbortController(), (own) => destination.get(name, own)),
-    delete: (name) => limit(new AbortController(), (own) => destination.delete(name, own)),
+    put: (name, bytes) => send((...request) => destination.put(name, bytes, ...request)),
+    get: (name) => send((...request) => destination.get(name, ...request)),
+    delete: (name) => send((own) => destination.delete(name, own)),
     async *list(folder, after) {
-      const controller = new AbortController();
-      const names = destination.list(folder, after, controller.signal)[Symbol.asyncIterator]();
-      try {
-        for (;;) {
-          const next = await limit(controller, () => names.next());
-          if (next.done === true) return;
-          yield next.value;
-        }
-      } finally {
-        // A listing that hangs would not return either.
-        names.return?.().catch(() => undefined);
+      // Each batch is a new listing, so that a retry continues after the last name.
+      for (let last = after, isFull = true; isFull; ) {
+        const batch = await send(async (own, onProgress) => {
+          const entries = [];
+          for await (const entry of destination.list(folder, last, own)) {
+            if (own.aborted || entries.push(entry) === maxListEntries) break;
+            onProgress();
+          }
+          return entries;
+        });
+        yield* batch;
+        last = batch.at(-1)?.name;
+        isFull = batch.length === maxListEntries;
       }
     },
+    getHead,
+    async putHead(bytes, expected) {
+      let version = await putHead(bytes, expected);
+      if (version === null) {
+        // If a response was lost, the retry has conflicted with this very write.
+        const head = await getHead();
+        if (head === null || Buffer.compare(head.bytes, bytes) !== 0) return null;
+        version = head.version;
+      }
+      // Both conditions are false now. A destination that ignores one stores the same bytes again.
+      for (const wrong of enforcesConditions ? [] : [null, '"0"'])
+        if ((await putHead(bytes, wrong)) !== null)
+          throw new DestinationError(
+            "it ignores the condition of a write (If-Match or If-None-Match), so two clusters could overwrite each other. Use storage that supports conditional writes",
+          );
+      enforcesConditions = true;
+      return version;
+    },
   };
+}
+
+async function sendWithRetries<Result>(
+  request: Request<Result>,
+  scheduler: Scheduler,
+  signal: AbortSignal,
+): Promise<Result> {
+  for (let retries = 0; ; retries++) {
+    signal.throwIfAborted();
+    const attempt = new AbortController();
+    let timer: Timer | null = null;
+    const onProgress = (): void => {
+      timer?.cancel();
+      timer &&= startTimer();
+    };
+    const startTimer = () =>
+      scheduler.setTimer(idleTimeoutMs, () =>
+        attempt.abort(new Error(`it has not responded for ${idleTimeoutMs} ms`)),
+      );
+    timer = startTimer();
+    const stopListening = onAbort(signal, (reason) => attempt.abort(reason));
+    try {
+      return await orAborted(request(attempt.signal, onProgress), attempt.signal);
+    } catch (cause) {
+      signal.throwIfAborted();
+      if (cause instanceof DestinationError) throw cause;
+      // A timeout takes so long that only a first attempt is retried after one.
+      if (
+        retries >= (attempt.signal.aborted ? 1 : maxRetries) ||
+        lastingCode.test(String(getErrorCode(cause)))
+      )
+        throw new DestinationError(getErrorMessage(cause), { cause });
+    } finally {
+      timer.cancel();
+      timer = null;
+      stopListening();
+    }
+    await sleep(scheduler, firstRetryDelayMs * 2 ** retries, signal);
+  }
 }

@@ -15,11 +15,19 @@ import type { ContinuousBackupOptions } from "./types.js";
 /** The `backup` option, with defaults filled in. */
 export type BackupConfig = Required<ContinuousBackupOptions>;
 
-const anObjectStore = withMethods("a destination", "put", "get", "list", "delete");
+const anObjectStore = withMethods(
+  "a destination",
+  "put",
+  "get",
+  "list",
+  "delete",
+  "getHead",
+  "putHead",
+);
 
 /** The rule for the `destination` of a continuous backup. */
 export const aDestination: Rule = rule(
-  "a directory, an s3:// URL, or an object with put(), get(), list() and delete()",
+  "a directory, an s3:// URL, or a BackupDestination",
   (value) => (aPath.accepts(value) && !isOtherUrl(value as string)) || anObjectStore.accepts(value),
 );
 

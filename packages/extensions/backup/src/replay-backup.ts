@@ -20,7 +20,6 @@ import {
   type SnapshotObject,
 } from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
-import { limitOperations } from "./limit-operations.js";
 import { unreadableError } from "./list-backups.js";
 import { describeDestination, type LabelledSource, openDestination } from "./open-destination.js";
 import { aDestination } from "./options.js";
@@ -94,8 +93,7 @@ export async function replayBackup(
   const { time = Infinity, revision = Infinity, stateDirectory = `${path}.state` } = options;
   const { signal = new AbortController().signal } = options;
   const target = { time, revision };
-  const { objects, bases, next } = await openDestination(source, dependencies)
-    .then((opened) => limitOperations(opened, dependencies.scheduler, signal))
+  const { objects, bases, next } = await openDestination(source, dependencies, signal)
     .then((destination) => findBases(source, destination, options, target))
     .catch((cause: unknown) => {
       signal.throwIfAborted();

@@ -2,7 +2,6 @@ import { sleep } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { BackupHost } from "@octopii/core/embedding";
 import { findNewestHistory, HistoryObjects, listHistories } from "./backup-objects.js";
-import { limitOperations } from "./limit-operations.js";
 import { unreadableError } from "./list-backups.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
@@ -85,8 +84,7 @@ async function openNewestHistory(
   // A volume that is not mounted must not look like a backup without data.
   if (isDirectory(options.destination))
     await fileSystem.stat(options.destination, { mayHang: true });
-  const opened = await openDestination(options, { fileSystem, random });
-  const destination = limitOperations(opened, scheduler, signal);
+  const destination = await openDestination(options, { fileSystem, random, scheduler }, signal);
   const histories = await listHistories(destination);
   const newest = await findNewestHistory(
     destination,

@@ -1,20 +1,42 @@
 import type { BackupMoment } from "@octopii/core/embedding";
 
 /**
- * Stores the immutable objects of a continuous backup. A name is a path such as `12/log/0034`. A
- * call that has not settled when its signal aborts is abandoned, and may be repeated.
+ * Stores a continuous backup: immutable objects, and one head that is replaced conditionally. A
+ * name is a path such as `12/log/0034`. A call that rejects is repeated. A call is abandoned, and
+ * its signal aborts, after a minute in which it has neither settled nor called `onProgress`.
  */
 export interface BackupDestination {
   /** Stores an object atomically and durably. It has at most 8 MiB plus one log entry. */
-  put(name: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>;
+  put(
+    name: string,
+    bytes: Uint8Array,
+    signal?: AbortSignal,
+    onProgress?: () => void,
+  ): Promise<void>;
   /** Resolves to null if the object does not exist. */
-  get(name: string, signal?: AbortSignal): Promise<Uint8Array | null>;
+  get(name: string, signal?: AbortSignal, onProgress?: () => void): Promise<Uint8Array | null>;
   /**
-   * Yields the names in `folder` that follow `after`, in ascending order and without the folder.
+   * Yields the entries of `folder` whose names follow `after`, in ascending order and without the
+   * folder. The root is `""`, and the name of a subfolder ends with a slash. `storedAt` is when an
+   * object was stored, in milliseconds since 1970 on the destination's clock; 0 for a subfolder.
    */
-  list(folder: string, after?: string, signal?: AbortSignal): AsyncIterable<string>;
+  list(
+    folder: string,
+    after?: string,
+    signal?: AbortSignal,
+  ): AsyncIterable<{ readonly name: string; readonly storedAt: number }>;
   /** Succeeds if the object does not exist. */
   delete(name: string, signal?: AbortSignal): Promise<void>;
+  /** Resolves to null if there is no head. `version` changes with the bytes, as an ETag does. */
+  getHead(
+    signal?: AbortSignal,
+  ): Promise<{ readonly bytes: Uint8Array; readonly version: string } | null>;
+  /**
+   * Replaces the head atomically and durably, but only if it has `version`, or if `version` is null
+   * and there is no head.
+   * @returns The new version, or null if another write has changed the head.
+   */
+  putHead(bytes: Uint8Array, version: string | null, signal?: AbortSignal): Promise<string | null>;
 }
 
 /** Where a continuous backup is stored. */

@@ -27,9 +27,9 @@ const minio = findProgram("minio");
 const [user, password] = ["octopii", "not-a-secret"];
 const wait = { timeout: 60_000, interval: 100 };
 
-async function collect(names: AsyncIterable<string>): Promise<string[]> {
+async function collect(names: AsyncIterable<{ name: string }>): Promise<string[]> {
   const all: string[] = [];
-  for await (const name of names) all.push(name);
+  for await (const { name } of names) all.push(name);
   return all;
 }
 

@@ -1,4 +1,4 @@
-import { close, constants, fsync, mkdir, open, readdir, rename, stat, unlink } from "node:fs";
+import { close, constants, fsync, link, mkdir, open, readdir, rename, stat, unlink } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { FileSystem } from "@octopii/interfaces";
@@ -39,6 +39,7 @@ export const nodeFileSystem: FileSystem = {
   },
   readDirectory: async (path) => (await callAsync<string[]>((done) => readdir(path, done))).sort(),
   rename: (from, to) => callAsync((done) => rename(from, to, done)),
+  link: (from, to) => callAsync((done) => link(from, to, done)),
   remove: (path) => callAsync((done) => unlink(path, done)),
   makeDirectory,
   syncDirectory,

@@ -25,12 +25,14 @@ const startsWith = (bytes: Uint8Array, prefix: Buffer): boolean =>
   prefix.equals(bytes.subarray(0, prefix.length));
 
 /**
- * Encrypts each non-empty object if there is a public key, and decrypts the encrypted ones.
+ * Encrypts each non-empty object if there is a public key, and decrypts the encrypted ones. The
+ * head is not encrypted, because a node reads it without the private key.
  * @throws {CoreError} `CONFIGURATION_INVALID` if a key is invalid or the library is not installed.
  */
 export async function withEncryption(
   destination: BackupDestination,
   { publicKey, privateKey }: BackupKeys,
+  signal?: AbortSignal,
 ): Promise<BackupDestination> {
   const encrypt = publicKey === undefined ? markPlain : await createEncrypt(publicKey);
   const decrypt = privateKey === undefined ? refuseEncrypted : await createDecrypt(privateKey);
@@ -40,17 +42,16 @@ export async function withEncryption(
       throw configurationError(["the backup's privateKey does not match its publicKey"]);
     });
   return {
-    async put(name, bytes, signal) {
-      await destination.put(name, bytes.length > 0 ? await encrypt(bytes, signal) : bytes, signal);
+    ...destination,
+    async put(name, bytes) {
+      await destination.put(name, bytes.length > 0 ? await encrypt(bytes, signal) : bytes);
     },
-    async get(name, signal) {
-      const bytes = await destination.get(name, signal);
+    async get(name) {
+      const bytes = await destination.get(name);
       if (bytes === null || !startsWith(bytes, ageMagic)) return bytes;
       if (startsWith(bytes, plainMarker)) return bytes.subarray(plainMarker.length);
       return decrypt(bytes, signal);
     },
-    list: (folder, after, signal) => destination.list(folder, after, signal),
-    delete: (name, signal) => destination.delete(name, signal),
   };
 }
 

@@ -1,11 +1,14 @@
-import { describeCause } from "@octopii/common";
+import { createHash } from "node:crypto";
+import { Readable } from "node:stream";
+import { concatBytes, describeCause, noopLogger } from "@octopii/common";
+import { DestinationError, sliceWithProgress } from "../limit-operations.js";
 import { configurationError } from "../options.js";
 import type { BackupDestination } from "../types.js";
 import { reportMissingPackage } from "./missing-package.js";
 
 const connectionTimeoutMs = 10_000;
-/** Ends a request on a silent connection. A slow transfer may take longer. */
-const socketTimeoutMs = 30_000;
+/** The statuses that a retry does not change: a wrong region, key, policy, bucket or server. */
+const lastingStatuses = [301, 401, 403, 404, 501];
 
 interface S3Location {
   readonly bucket: string;
@@ -46,10 +49,13 @@ async function createClient({ endpoint, region }: S3Location) {
     ...(hasEndpoint && { forcePathStyle: true, region: AWS_REGION || "us-east-1" }),
     ...(endpoint !== undefined && { endpoint }),
     ...(region !== undefined && { region }),
-    // Not every server supports these checksums. The signature already covers an upload's SHA-256.
+    // Not every server supports these checksums. Uploads carry Content-MD5 instead.
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
-    requestHandler: { connectionTimeout: connectionTimeoutMs, socketTimeout: socketTimeoutMs },
+    requestHandler: { connectionTimeout: connectionTimeoutMs },
+    // The SDK cannot retry a streamed upload or a cut download, so `limitOperations` retries all.
+    maxAttempts: 1,
+    logger: noopLogger,
   });
   return { sdk, client };
 }
@@ -64,31 +70,69 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
   const { sdk, client } = await createClient(location);
   const locate = (name: string) => ({ Bucket: bucket, Key: prefix + name });
   const toOptions = (signal: AbortSignal | undefined) => (signal ? { abortSignal: signal } : {});
+  function upload(name: string, bytes: Uint8Array, input: object, signal?: AbortSignal) {
+    // A bucket with Object Lock refuses an upload without a checksum.
+    const checksum = createHash("md5").update(bytes).digest("base64");
+    const headers = { ContentLength: bytes.length, ContentMD5: checksum };
+    const command = new sdk.PutObjectCommand({
+      ...locate(name),
+      ...headers,
+      Body: bytes,
+      ...input,
+    });
+    return client.send(command, toOptions(signal));
+  }
+  async function download(name: string, signal?: AbortSignal, onProgress?: () => void) {
+    try {
+      const response = await client.send(new sdk.GetObjectCommand(locate(name)), toOptions(signal));
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of response.Body as Readable) {
+        chunks.push(chunk);
+        onProgress?.();
+      }
+      return { bytes: concatBytes(chunks), version: response.ETag as string };
+    } catch (error) {
+      // A missing bucket has the status 404 too, but must not look like a missing object.
+      return error instanceof sdk.NoSuchKey ? null : reportFailure("GetObject", name)(error);
+    }
+  }
   return {
-    async put(name, bytes, signal) {
-      const command = new sdk.PutObjectCommand({ ...locate(name), Body: bytes });
-      await client.send(command, toOptions(signal)).catch(reportFailure("PutObject", name));
+    async put(name, bytes, signal, onProgress) {
+      const body = Readable.from(sliceWithProgress(bytes, onProgress), { objectMode: false });
+      await upload(name, bytes, { Body: body }, signal).catch(reportFailure("PutObject", name));
     },
-    async get(name, signal) {
+    get: async (...request) => (await download(...request))?.bytes ?? null,
+    getHead: (signal) => download("head", signal),
+    async putHead(bytes, version, signal) {
+      const condition = version === null ? { IfNoneMatch: "*" } : { IfMatch: version };
       try {
-        const command = new sdk.GetObjectCommand(locate(name));
-        const { Body: body } = await client.send(command, toOptions(signal));
-        return (await body?.transformToByteArray()) ?? new Uint8Array(0);
+        return (await upload("head", bytes, condition, signal)).ETag as string;
       } catch (error) {
-        // A missing bucket has the status 404 too, but must not look like a missing object.
-        return error instanceof sdk.NoSuchKey ? null : reportFailure("GetObject", name)(error);
+        const hasChanged = ["PreconditionFailed", "NoSuchKey"].includes(Object(error).name);
+        return hasChanged ? null : reportFailure("PutObject", "head")(error);
       }
     },
     async *list(folder, after, signal) {
-      const start = `${prefix}${folder}/`;
+      const start = prefix + (folder && `${folder}/`);
       const request = { Bucket: bucket, Prefix: start, Delimiter: "/" };
       let position: object = after ? { StartAfter: start + after } : {};
       for (;;) {
         const page = await client
           .send(new sdk.ListObjectsV2Command({ ...request, ...position }), toOptions(signal))
           .catch(reportFailure("ListObjectsV2", folder));
-        for (const { Key: key = start } of page.Contents ?? [])
-          if (key !== start) yield key.slice(start.length);
+        yield* [...(page.Contents ?? []), ...(page.CommonPrefixes ?? [])]
+          .map(
+            (entry: {
+              Key?: string | undefined;
+              Prefix?: string | undefined;
+              LastModified?: Date | undefined;
+            }) => ({
+              name: (entry.Key ?? entry.Prefix ?? "").slice(start.length),
+              storedAt: Number(entry.LastModified ?? 0),
+            }),
+          )
+          .filter(({ name }) => name > (after ?? ""))
+          .sort((one, other) => (one.name < other.name ? -1 : 1));
         if (!page.NextContinuationToken) return;
         position = { ContinuationToken: page.NextContinuationToken };
       }
@@ -106,6 +150,11 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
 const reportFailure =
   (operation: string, name: string) =>
   (cause: unknown): never => {
-    const reason = `${Object(cause).name}: ${describeCause(cause)}`;
-    throw new Error(`S3 ${operation} of ${name} failed with ${reason}`, { cause });
+    const { name: code, $metadata: response } = Object(cause);
+    // The SDK corrects a wrong clock for the next request.
+    const isLasting =
+      code === "CredentialsProviderError" ||
+      (lastingStatuses.includes(response?.httpStatusCode) && !response.clockSkewCorrected);
+    const message = `S3 ${operation} of ${name} failed with ${code}: ${describeCause(cause)}`;
+    throw new (isLasting ? DestinationError : Error)(message, { cause });
   };

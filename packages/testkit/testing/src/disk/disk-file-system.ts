@@ -65,6 +65,10 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
     return this.run("rename", from, () => this.disk.namespace.rename(from, to));
   }
 
+  link(from: string, to: string): Promise<void> {
+    return this.run("rename", from, () => this.disk.namespace.link(from, to));
+  }
+
   remove(path: string): Promise<void> {
     return this.run("remove", path, () => this.disk.namespace.remove(path));
   }

@@ -1,0 +1,134 @@
+import { crc32 } from "node:zlib";
+import { getErrorCode, getParentDirectory, ifMissing } from "@octopii/common";
+import { writeFile } from "@octopii/core/embedding";
+import type { FileStats, FileSystem, Random } from "@octopii/interfaces";
+import { sliceWithProgress } from "./limit-operations.js";
+import type { BackupDestination } from "./types.js";
+
+export interface DirectoryDependencies {
+  readonly fileSystem: FileSystem;
+  readonly random: Random;
+  /** Throws unless `bytes` more may be written to a directory. */
+  readonly expectSpace?: (directory: string, bytes: number) => Promise<void>;
+}
+
+const getHeadName = (number: number): string => `head/${String(number).padStart(16, "0")}`;
+
+/** The checksum tells apart two directories at one path, such as a mount point and its share. */
+const getVersion = (number: number, bytes: Uint8Array): string => `${number}-${crc32(bytes)}`;
+
+/**
+ * Stores each object as a file, and the head as the file with the highest number in `head/`. Only a
+ * write creates the directory.
+ */
+export class DirectoryDestination implements BackupDestination {
+  readonly #root: string;
+  readonly #dependencies: DirectoryDependencies;
+
+  constructor(root: string, dependencies: DirectoryDependencies) {
+    this.#root = root;
+    this.#dependencies = dependencies;
+  }
+
+  async put(
+    name: string,
+    bytes: Uint8Array,
+    _?: AbortSignal,
+    onProgress?: () => void,
+  ): Promise<void> {
+    const path = `${this.#root}/${name}`;
+    const folder = getParentDirectory(path) as string;
+    await this.#makeDirectory(folder);
+    await this.#dependencies.expectSpace?.(folder, bytes.length);
+    await writeFile(sliceWithProgress(bytes, onProgress), path, this.#dependencies);
+  }
+
+  async get(name: string, _?: AbortSignal, onProgress?: () => void): Promise<Uint8Array | null> {
+    const file = await this.#dependencies.fileSystem
+      .open(`${this.#root}/${name}`, { mode: "read", mayHang: true })
+      .catch(ifMissing(null));
+    if (file === null) return null;
+    try {
+      const bytes = new Uint8Array(await file.size());
+      let length = 0;
+      for (const slice of sliceWithProgress(bytes, onProgress))
+        length += await file.read(slice, length);
+      return bytes.subarray(0, length);
+    } finally {
+      await file.close();
+    }
+  }
+
+  async *list(folder: string, after = ""): ReturnType<BackupDestination["list"]> {
+    for (const name of await this.#readFolder(folder)) {
+      const stats = name > after ? await this.#stat(`${this.#root}/${folder}/${name}`) : null;
+      if (stats?.isFile) yield { name, storedAt: Math.floor(stats.modifiedAtMs) };
+      else if (stats !== null && `${name}/` !== after) yield { name: `${name}/`, storedAt: 0 };
+    }
+  }
+
+  delete(name: string): Promise<void> {
+    return this.#dependencies.fileSystem
+      .remove(`${this.#root}/${name}`)
+      .catch(ifMissing(undefined));
+  }
+
+  async getHead(): ReturnType<BackupDestination["getHead"]> {
+    const number = findHighest(await this.#readFolder("head"));
+    if (number === 0) return null;
+    const bytes = await this.get(getHeadName(number));
+    // The error causes a retry, which finds the file that has replaced this one.
+    if (bytes === null) throw new Error(`${getHeadName(number)} was removed while it was read`);
+    return { bytes, version: getVersion(number, bytes) };
+  }
+
+  async putHead(bytes: Uint8Array, version: string | null): Promise<string | null> {
+    const { fileSystem, random } = this.#dependencies;
+    if (((await this.getHead())?.version ?? null) !== version) return null;
+    const number = Number.parseInt(version ?? "0", 10) + 1;
+    const name = getHeadName(number);
+    const temporary = `${name}.${random.uint32()}`;
+    try {
+      await this.put(temporary, bytes);
+      await fileSystem.link(`${this.#root}/${temporary}`, `${this.#root}/${name}`);
+    } catch (error) {
+      // Another writer has taken the number, or has gone further and removed the temporary file.
+      if (["EEXIST", "ENOENT"].includes(String(getErrorCode(error)))) return null;
+      throw error;
+    } finally {
+      await this.delete(temporary);
+    }
+    await fileSystem.syncDirectory(`${this.#root}/head`);
+    // A slow writer can link a number that has been removed, but then a higher one exists.
+    const names = await this.#readFolder("head");
+    if (findHighest(names) !== number) return null;
+    // An old head must not become current again if the newest file is lost.
+    for (const old of names)
+      if (Number.parseInt(old, 10) < number) await this.delete(`head/${old}`);
+    return getVersion(number, bytes);
+  }
+
+  async #readFolder(folder: string): Promise<string[]> {
+    const path = `${this.#root}/${folder}`;
+    return (await this.#stat(path)) ? this.#dependencies.fileSystem.readDirectory(path) : [];
+  }
+
+  /** Comes first, because only `stat` can wait for a hung mount without blocking the node's log. */
+  #stat(path: string): Promise<FileStats | null> {
+    return this.#dependencies.fileSystem.stat(path, { mayHang: true }).catch(ifMissing(null));
+  }
+
+  /** Creates a directory and its missing parents durably. */
+  async #makeDirectory(path: string): Promise<void> {
+    const { fileSystem } = this.#dependencies;
+    const parent = getParentDirectory(path);
+    if (await this.#stat(path)) return;
+    if (parent !== null) await this.#makeDirectory(parent);
+    await fileSystem.makeDirectory(path);
+    await fileSystem.syncDirectory(parent ?? ".");
+  }
+}
+
+/** Returns the highest number in a sorted listing of `head/`, or 0 if it has none. */
+const findHighest = (names: readonly string[]): number =>
+  Number(names.findLast((name) => /^\d{16}$/.test(name)) ?? 0);
