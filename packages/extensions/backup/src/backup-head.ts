@@ -31,6 +31,13 @@ export interface BackupHead extends HistoryEnd {
     readonly time: number;
     readonly revision: number;
   } | null;
+  /** The newest snapshot, and the size of the log objects that were written after it. */
+  readonly snapshot: {
+    readonly index: number;
+    readonly time: number;
+    readonly bytes: number;
+    readonly logBytes: number;
+  } | null;
   /**
    * Identifies the writer's log: the nonce of its term, and an index in that term which no object
    * exceeds. Only a cluster with that nonce and that entry continues the history.
@@ -58,7 +65,8 @@ export function encodeHead(head: BackupHead): Uint8Array {
 /** @throws if the head is damaged, or has another format. */
 export function decodeHead(bytes: Uint8Array): BackupHead {
   const [json = "", checksum] = new TextDecoder().decode(bytes).split("\n");
-  if (checksum !== String(crc32(json))) throw new Error("the checksum of its head does not match");
+  if (checksum !== String(crc32(json)))
+    throw new Error("its head is damaged. Delete the head, and then restore or claim the backup");
   const { format, ...head } = JSON.parse(json) as BackupHead & { format: number };
   if (format !== headFormat)
     throw new Error(`its head has format ${format}, but this release reads format ${headFormat}`);
@@ -88,6 +96,7 @@ export function createHead(
     last: 0,
     completeAt: 0,
     position: null,
+    snapshot: null,
     ageMs: 0,
     writes: (old?.writes ?? 0) + 1,
   };
@@ -112,7 +121,9 @@ export function selectLinked<Item extends Link>(
   objects: readonly Item[],
   last: number | null,
 ): Item[] {
-  const successors = Map.groupBy(objects, ({ previous }) => previous);
+  const successors = new Map<number, Item[]>();
+  for (const one of objects)
+    successors.set(one.previous, [...(successors.get(one.previous) ?? []), one]);
   // The owner may have continued since the head was read.
   const later = new Set(last === null ? [] : successors.get(last));
   for (const { id } of later) for (const next of successors.get(id) ?? []) later.add(next);
