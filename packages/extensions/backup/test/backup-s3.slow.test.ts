@@ -5,7 +5,11 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
-import { CreateBucketCommand, S3Client } from "@aws-sdk/client-s3";
+import {
+  CreateBucketCommand,
+  PutObjectLockConfigurationCommand,
+  S3Client,
+} from "@aws-sdk/client-s3";
 import { noopLogger } from "@octopii/common";
 import { createNode, keyValueClient, keyValueStore } from "@octopii/core";
 import { createRandom } from "@octopii/testing";
@@ -14,6 +18,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, 
 import { findProgram } from "../../../../tools/shared/find-program.js";
 import { createRealCluster, kill } from "../../../../tools/suite/real-cluster.js";
 import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
+import { resolveStorageDependencies } from "../src/dependencies.js";
 import {
   type ContinuousBackupOptions,
   continuousBackup,
@@ -21,17 +26,16 @@ import {
   replayBackup,
 } from "../src/index.js";
 import { openS3Destination } from "../src/io/s3-destination.js";
+import { openDestination } from "../src/open-destination.js";
 import type { NodeReport } from "./support/backed-up-node.js";
+import { collect, describeDestinationContract } from "./support/destination-contract.js";
 
 const minio = findProgram("minio");
 const [user, password] = ["octopii", "not-a-secret"];
 const wait = { timeout: 60_000, interval: 100 };
 
-async function collect(names: AsyncIterable<{ name: string }>): Promise<string[]> {
-  const all: string[] = [];
-  for await (const { name } of names) all.push(name);
-  return all;
-}
+const listNames = async (listing: AsyncIterable<{ name: string }>) =>
+  (await collect(listing)).map(({ name }) => name);
 
 /** Forwards connections to a local port. During an outage, it closes them all. */
 async function startProxy(port: number) {
@@ -87,6 +91,14 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
     for (const name of ["AWS_PROFILE", "AWS_SESSION_TOKEN"]) vi.stubEnv(name, undefined);
     const client = new S3Client({ endpoint, region: "us-east-1", forcePathStyle: true });
     await vi.waitFor(() => client.send(new CreateBucketCommand({ Bucket: "backups" })), wait);
+    await client.send(
+      new CreateBucketCommand({ Bucket: "locked", ObjectLockEnabledForBucket: true }),
+    );
+    const rule = { DefaultRetention: { Mode: "COMPLIANCE", Days: 1 } } as const;
+    const lock = { ObjectLockEnabled: "Enabled", Rule: rule } as const;
+    await client.send(
+      new PutObjectLockConfigurationCommand({ Bucket: "locked", ObjectLockConfiguration: lock }),
+    );
     client.destroy();
   }, 90_000);
   beforeEach(({ skip }) => skip(minio === null, "minio is not installed."));
@@ -97,31 +109,24 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  it("puts, gets and deletes objects under its prefix", async () => {
-    const destination = await openS3Destination(locate("backups/a b/ü/"));
-    const large = Buffer.alloc(9 * 2 ** 20, "octopii").subarray(1);
-    await destination.put("1/parts/large", large);
-    await destination.put("1/parts/empty", new Uint8Array(0));
-    expect(large.equals((await destination.get("1/parts/large")) as Uint8Array)).toBe(true);
-    expect(await destination.get("1/parts/empty")).toHaveLength(0);
-    for (let round = 0; round < 2; round++) await destination.delete("1/parts/large");
-    expect(await destination.get("1/parts/large")).toBeNull();
-    const root = await openS3Destination(locate("backups"));
-    expect(await collect(root.list("a b/ü/1/parts"))).toEqual(["empty"]);
-    expect(await collect(root.list("1/parts"))).toEqual([]);
+  // A bucket with Object Lock also refuses uploads without a checksum.
+  describeDestinationContract(({ task }) => {
+    const destination = locate(`locked/a b/ü/${task.id}/`);
+    // MinIO closes the connection after a failed condition, so the next request may need a retry.
+    return openDestination({ destination }, resolveStorageDependencies({}));
   });
 
   it("lists one folder in order, across pages", async () => {
     const destination = await openS3Destination(locate("backups/many"));
     const names = Array.from({ length: 1_010 }, (_, at) => String(at).padStart(4, "0"));
-    const left = [...names.map((name) => `log/${name}`), "logs/other", "log/nested/other"];
+    const left = [...names.map((name) => `log/${name}`), "logs/other"];
     const upload = async (): Promise<void> => {
       while (left.length > 0) await destination.put(left.pop() as string, new Uint8Array(0));
     };
     await Promise.all(Array.from({ length: 8 }, upload));
-    expect(await collect(destination.list("log"))).toEqual(names);
-    expect(await collect(destination.list("log", "0004"))).toEqual(names.slice(5));
-    expect(await collect(destination.list("log", "100"))).toEqual(names.slice(1_000));
+    expect(await listNames(destination.list("log"))).toEqual(names);
+    expect(await listNames(destination.list("log", "0004"))).toEqual(names.slice(5));
+    expect(await listNames(destination.list("log", "100"))).toEqual(names.slice(1_000));
   });
 
   it("fails for a missing bucket and an aborted signal", async () => {

@@ -104,6 +104,8 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
     get: async (...request) => (await download(...request))?.bytes ?? null,
     getHead: (signal) => download("head", signal),
     async putHead(bytes, version, signal) {
+      // Some releases of MinIO ignore If-Match if the object does not exist.
+      if (version !== null && (await download("head", signal)) === null) return null;
       const condition = version === null ? { IfNoneMatch: "*" } : { IfMatch: version };
       try {
         return (await upload("head", bytes, condition, signal)).ETag as string;
