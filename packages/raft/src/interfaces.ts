@@ -166,8 +166,9 @@ export interface StateMachine<Result> {
    * the live state. If it returns a {@link SnapshotView}, the capture ends at once. The node either
    * reads to the end or calls the iterator's `return`.
    * @param signal - aborts when the snapshot has ended or failed. Commands are then applied again.
+   * @param isCopy - true for `copySnapshot`, whose result does not become the node's snapshot.
    */
-  snapshot?(signal?: AbortSignal): SnapshotSource | Promise<SnapshotSource>;
+  snapshot?(signal?: AbortSignal, isCopy?: boolean): SnapshotSource | Promise<SnapshotSource>;
   /**
    * Replaces the whole state with a snapshot. Chunk boundaries may differ from those written. A
    * restore that consumes no chunk for `stallTimeouts` is reported as stalled.

@@ -1,11 +1,12 @@
-import { getErrorCode, getErrorMessage, getParentDirectory } from "@octopii/common";
+import { getErrorCode, getErrorMessage, getParentDirectory, orAborted } from "@octopii/common";
 import type { RpcRouter } from "@octopii/rpc";
 import { type BackupMessages, writeBackup } from "../client/write-backup.js";
 import type { Settings } from "../components/components.js";
-import { expectSpaceForFile } from "../disk/expect-space.js";
+import { expectSpaceForFile, expectSpaceForSnapshot } from "../disk/expect-space.js";
 import { toCallerError, toRpcError } from "../protocol/error-mapping.js";
 import { backupMethod, historyMethod } from "../protocol/methods.js";
-import { type RetryContext, RetryState } from "../protocol/retry.js";
+import { maxCallTimeoutMs, type RetryContext, RetryState } from "../protocol/retry.js";
+import type { EncodedBackup } from "../recovery/backup-format.js";
 import { readIndexForClient } from "../replication/read-index.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions } from "../types/call-options.js";
@@ -13,8 +14,8 @@ import { CoreError, isCoreError } from "../types/errors.js";
 import { type BackupParts, type BackupSettings, createBackedUpNode } from "./backed-up-node.js";
 import {
   confirmationTimeoutMs,
+  copyGroup,
   openSnapshotBackup,
-  takeSnapshot,
   waitForConfirmation,
 } from "./snapshot-backup.js";
 
@@ -34,6 +35,10 @@ const maxAttempts = 3;
 export class NodeBackups {
   readonly #context: Context;
   readonly #deps: NodeBackupsDependencies;
+  /** The temporary snapshot that is being written. Concurrent backups share it. */
+  #copying: Promise<number> | null = null;
+  /** The calls that are writing a temporary snapshot, or have yet to open one. */
+  #holders = 0;
 
   constructor(context: Context, deps: NodeBackupsDependencies) {
     this.#context = context;
@@ -101,15 +106,21 @@ export class NodeBackups {
     for (let attempt = 1; !hasStarted; attempt++) {
       try {
         const running = this.#deps.expectReady();
-        const index = await takeSnapshot(context, running, signal);
-        const { info, chunks } = await openSnapshotBackup(context, running, { index, time });
-        for await (const chunk of chunks) {
-          // The file is open now, so a newer snapshot cannot remove it during the wait.
-          if (!hasStarted) await this.#expectConfirmed(index, signal);
-          this.#deps.expectReady();
-          if (!hasStarted) yield info;
+        const { info, chunks, first } = await this.#holdCopies(running, async () => {
+          const backup = await this.#open(running, time, signal);
+          // The first chunk opens the file, which then stays until `chunks` is closed.
+          return { ...backup, first: await backup.chunks.next() };
+        });
+        try {
+          await this.#expectConfirmed(info.index, signal);
           hasStarted = true;
-          yield chunk;
+          yield info;
+          for (let next = first; next.done !== true; next = await chunks.next()) {
+            this.#deps.expectReady();
+            yield next.value;
+          }
+        } finally {
+          await chunks.return?.();
         }
       } catch (error) {
         signal?.throwIfAborted();
@@ -120,6 +131,43 @@ export class NodeBackups {
         const message = `Node ${config.id} could not read its snapshot for the backup: ${getErrorMessage(cause)}`;
         throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
       }
+    }
+  }
+
+  /**
+   * Opens a snapshot of everything that has been applied. A new one is only temporary: as the
+   * node's own, it would compact the log, from which an operator may need to undo a mistake.
+   */
+  async #open(running: BackupParts, time: number, signal?: AbortSignal): Promise<EncodedBackup> {
+    const context = this.#context;
+    const { raft } = running.group;
+    const { appliedIndex, snapshotIndex } = raft.status();
+    if (snapshotIndex >= appliedIndex)
+      return openSnapshotBackup(context, running, { index: snapshotIndex, time });
+    let index = 0;
+    // The call may join a snapshot that began before the last write.
+    while (index < appliedIndex) {
+      this.#copying ??= this.#holdCopies(running, async () => {
+        await expectSpaceForSnapshot(context, running);
+        return (await raft.copySnapshot(copyGroup, { timeoutMs: maxCallTimeoutMs })).index;
+      }).finally(() => {
+        this.#copying = null;
+      });
+      index = await (signal ? orAborted(this.#copying, signal) : this.#copying);
+    }
+    return openSnapshotBackup(context, running, { index, time }, copyGroup);
+  }
+
+  /** Keeps the temporary snapshots during `work`. The last call to finish removes them. */
+  async #holdCopies<Result>(
+    { snapshots }: BackupParts,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    this.#holders++;
+    try {
+      return await work();
+    } finally {
+      if (--this.#holders === 0) await snapshots.removeBelow(copyGroup, Infinity);
     }
   }
 

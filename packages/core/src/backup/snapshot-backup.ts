@@ -16,6 +16,9 @@ export interface SnapshotParts extends SpaceParts, Pick<Components, "retryTimers
   readonly stateChecker: StateChecker;
 }
 
+/** The group of the snapshot storage that holds the temporary snapshots of backups. */
+export const copyGroup = 1;
+
 /** Members exchange hashes once a second. */
 export const confirmationTimeoutMs = 5_000;
 
@@ -44,14 +47,15 @@ export async function openSnapshotBackup(
   { config, dependencies }: SnapshotSettings,
   { snapshots }: SnapshotParts,
   { index, time }: Pick<BackupMoment, "index" | "time">,
+  group = 0,
 ): Promise<EncodedBackup> {
   const stateMachine = dependencies.stateMachine.name ?? null;
-  const listed = await snapshots.list(0);
-  const fileBytes = await snapshots.getFileBytes(0, index);
+  const listed = await snapshots.list(group);
+  const fileBytes = await snapshots.getFileBytes(group, index);
   const metadata = listed.find((one) => one.index === index);
   if (metadata === undefined) throw new Error(`the snapshot at entry ${index} has been replaced`);
   const manifest = { cluster: config.cluster, stateMachine, createdAt: time };
-  return encodeBackup(manifest, metadata, { fileBytes, chunks: snapshots.read(0, index) });
+  return encodeBackup(manifest, metadata, { fileBytes, chunks: snapshots.read(group, index) });
 }
 
 /** Encodes the oldest state that the node's log continues as a backup. */

@@ -5,6 +5,7 @@ import type { FileSnapshotStorage } from "@octopii/raft-server";
 import { Peers, TransportPeerNetwork } from "@octopii/raft-server/internal";
 import { createRpc, type Rpc } from "@octopii/rpc";
 import type { Walrus } from "@octopii/walrus";
+import { copyGroup } from "../backup/snapshot-backup.js";
 import { Bootstrapper } from "../components/bootstrapper.js";
 import {
   createDataDirectory,
@@ -203,6 +204,8 @@ async function openGroup(
   const { config, dependencies, events } = context;
   const { stateMachine, clock, scheduler, random, logger, onEvent } = dependencies;
   await snapshots.prepare();
+  // A crash may have interrupted a backup.
+  await snapshots.removeBelow(copyGroup, Infinity);
   const host = {
     wal,
     snapshots: context.recorders.measureSnapshots(snapshots),

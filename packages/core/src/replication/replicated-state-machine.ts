@@ -225,7 +225,7 @@ export class ReplicatedStateMachine {
     if (this.#machine.snapshot === undefined || this.#machine.restore === undefined) return machine;
     return {
       ...machine,
-      snapshot: (signal) => this.#snapshot(this.#machine as Restorable, signal),
+      snapshot: (signal, isCopy) => this.#snapshot(this.#machine as Restorable, signal, isCopy),
       restore: (chunks) => this.damage.preempt(() => this.#install(chunks)),
     };
   }
@@ -359,11 +359,15 @@ export class ReplicatedStateMachine {
   }
 
   /** Raft applies nothing until the capture has ended, or `signal` has aborted. */
-  #snapshot(machine: Restorable, signal?: AbortSignal): SnapshotSource | Promise<SnapshotSource> {
+  #snapshot(
+    machine: Restorable,
+    signal?: AbortSignal,
+    isCopy?: boolean,
+  ): SnapshotSource | Promise<SnapshotSource> {
     this.expectWorking();
     const damaged = this.damage.signal;
     const head = this.#encodeOwnState();
-    this.#checkpointer?.beginSnapshot();
+    if (!isCopy) this.#checkpointer?.beginSnapshot();
     const flushed = machine.persistence?.concurrent ? undefined : this.#checkpointer?.flush();
     const captured = andThen(flushed, () => {
       signal?.throwIfAborted();

@@ -30,6 +30,61 @@ async function start(options: Partial<NodeOptions> = {}) {
   return { cluster, world, run, getHost, leaveFree };
 }
 
+describe("the snapshot of a backup", () => {
+  const startSlowly = async () => {
+    const started = await start({ trailingEntries: 0, snapshotBytesPerSecond: dataBytes });
+    const { cluster, run, getHost } = started;
+    const snapshotIndex = await run(cluster.node(1).snapshot());
+    const listFiles = () => run(getHost().fileSystem.readDirectory("/data/snapshots"));
+    await cluster.write(2);
+    return {
+      ...started,
+      node: cluster.node(1),
+      snapshotIndex,
+      listFiles,
+      files: await listFiles(),
+    };
+  };
+
+  it("compacts nothing, and is removed even if its caller has aborted", async () => {
+    const { cluster, world, run, node, snapshotIndex, listFiles, files } = await startSlowly();
+    const first = node.backup(new WritableStream());
+    await world.runFor(100);
+    await cluster.write(1);
+    const { appliedIndex } = node.status();
+    const [, second] = await run(Promise.all([first, node.backup(new WritableStream())]));
+    expect(second.index).toBe(appliedIndex);
+    const controller = new AbortController();
+    const aborted = node.backup(new WritableStream(), { signal: controller.signal });
+    await world.runFor(100);
+    controller.abort();
+    await expect(run(aborted)).rejects.toThrow();
+    await world.runFor(2_000);
+    expect(node.status().snapshotIndex).toBe(snapshotIndex);
+    expect(await listFiles()).toEqual(files);
+  });
+
+  it("only delays the node's own snapshot", async () => {
+    const { world, run, node } = await startSlowly();
+    const backup = node.backup(new WritableStream());
+    await world.runFor(100);
+    const [{ index }] = await run(Promise.all([backup, node.snapshot()]));
+    await world.runFor(100);
+    expect(node.status().snapshotIndex).toBe(index);
+  });
+
+  it("is removed after a crash", async () => {
+    const { cluster, world, node, getHost, listFiles, files } = await startSlowly();
+    node.backup(new WritableStream()).catch(() => undefined);
+    await world.runFor(500);
+    expect(await listFiles()).toHaveLength(2);
+    await cluster.run(getHost().fileSystem.syncDirectory("/data/snapshots"));
+    cluster.crash(1);
+    await cluster.start(1);
+    expect(await listFiles()).toEqual(files);
+  });
+});
+
 describe("a backup on a low data volume", () => {
   it("takes no snapshot that would nearly fill it, but streams one that fits", async () => {
     const { cluster, run, leaveFree } = await start({ minFreeBytes: 200_000 });
@@ -42,6 +97,8 @@ describe("a backup on a low data volume", () => {
     expect(node.status().snapshotIndex).toBe(0);
     await leaveFree(dataBytes * 2);
     await run(node.backup(new WritableStream()));
+    // The node's own snapshot needs no copy while it is current.
+    await run(node.snapshot());
     await leaveFree(150_000);
     await run(node.backup(new WritableStream()));
   });

@@ -246,6 +246,7 @@ describe("a restore", () => {
 
   it("rejects a truncated, corrupt or foreign file before it writes anything", async () => {
     const { cluster, run, leader, take, createHost } = await start();
+    await run(leader.snapshot());
     const backup = await take();
     const snapshots = [...cluster.image(leader.id)].filter(([path]) =>
       path.includes("/snapshots/"),

@@ -156,8 +156,12 @@ it("replays from a snapshot, and names the oldest moment after a compaction", as
   await replaceNode("compacted", { trailingEntries: 0 });
   await write("counts", [1, 1]);
   const oldest = await write("counts", [1, 2]);
-  await app.node.backup(join(directory, "file"));
+  await app.node.cluster.snapshot();
   await write("counts", [1, 3]);
+  // Commands that only read compact nothing.
+  await octopii("backup", join(directory, "file"), ...app.admin);
+  await write("counts", [1, 4]);
+  expect(await data("export -")).toMatchObject({ code: 0 });
   expect((await data(`get counts 1 --at-revision ${oldest}`)).stdout).toBe("2\n");
   for (const moment of [`--at-revision ${oldest - 1}`, "--at 2001-01-01T00:00Z"])
     expect((await data(`get counts 1 ${moment}`)).stderr).toContain(`with revision ${oldest} at`);

@@ -41,12 +41,15 @@ it("restores a backup into LMDB, and resumes from it after a restart", {
     try {
       const result = await node.commands.add();
       if (isBackedUp) await node.backup(createWriteStream(path));
+      // Neither the backup nor a restart after it compacts the old node's log.
+      if (name === "old") expect(node.cluster.status().snapshotIndex).toBe(0);
       return result;
     } finally {
       await node.close();
     }
   };
   await add("old", true);
+  await add("old");
   await add("old");
   await restoreNode(store, path, getOptions("new"));
   const { count, revision } = await add("new");

@@ -39,8 +39,8 @@ export async function addAddressBook<Result>(
           book.applyChanges([entry]);
       return point;
     },
-    snapshot: (signal) =>
-      andThen(machine.snapshot?.(signal) as SnapshotSource, (source): SnapshotSource => {
+    snapshot: (signal, isCopy) =>
+      andThen(machine.snapshot?.(signal, isCopy) as SnapshotSource, (source): SnapshotSource => {
         if (isIterable(source)) return prepend(book.encode(), source);
         return { chunks: prepend(book.encode(), source.chunks), release: () => source.release?.() };
       }),

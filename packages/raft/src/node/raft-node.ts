@@ -15,7 +15,7 @@ import {
 import { isNodeId } from "../configuration/validate.js";
 import type { ChangeRequest, RaftStatus } from "../core/input-output.js";
 import { RaftError } from "../errors.js";
-import type { Index, SnapshotMetadata } from "../types.js";
+import type { GroupId, Index, SnapshotMetadata } from "../types.js";
 import {
   busy,
   entryTooLarge,
@@ -258,6 +258,15 @@ export class RaftNode<Result> {
     return this.#wait<SnapshotMetadata>(options, (waiter) =>
       this.#context.snapshotCalls.add(waiter, dropTrailing),
     );
+  }
+
+  /**
+   * Writes a snapshot of the applied state to an unused `group` of the snapshot storage, for a
+   * backup. The node keeps its log and its own snapshots. The caller must remove the copy.
+   * @throws {RaftError} as {@link snapshot}.
+   */
+  copySnapshot(group: GroupId, options: WaitOptions = {}): Promise<SnapshotMetadata> {
+    return this.#wait(options, (waiter) => this.#context.snapshotCalls.addCopy(waiter, group));
   }
 
   /**

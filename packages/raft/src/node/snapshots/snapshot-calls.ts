@@ -1,5 +1,5 @@
 import type { Logger } from "@octopii/interfaces";
-import type { SnapshotMetadata } from "../../types.js";
+import type { GroupId, SnapshotMetadata } from "../../types.js";
 import { snapshotFailed, timeoutError } from "../call-errors.js";
 import type { Waiter } from "../calls/waiter.js";
 import type { Snapshots } from "./snapshots.js";
@@ -13,6 +13,9 @@ export class SnapshotCalls {
   #waiting: Waiter<SnapshotMetadata>[] = [];
   /** Calls whose snapshot is in progress. */
   #inProgress: Waiter<SnapshotMetadata>[] = [];
+  /** Copies that have not started. Their waiters are also in `#inProgress`. */
+  #copies: { readonly waiter: Waiter<SnapshotMetadata>; readonly group: GroupId }[] = [];
+  #isCopying = false;
   #isDue = false;
   #isStopped = false;
 
@@ -39,6 +42,13 @@ export class SnapshotCalls {
     else this.#waiting.push(waiter);
   }
 
+  addCopy(waiter: Waiter<SnapshotMetadata>, group: GroupId): void {
+    if (this.#snapshots === null)
+      return waiter.reject(snapshotFailed("this node has no snapshot storage"));
+    this.#copies.push({ waiter, group });
+    this.#inProgress.push(waiter);
+  }
+
   /** Requests a snapshot that no caller waits for. */
   due(): void {
     this.#isDue = true;
@@ -50,7 +60,11 @@ export class SnapshotCalls {
    * @param describe - returns the snapshot's metadata, or null if none can be taken now.
    */
   beginIfWanted(describe: () => SnapshotMetadata | null): void {
-    if (this.#snapshots === null || (this.#waiting.length === 0 && !this.#isDue)) return;
+    // A state machine is never asked for two snapshots at once. The turn of a later tick retries.
+    if (this.#snapshots === null || this.#isCopying) return;
+    if (this.#copies.length > 0 && !this.#snapshots.isTaking)
+      return this.#beginCopy(this.#snapshots, describe());
+    if (this.#waiting.length === 0 && !this.#isDue) return;
     const metadata = describe();
     if (metadata === null) return this.#nothingToTake();
     const waiters = this.#waiting;
@@ -72,6 +86,21 @@ export class SnapshotCalls {
     );
   }
 
+  #beginCopy(snapshots: Snapshots, metadata: SnapshotMetadata | null): void {
+    const next = metadata && this.#copies.shift();
+    if (!next) return;
+    this.#isCopying = true;
+    void snapshots
+      .copy(metadata, next.group)
+      .finally(() => {
+        this.#isCopying = false;
+      })
+      .then(
+        (copied) => next.waiter.resolve(copied),
+        (error: unknown) => next.waiter.reject(error),
+      );
+  }
+
   #nothingToTake(): void {
     // An automatic snapshot waits until one can be taken.
     if (this.#isDue) return;
@@ -90,6 +119,7 @@ export class SnapshotCalls {
     this.#inProgress = this.#inProgress.filter(
       (waiter) => !waiter.expire(now, () => timeoutError("snapshot")),
     );
+    this.#copies = this.#copies.filter(({ waiter }) => this.#inProgress.includes(waiter));
   }
 
   /** Called once, when the node stops. */

@@ -73,9 +73,13 @@ export class SnapshotContext {
    * Creates a writer unless `signal` aborts first. A writer that arrives late is aborted, and
    * `stop` waits for that.
    */
-  async create(metadata: SnapshotMetadata, signal: AbortSignal): Promise<SnapshotWriter> {
+  async create(
+    metadata: SnapshotMetadata,
+    signal: AbortSignal,
+    group: GroupId = this.dependencies.group,
+  ): Promise<SnapshotWriter> {
     signal.throwIfAborted();
-    const created = this.dependencies.storage.create(this.dependencies.group, metadata);
+    const created = this.dependencies.storage.create(group, metadata);
     try {
       return await orAborted(created, signal);
     } catch (error) {

@@ -5,7 +5,13 @@ import type { SnapshotReport } from "../../core/input-output.js";
 import type { SnapshotSource, SnapshotView, SnapshotWriter } from "../../interfaces.js";
 import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
 import type { TraceEvent } from "../../trace.js";
-import { type Entry, entryMemoryBytes, type Index, type SnapshotMetadata } from "../../types.js";
+import {
+  type Entry,
+  entryMemoryBytes,
+  type GroupId,
+  type Index,
+  type SnapshotMetadata,
+} from "../../types.js";
 import { eagerIterator, untilAborted, yieldPeriodically } from "../async-iterables.js";
 import { snapshotFailed } from "../call-errors.js";
 import type { RaftNodeConfig } from "../node-options.js";
@@ -160,6 +166,15 @@ export class Snapshots {
     return taking;
   }
 
+  get isTaking(): boolean {
+    return this.#taking !== null;
+  }
+
+  /** Like {@link take}, but stores the snapshot in another group, and records nothing. */
+  copy(metadata: SnapshotMetadata, group: GroupId): Promise<SnapshotMetadata> {
+    return this.#context.track(this.#takeNow(metadata, group));
+  }
+
   /**
    * Frees the disk of what the next snapshot would make obsolete anyway and the last one covers: a
    * large trailing log, and snapshots that a crash has left. Two snapshots are about to exist.
@@ -173,16 +188,17 @@ export class Snapshots {
   }
 
   /** Starts the state machine's snapshot before the first `await`. */
-  async #takeNow(metadata: SnapshotMetadata): Promise<SnapshotMetadata> {
+  async #takeNow(metadata: SnapshotMetadata, copyGroup?: GroupId): Promise<SnapshotMetadata> {
+    const isCopy = copyGroup !== undefined;
     const watchdog = this.#context.watchdog();
     let resume = (): void => undefined;
     try {
-      const result = this.#context.dependencies.stateMachine.snapshot?.(watchdog.signal);
+      const result = this.#context.dependencies.stateMachine.snapshot?.(watchdog.signal, isCopy);
       if (result === undefined) throw new Error("The state machine has no `snapshot` method.");
       if (isThenable(result) || isIterable(result)) resume = this.#events.pauseApplying();
       let stored: Promise<void> | undefined;
       const store = (source: SnapshotSource): void => {
-        stored = this.#context.track(this.#store(source, metadata, watchdog, resume));
+        stored = this.#context.track(this.#store(source, metadata, watchdog, resume, copyGroup));
       };
       // A source that arrives after an abort is also passed on, so that it is released.
       if (isThenable(result))
@@ -191,14 +207,14 @@ export class Snapshots {
       await stored;
     } catch (error) {
       throw snapshotFailed(
-        `${describeCause(error)}. Fix the cause; the log grows until a snapshot succeeds`,
+        `${describeCause(error)}. Fix the cause${isCopy ? "" : "; the log grows until a snapshot succeeds"}`,
         error,
       );
     } finally {
       watchdog.end();
       resume();
     }
-    return this.#taken(metadata);
+    return isCopy ? metadata : this.#taken(metadata);
   }
 
   /**
@@ -210,6 +226,7 @@ export class Snapshots {
     metadata: SnapshotMetadata,
     watchdog: Watchdog,
     onCaptured: () => void,
+    group: GroupId | undefined,
   ): Promise<void> {
     const context = this.#context;
     const { signal } = watchdog;
@@ -222,7 +239,7 @@ export class Snapshots {
       const chunks = isLive
         ? copyChunks(yieldPeriodically(read, context.dependencies), onCaptured)
         : context.throttle().limit(read, signal);
-      const writer = await context.create(metadata, signal).catch(async (error: unknown) => {
+      const writer = await context.create(metadata, signal, group).catch(async (error: unknown) => {
         // Close the unread iterator, which may hold resources.
         await context.waitWithTimeout(iterator.return());
         throw error;
