@@ -60,7 +60,7 @@ describe("the tables of modules", () => {
       expect(header.tables).toContain("sessions");
       expect(header.omitted).toContainEqual({ table: "kv", reason: "belongs to a module" });
       expect(header.omitted).not.toContainEqual(expect.objectContaining({ table: "topic.events" }));
-      expect(rows).toMatchObject([{ table: "sessions", key: "1042" }]);
+      expect(rows).toMatchObject([{ table: "sessions", key: "1042" }, { $export: "end" }]);
       expect(stderr).toMatch(/leaves out .*\$timers.*kv, .*leases/);
       expect(stderr).toContain(`of revision ${header.revision} `);
     }
@@ -123,6 +123,7 @@ describe("an export without the admin role", () => {
     const file = join(directory, "busy.jsonl");
     await exportCluster(file, tables, { client: busy, config, io } as never);
     const [first, ...lines] = readFileSync(file, "utf8").trimEnd().split("\n");
+    expect(lines.pop()).toBe('{"$export":"end"}');
     expect(lines.sort()).toEqual(states.get(JSON.parse(`${first}`).$export.revision));
   });
 

@@ -35,11 +35,12 @@ const thing = (key: string | number, value: unknown) => ({ table: "things", key,
 const header = (change?: object) => ({
   $export: { format: 1, store: "app", version: application.version, revision: 0, ...change },
 });
+const end = { $export: "end" };
 
 it("counts the rows that it adds, replaces and skips, also in a dry run", async () => {
   await client.edit([thing("same", 1), thing("other", 1), thing("renewed", 1)]);
   const expired = { ...thing("renewed", 2), expiresAt: 1 };
-  const lines = [header(), thing("new", 2), thing("same", 1), thing("other", 2), expired];
+  const lines = [header(), thing("new", 2), thing("same", 1), thing("other", 2), expired, end];
   expect(await run(lines)).toMatchObject(failure("1 bad line. Pass --replace"));
   expect((await run(lines, "--replace", "--dry-run")).stdout).toBe(
     "Would add 1 row, replace 1 and skip 2 (1 unchanged, 1 expired).\n",
@@ -74,6 +75,37 @@ it("names every bad line", async () => {
   expect((await run([thing(1043, 2)], "--any-key-type")).stdout).toMatch(/^Added 1 row/);
 });
 
+it("prints an error that applies to every line once", async () => {
+  const rows = Array.from({ length: 501 }, (_, at) => ({ id: `row${at}` }));
+  const { stderr } = await run(rows, "--table", "things", "--key", "id", "--types", "id=number");
+  expect(stderr.match(/line \d+:/g)).toEqual(["line 1:"]);
+  expect(stderr).toContain("has 501 bad lines. The first 501 are all bad");
+});
+
+it("writes nothing of an export that is cut anywhere", async () => {
+  const lines = [header(), thing("cut", 1), thing("cut2", 1), end];
+  const text = lines.map((one) => JSON.stringify(one)).join("\n");
+  const ends = Array.from(text.matchAll(/\n/g), ({ index }) => index);
+  for (const length of [0, 5, 30, ...ends.flatMap((at) => [at - 1, at + 1]), text.length - 1])
+    expect(await run([text.slice(0, length)])).toMatchObject({ code: 2 });
+  expect(await run(lines.slice(0, -1))).toMatchObject(failure("is a truncated export"));
+  expect(await read("things", "cut")).toBeUndefined();
+  expect(await run([text])).toMatchObject({ code: 0 });
+});
+
+it("converts tags outside an export only on request", async () => {
+  const record = { id: "tagged", a: { $set: [1, 1] } };
+  const flags = ["--table", "things", "--key", "id", "--replace"];
+  await run([record], ...flags);
+  expect(await read("things", "tagged")).toEqual(record);
+  await run([record], ...flags, "--tags");
+  expect(await read("things", "tagged")).toEqual({ ...record, a: new Set([1]) });
+  const row = thing("scanned", record.a);
+  expect(await run([row])).toMatchObject(failure("Pass --tags"));
+  await run([row], "--tags");
+  expect(await read("things", "scanned")).toEqual(new Set([1]));
+});
+
 it("does not count on a skipped line to free a unique entry", async () => {
   const user = (key: string, email: string) => ({ table: "users", key, value: { email } });
   await client.edit([user("old", "a")]);
@@ -86,7 +118,10 @@ it("keeps a row that appears after the validation", async () => {
     client.edit([thing("raced", 1)]).then(() => client.importRows(batch));
   const io = { stdout: new PassThrough(), stderr: new PassThrough() };
   const call = { client: { ...client, importRows: racing }, config: { cluster: "lone" }, io };
-  writeFileSync(file, `${JSON.stringify(header())}\n${JSON.stringify(thing("raced", 2))}`);
+  writeFileSync(
+    file,
+    [header(), thing("raced", 2), end].map((one) => JSON.stringify(one)).join("\n"),
+  );
   await expect(importRows(file, {}, call as never)).rejects.toThrow(/'raced'.*Pass --replace/);
   expect(await read("things", "raced")).toBe(1);
 });
@@ -101,14 +136,14 @@ it.for([
 });
 
 it("stores an exported value that the schema rejects only when asked", async () => {
-  const lines = [header(), { table: "users", key: "stale", value: {} }];
+  const lines = [header(), { table: "users", key: "stale", value: {} }, end];
   expect(await run(lines)).toMatchObject(failure("Pass --skip-schema"));
   expect(await run(lines.slice(1), "--skip-schema")).toMatchObject(failure("has no header"));
   expect(await run(lines, "--skip-schema")).toMatchObject({ code: 0 });
 });
 
 it("skips past the revision of an export, but not in a dry run", async () => {
-  const lines = [header({ revision: 1e6 })];
+  const lines = [header({ revision: 1e6 }), end];
   expect((await run(lines, "--dry-run")).stderr).toContain("would skip ahead");
   expect((await client.describe()).revision).toBeLessThan(1e6);
   await run(lines);

@@ -180,6 +180,7 @@ describe("octopii data", () => {
     expect((await octopii("data", "export", "-", ...flags)).stdout.split("\n")).toEqual([
       expect.stringMatching(/^{"\$export":/),
       '{"table":"sessions","key":"a","value":"b","expiresAt":null}',
+      '{"$export":"end"}',
       "",
     ]);
     expect(await octopii("kv", "get", "a", ...flags)).toMatchObject(failure(2, '"octopii data"'));
@@ -315,7 +316,7 @@ describe("octopii data import", () => {
     async (isApplied) => {
       const header = { $export: { format: 1, store: "app", version: 1, revision: 0 } };
       const last = { table: "things", key: 1, value: "last" };
-      const lines = [header, ...counts(999), user("a", "a"), last];
+      const lines = [header, ...counts(999), user("a", "a"), last, { $export: "end" }];
       const file = write(lines);
       const send: AdminClient["importRows"] = async (batch, options) => {
         if (batch.rows[0]?.key === 0) return client.importRows(batch, options);

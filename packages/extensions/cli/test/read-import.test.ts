@@ -60,8 +60,19 @@ describe("the records of an import", () => {
     const line =
       '{"_id":{"$oid":"65a1"},"at":[{"$date":"1985-05-01T00:00:00Z"},{"$date":{"$numberLong":"-1000"}}],"n":{"$numberLong":"9007199254740993"},"d":{"$numberDecimal":"1.10"},"x":{"$numberDouble":"NaN"},"b":{"$binary":{"base64":"AQ==","subType":"00"}}}';
     const at = [new Date("1985-05-01"), new Date(-1_000)];
-    expect(await read(line, "", { key: ["_id"] })).toEqual([
+    expect(await read(line, "", { key: ["_id"], tags: true })).toEqual([
       { _id: "65a1", at, n: 9007199254740993n, d: "1.10", x: Number.NaN, b: Uint8Array.of(1) },
+    ]);
+  });
+
+  it("keep objects that look like tags, by default", async () => {
+    const record = {
+      id: 1,
+      a: [{ $date: "2020-01-01" }, { $numberDecimal: "1.50" }, { $set: {} }],
+    };
+    expect(await read(JSON.stringify(record))).toEqual([record]);
+    expect(await read('id,a\n1,"{""$set"":[1]}"', "a=json")).toEqual([
+      { id: "1", a: { $set: [1] } },
     ]);
   });
 

@@ -43,12 +43,13 @@ const scanHelp = `
 With --index, a prefix or a bound has the values of the leading fields: open, or
 '["acme",{"$date":"2030-01-31"}]'. For tuple keys, a prefix is an array too.
 null matches no row. For the rows that lack a field, use '{"$missing":true}'.
-The table shortens long values. --json prints whole rows, as import reads them.`;
+The table shortens long values. --json prints whole rows, for import --tags.`;
 
 const exportHelp = `
 The first line names the store, its version, the revision and the tables that
-are left out. Each other line is {"table":…,"key":…,"value":…,"expiresAt":…}.
-CSV has a column for the key and for each field, and does not preserve types.
+are left out. Each other line is {"table":…,"key":…,"value":…,"expiresAt":…},
+and the last is {"$export":"end"}. CSV has a column for the key and for each
+field. It has no end mark, and does not preserve types.
 
 All rows are of that revision, also while the store changes. The file appears
 only when it is complete. A temporary copy needs room in TMPDIR: of the whole
@@ -202,6 +203,7 @@ function addFileCommands(data: Command, io: Io): void {
     .option("--types <list>", "convert fields, as in age=number,born=date", parseFieldTypes)
     .option("--omit <fields>", "leave these fields out of the values", parseFieldNames)
     .option("--omit-nulls", "leave out the fields that are null")
+    .option("--tags", 'convert objects such as {"$date":…} and {"$oid":…}, as in an export')
     .option("--any-key-type", "accept keys of another type than those of the table")
     .option("--coerce", "let a schema convert values and add defaults")
     .addOption(new Option("--skip-schema", "accept any value of an export").conflicts("coerce"))

@@ -21,6 +21,9 @@ export interface ExportHeader {
   readonly omitted: readonly { readonly table: string; readonly reason: string }[];
 }
 
+/** The last line of an export, without which an import rejects it as truncated. */
+export const endMark = '{"$export":"end"}';
+
 export function createExportHeader(
   store: StoreDescription,
   tables: readonly string[],

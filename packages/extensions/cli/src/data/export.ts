@@ -19,7 +19,12 @@ import {
   validateTables,
 } from "./calls.js";
 import { CsvLayout } from "./csv-layout.js";
-import { createExportHeader, describeOmissions, type ExportHeader } from "./export-header.js";
+import {
+  createExportHeader,
+  describeOmissions,
+  type ExportHeader,
+  endMark,
+} from "./export-header.js";
 import { showValue } from "./json.js";
 import { formatLine } from "./lines.js";
 import { replaceFile, withTemporaryPath } from "./replace-file.js";
@@ -246,7 +251,7 @@ async function writeRows(source: Source, run: Export): Promise<void> {
       chunk = "";
       progress.show(`Exporting  ${formatRowCount(rows)}`);
     }
-    yield chunk;
+    yield run.format === "jsonl" ? `${chunk}${endMark}\n` : chunk;
   }
   const isStdout = file === "-";
   if (!isStdout) await replaceFile(file, formatChunks(), signal);

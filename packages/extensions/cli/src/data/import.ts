@@ -118,7 +118,7 @@ export async function importRows(
   const { signal } = interruption;
   try {
     await withRegularFile(file, { io, progress, signal }, async (path) => {
-      const input = { ...(await inspectFile(path, name)), name, mapping };
+      const input = { ...(await inspectFile(path, name)), name, mapping, tags: options.tags };
       const rules = await chooseRules(input, options, store);
       const context = { input, rules, checkpointPath, store, call, progress, signal };
       await new Import(context).run(options);
@@ -130,8 +130,8 @@ export async function importRows(
 }
 
 function toMapping(options: ImportOptions): RecordMapping | undefined {
-  const { table, key, types, omit, omitNulls } = options;
-  if (table !== undefined && key !== undefined) return { table, key, types, omit, omitNulls };
+  const { table, key, types, omit, omitNulls, tags } = options;
+  if (table !== undefined && key !== undefined) return { table, key, types, omit, omitNulls, tags };
   if ((table ?? key ?? types ?? omit ?? omitNulls) === undefined) return undefined;
   throw usageError("To import records, pass both --table and --key");
 }
@@ -258,16 +258,21 @@ class Import {
     await this.#save();
   }
 
-  /** Validates the lines that are not imported yet. Prints every bad one, and then throws. */
+  /** Validates the lines that are not imported yet. Prints the bad ones, and then throws. */
   async #validate(allowsAnyKeyType: boolean): Promise<ImportReport> {
     const { input, rules, call, progress } = this.#context;
     // Report rows of another version once, and not for each line.
     const empty = { ...rules, rows: [] };
     await runQuery((timeoutMs) => call.client.checkImport(empty, { timeoutMs }), call);
     const validator = new ImportValidator(input, rules, call, allowsAnyKeyType);
+    let [lines, hidden] = [0, 0];
     try {
       for await (const batch of this.#readBatches("Validating")) {
         const problems = await validator.validate(batch);
+        lines += batch.length;
+        // If every line so far is bad, they usually share one cause, such as a wrong option.
+        if (validator.report.counts.bad === lines)
+          hidden += problems.splice(lines === batch.length ? 1 : 0).length;
         if (problems.length === 0) continue;
         progress.clear();
         await writeAndDrain(call.io.stderr, `${problems.join("\n")}\n`);
@@ -281,8 +286,9 @@ class Import {
     progress.clear();
     call.io.stdout.write(`${report.format(true, call.json)}\n`);
     const summary = `${input.name} has ${bad} bad ${getUnit(input)}${bad === 1 ? "" : "s"}.`;
+    const note = hidden > 0 ? [`The first ${hidden + 1} are all bad, so only one is shown.`] : [];
     const remedies = [...codes].map((code) => getRemedy(code, rules.source !== undefined));
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", [summary, ...remedies].join(" "));
+    throw new CliError("OCTOPII_CLI_INVALID_INPUT", [summary, ...note, ...remedies].join(" "));
   }
 
   /** Writes the lines that are not imported yet. */

@@ -118,13 +118,14 @@ export function fromJson(json: unknown): unknown {
 /**
  * Parses JSON text with tags.
  * @param subject - Starts the error message, such as "The value".
+ * @param hasTags - False for JSON of another program, in which no object stands for another type.
  * @throws {CliError} `INVALID_INPUT`.
  */
-export function parseValue(text: string, subject = "The value"): unknown {
+export function parseValue(text: string, subject = "The value", hasTags = true): unknown {
   try {
     const json: unknown = JSON.parse(text);
     validateNumbers(text);
-    return mayHaveTags(text) ? fromJson(json) : json;
+    return hasTags && mayHaveTags(text) ? fromJson(json) : json;
   } catch (cause) {
     const reason = escapeText(describeCause(cause)).replace(/\.$/, "");
     const hint =
@@ -155,7 +156,7 @@ function validateNumbers(json: string): void {
     const number = Number(token);
     if (number < Infinity && isSameNumber(token, number)) continue;
     throw new RangeError(
-      `${token.slice(0, 40)} would be stored as ${number}. Write it as a string, or as {"$bigint":"DIGITS"}`,
+      `${token.slice(0, 40)} would be stored as ${number}. Write it as a string, or as the tag {"$bigint":"DIGITS"}`,
     );
   }
 }

@@ -1,10 +1,11 @@
+import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
 import { getErrorMessage } from "@octopii/common";
 import type { ImportBatch, ImportRow } from "@octopii/store/admin";
 import { CliError } from "../errors.js";
 import { escapeText } from "../terminal/text.js";
-import type { ExportHeader } from "./export-header.js";
-import { isKey, parseValue, showValue } from "./json.js";
+import { type ExportHeader, endMark } from "./export-header.js";
+import { isKey, mayHaveTags, parseValue, showValue } from "./json.js";
 import { decodeText } from "./read-value.js";
 import { parseRecord, type RecordMapping, toRow, validateColumns } from "./records.js";
 import {
@@ -23,6 +24,8 @@ export interface ImportInput extends InputFile {
   readonly name: string;
   /** Undefined if each row names its table and its key. */
   readonly mapping: RecordMapping | undefined;
+  /** Whether such rows may have tags even without the header of an export. */
+  readonly tags?: boolean | undefined;
 }
 
 /** The fields of an export's header that an import checks. */
@@ -45,8 +48,13 @@ interface Unparsed extends Piece<Buffer | string> {
   readonly parse: () => ImportRow;
 }
 
-const isHeader = (content: Buffer): boolean =>
-  /^\s*\{\s*"\$export"\s*:/.test(content.toString("latin1", 0, 100));
+/** Matches the header of an export, and its end mark. */
+const markPattern = /^\s*\{\s*"\$export"\s*:\s*("end"\s*\}\s*$)?/;
+
+function getMark(content: Buffer): "header" | "end" | undefined {
+  const match = markPattern.exec(content.toString("latin1", 0, 100));
+  return match === null ? undefined : match[1] ? "end" : "header";
+}
 
 const splitJson = (file: InputFile): AsyncGenerator<Piece> =>
   file.format === "json" ? splitObjects(file) : splitLines(file);
@@ -68,7 +76,9 @@ export async function readHeader(input: ImportInput): Promise<ExportSource | und
   if (input.format === "csv") return undefined;
   try {
     for await (const { content } of splitJson(input))
-      return isHeader(content) ? parseHeader(decodeText(content, "The header")) : undefined;
+      return getMark(content) === "header"
+        ? parseHeader(decodeText(content, "The header"))
+        : undefined;
     return undefined;
   } catch (error) {
     throw createLineError(input, 1, getErrorMessage(error));
@@ -87,8 +97,9 @@ function parseHeader(text: string): ExportSource {
 }
 
 /**
- * Yields the rows of a file, without its header.
+ * Yields the rows of a file, without the header and the end mark of an export.
  * @param after - The number of the last row to skip without parsing it.
+ * @throws {CliError} `INVALID_INPUT` after the last row of a truncated export.
  */
 export async function* readLines(input: ImportInput, after: number): AsyncGenerator<Line> {
   const { format, mapping } = input;
@@ -123,13 +134,21 @@ async function* readJson(input: ImportInput): AsyncGenerator<Unparsed> {
   let count = 0;
   let recordCount = 0;
   let last: Piece | undefined;
+  let isExport = false;
+  let mark: ReturnType<typeof getMark>;
   for await (const piece of splitJson(input)) {
-    if (count++ === 0 && isHeader(piece.content)) continue;
+    mark = getMark(piece.content);
+    if (mark === "end") continue;
+    const isHeader = mark === "header";
+    if (count++ === 0 && isHeader) {
+      isExport = true;
+      continue;
+    }
     const parse = (): ImportRow => {
-      if (isHeader(piece.content))
+      if (isHeader)
         throw new Error("The header of an export must come first. Import each export by itself.");
       const text = decodeText(piece.content, "The row");
-      if (mapping === undefined) return parseRow(text);
+      if (mapping === undefined) return parseRow(text, isExport || input.tags === true);
       const record = parseRecord(text, mapping);
       recordCount++;
       for (const name of unseen) if (Object.hasOwn(record, name)) unseen.delete(name);
@@ -138,6 +157,12 @@ async function* readJson(input: ImportInput): AsyncGenerator<Unparsed> {
     last = piece;
     yield { ...piece, parse };
   }
+  // An exporter that is killed early leaves an empty file.
+  if (mapping === undefined && mark !== "end" && (isExport || count === 0))
+    throw new CliError(
+      "OCTOPII_CLI_INVALID_INPUT",
+      `${input.name} ${isExport ? `is a truncated export: its last line is not ${endMark}` : "is empty"}. Export the rows again.`,
+    );
   // A misspelled `--omit` would store the field. Only a pass that parsed every row can detect it.
   const [name] = unseen;
   if (name === undefined || last === undefined || recordCount < count) return;
@@ -172,11 +197,17 @@ async function* readCsv(file: InputFile, mapping: RecordMapping): AsyncGenerator
 }
 
 /** Parses a row as `formatLine` writes it. */
-function parseRow(text: string): ImportRow {
-  const { table, key, value, expiresAt, ...rest } = Object(parseValue(text, "The row"));
+function parseRow(text: string, allowsTags: boolean): ImportRow {
+  const row = parseValue(text, "The row");
+  const { table, key, value, expiresAt, ...rest } = Object(row);
   if (typeof table !== "string" || key === undefined || value === undefined)
     throw new Error(
       'Expected an object with "table", "key" and "value". For other objects, pass --table and --key.',
+    );
+  // Without a header, the row may be from `scan --json`, or from a program that knows no tags.
+  if (!allowsTags && mayHaveTags(text) && !isDeepStrictEqual(row, JSON.parse(text)))
+    throw new Error(
+      'The row has a tag such as "$date", but the file is no export. Pass --tags to convert tags.',
     );
   if (!isKey(key)) throw new Error('"key" must be a string, a number, or an array of those.');
   if (typeof (expiresAt ?? 0) !== "number" || Number.isNaN(expiresAt))

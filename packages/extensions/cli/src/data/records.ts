@@ -15,7 +15,7 @@ const converters = {
   boolean: (text: string): unknown =>
     /^(t|true|1|f|false|0)$/i.test(text) ? /^[t1]/i.test(text) : undefined,
   date: (text: string): unknown => parseTimestamp(text),
-  json: (text: string): unknown => parseValue(text, "The text"),
+  json: (text: string, tags?: boolean): unknown => parseValue(text, "The text", tags === true),
 };
 
 type FieldType = keyof typeof converters;
@@ -29,6 +29,8 @@ export interface RecordMapping {
   /** The fields that the value leaves out. */
   readonly omit?: readonly string[] | undefined;
   readonly omitNulls?: boolean | undefined;
+  /** Whether to convert the tags of `toJson` and of MongoDB's Extended JSON. */
+  readonly tags?: boolean | undefined;
 }
 
 /** Parses a list of field names on the command line. */
@@ -64,27 +66,28 @@ export function validateColumns(
   );
 }
 
-/** Parses a JSON object, which may be in MongoDB's Extended JSON. */
-export function parseRecord(text: string, { types = [] }: RecordMapping): Fields {
+/** Parses a JSON object. */
+export function parseRecord(text: string, { types = [], tags = false }: RecordMapping): Fields {
   const json = prepareFields(text, types);
-  const parsed = parseValue(json, "The row");
-  const record = mayHaveTags(json) ? convertExtendedJson(parsed) : parsed;
+  const parsed = parseValue(json, "The row", tags);
+  const record = tags && mayHaveTags(json) ? convertExtendedJson(parsed) : parsed;
   if (!isRecord(record)) throw new Error("Expected an object.");
   return record;
 }
 
 /** @param fields - Is changed, and becomes the value of the row. */
 export function toRow(fields: Fields, mapping: RecordMapping): ImportRow {
-  const { table, key: keyFields, types = [], omit = [], omitNulls } = mapping;
+  const { table, key: keyFields, types = [], omit = [], omitNulls, tags } = mapping;
   for (const [name, type] of types)
     if (Object.hasOwn(fields, name) && (fields[name] ?? null) !== null)
-      fields[name] = convertField(name, fields[name], type);
+      fields[name] = convertField(name, fields[name], type, tags);
   const parts = keyFields.map((name) => {
     const part = Object.hasOwn(fields, name) ? fields[name] : undefined;
     if (typeof part === "string" || typeof part === "number") return part;
     if (keyFields.length === 1 && isKey(part)) return part;
     const found = part === undefined ? "missing" : show(part);
-    throw new Error(`The key field ${showValue(name)} is ${found}. Use a string or a number.`);
+    const remedy = `Use a string or a number${isRecord(part) && !tags ? ", or pass --tags" : ""}`;
+    throw new Error(`The key field ${showValue(name)} is ${found}. ${remedy}.`);
   });
   for (const name of omit) delete fields[name];
   if (omitNulls)
@@ -92,13 +95,13 @@ export function toRow(fields: Fields, mapping: RecordMapping): ImportRow {
   return { table, key: (parts.length === 1 ? parts[0] : parts) as ImportRow["key"], value: fields };
 }
 
-function convertField(name: string, field: unknown, type: FieldType): unknown {
+function convertField(name: string, field: unknown, type: FieldType, tags?: boolean): unknown {
   const isText = typeof field === "string";
   if (!isText && (type === "json" || (type === "date" && field instanceof Date))) return field;
   const describe = (): string => `Field ${showValue(name)} is ${show(field)}`;
   let value: unknown;
   try {
-    if (typeof field !== "object") value = converters[type](String(field));
+    if (typeof field !== "object") value = converters[type](String(field), tags);
   } catch (cause) {
     throw new Error(`${describe()}: ${(cause as Error).message}`, { cause });
   }
