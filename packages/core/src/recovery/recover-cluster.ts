@@ -25,6 +25,8 @@ import { NodeSalvage, type SalvageInfo } from "./node-salvage.js";
 export interface RecoveryInfo {
   /** The ID of the node, which `discovery` derives from the host name. */
   readonly nodeId: number;
+  /** The cluster ID before the recovery, which identifies the history in a continuous backup. */
+  readonly clusterId: number;
   readonly lastTerm: number;
   /** The last entry that would be kept. No earlier entry is missing. */
   readonly lastIndex: number;
@@ -71,7 +73,8 @@ export function inspectNode(
  *
  * This breaks Raft's guarantees:
  * - Entries stored only on the lost disks are gone, even if they were acknowledged, and
- *   unacknowledged commands may take effect.
+ *   unacknowledged commands may take effect. A continuous backup may have them: unlike
+ *   `octopii recover`, this function does not compare the node with it.
  * - Old members are rejected if they return, but a quorum of them would form a separate cluster.
  *   Make sure they never run again.
  * - Restart programs that had open sessions, because the cluster may reuse the ID of a lost
@@ -128,11 +131,15 @@ async function recoverNode(
   }
   const context = { config, dependencies };
   const { stateBackups, moveStateTo } = await planStateBackups(context, directory);
+  const { clusterId } = directory.state;
+  // The log stores the commit index only with the next write, so the applied index may be later.
+  await directory.verifyLogEnd(Infinity);
   const describe = ({ lastTerm, lastIndex, commitIndex }: GroupRecoveryInfo): RecoveryInfo => ({
     nodeId: config.id,
+    clusterId,
     lastTerm,
     lastIndex,
-    commitIndex,
+    commitIndex: Math.max(commitIndex, directory.appliedIndex),
     ...(stateBackups.length > 0 && { stateBackups }),
   });
   const intact = await openIntactLog(context, directory, dryRun);

@@ -1,8 +1,11 @@
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { continuousBackup, listBackups } from "@octopii/backup";
 import { createNode, keyValueClient, keyValueStore, type Node } from "@octopii/core";
+import { startNode } from "@octopii/store";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { readNodeConfig } from "../src/config/node-config.js";
+import { application } from "./support/application.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 import { createSingleNode } from "./support/single-node.js";
@@ -10,7 +13,10 @@ import { createSingleNode } from "./support/single-node.js";
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 async function started(config: string): Promise<Node> {
-  const node = createNode(readNodeConfig(config), { stateMachine: keyValueStore() });
+  const node = createNode(readNodeConfig(config), {
+    stateMachine: keyValueStore(),
+    continuousBackup,
+  });
   await node.start();
   return node;
 }
@@ -74,9 +80,70 @@ it("reports the entries lost in a log repair and keeps those before them", async
   await again.close();
 });
 
+it("stops unless the node is known to have all that its continuous backup has", async () => {
+  const lone = await createSingleNode(join(temporaryDirectory(), "lone"));
+  const backup = { destination: join(lone.directory, "backups"), maxLagMs: 200 };
+  const config = lone.configure("node", { backup });
+  for (const colour of ["green", "red"]) {
+    if (colour === "red") cpSync(lone.data, `${lone.data}-stale`, { recursive: true });
+    const node = await started(config);
+    await keyValueClient(node).put("colour", bytes(colour));
+    const getEnd = async () => (await listBackups(backup)).at(-1)?.ranges.at(-1)?.to.index;
+    await expect
+      .poll(getEnd, { timeout: 20_000 })
+      .toBeGreaterThanOrEqual(node.status().appliedIndex);
+    await node.close();
+  }
+  const recover = (changes: object, ...flags: string[]) =>
+    octopii(
+      "recover",
+      "--config",
+      lone.configure("changed", { backup, ...changes }),
+      "--yes",
+      ...flags,
+    );
+  const stopped = (text: string) => ({
+    code: 1,
+    stderr: expect.stringMatching(new RegExp(`${text}.*--ignore-backup`)),
+  });
+  const stale = { directory: "data-stale" };
+  expect(await recover(stale)).toMatchObject(stopped("has more than this node.*octopii restore"));
+  expect(await recover({ backup: "unmounted" })).toMatchObject(stopped("is mounted"));
+  expect(await recover({ backup: "node.pem" })).toMatchObject(stopped("Cannot read the backup"));
+  expect(await recover(stale, "--ignore-backup")).toMatchObject({ code: 0 });
+  expect(await recover(stale)).toMatchObject(stopped("belongs to another cluster"));
+  expect(await recover({})).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining("octopii backup claim"),
+  });
+});
+
 it("reads the configuration that OCTOPII_CONFIG names", async () => {
   const lone = await createSingleNode(join(temporaryDirectory(), "lone"));
   vi.stubEnv("OCTOPII_CONFIG", lone.configure("node", {}));
   onTestFinished(() => void vi.unstubAllEnvs());
   expect((await octopii("recover")).stderr).toContain(`${lone.data} contains no log`);
+});
+
+it("restores and recovers a single node that has only a directory", async () => {
+  const root = temporaryDirectory();
+  const file = join(root, "single.backup");
+  const options = { listenAddress: "127.0.0.1:0", tickMs: 10 };
+  const old = await startNode(application, { ...options, directory: join(root, "old") });
+  await old.commands.add(1);
+  await old.backup(file);
+  const next = await old.commands.add(1);
+  await old.close();
+  vi.stubEnv("OCTOPII_DIRECTORY", join(root, "new"));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect((await octopii("restore", file)).stdout).toContain("Start it as the only node");
+  const restored = await startNode(application, options);
+  expect(await restored.commands.add(1)).toEqual(next);
+  await restored.close();
+  expect(await octopii("recover", "--yes")).toMatchObject({ code: 0 });
+  vi.stubEnv("OCTOPII_ID", "1");
+  expect(await octopii("restore", file)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("members"),
+  });
 });

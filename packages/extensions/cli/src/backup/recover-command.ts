@@ -1,17 +1,15 @@
+import { type BackupSource, listBackups } from "@octopii/backup";
 import { inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
 import { type Command, Option } from "commander";
-import type { CommandContext } from "../command/command.js";
-import { readNodeConfig } from "../config/node-config.js";
-import { validateDirectoryOwner } from "../files/ownership.js";
+import type { CommandContext, Io } from "../command/command.js";
+import { readStoppedNodeConfig } from "../config/node-config.js";
+import { CliError } from "../errors.js";
 
 const help = `
 Use this command only when a majority of the voters have permanently lost their
 data. Run it without --yes on every surviving node, and choose the node with the
 highest last term. Among equals, choose the one with the highest last index.
-After recovery, start that node and have others join it, with empty directories
-and new IDs. Restart all clients that had open sessions, because the cluster may
-confuse their sessions with new ones. With discovery, the other replicas keep
-their IDs: stop all of them, and empty their directories before any starts.
+The command stops if the node's continuous backup may have more than the node.
 
 A corrupt or quarantined log is repaired: the node keeps its entries up to the
 first gap that its snapshot does not cover.
@@ -26,6 +24,13 @@ Examples:
 
 Exit codes: 0 success; 1 failure; 2 invalid input.`;
 
+interface RecoverOptions {
+  readonly config?: string;
+  readonly yes?: true;
+  readonly ignoreBackup?: true;
+  readonly json?: true;
+}
+
 export function addRecoverCommand(program: Command, { io }: CommandContext): void {
   program
     .command("recover")
@@ -36,31 +41,63 @@ export function addRecoverCommand(program: Command, { io }: CommandContext): voi
       ),
     )
     .option("--yes", "perform the recovery (default: only inspect the node's data)")
+    .option("--ignore-backup", "do not compare the node with its continuous backup")
     .option("--json", "print the result as JSON")
     .addHelpText("after", help)
-    .action(async (options: { config?: string; yes?: true; json?: true }) => {
-      // This command opens no connection, so it does not load a custom transport.
-      const node = readNodeConfig(options.config, "auto");
-      validateDirectoryOwner(node.directory);
-      const { cluster, discovery } = node;
-      const recovered = options.yes === true;
-      const { nodeId: id, ...log } = await (recovered ? recoverCluster(node) : inspectNode(node));
-      const rejoin =
-        discovery === undefined
-          ? "Start it, have others join with empty directories and new IDs"
-          : "Stop every other replica and empty its directory, even if it was just replaced. Then start all replicas";
-      const nextSteps = recovered
-        ? `It is now the only member of cluster ${cluster}. ${rejoin}, and restart clients that had open sessions.`
-        : `Nothing was changed. With --yes, node ${id} becomes the only member of cluster ${cluster} and all these entries count as committed.`;
-      const oldState = log.stateBackups
-        ? `A recovery rebuilds the state, and keeps its old files in ${log.stateBackups.join(" and ")}. They may hold lost writes.\n`
-        : "";
-      io.stdout.write(
-        options.json
-          ? `${JSON.stringify({ cluster, node: id, ...log, recovered })}\n`
-          : `${describeLog(id, log)}\n${describeSalvage(log)}${oldState}${nextSteps}\n`,
-      );
-    });
+    .action((options: RecoverOptions) => recover(options, io));
+}
+
+async function recover({ config, yes, ignoreBackup, json }: RecoverOptions, io: Io): Promise<void> {
+  const node = readStoppedNodeConfig(config);
+  const { cluster, discovery } = node;
+  const backup = node.backup as BackupSource | undefined;
+  const found = backup && !ignoreBackup ? await inspectNode(node) : undefined;
+  const problem = backup && found && (await compareWithBackup(found, backup));
+  const recovered = yes === true && !problem;
+  const { nodeId: id, ...log } = await (recovered
+    ? recoverCluster(node)
+    : (found ?? inspectNode(node)));
+  const rejoin =
+    discovery === undefined
+      ? "Start it, have others join with empty directories and new IDs"
+      : "Stop every other replica and empty its directory, even if it was just replaced. Then start all replicas";
+  const claim = backup
+    ? ' It uploads no backup, and raises an alarm, until you run "octopii backup claim".'
+    : "";
+  const nextSteps = recovered
+    ? `It is now the only member of cluster ${cluster}. ${rejoin}, and restart clients that had open sessions.${claim}\n`
+    : `Nothing was changed. With --yes, node ${id} becomes the only member of cluster ${cluster} and all these entries count as committed. ${found ? "The continuous backup has nothing more" : "No backup was compared"}.\n`;
+  const oldState = log.stateBackups
+    ? `A recovery rebuilds the state, and keeps its old files in ${log.stateBackups.join(" and ")}. They may hold lost writes.\n`
+    : "";
+  io.stdout.write(
+    json
+      ? `${JSON.stringify({ cluster, node: id, ...log, recovered })}\n`
+      : `${describeLog(id, log)}\n${describeSalvage(log)}${oldState}${problem ? "" : nextSteps}`,
+  );
+  if (!problem) return;
+  const message = `${problem} Nothing was changed. To recover this node anyway, without what only the backup has, pass --ignore-backup.`;
+  throw new CliError("OCTOPII_CLI_FAILED", message);
+}
+
+/** Returns why the backup may have writes that the node lacks, or null if it has none. */
+async function compareWithBackup(
+  { clusterId, lastIndex, commitIndex }: RecoveryInfo,
+  { destination }: BackupSource,
+): Promise<string | null> {
+  const current = await listBackups({ destination }).then(
+    (all) => all.at(-1),
+    (error: Error) => error,
+  );
+  if (current instanceof Error) return current.message;
+  const end = current?.ranges.at(-1)?.to;
+  if (end === undefined)
+    return "The destination has no continuous backup. Check its name, and that it is mounted.";
+  if (current?.clusterId !== clusterId)
+    return 'The continuous backup belongs to another cluster, which may have replaced this one. Look at it with "octopii backup list".';
+  // Entries that are not known to be committed may differ from those that the backup has.
+  if (end.index <= Math.min(lastIndex, commitIndex)) return null;
+  return `The continuous backup ${end.index > lastIndex ? "has" : "may have"} more than this node: it reaches entry ${end.index}, from ${new Date(end.time).toISOString()}. Use another survivor, or run "octopii restore" with an empty directory.`;
 }
 
 function describeSalvage({ lastIndex, salvage }: Omit<RecoveryInfo, "nodeId">): string {

@@ -1,8 +1,7 @@
 import { restoreBackup } from "@octopii/core";
 import { type Command, Option } from "commander";
 import type { CommandContext } from "../command/command.js";
-import { readNodeConfig } from "../config/node-config.js";
-import { validateDirectoryOwner } from "../files/ownership.js";
+import { readStoppedNodeConfig } from "../config/node-config.js";
 import { describeBackup } from "./backup-command.js";
 import { addMomentOptions, type MomentOptions, withBackupFile } from "./backup-source.js";
 
@@ -10,7 +9,8 @@ const help = `
 Run this command for every initial member of the new cluster, with the same
 backup and an empty data directory, then start the nodes. Their names, IDs and
 addresses may differ from the old ones. The new cluster rejects the old nodes.
-The whole backup is verified before anything is written.
+The whole backup is verified before anything is written. A store that runs as a
+single node needs only OCTOPII_DIRECTORY.
 
 Examples:
   octopii restore today.backup --config node-1.json
@@ -33,11 +33,13 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
     .option("--json", "print the result as JSON")
     .addHelpText("after", help)
     .action(async (file: string, options: MomentOptions & { config?: string; json?: true }) => {
-      // This command opens no connection, so it does not load a custom transport.
-      const node = readNodeConfig(options.config, "auto");
-      validateDirectoryOwner(node.directory);
+      const node = readStoppedNodeConfig(options.config);
       const info = await withBackupFile(file, options, io, (path) => restoreBackup(path, node));
-      const text = `Restored the ${describeBackup(info)} into ${node.directory}. Restore the other initial members with the same backup and moment, then start all of them.`;
+      const next =
+        node.members?.length === 1
+          ? `Start it as the only node of cluster ${node.cluster}`
+          : "Restore the other initial members with the same backup and moment, then start all of them";
+      const text = `Restored the ${describeBackup(info)} into ${node.directory}. ${next}.`;
       io.stdout.write(`${options.json ? JSON.stringify(info) : text}\n`);
       io.stderr.write(revocationWarning);
     });

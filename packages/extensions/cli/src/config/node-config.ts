@@ -11,12 +11,19 @@ import { nodeOptionNames } from "@octopii/core/embedding";
 import type { InvalidOption } from "@octopii/interfaces";
 import { usageError } from "../command/command.js";
 import { suggest } from "../command/suggest.js";
+import { validateDirectoryOwner } from "../files/ownership.js";
 import { readCertificatesOption } from "./certificate-config.js";
 import { ConfigFile, createConfigError } from "./config-file.js";
 import { etcdFields } from "./etcd-settings.js";
 import { selectTransport, type TransportChoice } from "./select-transport.js";
 
 const paths = ["directory", "certificates", "certificate", "privateKey", "authorities"];
+/** The identity that a store gives a node that has only a directory. */
+const singleNode = {
+  id: 1,
+  cluster: "development",
+  members: [{ id: 1, address: "127.0.0.1:7001" }],
+};
 /** All fields allowed in a node configuration. */
 export const nodeConfigFields: readonly string[] = [
   ...nodeOptionNames,
@@ -34,8 +41,28 @@ export function readNodeConfig(path: string | undefined, transport?: TransportCh
   return readNodeOptions(openNodeConfig(path), transport);
 }
 
+/** The options that make a node the member of a cluster. */
+const memberFields = ["id", "cluster", "members", "join", "discovery", ...paths.slice(1)];
+
+/**
+ * Like {@link readNodeConfig}, for a command that works on the files of a stopped node. As in a
+ * store's `startNode`, a configuration that describes no cluster is that of a single node.
+ */
+export function readStoppedNodeConfig(path: string | undefined): NodeOptions {
+  const file = openNodeConfig(path);
+  const isSingle = memberFields.every((name) => file.get(name) === undefined);
+  // Such a command opens no connection, so it does not load a custom transport.
+  const node = readNodeOptions(file, "auto", isSingle);
+  validateDirectoryOwner(node.directory);
+  return node;
+}
+
 /** Like {@link readNodeConfig}, for a file that is already open. */
-export function readNodeOptions(file: ConfigFile, transport?: TransportChoice): NodeOptions {
+export function readNodeOptions(
+  file: ConfigFile,
+  transport?: TransportChoice,
+  isSingle = false,
+): NodeOptions {
   const plain = Object.fromEntries(
     file.names
       .filter((name) => ![...paths, ...etcdFields, "credentials"].includes(name))
@@ -51,9 +78,11 @@ export function readNodeOptions(file: ConfigFile, transport?: TransportChoice): 
       (plain.transport && selectTransport(file, process.env.OCTOPII_TRANSPORT?.trim())),
     directory: file.filePath("directory"),
     backup: resolveDirectory(dirname(file.path), plain.backup),
-    certificates: readCertificatesOption(file),
+    ...(isSingle ? singleNode : { certificates: readCertificatesOption(file) }),
   } as unknown as NodeOptions;
-  const problems = [...file.problems, ...validateInCore(options, file.invalidPaths)];
+  // A single node issues its own certificates when it starts.
+  const validated = isSingle ? { ...options, dev: true } : options;
+  const problems = [...file.problems, ...validateInCore(validated, file.invalidPaths)];
   if (problems.length > 0) throw createConfigError(file.path, problems);
   return options;
 }
