@@ -3,9 +3,10 @@ import type { Components } from "../components/components.js";
 import { expectSpaceForFile } from "../disk/expect-space.js";
 import type { StorageContext } from "../disk/open-storage.js";
 import type { Timekeeper } from "../features/timekeeper/timekeeper.js";
+import { encodeNonce } from "../protocol/envelope.js";
 import { restoreIfEmpty } from "../recovery/restore-if-empty.js";
 import { readIdentity } from "../storage/directory/identity-file.js";
-import type { BackupMoment } from "../types/backup.js";
+import type { BackupReport } from "../types/backup.js";
 import type { BackedUpNode, BackupHost } from "../types/backup-extension.js";
 import {
   openOldestSnapshot,
@@ -19,7 +20,7 @@ import {
 export type BackupSettings = SnapshotSettings & StorageContext & Pick<BackedUpNode, "dependencies">;
 export interface BackupParts extends SnapshotParts, Pick<Components, "bootstrapper" | "wal"> {
   readonly timekeeper: Timekeeper;
-  readonly backup: { position: BackupMoment | null };
+  readonly backup: BackupReport;
 }
 
 /** Returns the view that a continuous backup has of a node before its start. */
@@ -59,12 +60,10 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
     get isApplying() {
       return group.stateMachine.halt === null && group.stateMachine.damage.description === null;
     },
-    get position() {
-      return backup.position;
-    },
-    set position(position) {
-      backup.position = position;
-    },
+    report: backup,
+    nonces: group.stateMachine.nonces,
+    proposeNonce: (entry, signal) => group.raft.propose(encodeNonce(entry), { signal }),
+    readIndex: (signal) => group.raft.readIndex({ signal }),
     status: () => group.raft.status(),
     getClusterTime: () => timekeeper.now(),
     readEntries: (from, to) => group.history.read(from, to),

@@ -1,7 +1,7 @@
 import { entryTopic } from "@octopii/raft-server/internal";
 import type { Components, Settings } from "../components/components.js";
 import type { AttemptLimits } from "../protocol/retry.js";
-import type { BackupMoment } from "../types/backup.js";
+import type { BackupReport } from "../types/backup.js";
 import { CoreError } from "../types/errors.js";
 import { expectSpaceForSnapshot, type SpaceParts, type SpaceSettings } from "./expect-space.js";
 
@@ -9,7 +9,7 @@ const pollMs = 50;
 
 export type PurgeSettings = SpaceSettings & Settings<"clock">;
 export interface PurgeParts extends SpaceParts, Pick<Components, "wal" | "retryTimers"> {
-  readonly backup: { readonly position: BackupMoment | null };
+  readonly backup: BackupReport;
 }
 
 /**
@@ -48,7 +48,7 @@ export async function purgeLog(
   const index = keepsPrevious ? raft.status().snapshotIndex : committed;
   if (config.backup !== null) {
     await waitUntil(
-      () => (backup.position?.index ?? 0) >= index,
+      () => backup.refusal !== null || (backup.position?.index ?? 0) >= index,
       `the continuous backup lacks entry ${index}. Check the destination, and retry`,
     );
     raft.retainLog(index);

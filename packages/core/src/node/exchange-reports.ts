@@ -6,7 +6,7 @@ import type { BusyLeaderRelief } from "../features/busy-leader.js";
 import type { StateChecker } from "../features/state-checker/state-checker.js";
 import type { Timekeeper, TimeReport } from "../features/timekeeper/timekeeper.js";
 import type { HashReport } from "../replication/divergence/divergence-detector.js";
-import type { BackupMoment } from "../types/backup.js";
+import type { BackupReport } from "../types/backup.js";
 import type { NodeConfig } from "../types/node-options.js";
 
 /** The message that each member sends to the others once per round. */
@@ -16,8 +16,8 @@ export interface MemberReport {
   readonly hashes: HashReport | null;
   /** For how many more milliseconds the sender's last handover as a busy leader forbids another. */
   readonly settleMs: number;
-  /** The end of the continuous backup, if the sender knows of one. */
-  readonly backup?: BackupMoment;
+  /** Absent if the sender knows nothing of a continuous backup. */
+  readonly backup?: BackupReport;
 }
 
 export const memberReportMethod: OneWayMethod<MemberReport> = defineOneWay(
@@ -30,7 +30,7 @@ interface Reporters {
   readonly timekeeper: Timekeeper;
   readonly stateChecker: StateChecker;
   readonly busyLeader: BusyLeaderRelief;
-  readonly backup: { position: BackupMoment | null };
+  readonly backup: BackupReport;
 }
 
 interface ReportExchange extends Feature {
@@ -51,7 +51,10 @@ export function exchangeReports(
     if (from === undefined || (peer.cluster ?? cluster) !== cluster) return;
     timekeeper.receive(from, report.time);
     busyLeader.postpone(report.settleMs);
-    if (from === raft.leaderId) backup.position = report.backup ?? null;
+    if (from === raft.leaderId) {
+      backup.position = report.backup?.position ?? null;
+      backup.refusal = report.backup?.refusal ?? null;
+    }
     if (report.hashes !== null) stateChecker.receive(from, report.hashes);
   });
   const send: ReportExchange["send"] = (member, time, hashes = null) => {
@@ -59,7 +62,7 @@ export function exchangeReports(
       time,
       hashes,
       settleMs: busyLeader.settleMs,
-      ...(backup.position && { backup: backup.position }),
+      ...((backup.position ?? backup.refusal) !== null && { backup }),
     };
     memberCalls.notify(member, memberReportMethod, report, {});
   };

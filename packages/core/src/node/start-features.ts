@@ -9,7 +9,7 @@ import { StateChecker } from "../features/state-checker/state-checker.js";
 import { Timekeeper } from "../features/timekeeper/timekeeper.js";
 import { UnfitLeaderRelief } from "../features/unfit-leader.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
-import type { BackupMoment } from "../types/backup.js";
+import type { BackupReport } from "../types/backup.js";
 import { exchangeReports } from "./exchange-reports.js";
 
 /** The features that the node's calls and status use. */
@@ -20,8 +20,7 @@ export interface Features {
   readonly removal: RemovalDetector;
   readonly stateChecker: StateChecker;
   readonly timekeeper: Timekeeper;
-  /** The end of the continuous backup, which the leader reports. Null if it is unknown or empty. */
-  readonly backup: { position: BackupMoment | null };
+  readonly backup: BackupReport;
 }
 
 /** Starts a node's background work, which runs until Raft stops. It connects the features. */
@@ -31,7 +30,7 @@ export function startFeatures(
 ): Features {
   const { group } = parts;
   const { polls } = context.dependencies;
-  const backup: Features["backup"] = { position: null };
+  const backup: Features["backup"] = { position: null, refusal: null };
   const stateChecker = new StateChecker(context, parts);
   const removal = new RemovalDetector(context, parts);
   const timekeeper: Timekeeper = new Timekeeper(context, group, (member, time) =>

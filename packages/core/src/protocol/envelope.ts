@@ -2,9 +2,9 @@ import { toDataView } from "@octopii/common";
 import { parseSerialNumber } from "./serial-number.js";
 
 /**
- * The content of a Raft command entry: a plain command, a session operation, a skip or a
- * revocation. A plain command is stored unchanged unless it starts with the magic bytes, in which
- * case it is wrapped.
+ * The content of a Raft command entry: a plain command, a session operation, a skip, a revocation
+ * or a backup's nonce. A plain command is stored unchanged unless it starts with the magic bytes,
+ * in which case it is wrapped.
  *
  * An envelope is `magic (4 bytes), version u8, kind u8`, followed by these little-endian fields:
  * - 0 plain: the command.
@@ -13,6 +13,7 @@ import { parseSerialNumber } from "./serial-number.js";
  * - 3 close: `session u64`.
  * - 4 skip: `index u64`.
  * - 5 revoke: the certificate's serial number, as ASCII text.
+ * - 6 backup: `nonce u64, headNonce u64, ownerId u64`.
  */
 export type Envelope =
   | { readonly kind: "plain"; readonly command: Uint8Array }
@@ -22,7 +23,17 @@ export type Envelope =
   /** An operator's decision that every replica skips the entry at `index`. */
   | { readonly kind: "skip"; readonly index: number }
   | { readonly kind: "revoke"; readonly serialNumber: string }
+  | ({ readonly kind: "backup" } & NonceEntry)
   | { readonly kind: "malformed"; readonly problem: string };
+
+/** What a leader replicates before it uploads to a continuous backup. */
+export interface NonceEntry {
+  readonly nonce: number;
+  /** The nonce in the backup's head; 0 if this cluster has not written that head. */
+  readonly headNonce: number;
+  /** The cluster's ID if it has written that head; otherwise 0. */
+  readonly ownerId: number;
+}
 
 /** A command that is applied once, even if it appears in the log several times. */
 export interface SessionCommand {
@@ -42,7 +53,7 @@ const headerBytes = 6;
 const commandHeaderBytes = headerBytes + 24;
 /** The most that an envelope adds to a command. */
 export const maxEnvelopeOverheadBytes: number = commandHeaderBytes;
-const kinds = { plain: 0, open: 1, command: 2, close: 3, skip: 4, revoke: 5 } as const;
+const kinds = { plain: 0, open: 1, command: 2, close: 3, skip: 4, revoke: 5, backup: 6 } as const;
 
 /** Encodes a command outside a session. Usually returns `command` itself. */
 export function encodePlain(command: Uint8Array): Uint8Array {
@@ -70,6 +81,13 @@ export const encodeSkip = (index: number): Uint8Array => encodeNumber("skip", in
 export function encodeRevoke(serialNumber: string): Uint8Array {
   const bytes = envelope("revoke", headerBytes + serialNumber.length);
   bytes.set(new TextEncoder().encode(serialNumber), headerBytes);
+  return bytes;
+}
+
+export function encodeNonce({ nonce, headNonce, ownerId }: NonceEntry): Uint8Array {
+  const bytes = envelope("backup", headerBytes + 24);
+  for (const [at, value] of [nonce, headNonce, ownerId].entries())
+    setSafe(toDataView(bytes), headerBytes + 8 * at, value);
   return bytes;
 }
 
@@ -122,6 +140,14 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
         ? malformed("its serial number is invalid")
         : { kind: "revoke", serialNumber };
     }
+    case kinds.backup:
+      if (bytes.length !== headerBytes + 24) return malformed("its length is wrong");
+      return {
+        kind: "backup",
+        nonce: getSafe(view, headerBytes),
+        headNonce: getSafe(view, headerBytes + 8),
+        ownerId: getSafe(view, headerBytes + 16),
+      };
     case kinds.command:
       if (bytes.length < commandHeaderBytes) return malformed("the header is truncated");
       return {

@@ -5,6 +5,7 @@ import { findBytesError } from "../types/errors.js";
 import { chainKey, type Screened } from "../types/screened.js";
 import { type Halt, isRejection, type StateMachine } from "../types/state-machine.js";
 import type { ApplyResult } from "./apply-result.js";
+import { BackupNonces } from "./backup-nonces.js";
 import type { Damage } from "./damage.js";
 import { DigestSamples, describeForStatus } from "./divergence/digest-samples.js";
 import { ResultHashes } from "./divergence/result-hashes.js";
@@ -49,6 +50,7 @@ export interface ApplyWork {
 export class CommandApplier {
   readonly lock: MachineLock = new MachineLock();
   readonly revoked: RevokedCertificates = new RevokedCertificates();
+  readonly nonces: BackupNonces = new BackupNonces();
   readonly sessions: SessionTable = new SessionTable();
   readonly skipped: SkippedEntries = new SkippedEntries();
   readonly hashes: ResultHashes = new ResultHashes();
@@ -115,7 +117,8 @@ export class CommandApplier {
         if (envelope.kind === "skip") return;
         this.receivedIndex = entry.index;
       }
-      const failure = envelope.kind === "revoke" ? null : this.#findFailure(work);
+      const isExempt = envelope.kind === "revoke" || envelope.kind === "backup";
+      const failure = isExempt ? null : this.#findFailure(work);
       const result = failure ?? this.#applyOne(entry, envelope);
       if (result instanceof Promise)
         return result.then((settled) => {
@@ -172,6 +175,9 @@ export class CommandApplier {
         return emptyResult;
       case "revoke":
         this.revoked.apply([envelope.serialNumber]);
+        return emptyResult;
+      case "backup":
+        this.nonces.apply(entry, envelope);
         return emptyResult;
       case "malformed":
         return { rejection: `The command has a malformed envelope: ${envelope.problem}.` };

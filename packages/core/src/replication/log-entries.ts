@@ -9,12 +9,21 @@ import { decodeEnvelope } from "../protocol/envelope.js";
  * - `session`: opens or closes a session.
  * - `skip`: an operator's decision to skip an entry.
  * - `revoke`: revokes a certificate.
+ * - `backup`: appended by a leader before it uploads to a continuous backup.
  * - `malformed`: an invalid envelope, which every replica rejects.
  */
 export interface LogEntry {
   readonly index: number;
   readonly term: number;
-  readonly kind: "command" | "noop" | "membership" | "session" | "skip" | "revoke" | "malformed";
+  readonly kind:
+    | "command"
+    | "noop"
+    | "membership"
+    | "session"
+    | "skip"
+    | "revoke"
+    | "backup"
+    | "malformed";
   /** The proposed bytes; null for other kinds. Do not modify them. */
   readonly command: Uint8Array | null;
   /**
@@ -78,6 +87,7 @@ function toLogEntry({ index, term, kind, data }: Entry): LogEntry {
     case "skip":
       return { ...entry, kind: "skip", skips: envelope.index };
     case "revoke":
+    case "backup":
     case "malformed":
       return { ...entry, kind: envelope.kind };
   }

@@ -10,6 +10,7 @@ import {
   type Restorable,
 } from "../types/state-machine.js";
 import type { ApplyResult } from "./apply-result.js";
+import { BackupNonces } from "./backup-nonces.js";
 import type { Checkpointer } from "./checkpointer.js";
 import { type ApplyWork, CommandApplier, emptyResult, plainView } from "./command-applier.js";
 import { CommandScreen } from "./command-screen.js";
@@ -59,6 +60,7 @@ const maxInitialStateBytes = 1024 * 1024;
  */
 export class ReplicatedStateMachine {
   readonly revoked: RevokedCertificates;
+  readonly nonces: BackupNonces;
   readonly lock: MachineLock;
   readonly damage: Damage;
   readonly screen: CommandScreen;
@@ -91,6 +93,7 @@ export class ReplicatedStateMachine {
       events.halted(halt, error),
     );
     this.revoked = this.#applier.revoked;
+    this.nonces = this.#applier.nonces;
     this.lock = this.#applier.lock;
     this.screen = new CommandScreen(machine, this.#applier.sessions);
     machine.integrity?.onDamage((description) => this.damage.report(description));
@@ -218,6 +221,7 @@ export class ReplicatedStateMachine {
       },
       onApplied: (index, term) => this.#checkpointer?.afterApply(index, term),
       membershipApplied: (entries) => {
+        this.nonces.extend(entries);
         for (const { index } of entries) this.#checkpointer?.addControlIndex(index);
         if (this.#addressBook.applyChanges(entries)) this.#events.addressesChanged();
       },
@@ -235,6 +239,7 @@ export class ReplicatedStateMachine {
       const pending = this.damage.pause ?? this.#applyNext(work);
       if (pending !== undefined) return pending.then(() => this.#apply(work));
     }
+    this.nonces.extend(work.commands);
     return work.results;
   }
 
@@ -388,6 +393,7 @@ export class ReplicatedStateMachine {
       ...this.#applier.sessions.encode(),
       this.#applier.hashes.encode(),
       this.revoked.encode(),
+      this.nonces.encode(),
     ];
   }
 
@@ -423,6 +429,7 @@ export class ReplicatedStateMachine {
     await this.#applier.sessions.restore(reader);
     await this.#applier.hashes.restore(reader);
     await this.revoked.restore(reader);
+    await this.nonces.restore(reader);
     this.#applier.digests.restart(this.#applier.hashes.count);
   }
 }
@@ -430,6 +437,12 @@ export class ReplicatedStateMachine {
 /** Reads past what a snapshot has before the state of the application's state machine. */
 export async function skipOwnState(reader: ChunkReader): Promise<void> {
   await new AddressBook([]).restore(reader);
-  for (const Part of [SkippedEntries, SessionTable, ResultHashes, RevokedCertificates])
+  for (const Part of [
+    SkippedEntries,
+    SessionTable,
+    ResultHashes,
+    RevokedCertificates,
+    BackupNonces,
+  ])
     await new Part().restore(reader);
 }

@@ -1,6 +1,6 @@
 import type { Clock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 import type { Entry, RaftStatus } from "@octopii/raft";
-import type { BackupInfo, BackupMoment } from "./backup.js";
+import type { BackupInfo, BackupMoment, BackupReport } from "./backup.js";
 import type { EmbeddedStateMachine } from "./state-machine.js";
 
 /** What a node calls for its option `backup`. `@octopii/backup` implements it. */
@@ -29,6 +29,12 @@ export interface RunningBackup {
   readonly restorableAt: number | null;
   /** Uploads the last entries, for at most `timeoutMs`, and stops. */
   flush(timeoutMs: number): Promise<void>;
+  /**
+   * Starts a new history in the destination, unless this cluster owns the current one. Resolves
+   * when the history has a snapshot.
+   * @throws {CoreError} `UNAVAILABLE` unless this node leads, or `BACKUP_FAILED`.
+   */
+  claim(signal: AbortSignal): Promise<void>;
 }
 
 /** What a continuous backup may use of a node that has not opened its data directory yet. */
@@ -67,8 +73,22 @@ export interface BackedUpNode extends Pick<BackupHost, "id" | "cluster" | "depen
   readonly isStopped: boolean;
   /** False while the replica is halted or damaged, and so ignores entries that count as applied. */
   readonly isApplying: boolean;
-  /** The end of the backup. The leader's value reaches the followers. Null if unknown or empty. */
-  position: BackupMoment | null;
+  /** The leader sets its fields, and its followers receive them. */
+  readonly report: BackupReport;
+  /** The replicated state that identifies this cluster's log. */
+  readonly nonces: {
+    /** The last cluster ID that has owned a backup with this state; 0 if none has. */
+    readonly ownerId: number;
+    /** Returns the last applied index of the term that has `nonce`; 0 if no term has it. */
+    getLastIndex(nonce: number): number;
+  };
+  /** Gives the leader's term a nonce, and drops the nonces before `headNonce`. */
+  proposeNonce(
+    entry: { nonce: number; headNonce: number; ownerId: number },
+    signal: AbortSignal,
+  ): Promise<unknown>;
+  /** Resolves to an applied index that includes every write acknowledged before the call. */
+  readIndex(signal: AbortSignal): Promise<number>;
   status(): RaftStatus;
   /** Returns the time of a majority, in milliseconds since 1970; null until it is known. */
   getClusterTime(): number | null;

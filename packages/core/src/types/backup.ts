@@ -46,3 +46,11 @@ export interface BackupMoment {
    */
   readonly revision: number;
 }
+
+/** What the leader knows of the continuous backup, and reports to its followers. */
+export interface BackupReport {
+  /** The end of the backup. Null if it is unknown or empty. */
+  position: BackupMoment | null;
+  /** Why this cluster may not write to the destination; null if it may, or does not know yet. */
+  refusal: string | null;
+}

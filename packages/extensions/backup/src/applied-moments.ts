@@ -1,4 +1,4 @@
-import type { BackupMoment } from "@octopii/core/embedding";
+import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
 import type { Clock } from "@octopii/interfaces";
 
 /** About a quarter of an hour of constant writes. More moments are thinned out. */
@@ -27,6 +27,16 @@ export class AppliedMoments {
   /** The last index that has been recorded, or 0. */
   get lastIndex(): number {
     return this.#moments.at(-1)?.index ?? 0;
+  }
+
+  /** Records what the node has applied by now. */
+  recordApplied(node: BackedUpNode): void {
+    const { appliedIndex } = node.status();
+    // The cluster's time follows a majority, so one wrong clock does not misdate the backup.
+    const time = node.isApplying && appliedIndex > this.lastIndex ? node.getClusterTime() : null;
+    if (time === null) return;
+    const revision = node.dependencies.stateMachine.revisions?.getCurrent() ?? null;
+    this.record({ index: appliedIndex, time: Math.ceil(time), revision });
   }
 
   record({ index, time, revision }: Moment): void {
@@ -62,6 +72,15 @@ export class AppliedMoments {
       else high = middle;
     }
     return this.#moments[low];
+  }
+
+  /** Returns a function that dates recorded indexes in ascending order, with few searches. */
+  createDater(): (index: number) => number {
+    let moment: Moment | undefined;
+    return (index) => {
+      if (moment === undefined || index > moment.index) moment = this.find(index) as Moment;
+      return moment.time;
+    };
   }
 
   /**

@@ -1,4 +1,5 @@
 import { crc32 } from "node:zlib";
+import type { Random } from "@octopii/interfaces";
 
 /** Where a history ends. */
 export interface HistoryEnd {
@@ -6,6 +7,8 @@ export interface HistoryEnd {
   readonly history: number;
   /** The ID of its newest object; 0 if it has none yet. */
   readonly last: number;
+  /** The last entry that it has. The object `last` may have been pruned. */
+  readonly index: number;
   /** It has every write that was acknowledged before this time, in milliseconds since 1970. */
   readonly completeAt: number;
 }
@@ -15,7 +18,7 @@ export interface HistoryEnd {
  * conditionally. It is not encrypted, because its writer has no private key, so it must hold no
  * user data.
  */
-export interface BackupHead extends HistoryEnd {
+export interface BackupHead extends Omit<HistoryEnd, "index"> {
   /** Counts the destination's histories from 1. */
   readonly sequence: number;
   /** The end of the history that this one replaced; null if there was no head. */
@@ -75,12 +78,15 @@ export function decodeHead(bytes: Uint8Array): BackupHead {
 
 /** Identifies a set of age recipients, regardless of order and comments. 0 means no encryption. */
 export const fingerprintKey = (publicKey = ""): number =>
-  crc32(
-    (publicKey.match(/^\s*age1\S+/gm) ?? [])
-      .map((line) => line.trim())
-      .sort()
-      .join(),
-  );
+  crc32((publicKey.replace(/#.*/g, "").match(/\S+/g) ?? []).sort().join());
+
+/** Returns a random ID of 48 bits, which is never 0. */
+export const createId = (random: Random): number =>
+  (random.uint32() >>> 16) * 2 ** 32 + random.uint32() + 1;
+
+export function getEnd({ history, last, position, snapshot, completeAt }: BackupHead): HistoryEnd {
+  return { history, last, index: Math.max(position?.index ?? 0, snapshot?.index ?? 0), completeAt };
+}
 
 /** Returns the first head of a new history, which replaces `old`. */
 export function createHead(
@@ -88,11 +94,11 @@ export function createHead(
   own: Pick<BackupHead, "history" | "cluster" | "clusterId" | "key" | "lease" | "writer">,
 ): BackupHead {
   // A history without objects is never restored, so it hands its own parent on.
-  const parent = old?.last === 0 ? old.parent : old;
+  const parent = old?.last === 0 ? old.parent : old && getEnd(old);
   return {
     ...own,
     sequence: (old?.sequence ?? 0) + 1,
-    parent: parent && { history: parent.history, last: parent.last, completeAt: parent.completeAt },
+    parent,
     last: 0,
     completeAt: 0,
     position: null,

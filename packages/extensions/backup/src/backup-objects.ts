@@ -1,17 +1,24 @@
 import { crc32 } from "node:zlib";
-import { concatBytes, readU32, readU64, writeU32, writeU64 } from "@octopii/common";
+import { readU32, readU64, writeU32, writeU64 } from "@octopii/common";
 import type { BackupMoment } from "@octopii/core/embedding";
 import type { Entry } from "@octopii/raft";
+import {
+  type BackupHead,
+  decodeHead,
+  getEnd,
+  type HistoryEnd,
+  type Link,
+  selectLinked,
+} from "./backup-head.js";
 import type { BackupDestination } from "./types.js";
 
-// The objects of a continuous backup. Their names describe them, so that the writer needs no `get`,
-// and so no key to decrypt them. Numbers have 16 digits, which makes names sort by their first one.
+// The immutable objects of a continuous backup. Their names describe them, so that the writer needs
+// no key to decrypt them. Numbers have 16 digits, which makes names sort by their first one.
 //
-//   histories/SEQUENCE.TIME.CLUSTER_ID.CLUSTER                  empty; follows the first snapshot
-//   CLUSTER_ID/parts/INDEX.TIME.NODE.NUMBER                     a backup file, cut into parts
-//   CLUSTER_ID/snapshots/INDEX.TIME.REVISION.NODE.BYTES.CONFIRMED.HASH   empty; follows the parts
-//   CLUSTER_ID/log/INDEX.TIME.REVISION.FIRST_INDEX.HASH         committed entries
-//   CLUSTER_ID/state/superseded                                 empty; a restored node took over
+//   histories/SEQUENCE.HISTORY.PARENT.LAST.INDEX.COMPLETE_AT.CLUSTER   empty; the parent's end
+//   HISTORY/parts/INDEX.ID.NUMBER                                      a backup file, cut into parts
+//   HISTORY/snapshots/INDEX.TIME.REVISION.BYTES.AGE.ID.PREVIOUS.CONFIRMED   empty; follows the parts
+//   HISTORY/log/INDEX.TIME.REVISION.FIRST_INDEX.ID.PREVIOUS            committed entries
 
 /** The size of a snapshot's parts, and the size at which a log object ends. */
 export const partBytes: number = 8 * 1024 * 1024;
@@ -21,30 +28,25 @@ export const partBytes: number = 8 * 1024 * 1024;
  */
 export const unknownTime = 0;
 
-/** One cluster ID in a destination. */
-export interface HistoryObject {
-  readonly name: string;
+/** A history. If its head was lost, `last` is null, and `index` and `completeAt` are 0. */
+export interface HistoryObject extends Omit<HistoryEnd, "last"> {
+  readonly last: number | null;
   readonly sequence: number;
-  readonly time: number;
-  readonly clusterId: number;
   readonly cluster: string;
 }
 
 /** A snapshot whose parts have all been stored. */
-export interface SnapshotObject extends BackupMoment {
-  readonly nodeId: number;
+export interface SnapshotObject extends BackupMoment, Link {
   readonly bytes: number;
+  /** The head's `ageMs` when the snapshot was added. */
+  readonly ageMs: number;
   /** Whether a majority of the voters had the same state. */
   readonly isConfirmed: boolean;
-  /** See {@link hashEntry}. 0 if the last entry had been compacted. */
-  readonly lastHash: number;
 }
 
 /** Consecutive entries. The moment is that of the last one. */
-export interface LogObject extends BackupMoment {
+export interface LogObject extends BackupMoment, Link {
   readonly firstIndex: number;
-  /** See {@link hashEntry}. */
-  readonly lastHash: number;
 }
 
 /** An entry, and a time at which it had been applied. */
@@ -57,7 +59,7 @@ export interface TimedEntry extends Entry {
 const join = (...numbers: number[]): string =>
   numbers.map((number) => String(number).padStart(16, "0")).join(".");
 
-type Numbers = [number, number, number, number, number, number, number];
+type Numbers = [number, number, number, number, number, number, number, number];
 
 /** Returns null for a foreign name, such as that of a temporary file. */
 function split(name: string, count: number): Numbers | null {
@@ -66,41 +68,72 @@ function split(name: string, count: number): Numbers | null {
   return isValid ? (fields.map(Number) as Numbers) : null;
 }
 
-/** Lists the histories of all clusters in a destination, oldest first. */
-export async function listHistories(destination: BackupDestination): Promise<HistoryObject[]> {
-  const histories: HistoryObject[] = [];
-  for await (const { name: base } of destination.list("histories")) {
-    const at = base.lastIndexOf(".");
-    const numbers = split(base.slice(0, at), 3);
-    if (numbers === null) continue;
-    const [sequence, time, clusterId] = numbers;
-    // The request of a deposed leader can arrive after the next leader has written its own marker.
-    if (histories.some((one) => one.clusterId === clusterId)) continue;
-    const cluster = base.slice(at + 1).replace(/[^a-z\d-]/g, "?");
-    histories.push({ name: `histories/${base}`, sequence, time, clusterId, cluster });
-  }
-  return histories;
+/** Returns null if the destination has no head. */
+export async function readHead(
+  destination: BackupDestination,
+): Promise<{ head: BackupHead; version: string } | null> {
+  const stored = await destination.getHead();
+  return stored && { head: decodeHead(stored.bytes), version: stored.version };
 }
 
-export const getHistoryName = (history: Omit<HistoryObject, "name">): string =>
-  `histories/${join(history.sequence, history.time, history.clusterId)}.${history.cluster}`;
+/** Whether a destination has no history. Foreign names, such as `lost+found`, do not count. */
+export async function isEmpty(destination: BackupDestination): Promise<boolean> {
+  for await (const { name } of destination.list(""))
+    if (/^(histories|\d+)\/$/.test(name)) return false;
+  return true;
+}
 
-/** Names the objects of one cluster ID. */
+/** Lists the histories that have objects, oldest first. */
+export async function listHistories(destination: BackupDestination): Promise<HistoryObject[]> {
+  const head = (await readHead(destination))?.head;
+  const ends = new Map<number, HistoryEnd>();
+  const found: Pick<HistoryObject, "history" | "sequence" | "cluster">[] = [];
+  for await (const { name } of destination.list("histories")) {
+    const at = name.lastIndexOf(".");
+    const numbers = split(name.slice(0, at), 6);
+    if (numbers === null) continue;
+    const [sequence, history, parent, last, index, completeAt] = numbers;
+    ends.set(parent, { history: parent, last, index, completeAt });
+    const cluster = name.slice(at + 1).replace(/[^a-z\d-]/g, "?");
+    if (sequence < (head?.sequence ?? Infinity)) found.push({ history, sequence, cluster });
+  }
+  if (head?.parent) ends.set(head.parent.history, head.parent);
+  if (head !== undefined && head.last !== 0) {
+    ends.set(head.history, getEnd(head));
+    found.push({ history: head.history, sequence: head.sequence, cluster: head.cluster });
+  }
+  return found.map((one) => ({
+    ...one,
+    last: null,
+    index: 0,
+    completeAt: 0,
+    ...ends.get(one.history),
+  }));
+}
+
+export function getHistoryName(
+  head: Pick<BackupHead, "sequence" | "history" | "parent" | "cluster">,
+): string {
+  const { history = 0, last = 0, index = 0, completeAt = 0 } = head.parent ?? {};
+  return `histories/${join(head.sequence, head.history, history, last, index, completeAt)}.${head.cluster}`;
+}
+
+/** Names the objects of one history. */
 export class HistoryNames {
-  readonly clusterId: number;
+  readonly history: number;
 
-  constructor(clusterId: number) {
-    this.clusterId = clusterId;
+  constructor(history: number) {
+    this.history = history;
   }
 
   getSnapshotName(snapshot: SnapshotObject): string {
-    const { index, time, revision, nodeId, bytes, isConfirmed, lastHash } = snapshot;
-    const name = join(index, time, revision, nodeId, bytes, Number(isConfirmed), lastHash);
-    return `${this.clusterId}/snapshots/${name}`;
+    const { index, time, revision, bytes, ageMs, id, previous, isConfirmed } = snapshot;
+    const name = join(index, time, revision, bytes, ageMs, id, previous, Number(isConfirmed));
+    return `${this.history}/snapshots/${name}`;
   }
 
-  getPartName({ index, time, nodeId }: SnapshotObject, number: number): string {
-    return `${this.clusterId}/parts/${join(index, time, nodeId, number)}`;
+  getPartName({ index, id }: Pick<SnapshotObject, "index" | "id">, number: number): string {
+    return `${this.history}/parts/${join(index, id, number)}`;
   }
 
   listPartNames(snapshot: SnapshotObject): string[] {
@@ -108,38 +141,71 @@ export class HistoryNames {
     return Array.from({ length }, (_, number) => this.getPartName(snapshot, number));
   }
 
-  getLogName({ index, time, revision, firstIndex, lastHash }: LogObject): string {
-    return `${this.clusterId}/log/${join(index, time, revision, firstIndex, lastHash)}`;
+  getLogName({ index, time, revision, firstIndex, id, previous }: LogObject): string {
+    return `${this.history}/log/${join(index, time, revision, firstIndex, id, previous)}`;
   }
 }
 
-/** Lists the objects of one cluster ID. */
+type DataObject = SnapshotObject | LogObject;
+
+/** The objects that a head reaches. They are listed once, at the first call that needs them. */
 export class HistoryObjects extends HistoryNames {
   readonly destination: BackupDestination;
+  readonly #last: number | null;
+  #listing: Promise<{ all: DataObject[]; linked: DataObject[] }> | undefined;
 
-  constructor(destination: BackupDestination, clusterId: number) {
-    super(clusterId);
+  constructor(destination: BackupDestination, end: Pick<HistoryObject, "history" | "last">) {
+    super(end.history);
     this.destination = destination;
+    this.#last = end.last;
+  }
+
+  #list(): Promise<{ all: DataObject[]; linked: DataObject[] }> {
+    this.#listing ??= this.#listAll().then((all) => ({
+      all,
+      linked: selectLinked(all, this.#last),
+    }));
+    return this.#listing;
+  }
+
+  async #listAll(): Promise<DataObject[]> {
+    const objects: DataObject[] = [];
+    for await (const { name } of this.destination.list(`${this.history}/snapshots`)) {
+      const numbers = split(name, 8);
+      if (numbers === null) continue;
+      const [index, time, revision, bytes, ageMs, id, previous, confirmed] = numbers;
+      objects.push({
+        index,
+        time,
+        revision,
+        bytes,
+        ageMs,
+        id,
+        previous,
+        isConfirmed: confirmed === 1,
+      });
+    }
+    for await (const { name } of this.destination.list(`${this.history}/log`)) {
+      const numbers = split(name, 6);
+      if (numbers === null) continue;
+      const [index, time, revision, firstIndex, id, previous] = numbers;
+      objects.push({ index, time, revision, firstIndex, id, previous });
+    }
+    return objects;
+  }
+
+  /** Returns the names of the objects in whose place the head has named another one. */
+  async listOrphans(): Promise<string[]> {
+    const { all, linked } = await this.#list();
+    const successors = new Map(linked.map((one) => [one.previous, one.id]));
+    return all
+      .filter(({ id, previous }) => id !== (successors.get(previous) ?? id))
+      .map((one) => ("bytes" in one ? this.getSnapshotName(one) : this.getLogName(one)));
   }
 
   /** Returns the snapshots, oldest first. */
   async listSnapshots(): Promise<SnapshotObject[]> {
-    const snapshots: SnapshotObject[] = [];
-    for await (const { name } of this.destination.list(`${this.clusterId}/snapshots`)) {
-      const numbers = split(name, 7);
-      if (numbers === null) continue;
-      const [index, time, revision, nodeId, bytes, confirmed, lastHash] = numbers;
-      snapshots.push({
-        index,
-        time,
-        revision,
-        nodeId,
-        bytes,
-        isConfirmed: confirmed === 1,
-        lastHash,
-      });
-    }
-    return snapshots;
+    return (await this.#list()).linked.filter((one) => "bytes" in one);
   }
 
   /** Returns the snapshots that have all of their parts, oldest first. */
@@ -150,14 +216,10 @@ export class HistoryObjects extends HistoryNames {
     return snapshots.filter((one) => this.listPartNames(one).every((name) => parts.has(name)));
   }
 
-  /** Yields the log objects that end at `index` or later. Those of two leaders may overlap. */
+  /** Yields the log objects that end at `index` or later. */
   async *listLog(index: number): AsyncGenerator<LogObject, void, void> {
-    for await (const { name } of this.destination.list(`${this.clusterId}/log`, join(index))) {
-      const numbers = split(name, 5);
-      if (numbers === null) continue;
-      const [last, time, revision, firstIndex, lastHash] = numbers;
-      yield { index: last, time, revision, firstIndex, lastHash };
-    }
+    for (const one of (await this.#list()).linked)
+      if ("firstIndex" in one && one.index >= index) yield one;
   }
 
   /** Returns the last log object that ends at `index` or later. */
@@ -186,26 +248,12 @@ export class HistoryObjects extends HistoryNames {
     folder: "snapshots" | "parts" | "log",
     index: number,
   ): AsyncGenerator<string, void, void> {
-    for await (const { name } of this.destination.list(`${this.clusterId}/${folder}`)) {
+    for await (const { name } of this.destination.list(`${this.history}/${folder}`)) {
       if (name >= join(index)) return;
-      if (/^\d{16}\./.test(name)) yield `${this.clusterId}/${folder}/${name}`;
+      if (/^\d{16}\./.test(name)) yield `${this.history}/${folder}/${name}`;
     }
   }
-
-  async isSuperseded(): Promise<boolean> {
-    for await (const { name } of this.destination.list(`${this.clusterId}/state`))
-      if (name === "superseded") return true;
-    return false;
-  }
-
-  markSuperseded(): Promise<void> {
-    return this.destination.put(`${this.clusterId}/state/superseded`, new Uint8Array(0));
-  }
 }
-
-/** Reveals a log that has another entry at the same index, as a disk that was rolled back has. */
-export const hashEntry = ({ term, data }: Entry): number =>
-  ((data.length > 0 ? crc32(data) : 0) ^ term) >>> 0;
 
 // A log object is a version byte, the entries, and the CRC-32 of its name and those bytes. An entry
 // is `term u64, time u64, length u32, kind u8` and its data. `lateFlag` in the kind marks a late
@@ -217,17 +265,24 @@ const kinds = ["command", "noop", "configuration", "bootstrap"] as const;
 
 export const measureEntry = ({ data }: Entry): number => entryHeaderBytes + data.length;
 
-export function encodeLog(name: string, entries: readonly TimedEntry[]): Uint8Array {
-  const parts: Uint8Array[] = [Uint8Array.of(logVersion)];
-  for (const { term, time, isTimeLate, kind, data } of entries) {
-    const header = new Uint8Array(entryHeaderBytes);
-    writeU64(header, 0, term);
-    writeU64(header, 8, time);
-    writeU32(header, 16, data.length);
-    header[20] = kinds.indexOf(kind) | (isTimeLate ? lateFlag : 0);
-    parts.push(header, data);
+/** @param lateIndex - The entries up to this index have only the time of a later restart. */
+export function encodeLog(
+  name: string,
+  entries: readonly Entry[],
+  getTime: (index: number) => number,
+  lateIndex = 0,
+): Uint8Array {
+  const bytes = new Uint8Array(entries.reduce((sum, entry) => sum + measureEntry(entry), 5));
+  bytes[0] = logVersion;
+  let at = 1;
+  for (const { index, term, kind, data } of entries) {
+    writeU64(bytes, at, term);
+    writeU64(bytes, at + 8, getTime(index));
+    writeU32(bytes, at + 16, data.length);
+    bytes[at + 20] = kinds.indexOf(kind) | (index <= lateIndex ? lateFlag : 0);
+    bytes.set(data, at + entryHeaderBytes);
+    at += entryHeaderBytes + data.length;
   }
-  const bytes = concatBytes([...parts, new Uint8Array(4)]);
   writeU32(bytes, bytes.length - 4, crc32(bytes.subarray(0, -4), crc32(name)));
   return bytes;
 }
@@ -252,24 +307,4 @@ export function decodeLog(name: string, object: LogObject, bytes: Uint8Array): T
     at = start + data.length;
   }
   return entries;
-}
-
-/**
- * Returns a cluster's newest history, if it has one.
- * @throws if an earlier one was still written after that began, so that either may be the real one.
- */
-export async function findNewestHistory(
-  destination: BackupDestination,
-  histories: readonly HistoryObject[],
-): Promise<HistoryObject | undefined> {
-  const newest = histories.at(-1);
-  for (const { clusterId, name } of histories.slice(0, -1)) {
-    const objects = new HistoryObjects(destination, clusterId);
-    if (await objects.isSuperseded()) continue;
-    if (((await objects.findEnd())?.time ?? 0) > (newest?.time ?? 0))
-      throw new Error(
-        `two clusters have written to it at once. Select a history, or delete the marker of the wrong one: ${name} or ${newest?.name}`,
-      );
-  }
-  return newest;
 }

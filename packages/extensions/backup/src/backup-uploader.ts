@@ -1,59 +1,70 @@
-import { concatBytes, orAborted, sleep } from "@octopii/common";
+import { settlesWithin, sleep } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
 import type { AppliedMoments } from "./applied-moments.js";
+import {
+  type BackupHead,
+  createHead,
+  createId,
+  encodeHead,
+  fingerprintKey,
+  getEnd,
+  renewalIntervalMs,
+} from "./backup-head.js";
 import {
   encodeLog,
   getHistoryName,
   HistoryObjects,
-  hashEntry,
+  isEmpty,
   listHistories,
-  measureEntry,
-  partBytes,
-  type SnapshotObject,
-  type TimedEntry,
+  readHead,
 } from "./backup-objects.js";
-import { openDestination } from "./open-destination.js";
+import { DestinationError } from "./limit-operations.js";
+import { describeDestination, openDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
-import { describeSuperseded } from "./prepare-backup.js";
 import { pruneBackup } from "./prune-backup.js";
+import type { BackupDestination } from "./types.js";
+import { readObjectEntries, type SnapshotParts, uploadParts } from "./upload-parts.js";
+import {
+  chooseSnapshot,
+  chooseStep,
+  hasGap,
+  judgeHead,
+  type Owning,
+  type UploaderState,
+} from "./upload-rules.js";
 
 const stepMs = 100;
-const maxRetryDelayMs = 30_000;
-/** How often an idle cluster checks whether a restored node has taken over. */
-const supersededCheckMs = 10_000;
+/** Shorter than a lease, so that an owner renews it soon after an outage. */
+const maxRetryDelayMs = 5_000;
 /** How often the destination is checked for lost objects, and pruned. */
 const maxPruneIntervalMs = 600_000;
-/** A changed state gets a new snapshot this often, so that old objects can expire. */
-const maxSnapshotAgeMs = 24 * 3_600_000;
-/** A restore replays at most about this much log, or as much as its snapshot has. */
-const minLogBytesPerSnapshot = 256 * 1024 * 1024;
 
-/** Uploads the log and the snapshots during one term of this node's leadership. */
+/** The log up to `index` has every write that was acknowledged before `time`. */
+type Barrier = Pick<BackupMoment, "index" | "time">;
+
+/** The next snapshot. Its parts are uploaded beside the log, so that a large one delays nothing. */
+type SnapshotState =
+  | { readonly name: "none" | "lost" }
+  /** A retry reuses it, so that a broken destination does not cause a snapshot each time. */
+  | { readonly name: "taken"; readonly index: number; readonly id: number }
+  | { readonly name: "uploaded"; readonly history: number; readonly parts: SnapshotParts };
+
+/** Writes to the destination during one term of this node's leadership. */
 export class BackupUploader {
-  /** Makes entries be uploaded without the usual delay. */
-  isUrgent = false;
+  /** Makes it upload without the usual delay, and then release its lease. */
+  isClosing = false;
+  /** Set while an operator's claim is pending. `replaces` is the history that it first found. */
+  claim: { replaces?: number } | null = null;
+  /** The last error of each task that is being retried. */
+  readonly failures: Map<"head" | "snapshot" | "prune", unknown> = new Map();
   readonly #node: BackedUpNode;
   readonly #options: BackupConfig;
   readonly #moments: AppliedMoments;
   readonly #signal: AbortSignal;
-  /** The last error of each step that is being retried. */
-  readonly #failures = new Map<string, unknown>();
-  #objects!: HistoryObjects;
-  #snapshots: SnapshotObject[] = [];
-  /** The moment that the next log object follows. Null while that needs a new snapshot. */
-  #position: BackupMoment | null = null;
-  #logBytesSinceSnapshot = 0;
-  #isListed = false;
-  #checkedAt = -Infinity;
-  #prunedAt = -Infinity;
-  /** When the last upload of the log began. */
-  #uploadedAt = -Infinity;
-  /** The snapshot that this uploader has taken and not uploaded yet, or 0. */
-  #takenIndex = 0;
-  /** A snapshot that has all of its parts. Its marker may exist too, if the response was lost. */
-  #unmarked: SnapshotObject | undefined;
-  /** The cluster's time at the first pruning, and the monotonic time then. */
-  #firstPruning: { readonly time: number; readonly at: number } | undefined;
+  readonly #nonce: number;
+  #destination!: BackupDestination;
+  #state: UploaderState = { name: "unknown" };
+  #snapshot: SnapshotState = { name: "none" };
 
   constructor(
     node: BackedUpNode,
@@ -65,289 +76,282 @@ export class BackupUploader {
     this.#options = options;
     this.#moments = moments;
     this.#signal = signal;
+    this.#nonce = createId(node.dependencies.random);
   }
 
-  /** Why the backup cannot advance; undefined if it can. */
-  get failure(): unknown {
-    return this.#failures.values().next().value;
+  get state(): UploaderState {
+    return this.#state;
   }
 
-  /** Resolves after the signal has aborted. A large snapshot does not delay the log. */
-  async run(): Promise<void> {
-    await this.#repeat("open", () => this.#open());
-    await Promise.all([
-      this.#repeat("log", () => this.#uploadLog()),
-      this.#repeat("snapshot", () => this.#uploadSnapshot()),
-      this.#repeat("prune", () => this.#prune()),
-    ]);
+  /** Runs until the signal aborts. */
+  start(): void {
+    const pruneIntervalMs = Math.min(maxPruneIntervalMs, this.#options.retentionMs / 10);
+    void this.#repeat("head", () => this.#step());
+    void this.#repeat("snapshot", () => this.#uploadSnapshot());
+    void this.#repeat("prune", () => this.#prune(), pruneIntervalMs);
   }
 
-  /** Runs a step until it returns true, with a growing delay after each error. */
-  async #repeat(name: string, step: () => Promise<boolean> | Promise<void>): Promise<void> {
+  async #repeat(
+    name: "head" | "snapshot" | "prune",
+    task: () => Promise<void>,
+    intervalMs = stepMs,
+  ): Promise<void> {
     const { polls, logger } = this.#node.dependencies;
     for (let failures = 0; !this.#signal.aborted; ) {
+      const mayRun = name === "head" || this.#state.name === "owning";
       try {
-        const isDone = await step();
+        if (mayRun) await task();
         failures = 0;
-        this.#failures.delete(name);
-        if (isDone === true) return;
+        this.failures.delete(name);
       } catch (error) {
         if (this.#signal.aborted) return;
         logger.warn({ error, step: name }, "Backup step failed; retrying");
-        // A single failure is common with remote storage, and is no reason for an alarm.
-        if (++failures > 1) this.#failures.set(name, error);
+        // A request has been retried already. Anything else can fail once during an election.
+        if (++failures > 1 || error instanceof DestinationError) this.failures.set(name, error);
       }
-      await sleep(polls, Math.min(stepMs * 3 ** failures, maxRetryDelayMs), this.#signal);
+      const retryDelayMs = Math.min(stepMs * 3 ** failures, maxRetryDelayMs);
+      await sleep(polls, Math.max(retryDelayMs, mayRun ? intervalMs : 0), this.#signal);
     }
   }
 
-  /** Finds the end of the backup. Returns false while this node has not applied that far. */
-  async #open(): Promise<boolean> {
-    const { fileSystem, random, scheduler } = this.#node.dependencies;
-    const expectSpace = (directory: string, bytes: number): Promise<void> =>
-      this.#node.expectSpace(directory, bytes);
+  async #step(): Promise<void> {
+    const state = this.#state;
+    const position = state.name === "owning" ? state.head.position : null;
+    const step = chooseStep(state, {
+      now: this.#node.dependencies.clock.now(),
+      maxLagMs: this.#options.maxLagMs,
+      isClaiming: this.claim !== null,
+      isClosing: this.isClosing,
+      hasSnapshot: this.#snapshot.name === "uploaded",
+      compactedIndex: this.#node.status().compactedIndex,
+      pendingSince: this.#moments.find((position?.index ?? Infinity) + 1)?.recordedAt,
+    });
+    if (step === "readHead") return this.#readHead();
+    if (step === "wait") return;
+    const barrier = await this.#passBarrier();
+    if (step === "addSnapshot") return this.#addSnapshot(barrier);
+    if (step === "addLog") return this.#addLog(barrier);
+    return this.#advance(step === "release" ? { lease: "released" } : {}, barrier);
+  }
+
+  /** Finds out whether this cluster owns the destination, and if so makes the head this term's. */
+  async #readHead(): Promise<void> {
+    const node = this.#node;
+    const { clock, fileSystem, random, scheduler, logger } = node.dependencies;
+    const { claim } = this;
+    const expectSpace = (directory: string, bytes: number) => node.expectSpace(directory, bytes);
     const dependencies = { fileSystem, random, scheduler, expectSpace };
-    const destination = await openDestination(this.#options, dependencies, this.#signal);
-    this.#objects = new HistoryObjects(destination, this.#node.clusterId);
-    await this.#expectCurrent();
-    this.#snapshots = await this.#objects.listSnapshots();
-    const newest = this.#snapshots.at(-1);
-    const { compactedIndex } = this.#node.status();
-    // The log may end before the newest snapshot, but not usefully before this node's log starts.
-    const from = Math.min(newest?.index ?? 0, compactedIndex);
-    const last = await this.#objects.findLastLog(from);
-    const end = Math.max(last?.index ?? 0, newest?.index ?? 0);
-    const { lastIndex, appliedIndex } = this.#node.status();
-    if (end <= lastIndex && end > appliedIndex) return false;
-    if (end > lastIndex) return this.#refuseFork(end);
-    for (const object of [last, newest]) {
-      const hash = object?.lastHash ? await this.#hashEntryAt(object.index) : 0;
-      if (hash !== 0 && hash !== object?.lastHash) return this.#refuseFork(end);
+    this.#destination ??= await openDestination(this.#options, dependencies, this.#signal);
+    const { head = null, version = null } = (await readHead(this.#destination)) ?? {};
+    const own = {
+      cluster: node.cluster,
+      clusterId: node.clusterId,
+      key: fingerprintKey(this.#options.publicKey),
+      lease: this.#options.restoreIfEmpty ? ("held" as const) : null,
+    };
+    const hasNoHistory = head === null && (await isEmpty(this.#destination));
+    // Without the barrier, a deposed leader would take its successor's head for a foreign one.
+    await node.readIndex(this.#signal);
+    const verdict = judgeHead(head, {
+      ...own,
+      hasUploaded: node.nonces.ownerId === node.clusterId,
+      hasLease: own.lease !== null,
+      nonceIndex: node.nonces.getLastIndex(head?.writer.nonce ?? 0),
+      isEmpty: hasNoHistory,
+    });
+    // A claim outlasts the renewals of the old owner, but gives way to another claim.
+    if (claim !== null) claim.replaces ??= head?.history ?? 0;
+    if ("reason" in verdict && this.claim?.replaces !== (head?.history ?? 0)) {
+      this.#state = { name: "refused", reason: verdict.reason, readAt: clock.now() };
+      Object.assign(node.report, { position: null, refusal: verdict.reason });
+      if (verdict.action === "stop")
+        node.fail(new Error(describeLostLease(node.id, this.#options)));
+    } else if (verdict.action === "continue") {
+      await this.#acquire({ ...(head as BackupHead), ...own }, version);
+    } else {
+      const first = createHead(head, {
+        ...own,
+        history: createId(random),
+        writer: { nonce: 0, index: 0 },
+      });
+      this.#snapshot = { name: "none" };
+      // A lost head must not make the new history sort before the older ones.
+      const newest = head ?? (await listHistories(this.#destination)).at(-1);
+      await this.#acquire({ ...first, sequence: (newest?.sequence ?? 0) + 1 }, version);
+      logger.info({ history: first.history }, "Backup destination claimed");
     }
-    this.#continueAfter(newest === undefined ? undefined : last);
-    return true;
+    if (this.claim === claim) this.claim = null;
   }
 
-  /** Returns 0 if the entry has been compacted. */
-  async #hashEntryAt(index: number): Promise<number> {
-    const [entry] = await this.#node.readEntries(index, index);
-    return entry === undefined ? 0 : hashEntry(entry);
+  /** Writes `head` with this term's nonce, which fences off every earlier writer. */
+  async #acquire(head: BackupHead, version: string | null): Promise<void> {
+    const { nonces, clusterId } = this.#node;
+    const nonce = this.#nonce;
+    const propose = (headNonce: number) =>
+      this.#node.proposeNonce({ nonce, headNonce, ownerId: headNonce && clusterId }, this.#signal);
+    if (nonces.getLastIndex(nonce) === 0) await propose(head.writer.nonce);
+    await this.#writeHead(head, version);
+    // Only now has the cluster uploaded, so a failure before this leaves it free to claim again.
+    if (nonces.ownerId === clusterId) return;
+    // No object is written until that is replicated, and a failure repeats this method.
+    const owning = this.#state;
+    this.#state = { name: "unknown" };
+    await propose(nonce);
+    this.#state = owning;
   }
 
-  /** Uploads nothing for the rest of the term, because a longer log would hide the conflict. */
-  async #refuseFork(index: number): Promise<true> {
-    const message = `the backup has entries up to ${index} that this cluster's log lacks, so a data directory was rolled back or copied. Restore the backup, or keep this state with "octopii recover", which starts a new history`;
-    this.#failures.set("fork", new Error(message));
-    await orAborted(new Promise(() => undefined), this.#signal).catch(() => undefined);
-    return true;
+  async #writeHead(next: BackupHead, expected: string | null): Promise<void> {
+    const { nonces, report, dependencies } = this.#node;
+    const writer = { nonce: this.#nonce, index: nonces.getLastIndex(this.#nonce) };
+    // A deposed leader applies the entries of its successor, which its nonce does not cover.
+    if (getEnd(next).index > writer.index) throw new Error("this node no longer leads");
+    const head = { ...next, writer, writes: next.writes + 1 };
+    try {
+      const version = await this.#destination.putHead(encodeHead(head), expected);
+      if (version === null) throw new Error("another writer has changed its head");
+      this.#state = { name: "owning", head, version, writtenAt: dependencies.clock.now() };
+    } catch (error) {
+      this.#state = { name: "unknown" };
+      throw error;
+    }
+    Object.assign(report, { position: head.position, refusal: null });
   }
 
-  /** Continues at `last` if the log still has the next entry, and otherwise at a later snapshot. */
-  #continueAfter(last: BackupMoment | undefined): void {
-    const { compactedIndex } = this.#node.status();
-    const later = this.#snapshots.filter(({ index }) => index > (last?.index ?? 0));
-    const ends = last === undefined ? later : [last, ...later];
-    this.#position = ends.find(({ index }) => index >= compactedIndex) ?? null;
-    this.#node.position = this.#position ?? ends.at(-1) ?? null;
-    if (ends.length > 0 && this.#position !== ends[0])
-      this.#node.dependencies.logger.warn(
-        { after: ends[0], compactedIndex },
-        "The backup has a gap, because the log was compacted before it was uploaded",
-      );
+  /** Replaces the head that this uploader wrote last. */
+  #advance(change: Partial<BackupHead>, barrier: Barrier | null): Promise<void> {
+    const { head, version } = this.#owning;
+    const next = { ...head, ...change, ageMs: this.#getAge() };
+    const isComplete = barrier !== null && getEnd(next).index >= barrier.index;
+    return this.#writeHead(isComplete ? { ...next, completeAt: barrier.time } : next, version);
   }
 
-  /**
-   * A restored node takes over only from an idle one, so the first write after a pause is checked
-   * at once.
-   * @param writtenAt - When the oldest entry that the backup lacks was applied.
-   */
-  #isCheckDue(writtenAt: number): boolean {
-    const followsPause = writtenAt - this.#uploadedAt >= this.#options.maxLagMs / 2;
-    if (followsPause && writtenAt > this.#checkedAt) return true;
-    return this.#node.dependencies.clock.now() - this.#checkedAt >= supersededCheckMs;
+  get #owning(): Owning {
+    if (this.#state.name !== "owning") throw new Error("this cluster no longer owns it");
+    return this.#state;
   }
 
-  /** Stops the node if a restored one has taken over its history. */
-  async #expectCurrent(): Promise<void> {
-    const { id, dependencies } = this.#node;
-    const isSuperseded = await this.#objects.isSuperseded();
-    this.#checkedAt = dependencies.clock.now();
-    if (!isSuperseded) return;
-    const error = new Error(describeSuperseded(id, this.#options));
-    this.#node.fail(error);
-    throw error;
+  #getAge(): number {
+    const { head, writtenAt } = this.#owning;
+    return head.ageMs + Math.floor(this.#node.dependencies.clock.now() - writtenAt);
   }
 
-  async #uploadLog(): Promise<void> {
-    const { clock } = this.#node.dependencies;
-    const start = this.#position;
-    const oldest = start && this.#moments.find(start.index + 1);
-    const ageMs = oldest ? clock.now() - oldest.recordedAt : -1;
-    const isDue = ageMs >= (this.isUrgent ? 0 : this.#options.maxLagMs / 2);
-    if (isDue || this.#isCheckDue(oldest?.recordedAt ?? -Infinity)) await this.#expectCurrent();
-    if (!isDue) return;
-    this.#uploadedAt = clock.now();
+  /** Returns null without a quorum. The entries that this node has applied are uploaded anyway. */
+  async #passBarrier(): Promise<Barrier | null> {
+    const time = this.#node.getClusterTime();
+    // The other members may have closed already, and the wait would outlast the leadership.
+    if (time === null || (this.isClosing && !this.#options.restoreIfEmpty)) return null;
+    const index = await this.#node.readIndex(this.#signal).catch(() => null);
+    this.#moments.recordApplied(this.#node);
+    return index === null ? null : { index, time: Math.floor(time) };
+  }
+
+  /** Uploads the entries that have been applied, and advances the head after each object. */
+  async #addLog(barrier: Barrier | null): Promise<void> {
+    const { random, scheduler } = this.#node.dependencies;
     this.#node.expectConsistentLog();
-    const end = this.#moments.lastIndex;
-    for (let position = start as BackupMoment; position.index < end; ) {
-      const entries = await this.#readEntries(position.index + 1, end);
-      const last = entries.at(-1);
-      if (last === undefined) return this.#continueAfter(position);
-      const moment = this.#moments.describe(last.index);
-      const object = { ...moment, firstIndex: position.index + 1, lastHash: hashEntry(last) };
-      const name = this.#objects.getLogName(object);
-      const bytes = encodeLog(name, entries);
-      await this.#objects.destination.put(name, bytes);
-      this.#logBytesSinceSnapshot += bytes.length;
-      position = this.#position = this.#node.position = moment;
+    for (const end = this.#moments.lastIndex; ; ) {
+      const { head } = this.#owning;
+      const firstIndex = (head.position as BackupMoment).index + 1;
+      const entries = await readObjectEntries(this.#node, firstIndex, end);
+      if (entries.length === 0) return;
+      const position = this.#moments.describe(firstIndex + entries.length - 1);
+      const object = { ...position, firstIndex, id: createId(random), previous: head.last };
+      const name = this.#getObjects(head).getLogName(object);
+      const bytes = encodeLog(
+        name,
+        entries,
+        this.#moments.createDater(),
+        this.#moments.replayedIndex,
+      );
+      // On a slow link, one object takes longer than a lease lasts.
+      const stored = this.#destination.put(name, bytes);
+      while (!(await settlesWithin(stored, renewalIntervalMs, scheduler)))
+        await this.#advance({}, null);
+      const snapshot = head.snapshot && {
+        ...head.snapshot,
+        logBytes: head.snapshot.logBytes + bytes.length,
+      };
+      await this.#advance({ last: object.id, position, snapshot }, barrier);
     }
   }
 
-  /** Reads the entries of one object. Returns none if `from` has been compacted. */
-  async #readEntries(from: number, to: number): Promise<TimedEntry[]> {
-    const entries: TimedEntry[] = [];
-    let bytes = 0;
-    while (from + entries.length <= to) {
-      const read = await this.#node.readEntries(from + entries.length, to);
-      if (read.length === 0) break;
-      for (const entry of read) {
-        const { time } = this.#moments.describe(entry.index);
-        entries.push({ ...entry, time, isTimeLate: entry.index <= this.#moments.replayedIndex });
-        bytes += measureEntry(entry);
-        if (bytes >= partBytes) return entries;
-      }
+  /** Adds the snapshot whose parts have been uploaded to the history. */
+  async #addSnapshot(barrier: Barrier | null): Promise<void> {
+    const { head } = this.#owning;
+    const uploaded = this.#snapshot;
+    // A claim may have replaced the history, and a write that seemed to fail may have succeeded.
+    if (
+      uploaded.name === "uploaded" &&
+      uploaded.history === head.history &&
+      uploaded.parts.id !== head.last
+    ) {
+      const { index, time, revision, bytes, id, isConfirmed } = uploaded.parts;
+      const { logger } = this.#node.dependencies;
+      const object = { ...uploaded.parts, previous: head.last, ageMs: this.#getAge() };
+      await this.#destination.put(getHistoryName(head), new Uint8Array(0));
+      await this.#destination.put(
+        this.#getObjects(head).getSnapshotName(object),
+        new Uint8Array(0),
+      );
+      const isGap =
+        hasGap(head, this.#node.status().compactedIndex) && index > (head.position?.index ?? 0);
+      const position = isGap ? { index, time, revision } : head.position;
+      await this.#advance(
+        { last: id, position, snapshot: { index, time, bytes, logBytes: 0 } },
+        barrier,
+      );
+      logger.info({ index, bytes, isConfirmed }, "Backup snapshot written");
+      if (isGap && head.position !== null)
+        logger.warn(
+          { after: head.position, index },
+          "The backup has a gap, because the log was compacted before it was uploaded",
+        );
     }
-    return entries;
+    this.#snapshot = { name: "none" };
   }
 
   async #uploadSnapshot(): Promise<void> {
-    const { retentionMs } = this.#options;
-    const last = this.#snapshots.at(-1);
-    if (last !== undefined && !this.#isListed && !this.#failures.has("lost"))
-      await this.#publish(last);
-    const isLost = this.#failures.has("lost");
-    if (this.#moments.lastIndex <= (isLost ? 0 : (last?.index ?? 0))) return;
-    const time = this.#node.getClusterTime();
-    if (time === null) return;
-    // A snapshot that a wrong clock has dated ahead must be replaced too.
-    const ageMs = Math.abs(time - (last?.time ?? 0));
-    const isNeeded =
-      isLost || this.#position === null || ageMs >= Math.min(maxSnapshotAgeMs, retentionMs / 2);
-    const isWanted =
-      this.#logBytesSinceSnapshot >= Math.max(minLogBytesPerSnapshot, last?.bytes ?? 0) &&
-      this.#node.status().snapshotIndex > (last?.index ?? 0);
-    if (!isNeeded && !isWanted) return;
-    this.#node.expectMajorityState();
-    // An older snapshot would look like the newest state until the log has followed. A retry reuses
-    // this one, so that a broken destination does not cause a snapshot each time.
-    if (isNeeded) this.#takenIndex ||= await this.#node.takeSnapshot(this.#signal);
-    const newestIndex = Math.max(this.#takenIndex, this.#node.status().snapshotIndex);
-    if (newestIndex > this.#moments.lastIndex) return;
-    this.#unmarked ??= await this.#uploadParts(newestIndex);
-    const snapshot = this.#unmarked;
-    await this.#objects.destination.put(this.#objects.getSnapshotName(snapshot), new Uint8Array(0));
-    this.#unmarked = undefined;
-    this.#snapshots.push(snapshot);
-    this.#logBytesSinceSnapshot = this.#takenIndex = 0;
-    if (isLost) this.#failures.delete("lost");
-    await this.#publish(snapshot);
-    const { index, bytes, isConfirmed } = snapshot;
-    this.#node.dependencies.logger.info({ index, bytes, isConfirmed }, "Backup snapshot written");
-  }
-
-  async #uploadParts(index: number): Promise<SnapshotObject> {
-    const { destination } = this.#objects;
-    const moment = this.#moments.describe(index);
-    const lastHash = await this.#hashEntryAt(index);
-    const { info, chunks } = await this.#node.openSnapshot(moment);
-    let snapshot = {
-      ...moment,
-      nodeId: this.#node.id,
-      bytes: info.bytes,
-      isConfirmed: false,
-      lastHash,
-    };
-    let pending: Uint8Array[] = [];
-    let pendingBytes = 0;
-    let parts = 0;
-    for await (const chunk of chunks) {
-      // The file is open now, so a newer snapshot cannot remove it during the wait.
-      if (parts === 0 && pending.length === 0) {
-        const isConfirmed = await this.#node.waitForConfirmation(index, this.#signal);
-        snapshot = { ...snapshot, isConfirmed };
-      }
-      pending.push(chunk);
-      pendingBytes += chunk.length;
-      while (
-        pendingBytes >= Math.min(partBytes, info.bytes - parts * partBytes) &&
-        pendingBytes > 0
-      ) {
-        const bytes = concatBytes(pending);
-        const name = this.#objects.getPartName(snapshot, parts++);
-        await destination.put(name, bytes.subarray(0, partBytes));
-        pending = [bytes.subarray(partBytes)];
-        pendingBytes = Math.max(0, pendingBytes - partBytes);
-      }
+    const node = this.#node;
+    const { head } = this.#owning;
+    const time = node.getClusterTime();
+    if (time === null || this.#snapshot.name === "uploaded") return;
+    if (this.#snapshot.name !== "taken") {
+      const { retentionMs } = this.#options;
+      const hasLostObjects = this.#snapshot.name === "lost";
+      const choice = chooseSnapshot(head, { ...node.status(), time, retentionMs, hasLostObjects });
+      if (choice === "none" || !node.isApplying) return;
+      node.expectMajorityState();
+      // An older snapshot would look like the newest state until the log has followed.
+      const index = choice === "take" ? await node.takeSnapshot(this.#signal) : 0;
+      this.#snapshot = { name: "taken", index, id: createId(node.dependencies.random) };
     }
-    return snapshot;
+    const index = Math.max(this.#snapshot.index, node.status().snapshotIndex);
+    this.#moments.recordApplied(node);
+    if (index > this.#moments.lastIndex) return;
+    const moment = { ...this.#moments.describe(index), id: this.#snapshot.id };
+    const parts = await uploadParts(node, this.#getObjects(head), moment, this.#signal);
+    this.#snapshot = { name: "uploaded", history: head.history, parts };
   }
 
-  /** Lists the history, and continues the log after `snapshot` if it was waiting for one. */
-  async #publish(snapshot: SnapshotObject): Promise<void> {
-    if (!this.#isListed) await this.#listHistory(snapshot);
-    if (this.#position === null) this.#continueAfter(snapshot);
-  }
-
-  /** Makes readers find this history, which has a snapshot. */
-  async #listHistory({ time }: BackupMoment): Promise<void> {
-    const { destination, clusterId } = this.#objects;
-    const histories = await listHistories(destination);
-    if (!histories.some((one) => one.clusterId === clusterId)) {
-      const sequence = (histories.at(-1)?.sequence ?? 0) + 1;
-      const { cluster } = this.#node;
-      await destination.put(
-        getHistoryName({ sequence, time, clusterId, cluster }),
-        new Uint8Array(),
-      );
-    }
-    this.#isListed = true;
-  }
-
+  /** Checks that a restore would reach the head, and deletes what has expired. */
   async #prune(): Promise<void> {
-    const { clock } = this.#node.dependencies;
-    const { retentionMs } = this.#options;
-    if (clock.now() - this.#prunedAt < Math.min(maxPruneIntervalMs, retentionMs / 10)) return;
-    const time = this.#node.getClusterTime();
-    if (time === null) return;
-    await this.#audit();
-    // A clock that steps forward must not delete what the period still covers.
-    this.#firstPruning ??= { time, at: clock.now() };
-    const latest = this.#firstPruning.time + 1.1 * (clock.now() - this.#firstPruning.at);
-    await pruneBackup(this.#objects, Math.min(time, latest) - retentionMs);
-    this.#prunedAt = clock.now();
-    this.#snapshots.splice(0, this.#snapshots.length - 1);
+    const { head } = this.#owning;
+    const { retentionMs, prune } = this.#options;
+    const ageMs = this.#getAge() - retentionMs;
+    const time = (this.#node.getClusterTime() ?? 0) - retentionMs;
+    if (head.snapshot === null) return;
+    const objects = this.#getObjects(head);
+    const newest = (await objects.listWholeSnapshots()).at(-1);
+    if (newest !== undefined && (await objects.followLog(newest)).index >= getEnd(head).index)
+      return prune ? pruneBackup(objects, { time, ageMs }) : undefined;
+    this.#node.dependencies.logger.warn({}, "The backup has lost objects; writing a new snapshot");
+    if (this.#snapshot.name === "none") this.#snapshot = { name: "lost" };
   }
 
-  /** Checks that a restore would find this history, and reach what has been uploaded. */
-  async #audit(): Promise<void> {
-    const objects = this.#objects;
-    const position = this.#position;
-    if (position === null || !this.#isListed) return;
-    const newest = (await objects.listWholeSnapshots()).at(-1);
-    if (newest === undefined || (await objects.followLog(newest)).index < position.index) {
-      this.#failures.set("lost", new Error("objects are missing, so it needs a new snapshot"));
-      this.#isListed = false;
-      return;
-    }
-    const { cluster } = this.#node;
-    const histories = (await listHistories(objects.destination)).filter(
-      (one) => one.cluster === cluster,
-    );
-    this.#isListed = histories.some(({ clusterId }) => clusterId === objects.clusterId);
-    const last = histories.at(-1);
-    if (!this.#isListed || last?.clusterId === objects.clusterId)
-      return void this.#failures.delete("newer");
-    const message = `another cluster of this name has started a newer history. If that was a mistake, stop it and delete ${last?.name}`;
-    this.#failures.set("newer", new Error(message));
+  #getObjects(head: BackupHead): HistoryObjects {
+    return new HistoryObjects(this.#destination, head);
   }
 }
+
+const describeLostLease = (id: number, options: BackupConfig): string =>
+  `Node ${id} has lost its lease: another node was restored from ${describeDestination(options)} and has taken over. Do not start this node again. To read its data, start it without the backup option, where no client can reach it.`;

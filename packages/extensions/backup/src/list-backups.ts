@@ -21,9 +21,9 @@ export async function listBackups(
   try {
     const destination = await openDestination(source, resolveStorageDependencies(provided));
     const histories: BackupHistory[] = [];
-    for (const { cluster, clusterId } of await listHistories(destination)) {
-      const ranges = await listRanges(new HistoryObjects(destination, clusterId));
-      histories.push({ cluster, clusterId, ranges });
+    for (const one of await listHistories(destination)) {
+      const ranges = await listRanges(new HistoryObjects(destination, one));
+      histories.push({ cluster: one.cluster, clusterId: one.history, ranges });
     }
     return histories;
   } catch (cause) {

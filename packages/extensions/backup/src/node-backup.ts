@@ -1,4 +1,5 @@
 import { getErrorMessage, sleep } from "@octopii/common";
+import { CoreError } from "@octopii/core";
 import type { BackedUpNode, RunningBackup } from "@octopii/core/embedding";
 import { AppliedMoments } from "./applied-moments.js";
 import { BackupUploader } from "./backup-uploader.js";
@@ -32,7 +33,7 @@ export class NodeBackup implements RunningBackup {
 
   /** The newest moment that can be restored, in milliseconds since 1970; null if none is known. */
   get restorableAt(): number | null {
-    const { position } = this.#node;
+    const { position } = this.#node.report;
     return position && Math.max(position.time, this.#completeAt);
   }
 
@@ -41,11 +42,16 @@ export class NodeBackup implements RunningBackup {
     const { clock, scheduler, logger } = this.#node.dependencies;
     const deadline = clock.now() + timeoutMs;
     const { appliedIndex } = this.#node.status();
-    while ((this.#node.position?.index ?? 0) < appliedIndex) {
-      this.#followLeadership();
-      if (this.#leading === null) break;
-      this.#recordMoment();
-      this.#leading.uploader.isUrgent = true;
+    const { report } = this.#node;
+    for (this.#followLeadership(); this.#leading !== null; this.#followLeadership()) {
+      const { uploader } = this.#leading;
+      const { state } = uploader;
+      const isReleased = state.name === "owning" && state.head.lease === "released";
+      const isUploaded = (report.position?.index ?? 0) >= appliedIndex;
+      if (report.refusal !== null || (this.#options.restoreIfEmpty ? isReleased : isUploaded))
+        break;
+      this.#moments.recordApplied(this.#node);
+      uploader.isClosing = true;
       if (clock.now() >= deadline) {
         logger.warn({ timeoutMs }, "Closing before the backup has the last writes");
         break;
@@ -54,6 +60,34 @@ export class NodeBackup implements RunningBackup {
     }
     this.#isStopped = true;
     this.#leading?.stopping.abort();
+  }
+
+  async claim(signal: AbortSignal): Promise<void> {
+    this.#followLeadership();
+    const leading = this.#leading;
+    const notLeading = new CoreError(
+      "OCTOPII_UNAVAILABLE",
+      "No leader is known to claim the backup.",
+    );
+    if (leading === null) throw notLeading;
+    const { uploader, stopping } = leading;
+    uploader.claim ??= {};
+    try {
+      for (;;) {
+        await sleep(this.#node.dependencies.scheduler, pollMs, signal);
+        signal.throwIfAborted();
+        if (stopping.signal.aborted) throw notLeading;
+        const { state, claim } = uploader;
+        if (claim === null && state.name === "owning" && state.head.last !== 0) return;
+        if (claim === null && state.name === "refused") {
+          const message = `Cannot claim ${describeDestination(this.#options)}, because another cluster has just claimed it: ${state.reason}.`;
+          throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message);
+        }
+      }
+    } finally {
+      // A claim must not take effect long after its caller has given up.
+      uploader.claim = null;
+    }
   }
 
   /** Runs an uploader exactly while this node leads. */
@@ -74,24 +108,18 @@ export class NodeBackup implements RunningBackup {
     this.#followLeadership();
     if (this.#isStopped) return;
     dependencies.polls.setTimer(pollMs, () => this.#poll());
-    this.#recordMoment();
-    this.#moments.dropBefore(Math.min(snapshotIndex, this.#node.position?.index ?? 0));
-    if (leaderId !== 0 && (this.#node.position?.index ?? 0) >= commitIndex)
+    this.#moments.recordApplied(this.#node);
+    const { position, refusal } = this.#node.report;
+    // A cluster that may not upload keeps nothing, because a claim starts with a snapshot.
+    const uploadedIndex = refusal === null ? (position?.index ?? 0) : Infinity;
+    this.#moments.dropBefore(Math.min(snapshotIndex, uploadedIndex));
+    this.#node.retainLog(uploadedIndex);
+    if (leaderId !== 0 && (position?.index ?? 0) >= commitIndex)
       this.#completeAt = Math.floor(dependencies.clock.wallTime());
-    // The backup's last entry stays too, so that the next leader can compare it with its own.
-    this.#node.retainLog(Math.max(0, (this.#node.position?.index ?? 0) - 1));
-    this.#updateAlarm();
-  }
-
-  #recordMoment(): void {
-    if (!this.#node.isApplying) return;
-    const { appliedIndex } = this.#node.status();
-    const { revisions } = this.#node.dependencies.stateMachine;
-    // The cluster's time follows a majority, so one wrong clock does not misdate the backup.
-    const time = appliedIndex > this.#moments.lastIndex ? this.#node.getClusterTime() : null;
-    if (time === null) return;
-    const revision = revisions?.getCurrent() ?? null;
-    this.#moments.record({ index: appliedIndex, time: Math.ceil(time), revision });
+    const problem = this.#findProblem();
+    this.#node.setAlarm(
+      problem && `The backup to ${describeDestination(this.#options)} ${problem}.`,
+    );
   }
 
   #startUploader(term: number): void {
@@ -99,21 +127,26 @@ export class NodeBackup implements RunningBackup {
     const { signal } = stopping;
     const uploader = new BackupUploader(this.#node, this.#options, this.#moments, signal);
     this.#leading = { term, uploader, stopping };
-    void uploader.run();
+    uploader.start();
   }
 
-  #updateAlarm(): void {
-    const { clock } = this.#node.dependencies;
+  /** Returns the most serious problem and its remedy, or null. */
+  #findProblem(): string | null {
+    const { position, refusal } = this.#node.report;
+    const { failures } = this.#leading?.uploader ?? {};
+    const describe = (error: unknown): string => getErrorMessage(error).replace(/\.$/, "");
+    const effect = "Writes continue, but the newest ones cannot be restored";
+    if (refusal !== null)
+      return `has stopped, because ${refusal}. ${effect}. If this cluster should own the destination, run "octopii backup claim". Otherwise give it another one`;
+    const failure = failures?.get("head") ?? failures?.get("snapshot");
+    if (failure !== undefined)
+      return `is failing: ${describe(failure)}. Check the destination. ${effect}`;
     const lateMs = Math.max(minLateMs, 2 * this.#options.maxLagMs);
-    const oldest = this.#moments.find((this.#node.position?.index ?? 0) + 1);
-    const isLate = oldest !== undefined && clock.now() - oldest.recordedAt > lateMs;
-    const failure = this.#leading?.uploader.failure;
-    if (failure === undefined && !isLate) return this.#node.setAlarm(null);
-    const problem =
-      failure === undefined
-        ? `is more than ${lateMs} ms behind. Check the destination, and that the leader has the backup option`
-        : `is failing: ${getErrorMessage(failure).replace(/\.$/, "")}. Check the destination`;
-    const message = `The backup to ${describeDestination(this.#options)} ${problem}. Writes continue, but the newest ones cannot be restored.`;
-    this.#node.setAlarm(message);
+    const oldest = this.#moments.find((position?.index ?? 0) + 1);
+    if (oldest !== undefined && this.#node.dependencies.clock.now() - oldest.recordedAt > lateMs)
+      return `is more than ${lateMs} ms behind. Check the destination, and that the leader has the backup option. ${effect}`;
+    return failures?.has("prune")
+      ? `is up to date, but old objects remain: ${describe(failures.get("prune"))}. Allow listing and deleting, or set backup.prune to false`
+      : null;
   }
 }

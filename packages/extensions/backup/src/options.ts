@@ -40,6 +40,7 @@ const backupTable: OptionTable<BackupConfig> = {
   publicKey: [undefined, anything],
   privateKey: [undefined, anything],
   retentionMs: [7 * 24 * 3_600_000, integer(1_000)],
+  prune: [true, boolean],
   maxLagMs: [5_000, integer(200, 3_600_000)],
   restoreIfEmpty: [false, boolean],
 };

@@ -13,12 +13,7 @@ import {
 import { type BackupInfo, CoreError, isCoreError, type StateMachine } from "@octopii/core";
 import type { StorageDependencies } from "@octopii/core/embedding";
 import { type BackupMoment, writeFile } from "@octopii/core/embedding";
-import {
-  findNewestHistory,
-  HistoryObjects,
-  listHistories,
-  type SnapshotObject,
-} from "./backup-objects.js";
+import { HistoryObjects, listHistories, type SnapshotObject } from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
 import { unreadableError } from "./list-backups.js";
 import { describeDestination, type LabelledSource, openDestination } from "./open-destination.js";
@@ -107,10 +102,10 @@ export async function replayBackup(
       throw endedEarlyError(source, revision, replay.moment as BackupMoment, next);
     if (replay.hasEndedEarly && next !== undefined)
       problems.push(
-        `History ${objects.clusterId} ends before the selected time. ${describeNextHistory(next)}`,
+        `History ${objects.history} ends before the selected time. ${describeNextHistory(next)}`,
       );
     if (revision < Infinity && reached !== revision) {
-      const message = `History ${objects.clusterId} has no revision ${revision}: it skips ahead after revision ${reached}, as after a restore. Select an earlier history from "octopii backup list".`;
+      const message = `History ${objects.history} has no revision ${revision}: it skips ahead after revision ${reached}, as after a restore. Select an earlier history from "octopii backup list".`;
       throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message);
     }
     if (replay.isEndUncertain)
@@ -129,7 +124,7 @@ export async function replayBackup(
       bytes,
       revision: reached,
       startRevision,
-      clusterId: objects.clusterId,
+      clusterId: objects.history,
       problems,
     };
   } finally {
@@ -189,18 +184,16 @@ async function findBases(
     throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", problem, { details: { path } });
   };
   const histories = (await listHistories(destination)).filter(
-    (one) =>
-      one.cluster === (cluster ?? one.cluster) && one.clusterId === (clusterId ?? one.clusterId),
+    (one) => one.cluster === (cluster ?? one.cluster) && one.history === (clusterId ?? one.history),
   );
   const names = [...new Set(histories.map((one) => one.cluster))];
   if (names.length > 1)
     fail(
       `${path} has the clusters ${names.join(", ")}. Select a history from "octopii backup list".`,
     );
-  await findNewestHistory(destination, histories);
   let oldest: BackupMoment | undefined;
   for (const history of histories.toReversed()) {
-    const objects = new HistoryObjects(destination, history.clusterId);
+    const objects = new HistoryObjects(destination, history);
     const all = await objects.listSnapshots();
     const bases = all.filter((one) => one.time <= target.time && one.revision <= target.revision);
     if (start !== undefined && bases[0] !== undefined) {
@@ -214,11 +207,10 @@ async function findBases(
     oldest =
       all[0] ??
       fail(
-        `History ${history.clusterId} in ${path} has lost its snapshots. Select an earlier one from "octopii backup list".`,
+        `History ${history.history} in ${path} has lost its snapshots. Select an earlier one from "octopii backup list".`,
       );
     // The moment may have expired from this history, so an earlier one must not stand in for it.
-    if (history.time < oldest.time && (target.revision < Infinity || history.time <= target.time))
-      break;
+    if (all[0]?.previous !== 0) break;
   }
   return fail(
     oldest === undefined

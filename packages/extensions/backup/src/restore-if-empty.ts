@@ -1,7 +1,8 @@
 import { sleep } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { BackupHost } from "@octopii/core/embedding";
-import { findNewestHistory, HistoryObjects, listHistories } from "./backup-objects.js";
+import { createHead, createId, encodeHead, fingerprintKey } from "./backup-head.js";
+import { HistoryObjects, listHistories, readHead } from "./backup-objects.js";
 import { unreadableError } from "./list-backups.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
@@ -49,16 +50,10 @@ async function takeOverNewest(
     logger.warn({ source }, "Found no backup; starting without data");
     return null;
   }
-  // Changes if the old node writes, or if another new node takes over first.
-  const readActivity = async (): Promise<string> => {
-    const histories = await listHistories(objects.destination);
-    const newest = histories.findLast(({ cluster }) => cluster === host.cluster);
-    return [newest?.name, (await objects.findEnd())?.index, await objects.isSuperseded()].join();
-  };
-  const activity = await readActivity().catch(unreadable);
+  const stored = await readHead(objects.destination).catch(unreadable);
   const quietAt = clock.now() + options.maxLagMs;
   const replay = {
-    clusterId: objects.clusterId,
+    clusterId: objects.history,
     createStateMachine: () => stateMachine,
     signal,
     stateDirectory,
@@ -69,9 +64,17 @@ async function takeOverNewest(
       `its newest history has the members ${info.members.join(", ")}. If they still run, let this node join them. Otherwise use "octopii restore".`,
     );
   await sleep(scheduler, Math.max(0, Math.ceil(quietAt - clock.now())), signal);
-  if ((await readActivity().catch(unreadable)) !== activity)
+  const head = createHead(stored?.head ?? null, {
+    history: createId(random),
+    cluster: host.cluster,
+    clusterId: 0,
+    key: fingerprintKey(options.publicKey),
+    lease: "held",
+    writer: { nonce: 0, index: 0 },
+  });
+  const claimed = objects.destination.putHead(encodeHead(head), stored?.version ?? null);
+  if ((await claimed.catch(unreadable)) === null)
     await refuse("another node is still writing to it. Stop that node first.");
-  await objects.markSuperseded().catch(unreadable);
   return info;
 }
 
@@ -85,12 +88,8 @@ async function openNewestHistory(
   if (isDirectory(options.destination))
     await fileSystem.stat(options.destination, { mayHang: true });
   const destination = await openDestination(options, { fileSystem, random, scheduler }, signal);
-  const histories = await listHistories(destination);
-  const newest = await findNewestHistory(
-    destination,
-    histories.filter(({ cluster }) => cluster === host.cluster),
-  );
-  return newest === undefined ? null : new HistoryObjects(destination, newest.clusterId);
+  const newest = (await listHistories(destination)).at(-1);
+  return newest === undefined ? null : new HistoryObjects(destination, newest);
 }
 
 const isDirectory = (destination: BackupConfig["destination"]): destination is string =>

@@ -17,12 +17,20 @@ const maxPieceBytes = 256 * 1024;
 export async function* streamHistory(
   node: BackedUpNode,
 ): AsyncGenerator<Uint8Array | string, void, void> {
-  const { cluster, id: nodeId } = node;
+  const { cluster } = node;
   const names = new HistoryNames(node.clusterId);
   const base = await node.openOldestSnapshot(unknownTime);
   const { appliedIndex } = node.status();
-  const moment = { time: unknownTime, revision: 0, lastHash: 0 };
-  const snapshot = { ...moment, index: base.index, nodeId, bytes: 0, isConfirmed: false };
+  const moment = { time: unknownTime, revision: 0 };
+  let link = { id: 1, previous: 0 };
+  const snapshot = {
+    ...moment,
+    ...link,
+    index: base.index,
+    ageMs: 0,
+    bytes: 0,
+    isConfirmed: false,
+  };
   let parts = 0;
   for await (const chunk of base.chunks)
     for (let at = 0; at < chunk.length; ) {
@@ -41,13 +49,13 @@ export async function* streamHistory(
     const index = firstIndex + read.length - 1;
     // The present time lets the replay detect entries that a wrong clock has dated ahead.
     const time = Math.ceil(node.getClusterTime() ?? unknownTime);
-    const name = names.getLogName({ ...moment, time, index, firstIndex });
-    const entries = read.map((entry) => ({ ...entry, time: unknownTime }));
-    const bytes = encodeLog(name, entries);
+    link = { id: link.id + 1, previous: link.id };
+    const name = names.getLogName({ ...moment, ...link, time, index, firstIndex });
+    const bytes = encodeLog(name, read, () => unknownTime);
     for (let at = 0; at < bytes.length; at += maxPieceBytes)
       yield bytes.subarray(at, at + maxPieceBytes);
     yield name;
     firstIndex = index + 1;
   }
-  yield getHistoryName({ sequence: 1, time: unknownTime, clusterId: names.clusterId, cluster });
+  yield getHistoryName({ sequence: 1, history: names.history, parent: null, cluster });
 }

@@ -62,6 +62,8 @@ export interface ContinuousBackupOptions extends BackupSource {
   readonly publicKey?: string | undefined;
   /** How long each moment stays restorable. Default: 604,800,000, one week. */
   readonly retentionMs?: number;
+  /** Whether to delete what has expired. Turn it off for an append-only bucket. Default: true. */
+  readonly prune?: boolean;
   /** How far a healthy backup may be behind. Uploads start after half of it. Default: 5,000. */
   readonly maxLagMs?: number;
   /**

@@ -1,0 +1,91 @@
+import {
+  type ChunkReader,
+  concatBytes,
+  readU32,
+  readU64,
+  writeU32,
+  writeU64,
+} from "@octopii/common";
+import type { Entry, Index } from "@octopii/raft";
+import type { NonceEntry } from "../protocol/envelope.js";
+
+interface TermNonce {
+  readonly nonce: number;
+  readonly term: number;
+  /** The last entry of the term that has been applied. */
+  lastIndex: Index;
+}
+
+/** Reached only if this many leaders in a row could read the backup's head, but not write it. */
+const maxNonces = 256;
+const recordBytes = 24;
+
+/**
+ * Identifies the log for a continuous backup. A leader replicates a random nonce before it uploads
+ * anything, and the backup names the nonce and an index in its term. A copy of a data directory
+ * continues in a new term, so it lacks either the nonce or that entry. This is replicated state, so
+ * the test needs no log.
+ */
+export class BackupNonces {
+  /** The last cluster ID that has owned a backup with this state; 0 if none has. */
+  ownerId = 0;
+  /** In the order of the log. */
+  #nonces: TermNonce[] = [];
+
+  /** Returns the last applied index of the term that has `nonce`; 0 if no term has it. */
+  getLastIndex(nonce: number): Index {
+    return this.#nonces.find((one) => one.nonce === nonce)?.lastIndex ?? 0;
+  }
+
+  apply({ index, term }: Entry, { nonce, headNonce, ownerId }: NonceEntry): void {
+    // A rebuild of the state machine applies entries again.
+    if (index <= getEnd(this.#nonces)) return;
+    this.ownerId = ownerId || this.ownerId;
+    if (this.getLastIndex(nonce) === 0) this.#nonces.push({ nonce, term, lastIndex: index });
+    // No later head can name a nonce before that of the head which the leader has seen.
+    const seenAt = this.#nonces.findIndex((one) => one.nonce === headNonce);
+    this.#nonces.splice(0, Math.max(0, seenAt));
+    if (this.#nonces.length > maxNonces) this.#nonces.splice(1, 1);
+  }
+
+  /** Call it after each batch of applied entries. */
+  extend(entries: readonly Entry[]): void {
+    const firstTerm = entries[0]?.term ?? Infinity;
+    for (const one of this.#nonces) {
+      const last =
+        one.term < firstTerm ? undefined : entries.findLast(({ term }) => term === one.term);
+      one.lastIndex = Math.max(one.lastIndex, last?.index ?? 0);
+    }
+  }
+
+  /** Encodes `ownerId u32, count u32`, then `nonce u64, term u64, lastIndex u64`; little-endian. */
+  encode(): Uint8Array {
+    const header = new Uint8Array(8);
+    writeU32(header, 0, this.ownerId);
+    writeU32(header, 4, this.#nonces.length);
+    const numbers = this.#nonces.flatMap(({ nonce, term, lastIndex }) => [nonce, term, lastIndex]);
+    const records = new Uint8Array(8 * numbers.length);
+    for (const [at, number] of numbers.entries()) writeU64(records, 8 * at, number);
+    return concatBytes([header, records]);
+  }
+
+  /** Reads the output of {@link encode}. Ignores an older state, from which a rebuild starts. */
+  async restore(reader: ChunkReader): Promise<void> {
+    const header = await reader.expect(8);
+    const [ownerId, count] = [readU32(header, 0), readU32(header, 4)];
+    const nonces: TermNonce[] = [];
+    while (nonces.length < count) {
+      const bytes = await reader.expect(recordBytes);
+      nonces.push({
+        nonce: readU64(bytes, 0),
+        term: readU64(bytes, 8),
+        lastIndex: readU64(bytes, 16),
+      });
+    }
+    if (getEnd(nonces) < getEnd(this.#nonces)) return;
+    this.ownerId = ownerId;
+    this.#nonces = nonces;
+  }
+}
+
+const getEnd = (nonces: readonly TermNonce[]): Index => nonces.at(-1)?.lastIndex ?? 0;

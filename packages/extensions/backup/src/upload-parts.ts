@@ -1,0 +1,65 @@
+import { concatBytes } from "@octopii/common";
+import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
+import type { Entry } from "@octopii/raft";
+import {
+  type HistoryObjects,
+  measureEntry,
+  partBytes,
+  type SnapshotObject,
+} from "./backup-objects.js";
+
+/** A snapshot whose parts are stored, but which no history has yet. */
+export type SnapshotParts = Omit<SnapshotObject, "previous" | "ageMs">;
+
+/** Reads the entries of one log object. Returns none if `from` has been compacted. */
+export async function readObjectEntries(
+  node: BackedUpNode,
+  from: number,
+  to: number,
+): Promise<Entry[]> {
+  const entries: Entry[] = [];
+  let bytes = 0;
+  while (from + entries.length <= to) {
+    const read = await node.readEntries(from + entries.length, to);
+    if (read.length === 0) break;
+    for (const entry of read) {
+      entries.push(entry);
+      bytes += measureEntry(entry);
+      if (bytes >= partBytes) return entries;
+    }
+  }
+  return entries;
+}
+
+/** Uploads the node's snapshot at `moment`, cut into parts. */
+export async function uploadParts(
+  node: BackedUpNode,
+  objects: HistoryObjects,
+  moment: BackupMoment & { readonly id: number },
+  signal: AbortSignal,
+): Promise<SnapshotParts> {
+  const { info, chunks } = await node.openSnapshot(moment);
+  let isConfirmed: boolean | undefined;
+  let pending: Uint8Array[] = [];
+  let pendingBytes = 0;
+  let parts = 0;
+  for await (const chunk of chunks) {
+    // The file is open now, so a newer snapshot cannot remove it during the wait.
+    isConfirmed ??= await node.waitForConfirmation(moment.index, signal);
+    pending.push(chunk);
+    pendingBytes += chunk.length;
+    while (
+      pendingBytes >= Math.min(partBytes, info.bytes - parts * partBytes) &&
+      pendingBytes > 0
+    ) {
+      const bytes = concatBytes(pending);
+      await objects.destination.put(
+        objects.getPartName(moment, parts++),
+        bytes.subarray(0, partBytes),
+      );
+      pending = [bytes.subarray(partBytes)];
+      pendingBytes = Math.max(0, pendingBytes - partBytes);
+    }
+  }
+  return { ...moment, bytes: info.bytes, isConfirmed: isConfirmed === true };
+}

@@ -1,0 +1,123 @@
+import { type BackupHead, renewalIntervalMs } from "./backup-head.js";
+
+// The decisions of the uploader, as pure functions.
+
+/** A changed state gets a new snapshot this often, so that old objects can expire. */
+const maxSnapshotAgeMs = 24 * 3_600_000;
+/** A restore replays at most about this much log, or as much as its snapshot has. */
+const minLogBytesPerSnapshot = 256 * 1024 * 1024;
+
+/** What a leader knows of itself, after a read barrier that followed its read of the head. */
+export interface OwnerFacts {
+  readonly clusterId: number;
+  readonly key: number;
+  readonly hasUploaded: boolean;
+  /** Whether it has the option `restoreIfEmpty`. */
+  readonly hasLease: boolean;
+  /** The last index of the term that has the head's nonce; 0 if it has no such term. */
+  readonly nonceIndex: number;
+  /** Whether the destination has no history. Matters only if it has no head. */
+  readonly isEmpty: boolean;
+}
+
+/** `refuse` keeps the node serving, and `stop` does not. */
+export type Verdict =
+  | { readonly action: "continue" | "create" }
+  | { readonly action: "refuse" | "stop"; readonly reason: string };
+
+/** Decides whether a cluster may write to a destination. */
+export function judgeHead(head: BackupHead | null, own: OwnerFacts): Verdict {
+  const refuse = (reason: string): Verdict => ({ action: "refuse", reason });
+  if (head === null) {
+    if (!own.isEmpty) return refuse("it has objects but no head");
+    return own.hasUploaded
+      ? refuse("it is empty, although this cluster has uploaded before. Check that it is mounted")
+      : { action: "create" };
+  }
+  // `restoreIfEmpty` claims the destination before its node has a cluster ID.
+  const isReserved = head.clusterId === 0 && own.hasLease && !own.hasUploaded;
+  if (!isReserved && head.clusterId !== own.clusterId) {
+    const isTakenOver = own.hasLease && own.hasUploaded && head.lease !== null;
+    const reason = `its history ${head.history} belongs to another cluster, named ${head.cluster}`;
+    return { action: isTakenOver ? "stop" : "refuse", reason };
+  }
+  if (!isReserved && own.nonceIndex < head.writer.index)
+    return refuse(
+      `its history ${head.history} has entries that this cluster lacks, so a data directory was copied or rolled back`,
+    );
+  return head.key === own.key
+    ? { action: "continue" }
+    : refuse(`its history ${head.history} has another public key than the leader`);
+}
+
+/** Times are on the monotonic clock. */
+export type UploaderState =
+  /** The head must be read: at the start of a term, and after a write that may have failed. */
+  | { readonly name: "unknown" }
+  | { readonly name: "refused"; readonly reason: string; readonly readAt: number }
+  | Owning;
+
+export interface Owning {
+  readonly name: "owning";
+  readonly head: BackupHead;
+  readonly version: string;
+  readonly writtenAt: number;
+}
+
+export interface StepFacts {
+  readonly now: number;
+  readonly maxLagMs: number;
+  readonly isClaiming: boolean;
+  readonly isClosing: boolean;
+  /** Whether a snapshot has all of its parts, and waits for the head to name it. */
+  readonly hasSnapshot: boolean;
+  readonly compactedIndex: number;
+  /** When the entry after the head's position was applied; undefined if there is none. */
+  readonly pendingSince: number | undefined;
+}
+
+/** Chooses the next step. Each one reads or writes the head, so they run one at a time. */
+export function chooseStep(
+  state: UploaderState,
+  facts: StepFacts,
+): "readHead" | "addSnapshot" | "addLog" | "renew" | "release" | "wait" {
+  const { now, isClosing, pendingSince } = facts;
+  if (state.name === "unknown" || facts.isClaiming) return "readHead";
+  if (state.name === "refused") return now - state.readAt < renewalIntervalMs ? "wait" : "readHead";
+  const { head } = state;
+  if (head.lease === "released") return "wait";
+  if (facts.hasSnapshot) return "addSnapshot";
+  if (!hasGap(head, facts.compactedIndex)) {
+    if (pendingSince !== undefined && (isClosing || now - pendingSince >= facts.maxLagMs / 2))
+      return "addLog";
+    if (isClosing && head.lease === "held") return "release";
+  }
+  return now - state.writtenAt < renewalIntervalMs ? "wait" : "renew";
+}
+
+/** Whether the log cannot continue from the head's position, so that it needs a snapshot. */
+export const hasGap = ({ position }: BackupHead, compactedIndex: number): boolean =>
+  position === null || position.index < compactedIndex;
+
+export interface SnapshotFacts {
+  /** The cluster's time, in milliseconds since 1970. */
+  readonly time: number;
+  readonly retentionMs: number;
+  /** Whether objects that the newest state needs have been deleted. */
+  readonly hasLostObjects: boolean;
+  readonly appliedIndex: number;
+  readonly snapshotIndex: number;
+  readonly compactedIndex: number;
+}
+
+/** Decides whether to take a snapshot for the backup, or to reuse the node's newest one. */
+export function chooseSnapshot(head: BackupHead, facts: SnapshotFacts): "take" | "reuse" | "none" {
+  const last = head.snapshot;
+  if (last === null || facts.hasLostObjects || hasGap(head, facts.compactedIndex)) return "take";
+  // A snapshot that a wrong clock has dated ahead must be replaced too.
+  const isOld =
+    Math.abs(facts.time - last.time) >= Math.min(maxSnapshotAgeMs, facts.retentionMs / 2);
+  if (isOld && facts.appliedIndex > last.index) return "take";
+  const isLogLong = last.logBytes >= Math.max(minLogBytesPerSnapshot, last.bytes);
+  return isLogLong && facts.snapshotIndex > last.index ? "reuse" : "none";
+}
