@@ -177,7 +177,7 @@ class BackupTask implements SideTask {
     for (const [name, bytes] of this.#stored.objects) destination.objects.set(name, bytes);
     const clusterId = this.#run.fleet.leader()?.member.node?.clusterId;
     const histories = await listBackups({ destination }, host);
-    const ranges = histories.find((one) => one.clusterId === clusterId)?.ranges ?? [];
+    const { history, ranges = [] } = histories.find((one) => one.clusterId === clusterId) ?? {};
     if (ranges.length > 1) mark("backup has a gap");
     // For a store, the revision of `to` is only an upper bound.
     const covered = this.#states.filter(({ index, revision }) =>
@@ -198,7 +198,7 @@ class BackupTask implements SideTask {
       getDigest = () => new StoreReplica(engine).digest();
       return createStoreMachine(`${name}`.slice("store/".length), engine, host);
     };
-    const options = { createStateMachine, revision, clusterId };
+    const options = { createStateMachine, revision, history };
     const { problems, index } = await replayBackup({ destination }, "/restored", options, host);
     // A restore prefers a confirmed snapshot before a gap, and warns that it needed another.
     if (problems.length > 0 && ranges.length === 1) violate("backup", problems.join(" "));

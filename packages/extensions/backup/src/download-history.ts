@@ -6,7 +6,7 @@ import { resolveStorageDependencies } from "./dependencies.js";
 import { openDestination } from "./open-destination.js";
 
 /** Keeps a name from the network inside the directory. */
-const objectName = /^(histories|\d+\/(parts|snapshots|log))\/\d{16}[\w.-]*$/;
+const objectName = /^\d+\/(parts|snapshots|log)\/\d{16}[\w.-]*$/;
 
 /**
  * Copies one member's snapshot and log to an empty directory, in which `replayBackup` can then
@@ -26,6 +26,7 @@ export async function downloadHistory(
   const pieces: Uint8Array[] = [];
   for await (const item of client.stream(historyMethod, [], options)) {
     if (typeof item !== "string") pieces.push(item);
+    else if (item === "head") await destination.putHead(concatBytes(pieces.splice(0)), null);
     else if (objectName.test(item)) await destination.put(item, concatBytes(pieces.splice(0)));
     else {
       const problem = `The node sent the invalid object name ${JSON.stringify(item)}. Use the same release as the node.`;

@@ -1,16 +1,23 @@
 import { checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { BackupMoment, StorageDependencies } from "@octopii/core/embedding";
-import { HistoryObjects, listHistories } from "./backup-objects.js";
+import {
+  type HistoryObject,
+  HistoryObjects,
+  type LogObject,
+  listHistories,
+  readHead,
+} from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import { aDestination } from "./options.js";
-import type { BackupHistory, BackupSource } from "./types.js";
+import { type Chain, followLog } from "./replay.js";
+import type { BackupDestination, BackupHistory, BackupSource } from "./types.js";
 
 /**
  * Lists what a continuous backup can restore, oldest history first. It reads only the names of the
  * objects; `replayBackup` verifies their contents.
- * @throws {CoreError} `BACKUP_INVALID` if the destination cannot be read.
+ * @throws {CoreError} `BACKUP_FAILED` if the destination cannot be read.
  */
 export async function listBackups(
   source: BackupSource,
@@ -21,9 +28,12 @@ export async function listBackups(
   try {
     const destination = await openDestination(source, resolveStorageDependencies(provided));
     const histories: BackupHistory[] = [];
+    const head = (await readHead(destination))?.head;
     for (const one of await listHistories(destination)) {
-      const ranges = await listRanges(new HistoryObjects(destination, one));
-      histories.push({ cluster: one.cluster, clusterId: one.history, ranges });
+      const { history, cluster, completeAt } = one;
+      const clusterId = head?.history === history ? head.clusterId : null;
+      const ranges = await listRanges(destination, one);
+      histories.push({ history, cluster, clusterId, completeAt, ranges });
     }
     return histories;
   } catch (cause) {
@@ -31,11 +41,24 @@ export async function listBackups(
   }
 }
 
-/** Creates the `BACKUP_INVALID` error for a destination that fails. */
+/** Creates the `BACKUP_FAILED` error for a destination that fails. */
 export function unreadableError(source: BackupSource, cause: unknown): CoreError {
   const path = describeDestination(source);
-  const message = `Cannot read the backup in ${path}: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the destination and the access to it.`;
-  return new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { cause, details: { path } });
+  const message = `Cannot read the backup in ${path}: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the destination and the access to it, and retry.`;
+  return new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause, details: { path } });
+}
+
+/** Lists the objects of a history. */
+export async function readChain(
+  destination: BackupDestination,
+  history: HistoryObject,
+): Promise<Chain & { names: HistoryObjects }> {
+  const names = new HistoryObjects(destination, history);
+  const snapshots = await names.listSnapshots();
+  const log: LogObject[] = [];
+  for await (const object of names.listLog(0)) log.push(object);
+  const endIndex = Math.max(history.index, snapshots.at(-1)?.index ?? 0, log.at(-1)?.index ?? 0);
+  return { names, snapshots, log, endIndex };
 }
 
 const toMoment = ({ index, time, revision }: BackupMoment): BackupMoment => ({
@@ -45,11 +68,15 @@ const toMoment = ({ index, time, revision }: BackupMoment): BackupMoment => ({
 });
 
 /** A range starts at a snapshot, and lasts as long as the log has no gap. */
-async function listRanges(objects: HistoryObjects): Promise<BackupHistory["ranges"]> {
+async function listRanges(
+  destination: BackupDestination,
+  history: HistoryObject,
+): Promise<BackupHistory["ranges"]> {
+  const { names, log } = await readChain(destination, history);
   const ranges: { from: BackupMoment; to: BackupMoment }[] = [];
-  for (const snapshot of await objects.listWholeSnapshots()) {
+  for (const snapshot of await names.listWholeSnapshots()) {
     if (snapshot.index <= (ranges.at(-1)?.to.index ?? 0)) continue;
-    const to = await objects.followLog(snapshot);
+    const to = followLog(log, snapshot.index).at(-1) ?? snapshot;
     ranges.push({ from: toMoment(snapshot), to: toMoment(to) });
   }
   return ranges;

@@ -3,23 +3,32 @@ import {
   anObject,
   aPath,
   aSignal,
-  aString,
   checkArgument,
   checkDependencies,
   checkOptions,
   getErrorMessage,
   integer,
+  onAbort,
+  withMethods,
 } from "@octopii/common";
 import { type BackupInfo, CoreError, isCoreError, type StateMachine } from "@octopii/core";
 import type { StorageDependencies } from "@octopii/core/embedding";
 import { type BackupMoment, writeFile } from "@octopii/core/embedding";
-import { HistoryObjects, listHistories, type SnapshotObject } from "./backup-objects.js";
+import { listHistories, readHead, type SnapshotObject } from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
-import { unreadableError } from "./list-backups.js";
+import { DestinationError } from "./limit-operations.js";
+import { readChain, unreadableError } from "./list-backups.js";
 import { describeDestination, type LabelledSource, openDestination } from "./open-destination.js";
 import { aDestination } from "./options.js";
-import { describeMoment, Replay, type ReplayTarget } from "./replay.js";
-import type { BackupSource } from "./types.js";
+import {
+  type Chain,
+  describeMoment,
+  describeTime,
+  maxSkewMs,
+  Replay,
+  type ReplayTarget,
+} from "./replay.js";
+import type { BackupDestination, BackupSource } from "./types.js";
 
 /** Options of {@link replayBackup}. Without `time` and `revision`, it selects the newest state. */
 export interface ReplayOptions {
@@ -46,12 +55,16 @@ export interface ReplayOptions {
    * that observes the commands. Default: from the last snapshot before the time or the revision.
    */
   readonly start?: Pick<ReplayOptions, "time" | "revision"> | undefined;
-  /** The cluster's name. Needed only if the destination has several. */
-  readonly cluster?: string | undefined;
-  /** Selects a history. Default: the newest one that began before the time or the revision. */
-  readonly clusterId?: number | undefined;
+  /** The ID of a history from `listBackups`. Default: the current one. */
+  readonly history?: number | undefined;
   /** Where a state machine with `persistence` keeps its files. Default: `path` plus `.state`. */
   readonly stateDirectory?: string | undefined;
+  /** Keeps the decrypted objects by name, so that several calls download each once. */
+  readonly cache?:
+    | { get(name: string): Uint8Array | undefined; set(name: string, bytes: Uint8Array): void }
+    | undefined;
+  /** Receives the number of objects that have been read. A past moment may need fewer than all. */
+  readonly onProgress?: ((done: number, total: number) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -59,7 +72,11 @@ export interface ReplayOptions {
  * Describes the file that {@link replayBackup} wrote. `createdAt` is the time of its last write.
  */
 export interface ReplayInfo extends BackupInfo {
-  readonly clusterId: number;
+  readonly history: number;
+  /** The IDs of all histories in the destination, oldest first. */
+  readonly histories: readonly number[];
+  /** See `BackupHistory.completeAt`. */
+  readonly completeAt: number;
   readonly revision: number;
   /** The revision of the snapshot from which the log was replayed. */
   readonly startRevision: number;
@@ -74,7 +91,8 @@ export interface ReplayInfo extends BackupInfo {
  * as a backup file, which `restoreBackup` accepts.
  * @throws {CoreError} `BACKUP_INVALID` if the backup does not cover the moment, or an object is
  *   missing or damaged. `details.lastGood` is then the last {@link BackupMoment} before the
- *   problem, if there is one. `BACKUP_FAILED` if the file cannot be written.
+ *   problem, if there is one. `BACKUP_FAILED` if a request fails or the file cannot be written,
+ *   which says nothing about the backup.
  */
 export async function replayBackup(
   source: LabelledSource,
@@ -86,69 +104,45 @@ export async function replayBackup(
   checkDependencies("replayBackup()", provided);
   const dependencies = resolveStorageDependencies(provided);
   const { time = Infinity, revision = Infinity, stateDirectory = `${path}.state` } = options;
-  const { signal = new AbortController().signal } = options;
   const target = { time, revision };
-  const { objects, bases, next } = await openDestination(source, dependencies, signal)
-    .then((destination) => findBases(source, destination, options, target))
-    .catch((cause: unknown) => {
-      signal.throwIfAborted();
+  const requests = new AbortController();
+  options.signal?.throwIfAborted();
+  const stopListening = onAbort(options.signal, (reason) => requests.abort(reason));
+  let replay: Replay | undefined;
+  try {
+    const destination = await openDestination(source, dependencies, requests.signal);
+    const selected = await selectHistory(source, destination, options).catch((cause: unknown) => {
+      options.signal?.throwIfAborted();
       throw isCoreError(cause) ? cause : unreadableError(source, cause);
     });
-  const replay = new Replay(objects, { ...options, stateDirectory });
-  try {
-    const problems = await replayFromAny(source, replay, bases, target, options.signal);
-    const { revision: reached } = replay.moment as BackupMoment;
-    if (replay.hasEndedEarly && revision < Infinity)
-      throw endedEarlyError(source, revision, replay.moment as BackupMoment, next);
-    if (replay.hasEndedEarly && next !== undefined)
-      problems.push(
-        `History ${objects.history} ends before the selected time. ${describeNextHistory(next)}`,
-      );
-    if (revision < Infinity && reached !== revision) {
-      const message = `History ${objects.history} has no revision ${revision}: it skips ahead after revision ${reached}, as after a restore. Select an earlier history from "octopii backup list".`;
-      throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message);
-    }
-    if (replay.isEndUncertain)
-      problems.push(
-        `A restart has lost the times of the writes after revision ${reached}, so some of them may be older than the selected time. Select a revision to be exact.`,
-      );
+    const { chain, histories } = selected;
+    const download = (name: string) => downloadOnce(name, destination, options.cache);
+    replay = new Replay(chain, { ...options, stateDirectory, download });
+    const bases = findBases(source, selected, target, options.start);
+    const { hasReached, problems } = await replayFromAny(source, replay, bases, target, options);
+    const reached = replay.moment as BackupMoment;
+    expectCovered(source, selected, target, reached, hasReached);
     const { info, chunks } = await replay.encode();
     await writeFile(chunks, path, dependencies).catch((cause: unknown) => {
       const message = `Cannot write ${path}: ${getErrorMessage(cause)}. Check the directory and its free space.`;
       throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
     });
     const { size: bytes } = await dependencies.fileSystem.stat(path);
-    const { startRevision } = replay;
     return {
       ...info,
       bytes,
-      revision: reached,
-      startRevision,
-      clusterId: objects.history,
-      problems,
+      history: selected.history,
+      histories,
+      completeAt: selected.completeAt,
+      revision: reached.revision,
+      startRevision: replay.startRevision,
+      problems: [...selected.problems, ...problems],
     };
   } finally {
-    await replay.close();
+    stopListening();
+    requests.abort();
+    await replay?.close();
   }
-}
-
-const describeNextHistory = (start: BackupMoment): string =>
-  `The next history starts with ${describeMoment(start)}, which is the first moment that has any write of the restored cluster.`;
-
-/** Nothing is damaged here, and a restore of the last moment could discard newer writes. */
-function endedEarlyError(
-  source: BackupSource,
-  revision: number,
-  lastGood: BackupMoment,
-  next: BackupMoment | undefined,
-): CoreError {
-  const path = describeDestination(source);
-  const remedy =
-    next === undefined
-      ? "A newer write may not have arrived yet, above all just after a restore. Check the revision, and retry."
-      : `${describeNextHistory(next)} Choose one of these moments.`;
-  const message = `Cannot restore from ${path}: it ends before revision ${revision}, with ${describeMoment(lastGood)}. ${remedy}`;
-  return new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { path, lastGood } });
 }
 
 function checkArguments(source: BackupSource, path: string, options: ReplayOptions): void {
@@ -162,61 +156,123 @@ function checkArguments(source: BackupSource, path: string, options: ReplayOptio
     time: integer(0, 8.64e15),
     revision: integer(0),
     start: anObject,
-    cluster: aString,
-    clusterId: integer(1),
+    history: integer(1),
     stateDirectory: aPath,
+    cache: withMethods("an object", "get", "set"),
+    onProgress: aFunction,
     signal: aSignal,
   });
 }
 
-/**
- * Selects the history, and returns its snapshots before the target, the best one first. `next` is
- * the oldest moment of the history after it, if there is one.
- */
-async function findBases(
-  source: BackupSource,
-  destination: HistoryObjects["destination"],
-  { cluster, clusterId, start }: ReplayOptions,
-  target: ReplayTarget,
-): Promise<{ objects: HistoryObjects; bases: SnapshotObject[]; next: BackupMoment | undefined }> {
-  const path = describeDestination(source);
-  const fail = (problem: string): never => {
-    throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", problem, { details: { path } });
-  };
-  const histories = (await listHistories(destination)).filter(
-    (one) => one.cluster === (cluster ?? one.cluster) && one.history === (clusterId ?? one.history),
-  );
-  const names = [...new Set(histories.map((one) => one.cluster))];
-  if (names.length > 1)
-    fail(
-      `${path} has the clusters ${names.join(", ")}. Select a history from "octopii backup list".`,
-    );
-  let oldest: BackupMoment | undefined;
-  for (const history of histories.toReversed()) {
-    const objects = new HistoryObjects(destination, history);
-    const all = await objects.listSnapshots();
-    const bases = all.filter((one) => one.time <= target.time && one.revision <= target.revision);
-    if (start !== undefined && bases[0] !== undefined) {
-      const { time = Infinity, revision = Infinity } = start;
-      const first = bases.findLastIndex((one) => one.time <= time && one.revision <= revision);
-      // After a gap in the log, the replay continues from a later snapshot, with a warning.
-      return { objects, bases: bases.slice(Math.max(0, first)), next: oldest };
+async function downloadOnce(
+  name: string,
+  destination: BackupDestination,
+  cache: ReplayOptions["cache"],
+): Promise<Uint8Array | null> {
+  const useCache = <Result>(use: () => Result): Result => {
+    try {
+      return use();
+    } catch (cause) {
+      throw new DestinationError(`cannot keep a local copy: ${getErrorMessage(cause)}`, { cause });
     }
-    bases.sort((a, b) => Number(b.isConfirmed) - Number(a.isConfirmed) || b.index - a.index);
-    if (bases.length > 0) return { objects, bases, next: oldest };
-    oldest =
-      all[0] ??
-      fail(
-        `History ${history.history} in ${path} has lost its snapshots. Select an earlier one from "octopii backup list".`,
-      );
-    // The moment may have expired from this history, so an earlier one must not stand in for it.
-    if (all[0]?.previous !== 0) break;
-  }
-  return fail(
-    oldest === undefined
-      ? `${path} has no such backup. See "octopii backup list".`
-      : `The backup in ${path} starts later, with ${describeMoment(oldest)}. Choose a later moment.`,
+  };
+  const cached = useCache(() => cache?.get(name));
+  const bytes = cached ?? (await destination.get(name));
+  if (cached === undefined && bytes !== null) useCache(() => cache?.set(name, bytes));
+  return bytes;
+}
+
+function invalidError(source: BackupSource, problem: string, lastGood?: BackupMoment): CoreError {
+  const path = describeDestination(source);
+  const message = `Cannot restore from ${path}: ${problem}`;
+  return new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { path, lastGood } });
+}
+
+interface Selection extends Pick<ReplayInfo, "history" | "histories" | "completeAt" | "problems"> {
+  readonly chain: Chain;
+}
+
+/** Reads the names of the current history's objects, or of the one that the caller names. */
+async function selectHistory(
+  source: BackupSource,
+  destination: BackupDestination,
+  { history }: ReplayOptions,
+): Promise<Selection> {
+  const head = (await readHead(destination))?.head;
+  const all = await listHistories(destination);
+  const histories = all.map((one) => one.history);
+  const chosen = history === undefined ? all.at(-1) : all.find((one) => one.history === history);
+  if (chosen === undefined)
+    throw invalidError(source, 'it has no such backup. See "octopii backup list".');
+  // Each claim records the end of the history that it replaced, so the others have ended.
+  const open = all.filter(({ last }) => last === null).map((one) => one.history);
+  if (history === undefined && chosen.last === null && open.length > 1)
+    throw invalidError(
+      source,
+      `its head is missing, and any of the histories ${open.join(", ")} may be the current one. Compare them with "octopii backup list", and select one with --history.`,
+    );
+  const problems =
+    chosen.last === null
+      ? [`The head of history ${chosen.history} is missing, so its last writes may be missing too.`]
+      : [];
+  if (history === undefined && head?.last === 0 && head.history !== chosen.history)
+    problems.push("The current history has no snapshot yet, so the one before it was read.");
+  const chain = await readChain(destination, chosen);
+  return { history: chosen.history, completeAt: chosen.completeAt, histories, chain, problems };
+}
+
+/** Returns the snapshots before the target, the best one first. */
+function findBases(
+  source: BackupSource,
+  { chain: { snapshots, log }, history, histories }: Selection,
+  target: ReplayTarget,
+  start: ReplayOptions["start"],
+): SnapshotObject[] {
+  // After a clock has stepped back, a snapshot can be dated before writes that it contains.
+  const firstLater = log.find(({ time }) => time > target.time + maxSkewMs)?.index ?? Infinity;
+  const bases = snapshots.filter(
+    ({ index, time, revision }) =>
+      index < firstLater && time <= target.time && revision <= target.revision,
   );
+  if (bases.length === 0) {
+    const problem = snapshots[0]
+      ? `starts later, with ${describeMoment(snapshots[0])}. Choose a later moment.`
+      : "has lost its snapshots.";
+    const previous = histories[histories.indexOf(history) - 1];
+    const remedy = previous ? ` The history before it is read with --history ${previous}.` : "";
+    throw invalidError(source, `history ${history} ${problem}${remedy}`);
+  }
+  if (start === undefined)
+    return bases.sort((a, b) => Number(b.isConfirmed) - Number(a.isConfirmed) || b.index - a.index);
+  const { time = Infinity, revision = Infinity } = start;
+  const first = bases.findLastIndex((one) => one.time <= time && one.revision <= revision);
+  // After a gap in the log, the replay continues from a later snapshot, with a warning.
+  return bases.slice(Math.max(0, first));
+}
+
+/** Throws unless `reached` is provably the state at the target. Nothing is damaged here. */
+function expectCovered(
+  source: BackupSource,
+  { history, histories, completeAt }: Selection,
+  { time, revision }: ReplayTarget,
+  reached: BackupMoment,
+  hasReached: boolean,
+): void {
+  if (hasReached && (revision === Infinity || reached.revision === revision)) return;
+  if (hasReached)
+    throw invalidError(
+      source,
+      `history ${history} has no revision ${revision}: it skips ahead after revision ${reached.revision}, as after a restore. Select an earlier history from "octopii backup list".`,
+    );
+  if (revision === Infinity && (time === Infinity || time <= completeAt)) return;
+  const wanted = revision === Infinity ? describeTime(time) : `revision ${revision}`;
+  const complete = completeAt > 0 ? `, and is complete until ${describeTime(completeAt)}` : "";
+  const next = histories[histories.indexOf(history) + 1];
+  const remedy = next
+    ? `The history after it is read with --history ${next}.`
+    : "If the cluster is still uploading, retry. Otherwise later writes are not in the backup.";
+  const problem = `it ends before ${wanted}, with ${describeMoment(reached)}${complete}. ${remedy}`;
+  throw invalidError(source, problem, reached);
 }
 
 /** Tries the snapshots in turn, and returns why the earlier ones failed. */
@@ -225,34 +281,31 @@ async function replayFromAny(
   replay: Replay,
   bases: readonly SnapshotObject[],
   target: ReplayTarget,
-  signal: AbortSignal | undefined,
-): Promise<string[]> {
+  { signal }: ReplayOptions,
+): Promise<{ hasReached: boolean; problems: string[] }> {
   const problems: string[] = [];
   let lastGood: BackupMoment | undefined;
-  let cause: unknown;
   for (const base of bases) {
     // The replay of an older snapshot would end at the same problem in the log.
     if (base.index <= (lastGood?.index ?? -1)) continue;
     try {
-      await replay.run(base, target);
-      return problems.map((problem) => `Used another snapshot, because of this: ${problem}.`);
+      const hasReached = await replay.run(base, target);
+      const warnings = problems.map((one) => `Used another snapshot, because of this: ${one}.`);
+      return { hasReached, problems: warnings };
     } catch (error) {
       signal?.throwIfAborted();
+      const { failure } = replay;
+      if (failure) throw isCoreError(failure) ? failure : unreadableError(source, failure);
       if (isCoreError(error, "OCTOPII_STATE_MACHINE_MISMATCH")) throw error;
       if (isCoreError(error, "OCTOPII_CORE_BACKUP_INVALID")) throw error;
-      cause = error;
       problems.push(getErrorMessage(error).replace(/\.$/, ""));
       lastGood = replay.moment ?? lastGood;
     }
   }
-  const path = describeDestination(source);
   const remedy =
     lastGood === undefined
       ? "No earlier moment can be restored either."
       : `The last good moment is ${describeMoment(lastGood)}. Restore that revision.`;
-  const message = `Cannot restore from ${path}: ${[...new Set(problems)].slice(0, 3).join("; ")}. ${remedy}`;
-  throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, {
-    cause,
-    details: { path, lastGood },
-  });
+  const causes = [...new Set(problems)].slice(0, 3).join("; ");
+  throw invalidError(source, `${causes}. ${remedy}`, lastGood);
 }

@@ -8,19 +8,34 @@ import {
 import type { File } from "@octopii/interfaces";
 import {
   decodeLog,
-  type HistoryObjects,
+  type HistoryNames,
+  type LogObject,
   partBytes,
   type SnapshotObject,
   type TimedEntry,
   unknownTime,
 } from "./backup-objects.js";
+import { DestinationError } from "./limit-operations.js";
+import { type Download, readAhead } from "./read-ahead.js";
 
 /** Where a replay stops. Infinity means no limit. */
 export type ReplayTarget = Pick<BackupMoment, "time" | "revision">;
 
+// oxlint-disable-next-line no-restricted-globals -- It formats a time, and reads no clock.
+export const describeTime = (time: number): string => new Date(time).toISOString();
+
 export const describeMoment = ({ time, revision }: BackupMoment): string =>
-  // oxlint-disable-next-line no-restricted-globals -- It formats a time, and reads no clock.
-  `revision ${revision} at ${new Date(time).toISOString()}`;
+  `revision ${revision} at ${describeTime(time)}`;
+
+/** The objects of one history that its head reaches. */
+export interface Chain {
+  readonly names: HistoryNames;
+  /** Both lists are ordered by index. */
+  readonly snapshots: readonly SnapshotObject[];
+  readonly log: readonly LogObject[];
+  /** The last entry that was uploaded, even if its object is missing now. */
+  readonly endIndex: number;
+}
 
 interface ReplayDependencies {
   createStateMachine(
@@ -28,58 +43,66 @@ interface ReplayDependencies {
     snapshotBytes: number,
   ): EmbeddedStateMachine | Promise<EmbeddedStateMachine>;
   readonly stateDirectory: string;
+  readonly download: Download;
+  readonly onProgress?: ((done: number, total: number) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 /** The members' clocks may differ by this much without an alarm. */
-const maxSkewMs = 5_000;
+export const maxSkewMs = 5_000;
 
 /** Applies a snapshot and the log of a continuous backup, up to a time or a revision. */
 export class Replay {
   /** The last state that {@link run} reached; null if it could not load the snapshot. */
   moment: BackupMoment | null = null;
-  /** Whether {@link run} stopped at an entry that may be older than its recorded time. */
-  isEndUncertain = false;
-  /** Whether {@link run} reached the end of an intact history before the target. */
-  hasEndedEarly = false;
+  /** A failed request or local write, which says nothing about the backup. It ends the replay. */
+  failure: unknown;
   /** The revision of the snapshot that {@link run} loaded. */
   startRevision = 0;
-  readonly #objects: HistoryObjects;
+  readonly #chain: Chain;
   readonly #dependencies: ReplayDependencies;
   readonly #replica = new BackupReplica();
   #machine: EmbeddedStateMachine | undefined;
 
-  constructor(objects: HistoryObjects, dependencies: ReplayDependencies) {
-    this.#objects = objects;
+  constructor(chain: Chain, dependencies: ReplayDependencies) {
+    this.#chain = chain;
     this.#dependencies = dependencies;
   }
 
-  /** @throws if an object is missing or damaged. It may then be called with another snapshot. */
-  async run(base: SnapshotObject, target: ReplayTarget): Promise<void> {
+  /**
+   * @returns Whether it has reached the target, as opposed to the end of an intact history.
+   * @throws if an object is missing or damaged. It may then be called with another snapshot.
+   */
+  async run(base: SnapshotObject, target: ReplayTarget): Promise<boolean> {
     this.moment = null;
-    await this.#load(base);
+    const log = followLog(this.#chain.log, base.index);
+    const partCount = Math.ceil(base.bytes / partBytes);
+    const report = (done: number) => this.#dependencies.onProgress?.(done, partCount + log.length);
+    await this.#load(base, log, report);
     if (base.time === unknownTime) this.#expectCovered(target);
     // Whether an entry reaches the revision, and its own time, may depend on the state before it.
     const hasOwnTime = target.time < Infinity && this.#machine?.revisions !== undefined;
     const isStepwise = target.revision < Infinity || hasOwnTime;
-    // Find the end first. An object that arrives during the replay would look like one after a gap.
-    const lastSnapshot = (await this.#objects.listSnapshots()).at(-1);
-    const lastLog = await this.#objects.findLastLog(base.index + 1);
-    const endIndex = Math.max(lastSnapshot?.index ?? 0, lastLog?.index ?? 0);
+    const readLog = this.#openLog(log);
     let isStopped = false;
-    for await (const entries of this.#readLog(base.index + 1, () => this.#hasReached(target))) {
+    for (let at = 0; at < log.length && !isStopped; at++) {
+      const entries = await readLog(at, this.#replica.index + 1).catch((error: unknown) =>
+        // Damage after the target is harmless. A failed request must not change the result.
+        this.failure === undefined && this.#hasReached(target) ? null : Promise.reject(error),
+      );
+      if (entries === null) break;
       const batches = isStepwise ? entries.map((entry) => [entry]) : [entries];
       for (const batch of batches) isStopped ||= await this.#apply(batch, target);
       await this.#flush();
-      if (isStopped) break;
+      report(partCount + at + 1);
     }
     const { halt } = this.#replica;
     if (halt !== null)
       throw new Error(`the state machine cannot apply entry ${halt.index}: ${halt.reason}`);
-    if (isStopped || this.#hasReached(target)) return;
+    if (isStopped || this.#hasReached(target)) return true;
     const { index } = this.#replica;
-    if (index < endIndex) throw new Error(`the log is missing after entry ${index}`);
-    this.hasEndedEarly = true;
+    if (index < this.#chain.endIndex) throw new Error(`the log is missing after entry ${index}`);
+    return false;
   }
 
   /** Returns the state as a backup file, whose size is not known yet. */
@@ -101,14 +124,18 @@ export class Replay {
     throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { oldest } });
   }
 
-  /** Throws if the log after an entry is dated before it, so that a stop there may be early. */
-  async #expectOrderedTimes(entry: TimedEntry): Promise<void> {
-    const time = this.#getTime(entry);
-    for await (const later of this.#objects.listLog(entry.index)) {
-      if (later.time === unknownTime || later.time >= time - maxSkewMs) continue;
-      const message = `Cannot select a moment by this time: the cluster's clock was wrong around entry ${entry.index}, which is dated after later ones. Select a revision instead.`;
-      throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message);
-    }
+  /** Throws if the first entry that is dated after the target may really be older than that. */
+  #expectTrueTime(entry: TimedEntry): void {
+    const limit = this.#getTime(entry) - maxSkewMs;
+    const isEarlier = ({ index, time }: LogObject): boolean =>
+      index >= entry.index && time !== unknownTime && time < limit;
+    const isLost = entry.isTimeLate === true && this.#machine?.revisions === undefined;
+    if (!isLost && !this.#chain.log.some(isEarlier)) return;
+    const problem = isLost
+      ? `a restart has lost the time of entry ${entry.index}`
+      : `the cluster's clock was wrong around entry ${entry.index}, which is dated after later ones`;
+    const message = `Cannot select a moment by this time: ${problem}. Select a revision instead.`;
+    throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message);
   }
 
   /** Prefers the state machine's own time, which is exact, to the recorded upper bound. */
@@ -122,13 +149,18 @@ export class Replay {
     return revision >= target.revision || time >= target.time;
   }
 
-  async #load(base: SnapshotObject): Promise<void> {
+  async #load(
+    base: SnapshotObject,
+    log: readonly LogObject[],
+    report: (parts: number) => void,
+  ): Promise<void> {
+    const readLog = this.#openLog(log);
     await this.#replica.load({
-      name: this.#objects.getSnapshotName(base),
-      openFile: () => this.#openParts(base),
+      name: this.#chain.names.getSnapshotName(base),
+      openFile: () => this.#openParts(base, report),
       readEntries: async (from, to) => {
-        for await (const entries of this.#readLog(from)) return entries.slice(0, to - from + 1);
-        return [];
+        const at = log.findIndex(({ index }) => index >= from);
+        return at < 0 ? [] : (await readLog(at, from)).slice(0, to - from + 1);
       },
       createMachine: (name) => this.#dependencies.createStateMachine(name, base.bytes),
       openMachine: async (machine) => {
@@ -143,7 +175,11 @@ export class Replay {
 
   /** Empties the write buffer of a persistent machine. No node resumes from an empty checkpoint. */
   async #flush(): Promise<void> {
-    await this.#machine?.persistence?.persist(new Uint8Array(0));
+    await this.#machine?.persistence?.persist(new Uint8Array(0)).catch((cause: unknown) => {
+      const message = `Cannot write to ${this.#dependencies.stateDirectory}: ${getErrorMessage(cause)}. Check its free space.`;
+      this.failure = new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
+      throw this.failure;
+    });
   }
 
   /** Applies the entries up to the target, and returns whether any write was left out. */
@@ -155,8 +191,7 @@ export class Replay {
       const data = isLater ? null : this.#replica.truncate(entry, target.revision);
       if (data !== null) selected.push({ ...entry, data });
       isStopped = data !== entry.data;
-      this.isEndUncertain = isLater && entry.isTimeLate === true && !this.#machine?.revisions;
-      if (isLater && !this.isEndUncertain) await this.#expectOrderedTimes(entry);
+      if (isLater) this.#expectTrueTime(entry);
       if (isStopped) break;
     }
     const last = selected.at(-1);
@@ -174,43 +209,30 @@ export class Replay {
     this.moment = { index, time, revision: revisions?.getCurrent() ?? index };
   }
 
-  /**
-   * Yields the entries from `from` on, one object at a time, until the log ends or has a gap.
-   * @param isEnough - Whether an unreadable object only ends the log, instead of being an error.
-   */
-  async *#readLog(
-    from: number,
-    isEnough = (): boolean => false,
-  ): AsyncGenerator<TimedEntry[], void, void> {
-    let next = from;
-    for await (const object of this.#objects.listLog(from)) {
-      // Another leader may have written a longer object that covers the gap.
-      if (object.firstIndex > next || object.index < next) continue;
-      const name = this.#objects.getLogName(object);
-      const entries = await this.#read(name, (bytes) => decodeLog(name, object, bytes)).catch(
-        (error: unknown) => (isEnough() ? null : Promise.reject(error)),
+  /** Returns a function that reads the entries from an index on, of the object at a position. */
+  #openLog(log: readonly LogObject[]): (at: number, from: number) => Promise<TimedEntry[]> {
+    const read = this.#openObjects(log.map((object) => this.#chain.names.getLogName(object)));
+    return (at, from) => {
+      const object = log[at] as LogObject;
+      return read(at, (bytes, name) =>
+        decodeLog(name, object, bytes).filter(({ index }) => index >= from),
       );
-      if (entries === null) return;
-      yield entries.slice(next - object.firstIndex);
-      next = object.index + 1;
-    }
+    };
   }
 
-  /** Reads a snapshot's parts as one file. A read may start in the part before the last one. */
-  #openParts(snapshot: SnapshotObject): Pick<File, "read"> {
-    const parts = new Map<number, Uint8Array>();
+  /** Reads a snapshot's parts as one file. */
+  #openParts(snapshot: SnapshotObject, report: (parts: number) => void): Pick<File, "read"> {
+    const readPart = this.#openObjects(this.#chain.names.listPartNames(snapshot));
     const read = async (buffer: Uint8Array, position: number): Promise<number> => {
       const end = Math.min(position + buffer.length, snapshot.bytes);
       for (let at = position; at < end; ) {
         const number = Math.floor(at / partBytes);
         const expectedBytes = Math.min(partBytes, snapshot.bytes - number * partBytes);
-        const part =
-          parts.get(number) ??
-          (await this.#read(this.#objects.getPartName(snapshot, number), (bytes) => {
-            if (bytes.length !== expectedBytes) throw new Error("it has the wrong size");
-            return bytes;
-          }));
-        parts.set(number, part).delete(number - 2);
+        const part = await readPart(number, (bytes) => {
+          if (bytes.length !== expectedBytes) throw new Error("it has the wrong size");
+          return bytes;
+        });
+        report(number + 1);
         const piece = part.subarray(at - number * partBytes, end - number * partBytes);
         buffer.set(piece, at - position);
         at += piece.length;
@@ -220,15 +242,30 @@ export class Replay {
     return { read };
   }
 
-  async #read<Value>(name: string, decode: (bytes: Uint8Array) => Value): Promise<Value> {
-    const { signal } = this.#dependencies;
-    signal?.throwIfAborted();
-    try {
-      const bytes = await this.#objects.destination.get(name, signal);
-      if (bytes === null) throw new Error("it is missing");
-      return decode(bytes);
-    } catch (cause) {
-      throw new Error(`cannot read ${name}, because ${getErrorMessage(cause)}`, { cause });
-    }
+  /** Returns a function that reads and decodes the object at a position in `names`. */
+  #openObjects(names: readonly string[]) {
+    const download = readAhead(names, this.#dependencies.download);
+    return async <Value>(at: number, decode: (bytes: Uint8Array, name: string) => Value) => {
+      this.#dependencies.signal?.throwIfAborted();
+      try {
+        const bytes = await download(at);
+        if (bytes === null) throw new Error("it is missing");
+        return decode(bytes, names[at] as string);
+      } catch (cause) {
+        // The state machine may wrap the error, or report it as a halt.
+        if (cause instanceof DestinationError) this.failure = cause;
+        throw new Error(`cannot read ${names[at]}, because ${getErrorMessage(cause)}`, { cause });
+      }
+    };
   }
+}
+
+/** Returns the log objects that follow an index without a gap. */
+export function followLog(log: readonly LogObject[], index: number): LogObject[] {
+  const followed: LogObject[] = [];
+  for (const object of log) {
+    const next = (followed.at(-1)?.index ?? index) + 1;
+    if (object.firstIndex <= next && object.index >= next) followed.push(object);
+  }
+  return followed;
 }

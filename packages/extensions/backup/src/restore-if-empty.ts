@@ -53,7 +53,7 @@ async function takeOverNewest(
   const stored = await readHead(objects.destination).catch(unreadable);
   const quietAt = clock.now() + options.maxLagMs;
   const replay = {
-    clusterId: objects.history,
+    history: objects.history,
     createStateMachine: () => stateMachine,
     signal,
     stateDirectory,

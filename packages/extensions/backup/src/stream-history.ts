@@ -1,36 +1,25 @@
 import type { BackedUpNode } from "@octopii/core/embedding";
-import {
-  encodeLog,
-  getHistoryName,
-  HistoryNames,
-  partBytes,
-  unknownTime,
-} from "./backup-objects.js";
+import { createHead, encodeHead } from "./backup-head.js";
+import { encodeLog, HistoryNames, partBytes, unknownTime } from "./backup-objects.js";
 
 const maxPieceBytes = 256 * 1024;
 
 /**
  * Yields a node's oldest usable snapshot and the applied log after it, as the objects of a
  * continuous backup without times or revisions. It takes no snapshot, because that would compact
- * the log. The pieces of each object are followed by its name.
+ * the log. The pieces of each object are followed by its name. The head comes last.
  */
 export async function* streamHistory(
   node: BackedUpNode,
 ): AsyncGenerator<Uint8Array | string, void, void> {
-  const { cluster } = node;
-  const names = new HistoryNames(node.clusterId);
+  const { cluster, clusterId } = node;
+  const names = new HistoryNames(clusterId);
+  const completeAt = Math.floor(node.getClusterTime() ?? unknownTime);
   const base = await node.openOldestSnapshot(unknownTime);
   const { appliedIndex } = node.status();
-  const moment = { time: unknownTime, revision: 0 };
-  let link = { id: 1, previous: 0 };
-  const snapshot = {
-    ...moment,
-    ...link,
-    index: base.index,
-    ageMs: 0,
-    bytes: 0,
-    isConfirmed: false,
-  };
+  const moment = { index: base.index, time: unknownTime, revision: 0 };
+  const snapshot = { ...moment, id: 1, previous: 0, bytes: 0, ageMs: 0, isConfirmed: false };
+  let last = snapshot.id;
   let parts = 0;
   for await (const chunk of base.chunks)
     for (let at = 0; at < chunk.length; ) {
@@ -49,13 +38,23 @@ export async function* streamHistory(
     const index = firstIndex + read.length - 1;
     // The present time lets the replay detect entries that a wrong clock has dated ahead.
     const time = Math.ceil(node.getClusterTime() ?? unknownTime);
-    link = { id: link.id + 1, previous: link.id };
-    const name = names.getLogName({ ...moment, ...link, time, index, firstIndex });
+    const name = names.getLogName({
+      ...moment,
+      time,
+      index,
+      firstIndex,
+      previous: last,
+      id: ++last,
+    });
     const bytes = encodeLog(name, read, () => unknownTime);
     for (let at = 0; at < bytes.length; at += maxPieceBytes)
       yield bytes.subarray(at, at + maxPieceBytes);
     yield name;
     firstIndex = index + 1;
   }
-  yield getHistoryName({ sequence: 1, history: names.history, parent: null, cluster });
+  const writer = { nonce: 0, index: 0 };
+  const own = { history: clusterId, cluster, clusterId, key: 0, lease: null, writer };
+  const position = { ...moment, index: appliedIndex };
+  yield encodeHead({ ...createHead(null, own), last, position, completeAt });
+  yield "head";
 }

@@ -73,10 +73,18 @@ export interface ContinuousBackupOptions extends BackupSource {
   readonly restoreIfEmpty?: boolean;
 }
 
-/** What a continuous backup has of one cluster ID. A restore or a recovery starts a new history. */
+/** What one owner of a destination has uploaded. Each claim starts a new history. */
 export interface BackupHistory {
+  /** Its ID. */
+  readonly history: number;
   readonly cluster: string;
-  readonly clusterId: number;
+  /** The ID of the cluster that continues it; null unless the head names this history. */
+  readonly clusterId: number | null;
+  /**
+   * Every write that was acknowledged before this time was uploaded, in milliseconds since 1970.
+   * It is 0 if the head is missing.
+   */
+  readonly completeAt: number;
   /** The periods in which every moment can be restored, oldest first. */
   readonly ranges: readonly { readonly from: BackupMoment; readonly to: BackupMoment }[];
 }

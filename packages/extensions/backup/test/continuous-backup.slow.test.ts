@@ -156,7 +156,7 @@ describe("a continuous backup", () => {
 
   it("is not hidden by a start on an empty disk", async () => {
     const cluster = await start({ retentionMs: 60_000 }, { size: 1 });
-    const { clusterId } = cluster.leader();
+    const { history } = await cluster.replay();
     const image = cluster.image(1);
     cluster.wipe(1);
     await cluster.start(1);
@@ -168,7 +168,7 @@ describe("a continuous backup", () => {
     await cluster.world.runFor(5_000);
     expect(cluster.getAlarms()[0]?.message).toContain("newer history");
     await expect(cluster.replay()).rejects.toMatchObject(invalid("two clusters"));
-    expect((await cluster.replay({ clusterId })).rows).toEqual(cluster.acknowledged);
+    expect((await cluster.replay({ history })).rows).toEqual(cluster.acknowledged);
   });
 
   it.each(["/log/", "/parts/", "/"])(
@@ -212,13 +212,13 @@ describe("a continuous backup", () => {
     await expect(replay({ time: now() })).rejects.toMatchObject(invalid("clock was wrong"));
   });
 
-  it("warns if a restart has lost the time of the next write", async () => {
+  it("refuses a time if a restart has lost the time of the next write", async () => {
     const cluster = await start({}, { size: 1 });
     await cluster.run(keyValueClient(cluster.leader()).put("last", Buffer.from("write")));
     const time = cluster.now() + 1_000;
     await cluster.powerCycle([1], 60_000);
     await cluster.world.runFor(5_000);
-    expect((await cluster.replay({ time })).problems).toEqual([expect.stringContaining("restart")]);
+    await expect(cluster.replay({ time })).rejects.toMatchObject(invalid("a restart has lost"));
   });
 
   it("detects a disk that was rolled back after the log has expired", async () => {

@@ -253,7 +253,7 @@ it("lists and reverts changes from a continuous backup", async () => {
   await write("counts", [1, 1]);
   expect(
     await data(`revert things --from ${at} --to 2100-01-01T00:00Z --backup`, lagging),
-  ).toMatchObject(failure(2, `The backup ends at revision ${mistake}`));
+  ).toMatchObject(failure(1, `ends before 2100-01-01T00:00:00.000Z, with revision ${mistake}`));
   expect(await scan("things")).toEqual([]);
   await waitFor(mistake + 1);
   expect((await run(`revert things --lt z --from ${at} --to ${at}`)).code).toBe(0);
@@ -278,14 +278,14 @@ it("finds a mistake from before a restore, and keeps the changes after that", as
   await startOn("old-disk");
   await write("things", ["x", 1], ["y", 1]);
   const mistake = await write("things", ["x"], ["y"]);
-  const { clusterId } = app.node.cluster;
+  const [{ history }] = JSON.parse((await octopii("backup", "list", destination, "--json")).stdout);
   await startOn("new-disk");
   await write("things", ["y", 2]);
   const last = await write("things", ["y"]);
   await expect
     .poll(async () => (await run(`tables --at-revision ${last}`)).code, { timeout: 60_000 })
     .toBe(0);
-  expect((await run("history things")).stderr).toContain(`--history ${clusterId}`);
-  const { stdout } = await run(`revert things --from ${mistake} --history ${clusterId}`);
+  expect((await run("history things")).stderr).toContain(`--history ${history}`);
+  const { stdout } = await run(`revert things --from ${mistake} --history ${history}`);
   expect(stdout).toBe("conflict y The row has changed again.\nreverted x\n");
 });

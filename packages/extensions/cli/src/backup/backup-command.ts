@@ -30,8 +30,8 @@ Examples:
 Exit codes: 0 success; 1 failure or a corrupt backup; 2 invalid input.`;
 
 const listHelp = `
-Every moment of a listed period can be restored. A restored or recovered cluster
-starts a new history.
+Every moment of a listed period can be restored. The last history is the current
+one. Select another with --history.
 
 Examples:
   octopii backup list /mnt/backups
@@ -89,8 +89,10 @@ async function printHistories(destination: string, json: boolean, io: Io): Promi
   if (json) return void io.stdout.write(`${JSON.stringify(histories)}\n`);
   const describe = ({ time, revision }: BackupMoment): string =>
     `${new Date(time).toISOString()} (revision ${revision})`;
-  for (const { cluster, clusterId, ranges } of histories) {
-    io.stdout.write(`History ${clusterId} of cluster ${cluster}\n`);
+  for (const { history, cluster, completeAt, ranges } of histories) {
+    const end =
+      completeAt > 0 ? `complete until ${new Date(completeAt).toISOString()}` : "end unknown";
+    io.stdout.write(`History ${history} of cluster ${cluster}, ${end}\n`);
     for (const { from, to } of ranges) io.stdout.write(`  ${describe(from)} to ${describe(to)}\n`);
   }
 }

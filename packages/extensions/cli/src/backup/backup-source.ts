@@ -1,10 +1,9 @@
-import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   type BackupSource,
   downloadHistory,
-  listBackups,
   type ReplayInfo,
   type ReplayOptions,
   replayBackup,
@@ -16,6 +15,7 @@ import { integerParser } from "../command/argument-parsers.js";
 import { type Io, usageError } from "../command/command.js";
 import { Interruption } from "../command/interruption.js";
 import { withTemporaryPath } from "../data/replace-file.js";
+import { ProgressLine } from "../lane/progress.js";
 import { createReplayMachine } from "./create-replay-machine.js";
 
 /** The options of {@link addMomentOptions}. */
@@ -31,6 +31,7 @@ interface ReadOptions extends MomentOptions {
   /** Receives the state machine of a store before the replay. */
   readonly observe?: (machine: StateMachine) => void;
   readonly isFromNode?: true;
+  readonly cache?: ReplayOptions["cache"];
 }
 
 /** A continuous backup, or a temporary copy of a node's snapshot and log. */
@@ -88,6 +89,13 @@ function rejectMoment({ at, atRevision, history }: MomentOptions, remedy: string
     throw usageError(`--at, --at-revision and --history need a continuous backup. ${remedy}`);
 }
 
+/** Describes what a replay has reached, for use inside a sentence. */
+function describeReplay({ history, revision, createdAt, completeAt }: ReplayInfo): string {
+  const show = (time: number): string => new Date(time).toISOString();
+  const complete = completeAt > 0 ? `, which is complete until ${show(completeAt)}` : "";
+  return `revision ${revision}, written at ${show(createdAt)}, of history ${history}${complete}`;
+}
+
 /**
  * Calls `run` with a backup file: `location` itself, or a temporary one with the selected moment of
  * a continuous backup, which `replayed` then describes.
@@ -105,31 +113,34 @@ export async function withBackupFile<Result>(
   const directory = mkdtempSync(join(tmpdir(), "octopii-replay-"));
   const interruption = new Interruption("Reading the backup was interrupted.");
   const { signal } = interruption;
+  const progress = new ProgressLine(io);
   try {
     return await withTemporaryPath(directory, signal, async () => {
       const path = join(directory, "backup");
       const stateDirectory = join(directory, "state");
-      const { at: time, atRevision: revision, history: clusterId, start, observe } = moment;
+      const { at: time, atRevision: revision, history, start, observe } = moment;
       const createStateMachine = (name: string | null, snapshotBytes: number) =>
         createReplayMachine({ name, snapshotBytes, observe }, io);
       const options = {
         createStateMachine,
         time,
         revision,
-        clusterId,
+        history,
         start,
         stateDirectory,
+        cache: moment.cache,
+        onProgress: (done: number, total: number) =>
+          progress.show(`Reading the backup: ${done} of ${total} objects`),
         signal,
       };
       // The copy of a node's log is never encrypted, and its temporary path means nothing to users.
       const source = moment.isFromNode
         ? { destination: location, label: "the node's log" }
         : toBackupSource(location);
-      const info = await replayBackup(source, path, options);
+      const info = await replayBackup(source, path, options).finally(() => progress.clear());
       rmSync(stateDirectory, { recursive: true, force: true });
       for (const problem of info.problems) io.stderr.write(`Warning: ${problem}\n`);
-      const lastWrite = new Date(info.createdAt).toISOString();
-      io.stderr.write(`Read revision ${info.revision}, from ${lastWrite}.\n`);
+      io.stderr.write(`Read ${describeReplay(info)}.\n`);
       return run(path, info);
     });
   } finally {
@@ -139,31 +150,45 @@ export async function withBackupFile<Result>(
 
 /**
  * Calls `run` with the continuous backup that `data` names, or else with a copy from the cluster.
+ * @param isReadOften - Keeps the objects of a continuous backup, so that each is downloaded once.
  */
 export async function withPastSource<Result>(
   data: Command,
   io: Io,
   run: (source: PastSource) => Promise<Result>,
+  isReadOften = false,
 ): Promise<Result> {
   const { backup, history } = data.opts<MomentOptions & { backup?: string }>();
-  if (backup !== undefined && isDestination(backup))
-    return run({ location: backup, options: history === undefined ? {} : { history } });
-  if (history !== undefined) throw usageError("--history needs a continuous backup in --backup");
-  if (backup !== undefined)
+  const isContinuous = backup !== undefined && isDestination(backup);
+  if (history !== undefined && !isContinuous)
+    throw usageError("--history needs a continuous backup in --backup");
+  if (backup !== undefined && !isContinuous)
     io.stderr.write(
       `${backup} is not a continuous backup, so the cluster's log is read instead.\n`,
     );
-  const location = mkdtempSync(join(tmpdir(), "octopii-log-"));
+  const directory = mkdtempSync(join(tmpdir(), "octopii-log-"));
   const interruption = new Interruption("Reading the log was interrupted.");
   const { signal } = interruption;
   try {
-    return await withTemporaryPath(location, signal, async () => {
-      await withCluster(data, io, ({ client }) => downloadHistory(client, location, { signal }));
-      return run({ location, options: { isFromNode: true } });
+    return await withTemporaryPath(directory, signal, async () => {
+      if (isContinuous) {
+        const cache = isReadOften ? createFileCache(directory) : undefined;
+        return run({ location: backup, options: { ...(history && { history }), cache } });
+      }
+      await withCluster(data, io, ({ client }) => downloadHistory(client, directory, { signal }));
+      return run({ location: directory, options: { isFromNode: true } });
     });
   } finally {
     interruption.release();
   }
+}
+
+function createFileCache(directory: string): ReplayOptions["cache"] {
+  const locate = (name: string): string => join(directory, name.replaceAll("/", "-"));
+  return {
+    get: (name) => (existsSync(locate(name)) ? readFileSync(locate(name)) : undefined),
+    set: (name, bytes) => writeFileSync(locate(name), bytes),
+  };
 }
 
 /** Calls `run` with a backup file of the past state that the options of `data` select. */
@@ -178,16 +203,4 @@ export function withPastFile<Result>(
   return withPastSource(data, io, ({ location, options }) =>
     withBackupFile(location, { ...moment, ...options }, io, run),
   );
-}
-
-/** Returns the other histories of the cluster that wrote `clusterId`, oldest first. */
-export async function listOtherHistories(
-  { location, options }: PastSource,
-  clusterId: number | undefined,
-): Promise<{ earlier: number[]; later: number[] }> {
-  const all = options.isFromNode ? [] : await listBackups(toBackupSource(location));
-  const own = all.find((one) => one.clusterId === clusterId);
-  const ids = all.filter((one) => one.cluster === own?.cluster).map((one) => one.clusterId);
-  const at = ids.indexOf(clusterId ?? 0);
-  return { earlier: ids.slice(0, at), later: ids.slice(at + 1) };
 }

@@ -34,7 +34,10 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
     .addHelpText("after", help)
     .action(async (file: string, options: MomentOptions & { config?: string; json?: true }) => {
       const node = readStoppedNodeConfig(options.config);
-      const info = await withBackupFile(file, options, io, (path) => restoreBackup(path, node));
+      const info = await withBackupFile(file, options, io, async (path, replayed) => ({
+        ...replayed,
+        ...(await restoreBackup(path, node)),
+      }));
       const next =
         node.members?.length === 1
           ? `Start it as the only node of cluster ${node.cluster}`

@@ -1,17 +1,17 @@
 import type { ReplayInfo } from "@octopii/backup";
-import { openBackup, type TableRange } from "@octopii/store/admin";
+import { type BackupReader, openBackup, type TableRange } from "@octopii/store/admin";
 import type { Command } from "commander";
 import {
   hasMoment,
   isDestination,
   type MomentOptions,
+  type PastSource,
   parseMoment,
   withBackupFile,
   withPastFile,
   withPastSource,
 } from "../backup/backup-source.js";
 import { withAdmin } from "../client/cluster-command.js";
-import { runQuery } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
 import { type Io, usageError } from "../command/command.js";
 import { type AdminCall, describeStore } from "../data/calls.js";
@@ -93,44 +93,31 @@ function revert(table: string, options: RevertOptions, data: Command, io: Io): P
   if (from.at !== undefined && options.to === undefined)
     throw usageError("--from with a time requires --to");
   const range = toRange(table, options);
-  return withPastSource(data, io, ({ location, options: shared }) =>
-    withBackupFile(location, { ...shared, ...getMomentBefore(from) }, io, (startPath, start) =>
-      withBackupFile(location, { ...shared, ...to }, io, async (endPath, end) => {
-        if (start?.clusterId !== end?.clusterId)
-          throw usageError("The window spans a restore. Select one history with --history");
-        if (Number(start?.revision) > Number(end?.revision))
-          throw usageError("--to is before --from");
-        const { clusterId, revision } = end as ReplayInfo;
-        const source = {
-          location,
-          options: { ...shared, ...(!shared.isFromNode && { history: clusterId }) },
-        };
+  const run = ({ location, options: first }: PastSource) =>
+    withBackupFile(location, { ...first, ...getMomentBefore(from) }, io, (startPath, start) => {
+      // A claim between two replays must not change the history.
+      const { history, revision: startRevision } = start as ReplayInfo;
+      const source = { location, options: { ...first, history } };
+      return withBackupFile(location, { ...source.options, ...to }, io, async (endPath, end) => {
+        const { revision } = end as ReplayInfo;
+        if (startRevision > revision) throw usageError("--to is before --from");
         const states = { start: await openBackup(startPath), end: await openBackup(endPath) };
-        const { later, lastRevision } = await findLaterChanges(range, revision, source, io);
+        const later = await findLaterChanges(range, revision, source, io);
         await withAdmin(data, io, async (call) => {
-          if (!shared.isFromNode && shared.history === undefined)
-            await expectCluster(clusterId, call);
-          const isCutShort = to.at !== undefined && !shared.isFromNode && lastRevision === revision;
-          if (isCutShort && (await describeStore(call)).revision > revision)
-            throw usageError(
-              `The backup ends at revision ${revision}, and may lack writes before --to. Give --to a revision, or retry when the backup has caught up`,
-            );
+          if (!first.isFromNode && first.history === undefined)
+            await expectCluster(states.end, history, call);
           await revertRows(range, { ...states, later }, dryRun, call);
         });
-      }),
-    ),
-  );
+      });
+    });
+  return withPastSource(data, io, run, true);
 }
 
 /** Rejects the backup of another cluster, or of a history that a restore has abandoned. */
-async function expectCluster(clusterId: number, call: AdminCall): Promise<void> {
-  const row = await runQuery(
-    (timeoutMs) => call.client.get("$settings", "clusterId", { timeoutMs }),
-    call,
-  );
-  if (row?.value !== clusterId)
+async function expectCluster(past: BackupReader, history: number, call: AdminCall): Promise<void> {
+  if ((await past.describe()).clusterId !== (await describeStore(call)).clusterId)
     throw usageError(
-      `The window is in history ${clusterId}, which is not this cluster's. To use it anyway, add --history ${clusterId}`,
+      `The window is in history ${history}, which is not this cluster's. To use it anyway, add --history ${history}`,
     );
 }
 

@@ -1,3 +1,4 @@
+import type { ReplayInfo } from "@octopii/backup";
 import type { StateMachine } from "@octopii/core";
 import {
   type LoggedChange,
@@ -5,12 +6,7 @@ import {
   openBackup,
   type TableRange,
 } from "@octopii/store/admin";
-import {
-  listOtherHistories,
-  type MomentOptions,
-  type PastSource,
-  withBackupFile,
-} from "../backup/backup-source.js";
+import { type MomentOptions, type PastSource, withBackupFile } from "../backup/backup-source.js";
 import { usageError } from "../command/command.js";
 import { writeAndDrain } from "../terminal/output.js";
 import type { ReadCall } from "./calls.js";
@@ -53,9 +49,11 @@ export async function listChanges(
   const options = { ...source.options, ...to, observe, start: { time, revision } };
   await withBackupFile(source.location, options, io, async (path, info) => {
     io.stderr.write(`The changes after revision ${info?.startRevision} were searched.\n`);
-    const previous = (await listOtherHistories(source, info?.clusterId)).earlier.at(-1);
+    const previous = info?.histories[info.histories.indexOf(info.history) - 1];
     if (previous !== undefined)
-      io.stderr.write(`For the changes before the last restore, add --history ${previous}.\n`);
+      io.stderr.write(
+        `For the changes in the history before this one, add --history ${previous}.\n`,
+      );
     if (count > 0) return;
     const { tables } = await (await openBackup(path)).describe();
     const isKnown = tables.some(({ name }) => name === range.table);
@@ -73,16 +71,13 @@ export async function listChanges(
  */
 export type LaterChanges = ReadonlyMap<string, number>;
 
-/**
- * Replays the log from `revision` to its end, and then each history that a restore has started
- * since. Also returns the last revision of the first one.
- */
+/** Replays the log from `revision` to its end, and each history that has been started since. */
 export async function findLaterChanges(
   range: TableRange,
   revision: number,
   source: PastSource,
   io: ReadCall["io"],
-): Promise<{ later: LaterChanges; lastRevision: number }> {
+): Promise<LaterChanges> {
   const later = new Map<string, number>();
   const observe = (machine: StateMachine): void =>
     observeReplay(machine, range, (change) => {
@@ -93,12 +88,11 @@ export async function findLaterChanges(
   const options = { ...source.options, observe, start: { revision } };
   const read = (selection: MomentOptions) =>
     withBackupFile(source.location, { ...options, ...selection }, io, (_, info) =>
-      Promise.resolve(info),
+      Promise.resolve(info as ReplayInfo),
     );
-  const end = await read({});
-  for (const history of (await listOtherHistories(source, end?.clusterId)).later)
-    await read({ history });
-  return { later, lastRevision: end?.revision ?? revision };
+  const { history: own, histories } = await read({});
+  for (const history of histories.slice(histories.indexOf(own) + 1)) await read({ history });
+  return later;
 }
 
 function formatChange({ value, ...change }: LoggedChange, json: boolean): string {

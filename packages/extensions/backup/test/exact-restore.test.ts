@@ -1,0 +1,144 @@
+import { keyValueClient } from "@octopii/core";
+import { describe, expect, it } from "vitest";
+import { readAhead } from "../src/read-ahead.js";
+import { start } from "./support/start-cluster.js";
+
+const failure = (code: string, message: string) => ({
+  code: `OCTOPII_CORE_BACKUP_${code}`,
+  message: expect.stringContaining(message),
+});
+
+/** Starts a single node, and uploads a log object for each of `count` writes. */
+async function startWithObjects(count: number) {
+  const cluster = await start({ maxLagMs: 200 }, { size: 1 });
+  for (let at = 0; at < count; at++) {
+    await cluster.run(keyValueClient(cluster.leader()).put("count", Buffer.from(`${at + 1}`)));
+    await cluster.world.runFor(400);
+  }
+  return cluster;
+}
+
+describe("a restore", () => {
+  it("reaches a time only if the backup is complete until then", async () => {
+    const { world, destination, write, replay, now, crash } = await startWithObjects(1);
+    await world.runFor(15_000);
+    destination.before = () => Promise.reject(new Error("403 Forbidden"));
+    await write();
+    const time = now();
+    crash(1);
+    destination.before = () => undefined;
+    const { completeAt, createdAt, revision } = await replay();
+    expect(completeAt).toBeGreaterThan(createdAt + 5_000);
+    expect(await replay({ time: completeAt })).toMatchObject({ revision, problems: [] });
+    for (const later of [completeAt + 1, time])
+      await expect(replay({ time: later })).rejects.toMatchObject(
+        failure("INVALID", `is complete until ${new Date(completeAt).toISOString()}`),
+      );
+  });
+
+  it("fails if the newest object is missing", async () => {
+    const { destination, replay, crash } = await startWithObjects(3);
+    crash(1);
+    const { completeAt } = await replay();
+    destination.objects.delete(destination.find("/log/").at(-1) as string);
+    for (const target of [{}, { time: completeAt }])
+      await expect(replay(target)).rejects.toMatchObject(failure("INVALID", "the log is missing"));
+  });
+
+  it("does not use an object that the head has not named", async () => {
+    const cluster = await startWithObjects(2);
+    const head = cluster.destination.objects.get("head") as Uint8Array;
+    await cluster.write();
+    cluster.crash(1);
+    cluster.destination.objects.set("head", head);
+    expect((await cluster.replay()).rows.has("key 1")).toBe(false);
+  });
+
+  it("follows the links if the head is missing, but vouches for no later time", async () => {
+    const { destination, replay, crash } = await startWithObjects(2);
+    crash(1);
+    const { rows, createdAt } = await replay();
+    destination.objects.delete("head");
+    expect(await replay()).toMatchObject({ rows, problems: [expect.stringContaining("head")] });
+    await expect(replay({ time: createdAt + 1 })).rejects.toMatchObject(
+      failure("INVALID", "ends before"),
+    );
+  });
+
+  it("lists the choices if the head is missing and two histories have no end", async () => {
+    const [own, other] = [await startWithObjects(1), await startWithObjects(2)];
+    const { history } = await own.replay();
+    const { history: seeded } = await other.replay();
+    own.crash(1);
+    // Both simulations have the same seed, so give the other history an ID of its own.
+    const pad = (id: number) => String(id).padStart(16, "0");
+    const [marker = ""] = other.destination.find("histories/");
+    own.destination.objects.set(marker.replace(pad(seeded), pad(7)), new Uint8Array(0));
+    own.destination.objects.delete("head");
+    await expect(own.replay()).rejects.toMatchObject(failure("INVALID", `histories 7, ${history}`));
+    expect((await own.replay({ history })).rows.get("count")).toBe("1");
+  });
+
+  it("does not select a snapshot that a wrong clock has dated before its writes", async () => {
+    const cluster = await start({ retentionMs: 100_000 }, { size: 1 });
+    await cluster.write();
+    const time = cluster.now();
+    await cluster.world.runFor(10_000);
+    await cluster.write();
+    cluster.leaderProcess().stepWallClock(-3_600_000);
+    await cluster.write();
+    expect(cluster.destination.find("/snapshots/")).toHaveLength(2);
+    await expect(cluster.replay({ time })).rejects.toMatchObject(
+      failure("INVALID", "clock was wrong"),
+    );
+  });
+
+  it.each(["/parts/", "/log/"])(
+    "does not report a failed request for %s as damage",
+    async (part) => {
+      const { destination, replay, crash } = await startWithObjects(3);
+      crash(1);
+      const { revision } = await replay();
+      const failing = destination.find(part).at(-1);
+      destination.before = (_, name) => {
+        if (name === failing) throw new Error("ECONNRESET");
+      };
+      for (const target of [{}, { revision: revision - 1 }]) {
+        const error = await replay(target).catch((cause: Error) => cause);
+        expect(error).toMatchObject(failure("FAILED", "ECONNRESET"));
+        expect(String(error)).not.toMatch(/revision|moment/);
+      }
+    },
+  );
+
+  it("downloads in parallel, with progress, and only once with a cache", async () => {
+    const { destination, replay, crash, sleep } = await startWithObjects(50);
+    crash(1);
+    const requests = { all: 0, active: 0, peak: 0 };
+    destination.before = async (operation) => {
+      if (operation !== "get") return;
+      requests.all++;
+      requests.peak = Math.max(requests.peak, ++requests.active);
+      await sleep(25);
+      requests.active--;
+    };
+    const cache = new Map<string, Uint8Array>();
+    let progress: number[] = [];
+    const { rows } = await replay({ cache, onProgress: (...counts) => (progress = counts) });
+    expect((await replay({ cache })).rows).toEqual(rows);
+    expect(rows.get("count")).toBe("50");
+    expect(requests).toEqual({ all: cache.size, active: 0, peak: 32 });
+    expect(progress).toEqual([cache.size, cache.size]);
+  });
+});
+
+it("downloads at most 32 MiB of large objects ahead", async () => {
+  const part = new Uint8Array(8 * 1024 * 1024);
+  const started: string[] = [];
+  const read = readAhead([..."abcdefgh"], async (name) => {
+    started.push(name);
+    return part;
+  });
+  for (const position of [0, 1, 0, 2]) await read(position);
+  expect(started.join("")).toBe("abcdef");
+});
