@@ -395,6 +395,9 @@ importers:
       '@octopii/store-lmdb':
         specifier: workspace:^
         version: link:../packages/extensions/store-lmdb
+      '@octopii/testing':
+        specifier: workspace:^
+        version: link:../packages/testkit/testing
       '@octopii/transport-quic':
         specifier: workspace:^
         version: link:../packages/transport-quic

@@ -20,7 +20,7 @@ Benchmarks (default: all):
     shipping-lane-small-files   only a directory of 3,000 small files
   busy                nodes beside a busy application, overload, and firewalls (31 minutes)
   large               memory, disk and catch-up with 1 GB under updates (25 minutes); needs 16 GB of disk
-  backup              writes with and without a continuous backup, and a restore of 1 GB (6 minutes)
+  backup              writes with and without a continuous backup, restores and a revert (7 minutes)
   wan                 snapshots and the shipping lane at 80 ms, against plain TCP; needs root and cc
   store               the store; needs 12 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
     store-large       heap and restart time with 2 GiB in LMDB

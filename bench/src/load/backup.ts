@@ -90,5 +90,10 @@ export async function benchBackup(progress: Progress): Promise<Row[]> {
     rows.push(
       await withLoadCluster({ ...settings, size: 1 }, (one) => measureRestore(one, progress)),
     );
+  if (isSelected("day")) {
+    // It loads the simulator, which must not be in the heap of the other benchmarks.
+    const { measureDayOfWrites } = await import("./backup-day.js");
+    rows.push(...(await measureDayOfWrites(progress)));
+  }
   return rows;
 }
