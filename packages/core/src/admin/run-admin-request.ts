@@ -14,6 +14,7 @@ import {
 } from "../protocol/admin-request.js";
 import { type AttemptLimits, type RetryContext, RetryState } from "../protocol/retry.js";
 import { type Forwarder, getForwardedCaller } from "../rpc/forwarder.js";
+import type { RunningBackup } from "../types/backup-extension.js";
 import { CoreError, isCoreError } from "../types/errors.js";
 import { type RevocationParts, revokeOnLeader } from "./revoke-certificate.js";
 import { runOnLeader } from "./run-on-leader.js";
@@ -32,6 +33,7 @@ interface AdminDependencies {
   readonly node: Context;
   /** Null until the node has started. */
   readonly joining: Joining | null;
+  readonly backup: RunningBackup | undefined;
   /** @throws {CoreError} `CLOSED`, or `UNAVAILABLE` while the node waits for its data. */
   expectReady(): Parts;
 }
@@ -42,11 +44,11 @@ interface AdminDependencies {
  * @param context - The RPC that carries the request; undefined if it comes from this process.
  */
 export async function runAdminRequest(
-  { node, joining, expectReady }: AdminDependencies,
+  { node, joining, backup, expectReady }: AdminDependencies,
   request: AdminRequest,
   retries: RetryContext,
   context?: RpcContext,
-): Promise<void> {
+): Promise<unknown> {
   const { logger } = node.dependencies;
   const problem = findAdminRequestError(request);
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
@@ -62,20 +64,23 @@ export async function runAdminRequest(
   try {
     const caller = context && node.permissions.getCaller(context.peer, getForwardedCaller(context));
     if (caller !== sender) call = { ...call, caller, via: sender };
-    const attempt = (limits: AttemptLimits): Promise<void> => {
+    const attempt = (limits: AttemptLimits): Promise<unknown> => {
       const ready = expectReady();
       if (caller !== undefined) node.permissions.checkAdminRequest(caller, request);
       if (!isAudited) audit(logger, "allowed", call);
       isAudited = true;
-      const runHere = (left: AttemptLimits) => runChange(node, ready, request, caller, left);
+      const runHere = (left: AttemptLimits) =>
+        request.type === "claimBackup"
+          ? claimBackup(backup, ready, left)
+          : runChange(node, ready, request, caller, left);
       return ready.forwarder.run(
         { method: adminMethod, request, runHere, context, onLeaderChange: "wait" },
         limits,
       );
     };
-    const run = (): Promise<void> => retries.run(attempt, new RetryState(isIdempotent(request)));
+    const run = (): Promise<unknown> => retries.run(attempt, new RetryState(isIdempotent(request)));
     if (context === undefined || caller === undefined || joining === null) return await run();
-    await joining.withReadmission(caller, request, context.signal, run);
+    return await joining.withReadmission(caller, request, context.signal, run);
   } catch (error) {
     const isDenied = isCoreError(error, "OCTOPII_PERMISSION_DENIED");
     audit(logger, isDenied ? "denied" : "failed", call, error);
@@ -101,7 +106,7 @@ export function handOver(
 function runChange(
   node: Context,
   running: Parts,
-  request: AdminRequest,
+  request: Exclude<AdminRequest, { type: "claimBackup" }>,
   caller: PeerIdentity | undefined,
   limits: AttemptLimits,
 ): Promise<void> {
@@ -114,6 +119,17 @@ function runChange(
     request.id === caller?.nodeId &&
     running.group.raft.isMember(request.id);
   return runOnLeader(running, request, { ...limits, ...(membersOnly && { membersOnly }) });
+}
+
+async function claimBackup(
+  backup: RunningBackup | undefined,
+  { group }: Parts,
+  limits: AttemptLimits,
+): Promise<unknown> {
+  await group.raft.readIndex(limits);
+  if (backup !== undefined) return backup.claim(limits);
+  const message = "The leader has no continuous backup. Give every node the option backup.";
+  throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
 }
 
 async function resetTime(

@@ -29,7 +29,7 @@ interface Limits {
  */
 export async function runOnLeader(
   leader: LeaderContext,
-  request: Exclude<AdminRequest, { type: "revoke" | "resetTime" }>,
+  request: Exclude<AdminRequest, { type: "revoke" | "resetTime" | "claimBackup" }>,
   limits: Limits,
 ): Promise<void> {
   if (request.type === "skip") return skipOnLeader(leader, request.index, limits);

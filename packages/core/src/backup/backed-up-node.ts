@@ -23,23 +23,29 @@ export interface BackupParts extends SnapshotParts, Pick<Components, "bootstrapp
   readonly backup: BackupReport;
 }
 
-/** Returns the view that a continuous backup has of a node before its start. */
-export function createBackupHost(context: BackupSettings): BackupHost {
+/** Runs the steps of a continuous backup that precede the opening of the data directory. */
+export async function prepareBackup(context: BackupSettings, signal: AbortSignal): Promise<void> {
   const { config, dependencies } = context;
-  return {
-    id: config.id,
-    cluster: config.cluster,
-    memberCount: config.members.length,
+  const { id, cluster, backup, directory } = config;
+  // Ignore an unreadable file here, because opening the directory reports it later.
+  const read = () =>
+    readIdentity(dependencies.fileSystem, directory).catch(() => "corrupt" as const);
+  const host: BackupHost = {
+    id,
+    cluster,
     dependencies,
     async readClusterId() {
-      // Ignore an unreadable file here, because opening the directory reports it later.
-      const identity = await readIdentity(dependencies.fileSystem, config.directory).catch(
-        () => null,
-      );
+      const identity = await read();
       return identity === null || identity === "corrupt" ? 0 : identity.clusterId;
     },
     restoreIfEmpty: (write) => restoreIfEmpty(context, write),
   };
+  await backup?.prepare(host, signal);
+  // No member can dial a port that the system chooses, so this node is certain to bootstrap. It
+  // fails at once, which leaves the directory empty for a restore.
+  const isAlone =
+    config.members.length === 1 && !config.join && config.listenAddress.endsWith(":0");
+  if (isAlone && (await read()) === null) await backup?.expectNoHistory(dependencies, signal);
 }
 
 /** Returns the view that a continuous backup has of a started node. */

@@ -305,7 +305,7 @@ class ClusterClient extends AdminBase implements Client {
     return this.#call(revokedMethod, undefined, options, { idempotent: true });
   }
 
-  protected operate(request: AdminRequest, options: CallOptions): Promise<void> {
+  protected operate(request: AdminRequest, options: CallOptions): Promise<unknown> {
     const problem = findAdminRequestError(request);
     if (problem !== null)
       return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem));

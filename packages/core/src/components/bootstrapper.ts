@@ -1,4 +1,4 @@
-import { hashFnv1a } from "@octopii/common";
+import { getErrorMessage, hashFnv1a, sleep } from "@octopii/common";
 import type { NodeId, Timer } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
 import { BootstrapProtocol, type Peers } from "@octopii/raft-server/internal";
@@ -6,6 +6,7 @@ import type { ResolvedDependencies } from "../options/dependencies.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import { type DataDirectory, singleNodeCluster } from "../storage/directory/data-directory.js";
 import { mismatchError } from "../storage/directory/identity-file.js";
+import type { ConfiguredBackup } from "../types/backup-extension.js";
 import { configurationError } from "../types/errors.js";
 import type { NodeConfig } from "../types/node-options.js";
 
@@ -14,11 +15,12 @@ interface BootstrapperDependencies {
   readonly config: NodeConfig;
   readonly dependencies: Pick<
     ResolvedDependencies,
-    "clock" | "scheduler" | "logger" | "stateMachine"
+    "clock" | "scheduler" | "logger" | "stateMachine" | "fileSystem" | "random"
   >;
 }
 
 const replayPollMs = 2;
+const backupRecheckMs = 5_000;
 const loopback = /^(localhost|127(\.\d+){3}|\[::1\]):\d+$/;
 
 /**
@@ -36,7 +38,8 @@ function startsAtOnce({ cluster, members, listenAddress }: NodeConfig): boolean 
  *
  * It also delays a new cluster while a member that joined later may hold the only data. With
  * `discovery`, the coordinator needs a probe in which every replica is empty, unless it was
- * restored from a backup. A single initial member first listens for such members.
+ * restored from a backup. A single initial member first listens for such members. Only a restored
+ * cluster bootstraps while the destination of its continuous backup has a history.
  */
 export class Bootstrapper {
   readonly #context: BootstrapperDependencies;
@@ -53,7 +56,10 @@ export class Bootstrapper {
   #needsProbe: boolean;
   /** Before this time, a peer of an earlier cluster retracts the one that this node created. */
   #provisionalUntil = Number.NEGATIVE_INFINITY;
-  #isClosed = false;
+  #backupCheck: "notStarted" | "running" | "passed" = "notStarted";
+  /** Why the continuous backup rules out a new cluster. */
+  #backupProblem: string | null = null;
+  readonly #closed = new AbortController();
   #timer: Timer | null = null;
 
   constructor(
@@ -97,7 +103,8 @@ export class Bootstrapper {
         save: (changes) => directory.update(changes),
         redial: () => this.#redial(),
         warnWaiting: () => logger.warn({ waitingFor: this.waitingFor }, this.describeWait()),
-        mayCreateCluster: () => !this.#needsProbe && clock.now() >= this.#listenUntil,
+        mayCreateCluster: () =>
+          !this.#needsProbe && clock.now() >= this.#listenUntil && this.#hasCheckedBackup(),
         onCreatingCluster: () => {
           if (isAlone) this.#provisionalUntil = Number.POSITIVE_INFINITY;
         },
@@ -186,6 +193,8 @@ export class Bootstrapper {
       return `Node ${id} is not a member: the cluster already exists, and listing a node in members does not add it. List only this node in members, set join to the address of a member, restart it, and run "octopii members promote ${id}".`;
     if (this.isRecovering)
       return `Node ${id} is recovering from data loss and needs a leader to repair it. If the other voters cannot form a quorum without it, see "octopii recover". Any damaged files are in ${directory}/quarantine.`;
+    if (this.#backupProblem !== null && this.clusterId === 0)
+      return `Node ${id} does not bootstrap a new cluster. ${this.#backupProblem}`;
     const { discovery } = this.#context.config;
     if (discovery !== null && this.#initialIds.length === 0)
       return `Node ${id} has not joined the cluster yet. It joins when a replica of ${discovery.name} is the leader.`;
@@ -198,7 +207,7 @@ export class Bootstrapper {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#closed.abort();
     this.#protocol.close();
     this.#timer?.cancel();
   }
@@ -236,6 +245,28 @@ export class Bootstrapper {
     ]);
   }
 
+  /** The first call starts the check, so a node that joins or is repaired never depends on it. */
+  #hasCheckedBackup(): boolean {
+    const { backup } = this.#context.config;
+    if (!backup || this.isRestored) return true;
+    if (this.#backupCheck === "notStarted") void this.#checkBackup(backup);
+    return this.#backupCheck === "passed";
+  }
+
+  async #checkBackup(backup: ConfiguredBackup): Promise<void> {
+    const { dependencies } = this.#context;
+    this.#backupCheck = "running";
+    try {
+      await backup.expectNoHistory(dependencies, this.#closed.signal);
+      this.#backupProblem = null;
+      this.#backupCheck = "passed";
+    } catch (error) {
+      this.#backupProblem = getErrorMessage(error);
+      await sleep(dependencies.scheduler, backupRecheckMs, this.#closed.signal);
+      this.#backupCheck = "notStarted";
+    }
+  }
+
   /** Creates no empty cluster for as long as a restored member keeps dialing this node. */
   #postponeBootstrap(): void {
     const { config, dependencies } = this.#context;
@@ -249,7 +280,7 @@ export class Bootstrapper {
    */
   #retractCluster(peer: NodeId): void {
     const { config, dependencies } = this.#context;
-    if (this.#isClosed || dependencies.clock.now() >= this.#provisionalUntil) return;
+    if (this.#closed.signal.aborted || dependencies.clock.now() >= this.#provisionalUntil) return;
     this.close();
     this.#save(this.#directory.disownLog());
     this.#raft.fail(

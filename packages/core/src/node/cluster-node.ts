@@ -12,7 +12,7 @@ import type { Method, RpcContext, RpcMetadata } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { serveSerialNumbers } from "../admin/revoke-certificate.js";
 import { handOver, runAdminRequest } from "../admin/run-admin-request.js";
-import { createBackedUpNode, createBackupHost } from "../backup/backed-up-node.js";
+import { createBackedUpNode, prepareBackup } from "../backup/backed-up-node.js";
 import { NodeBackups } from "../backup/node-backups.js";
 import { MemberLane, type NodeLane } from "../components/node-lane.js";
 import { purgeLog } from "../disk/purge-log.js";
@@ -268,7 +268,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     }, new RetryState(true));
   }
 
-  protected operate(request: AdminRequest, options: CallOptions): Promise<void> {
+  protected operate(request: AdminRequest, options: CallOptions): Promise<unknown> {
     return this.#operate(request, options);
   }
 
@@ -380,7 +380,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   async #start(): Promise<void> {
     const { backup, maxEntryBytes } = this.#context.config;
-    if (backup) await backup.prepare(createBackupHost(this.#context), this.#closed.signal);
+    if (backup) await prepareBackup(this.#context, this.#closed.signal);
     const running = await openNode(this.#context);
     this.#continuousBackup = backup?.start(createBackedUpNode(this.#context, running));
     this.#running = { ...running, forwarder: new Forwarder(this.#context, running) };
@@ -427,10 +427,15 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     return findAddresseeError(options?.stateMachine, this.#context.dependencies.stateMachine.name);
   }
 
-  #operate(request: AdminRequest, options: CallOptions, context?: RpcContext): Promise<void> {
+  #operate(request: AdminRequest, options: CallOptions, context?: RpcContext): Promise<unknown> {
     const expectReady = (): StartedNode => this.#expectReady();
     const joining = this.#running?.joining ?? null;
-    const dependencies = { node: this.#context, joining, expectReady };
+    const dependencies = {
+      node: this.#context,
+      joining,
+      backup: this.#continuousBackup,
+      expectReady,
+    };
     return runAdminRequest(dependencies, request, this.#createRetryContext(options), context);
   }
 

@@ -63,6 +63,7 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
   transfer: admins,
   skip: admins,
   resetTime: admins,
+  claimBackup: admins,
   internal: ["member", "learner"],
 };
 

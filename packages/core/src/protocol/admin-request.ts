@@ -1,6 +1,6 @@
 import { formatValue } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { cborCodec, defineMethod, type Method, RpcError, voidCodec } from "@octopii/rpc";
+import { cborCodec, defineMethod, type Method, RpcError } from "@octopii/rpc";
 import { isAddress } from "../types/node-options.js";
 import { parseSerialNumber } from "./serial-number.js";
 
@@ -14,6 +14,7 @@ export type AdminRequest =
   | { readonly type: "promote" | "demote" | "remove" | "transfer"; readonly id: NodeId }
   | { readonly type: "skip"; readonly index: number }
   | { readonly type: "resetTime" }
+  | { readonly type: "claimBackup" }
   | { readonly type: "revoke"; readonly serialNumber: string }
   | {
       readonly type: "replace";
@@ -40,7 +41,7 @@ const withoutAddress: readonly unknown[] = [
  * is not trusted.
  */
 export function findAdminRequestError(request: AdminRequest): string | null {
-  if (request?.type === "resetTime") return null;
+  if (request?.type === "resetTime" || request?.type === "claimBackup") return null;
   if (request?.type === "revoke")
     return parseSerialNumber(request.serialNumber) === null
       ? `The serial number must be hexadecimal, got ${formatValue(request.serialNumber)}.`
@@ -80,8 +81,13 @@ function checkRequest(value: unknown): AdminRequest {
   return value as AdminRequest;
 }
 
-/** Runs an admin operation through any member. */
-export const adminMethod: Method<AdminRequest, void> = defineMethod("octopii.operate", {
+const resultCodec = cborCodec<unknown>();
+
+/** Runs an admin operation through any member. The response is empty unless it has a result. */
+export const adminMethod: Method<AdminRequest, unknown> = defineMethod("octopii.operate", {
   request: cborCodec({ check: checkRequest }),
-  response: voidCodec,
+  response: {
+    encode: (result) => (result === undefined ? new Uint8Array(0) : resultCodec.encode(result)),
+    decode: (bytes) => (bytes.length === 0 ? undefined : resultCodec.decode(bytes)),
+  },
 });

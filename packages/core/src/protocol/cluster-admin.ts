@@ -1,4 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
+import type { DisplacedHistory } from "../types/backup.js";
 import type { CallOptions } from "../types/call-options.js";
 import type { AdminRequest } from "./admin-request.js";
 
@@ -75,6 +76,14 @@ export interface ClusterAdmin {
    */
   resetTime(options?: CallOptions): Promise<void>;
   /**
+   * Makes this cluster the owner of its backup destination, and resolves once the new history has a
+   * snapshot; raise `timeoutMs` for a large state. Deletes nothing. The previous owner stops
+   * uploading. Does nothing for the owner, and is rejected without the option `backup`.
+   * @returns The history that was current until now; null if there was none, or nothing changed.
+   * @throws {CoreError} `BACKUP_FAILED` if another cluster claims it at the same time.
+   */
+  claimBackup(options?: CallOptions): Promise<DisplacedHistory | null>;
+  /**
    * Revokes a node or client certificate permanently. Each member closes the certificate's
    * connections when it applies the change, and rejects new ones. Resolves once the leader has.
    * Rejected for the caller's own certificate, and if the voters that use other certificates could
@@ -91,23 +100,23 @@ export interface ClusterAdmin {
 
 /** Implements {@link ClusterAdmin} for the node and the client, on top of two abstract methods. */
 export abstract class AdminBase implements ClusterAdmin {
-  protected abstract operate(request: AdminRequest, options: CallOptions): Promise<void>;
+  protected abstract operate(request: AdminRequest, options: CallOptions): Promise<unknown>;
   abstract listRevokedCertificates(options?: CallOptions): Promise<readonly string[]>;
 
   addLearner(id: NodeId, address: string, options: CallOptions = {}): Promise<void> {
-    return this.operate({ type: "addLearner", id, address }, options);
+    return this.#change({ type: "addLearner", id, address }, options);
   }
 
   addVoter(id: NodeId, address: string, options: CallOptions = {}): Promise<void> {
-    return this.operate({ type: "addVoter", id, address }, options);
+    return this.#change({ type: "addVoter", id, address }, options);
   }
 
   promote(id: NodeId, options: CallOptions = {}): Promise<void> {
-    return this.operate({ type: "promote", id }, options);
+    return this.#change({ type: "promote", id }, options);
   }
 
   demote(id: NodeId, options: CallOptions = {}): Promise<void> {
-    return this.operate({ type: "demote", id }, options);
+    return this.#change({ type: "demote", id }, options);
   }
 
   replaceMember(
@@ -116,30 +125,38 @@ export abstract class AdminBase implements ClusterAdmin {
     address: string,
     options: CallOptions = {},
   ): Promise<void> {
-    return this.operate({ type: "replace", id: oldId, newId, address }, options);
+    return this.#change({ type: "replace", id: oldId, newId, address }, options);
   }
 
   remove(id: NodeId, options: CallOptions = {}): Promise<void> {
-    return this.operate({ type: "remove", id }, options);
+    return this.#change({ type: "remove", id }, options);
   }
 
   updateAddress(id: NodeId, address: string, options: CallOptions = {}): Promise<void> {
-    return this.operate({ type: "updateAddress", id, address }, options);
+    return this.#change({ type: "updateAddress", id, address }, options);
   }
 
   transferLeadership(id: NodeId, options: CallOptions = {}): Promise<void> {
-    return this.operate({ type: "transfer", id }, options);
+    return this.#change({ type: "transfer", id }, options);
   }
 
   skipEntry(index: number, options: CallOptions = {}): Promise<void> {
-    return this.operate({ type: "skip", index }, options);
+    return this.#change({ type: "skip", index }, options);
   }
 
   resetTime(options: CallOptions = {}): Promise<void> {
-    return this.operate({ type: "resetTime" }, options);
+    return this.#change({ type: "resetTime" }, options);
   }
 
   revokeCertificate(serialNumber: string, options: CallOptions = {}): Promise<void> {
-    return this.operate({ type: "revoke", serialNumber }, options);
+    return this.#change({ type: "revoke", serialNumber }, options);
+  }
+
+  claimBackup(options: CallOptions = {}): Promise<DisplacedHistory | null> {
+    return this.operate({ type: "claimBackup" }, options) as Promise<DisplacedHistory | null>;
+  }
+
+  #change(request: AdminRequest, options: CallOptions): Promise<void> {
+    return this.operate(request, options) as Promise<void>;
   }
 }

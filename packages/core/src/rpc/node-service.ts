@@ -19,7 +19,7 @@ import type { NodeStatus } from "../types/status.js";
 export interface ServedNode {
   propose(command: Uint8Array, options: CallOptions, context: RpcContext): Promise<Uint8Array>;
   query(request: Uint8Array, options: QueryOptions, context: RpcContext): Promise<Uint8Array>;
-  operate(request: AdminRequest, options: CallOptions, context: RpcContext): Promise<void>;
+  operate(request: AdminRequest, options: CallOptions, context: RpcContext): Promise<unknown>;
   snapshot(options: CallOptions): Promise<number>;
   purgeLog(options: CallOptions): Promise<number>;
   listRevoked(options: CallOptions): Promise<readonly string[]>;

@@ -1,6 +1,6 @@
 import type { Clock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 import type { Entry, RaftStatus } from "@octopii/raft";
-import type { BackupInfo, BackupMoment, BackupReport } from "./backup.js";
+import type { BackupInfo, BackupMoment, BackupReport, DisplacedHistory } from "./backup.js";
 import type { EmbeddedStateMachine } from "./state-machine.js";
 
 /** What a node calls for its option `backup`. `@octopii/backup` implements it. */
@@ -19,6 +19,15 @@ export interface BackupExtension {
 export interface ConfiguredBackup {
   /** Runs before the node opens its data directory. A rejection fails the start. */
   prepare(host: BackupHost, signal: AbortSignal): Promise<void>;
+  /**
+   * Runs before a new cluster bootstraps, unless it was restored.
+   * @throws {CoreError} `DATA_DIRECTORY_MISMATCH` if the destination has a history, or
+   *   `BACKUP_INVALID` if it cannot be read.
+   */
+  expectNoHistory(
+    dependencies: Pick<BackupHost["dependencies"], "fileSystem" | "random" | "scheduler">,
+    signal: AbortSignal,
+  ): Promise<void>;
   /** Runs once the node's log is open. */
   start(node: BackedUpNode): RunningBackup;
 }
@@ -32,17 +41,15 @@ export interface RunningBackup {
   /**
    * Starts a new history in the destination, unless this cluster owns the current one. Resolves
    * when the history has a snapshot.
-   * @throws {CoreError} `UNAVAILABLE` unless this node leads, or `BACKUP_FAILED`.
+   * @throws {CoreError} `UNAVAILABLE` unless this node leads, `TIMEOUT` or `BACKUP_FAILED`.
    */
-  claim(signal: AbortSignal): Promise<void>;
+  claim(limits: { timeoutMs: number; signal?: AbortSignal }): Promise<DisplacedHistory | null>;
 }
 
 /** What a continuous backup may use of a node that has not opened its data directory yet. */
 export interface BackupHost {
   readonly id: number;
   readonly cluster: string;
-  /** The number of members in the node's options. */
-  readonly memberCount: number;
   readonly dependencies: {
     readonly stateMachine: EmbeddedStateMachine;
     readonly clock: Clock;

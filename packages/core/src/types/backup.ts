@@ -54,3 +54,10 @@ export interface BackupReport {
   /** Why this cluster may not write to the destination; null if it may, or does not know yet. */
   refusal: string | null;
 }
+
+/** The history of a continuous backup that a claim has ended. It can still be restored. */
+export interface DisplacedHistory {
+  readonly history: number;
+  /** The name of the cluster that wrote it. */
+  readonly cluster: string;
+}

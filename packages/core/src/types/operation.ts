@@ -26,7 +26,8 @@ export type NodeOperation =
   | "updateAddress"
   | "transfer"
   | "skip"
-  | "resetTime";
+  | "resetTime"
+  | "claimBackup";
 
 /** Returns true to permit an operation that the peer's role already permits. */
 export type Authorize = (peer: PeerIdentity, operation: NodeOperation) => boolean;

@@ -50,6 +50,8 @@ export interface BackupHead extends Omit<HistoryEnd, "index"> {
   readonly ageMs: number;
   /** The lease of `restoreIfEmpty`; null if the owner has not opted in. */
   readonly lease: "held" | "released" | null;
+  /** The cluster IDs from which `restoreIfEmpty` has taken the lease. They must not start again. */
+  readonly displaced?: readonly number[];
   /** Grows with each write, so that no two heads have the same bytes and so the same ETag. */
   readonly writes: number;
 }

@@ -95,7 +95,9 @@ export async function listHistories(destination: BackupDestination): Promise<His
     const [sequence, history, parent, last, index, completeAt] = numbers;
     ends.set(parent, { history: parent, last, index, completeAt });
     const cluster = name.slice(at + 1).replace(/[^a-z\d-]/g, "?");
-    if (sequence < (head?.sequence ?? Infinity)) found.push({ history, sequence, cluster });
+    // The record of a deleted history has the ID 0.
+    if (history !== 0 && sequence < (head?.sequence ?? Infinity))
+      found.push({ history, sequence, cluster });
   }
   if (head?.parent) ends.set(head.parent.history, head.parent);
   if (head !== undefined && head.last !== 0) {

@@ -1,5 +1,6 @@
 import { settlesWithin, sleep } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
+import { listMembers } from "@octopii/raft";
 import type { AppliedMoments } from "./applied-moments.js";
 import {
   type BackupHead,
@@ -19,8 +20,9 @@ import {
   readHead,
 } from "./backup-objects.js";
 import { DestinationError } from "./limit-operations.js";
-import { describeDestination, openDestination } from "./open-destination.js";
+import { openDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
+import { describeLostLease } from "./prepare-backup.js";
 import { pruneBackup } from "./prune-backup.js";
 import type { BackupDestination } from "./types.js";
 import { readObjectEntries, type SnapshotParts, uploadParts } from "./upload-parts.js";
@@ -54,7 +56,7 @@ export class BackupUploader {
   /** Makes it upload without the usual delay, and then release its lease. */
   isClosing = false;
   /** Set while an operator's claim is pending. `replaces` is the history that it first found. */
-  claim: { replaces?: number } | null = null;
+  claim: { replaces?: number; displaced?: BackupHead | null } | null = null;
   /** The last error of each task that is being retried. */
   readonly failures: Map<"head" | "snapshot" | "prune", unknown> = new Map();
   readonly #node: BackedUpNode;
@@ -175,6 +177,7 @@ export class BackupUploader {
         writer: { nonce: 0, index: 0 },
       });
       this.#snapshot = { name: "none" };
+      if (claim !== null) claim.displaced = head;
       // A lost head must not make the new history sort before the older ones.
       const newest = head ?? (await listHistories(this.#destination)).at(-1);
       await this.#acquire({ ...first, sequence: (newest?.sequence ?? 0) + 1 }, version);
@@ -205,7 +208,9 @@ export class BackupUploader {
     const writer = { nonce: this.#nonce, index: nonces.getLastIndex(this.#nonce) };
     // A deposed leader applies the entries of its successor, which its nonce does not cover.
     if (getEnd(next).index > writer.index) throw new Error("this node no longer leads");
-    const head = { ...next, writer, writes: next.writes + 1 };
+    // An empty disk must not take over from a cluster that has grown.
+    const isAlone = listMembers(this.#node.status().configuration).length === 1;
+    const head = { ...next, writer, lease: isAlone ? next.lease : null, writes: next.writes + 1 };
     try {
       const version = await this.#destination.putHead(encodeHead(head), expected);
       if (version === null) throw new Error("another writer has changed its head");
@@ -352,6 +357,3 @@ export class BackupUploader {
     return new HistoryObjects(this.#destination, head);
   }
 }
-
-const describeLostLease = (id: number, options: BackupConfig): string =>
-  `Node ${id} has lost its lease: another node was restored from ${describeDestination(options)} and has taken over. Do not start this node again. To read its data, start it without the backup option, where no client can reach it.`;

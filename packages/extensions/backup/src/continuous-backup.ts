@@ -1,7 +1,7 @@
 import type { BackupExtension } from "@octopii/core/embedding";
 import { NodeBackup } from "./node-backup.js";
 import { resolveBackupOptions } from "./options.js";
-import { prepareBackup } from "./prepare-backup.js";
+import { expectNoHistory, prepareBackup } from "./prepare-backup.js";
 import { streamHistory } from "./stream-history.js";
 
 /**
@@ -13,6 +13,7 @@ export const continuousBackup: BackupExtension = {
     const config = resolveBackupOptions(options, isSingle);
     return {
       prepare: (host, signal) => prepareBackup(host, config, signal),
+      expectNoHistory: (dependencies, signal) => expectNoHistory(config, dependencies, signal),
       start: (node) => new NodeBackup(node, config),
     };
   },

@@ -7,6 +7,7 @@
 
 export type { BackupMoment } from "@octopii/core/embedding";
 export { continuousBackup } from "./continuous-backup.js";
+export { deleteBackupHistory } from "./delete-backup-history.js";
 export { downloadHistory } from "./download-history.js";
 export { listBackups } from "./list-backups.js";
 export { type ReplayInfo, type ReplayOptions, replayBackup } from "./replay-backup.js";

@@ -62,7 +62,11 @@ export class NodeBackup implements RunningBackup {
     this.#leading?.stopping.abort();
   }
 
-  async claim(signal: AbortSignal): Promise<void> {
+  async claim({
+    timeoutMs,
+    signal,
+  }: Parameters<RunningBackup["claim"]>[0]): ReturnType<RunningBackup["claim"]> {
+    const { clock, scheduler } = this.#node.dependencies;
     this.#followLeadership();
     const leading = this.#leading;
     const notLeading = new CoreError(
@@ -72,18 +76,24 @@ export class NodeBackup implements RunningBackup {
     if (leading === null) throw notLeading;
     const { uploader, stopping } = leading;
     uploader.claim ??= {};
+    const pending = uploader.claim;
     try {
-      for (;;) {
-        await sleep(this.#node.dependencies.scheduler, pollMs, signal);
-        signal.throwIfAborted();
+      for (const deadline = clock.now() + timeoutMs; clock.now() + pollMs < deadline; ) {
+        await sleep(scheduler, pollMs, signal);
+        signal?.throwIfAborted();
         if (stopping.signal.aborted) throw notLeading;
         const { state, claim } = uploader;
-        if (claim === null && state.name === "owning" && state.head.last !== 0) return;
+        if (claim === null && state.name === "owning" && state.head.last !== 0) {
+          const { displaced } = pending;
+          return displaced ? { history: displaced.history, cluster: displaced.cluster } : null;
+        }
         if (claim === null && state.name === "refused") {
           const message = `Cannot claim ${describeDestination(this.#options)}, because another cluster has just claimed it: ${state.reason}.`;
           throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message);
         }
       }
+      const message = `The claim has no snapshot yet, and the backup ${this.#findProblem() ?? "is still uploading"}.`;
+      throw new CoreError("OCTOPII_TIMEOUT", message, { outcome: "unknown" });
     } finally {
       // A claim must not take effect long after its caller has given up.
       uploader.claim = null;

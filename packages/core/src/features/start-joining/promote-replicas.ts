@@ -38,8 +38,8 @@ export async function withReadmission(
   deps: DiscoveryDependencies,
   { nodeId }: PeerIdentity,
   request: AdminRequest,
-  operate: () => Promise<void>,
-): Promise<void> {
+  operate: () => Promise<unknown>,
+): Promise<unknown> {
   const { permissions } = deps.running;
   const { discovery } = deps.context.config;
   if (discovery === null || request.type !== "addLearner" || request.id !== nodeId)
@@ -49,7 +49,7 @@ export async function withReadmission(
   await verifyReplica(deps, discovery, id);
   permissions.readmitted.add(id);
   try {
-    await operate();
+    return await operate();
   } finally {
     permissions.readmitted.delete(id);
   }

@@ -19,8 +19,8 @@ export interface Joining {
     caller: PeerIdentity,
     request: AdminRequest,
     signal: AbortSignal,
-    operate: () => Promise<void>,
-  ): Promise<void>;
+    operate: () => Promise<unknown>,
+  ): Promise<unknown>;
 }
 
 /** Starts the background task of the `join` or `discovery` option, if one is set. */

@@ -1,0 +1,50 @@
+import { checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
+import { CoreError } from "@octopii/core";
+import type { StorageDependencies } from "@octopii/core/embedding";
+import { listHistories } from "./backup-objects.js";
+import { resolveStorageDependencies } from "./dependencies.js";
+import { describeDestination, openDestination } from "./open-destination.js";
+import { aDestination } from "./options.js";
+import type { BackupDestination, BackupSource } from "./types.js";
+
+/**
+ * Deletes an earlier history of a continuous backup. Needs no key, and can be repeated after a
+ * failure.
+ * @param history - An ID from `listBackups`.
+ * @throws {CoreError} `BACKUP_FAILED` if a request fails, or if the history is unknown or current.
+ */
+export async function deleteBackupHistory(
+  source: BackupSource,
+  history: number,
+  provided: StorageDependencies = {},
+): Promise<void> {
+  checkArgument("deleteBackupHistory()", "source.destination", source?.destination, aDestination);
+  checkDependencies("deleteBackupHistory()", provided);
+  const destination = await openDestination(source, resolveStorageDependencies(provided));
+  try {
+    const ids = (await listHistories(destination)).map((one) => one.history);
+    if (history === ids.at(-1)) throw new Error("it is the current history");
+    if (!ids.includes(history)) throw new Error('it does not exist. See "octopii backup list"');
+    await deleteHistory(destination, history);
+  } catch (cause) {
+    const message = `Cannot delete history ${history} in ${describeDestination(source)}: ${getErrorMessage(cause)}.`;
+    throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message, { cause });
+  }
+}
+
+async function deleteHistory(destination: BackupDestination, history: number): Promise<void> {
+  // The snapshots go first, so that a partly deleted history has no moment to restore.
+  for (const kind of ["snapshots", "parts", "log"])
+    for await (const { name } of destination.list(`${history}/${kind}`))
+      await destination.delete(`${history}/${kind}/${name}`);
+  const field = `.${String(history).padStart(16, "0")}.`;
+  for await (const { name } of destination.list("histories")) {
+    if (!name.startsWith(field, 16)) continue;
+    // The record also says where the previous history ends, so it stays with the ID 0.
+    await destination.put(
+      `histories/${name.replace(field, `.${"0".repeat(16)}.`)}`,
+      new Uint8Array(0),
+    );
+    await destination.delete(`histories/${name}`);
+  }
+}
