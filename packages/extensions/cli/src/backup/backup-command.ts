@@ -16,6 +16,7 @@ import {
   toBackupSource,
   withBackupFile,
 } from "./backup-source.js";
+import { addOwnershipCommands } from "./ownership-commands.js";
 
 const help = `
 The backup contains every write that was acknowledged before the command began.
@@ -77,6 +78,7 @@ export function addBackupCommand(program: Command, { io }: CommandContext): void
         io.stdout.write(`${command.opts().json ? JSON.stringify(info) : text}\n`);
       }),
     );
+  addOwnershipCommands(command, io);
 }
 
 async function printHistories(destination: string, json: boolean, io: Io): Promise<void> {

@@ -1,0 +1,61 @@
+import { deleteBackupHistory } from "@octopii/backup";
+import type { Command } from "commander";
+import { type ClusterCall, withCluster } from "../client/cluster-command.js";
+import { runChange } from "../client/requests.js";
+import { integerParser } from "../command/argument-parsers.js";
+import type { Io } from "../command/command.js";
+
+const claimHelp = `
+Use it after a restore, a recovery or a change of the key. The cluster starts a
+new history, and its previous owner stops uploading. Nothing is deleted. It waits
+for the first snapshot, by default for 10 minutes. The connection options are
+those of "octopii backup".
+
+Example:
+  octopii backup claim
+
+Exit codes: 0 success; 1 failure or unknown outcome; 2 invalid input.`;
+
+const deleteHelp = `
+The current history cannot be deleted. If it is interrupted, run it again.
+
+Example:
+  octopii backup delete /mnt/backups 81985529216486
+
+Exit codes: 0 success; 1 failure; 2 invalid input.`;
+
+const claimTimeoutMs = 600_000;
+
+/** Adds `claim` and `delete` to the command `backup`, whose options they use. */
+export function addOwnershipCommands(backup: Command, io: Io): void {
+  backup
+    .command("claim")
+    .description("Make a running cluster the owner of its backup destination")
+    .addHelpText("after", claimHelp)
+    .action(() => withCluster(backup, io, claim));
+  backup
+    .command("delete")
+    .description("Delete an earlier history, without a cluster")
+    .argument("<destination>", "its directory or bucket")
+    .argument("<history>", 'a history from "octopii backup list"', integerParser(1))
+    .addHelpText("after", deleteHelp)
+    .action(async (destination: string, history: number) => {
+      await deleteBackupHistory({ destination }, history);
+      const text = `Deleted history ${history}.`;
+      io.stdout.write(`${backup.opts().json ? JSON.stringify({ deleted: history }) : text}\n`);
+    });
+}
+
+async function claim(call: ClusterCall): Promise<void> {
+  const { client, timeoutMs = claimTimeoutMs, json, io } = call;
+  const displaced = await runChange((limit) => client.claimBackup({ timeoutMs: limit }), {
+    what: "the destination was claimed",
+    check: "octopii status",
+    timeoutMs,
+  });
+  const note = displaced
+    ? ` History ${displaced.history} of cluster ${displaced.cluster} has ended, and stays until you delete it.`
+    : "";
+  const text = `This cluster owns its backup destination.${note}`;
+  io.stdout.write(`${json ? JSON.stringify({ displaced }) : text}\n`);
+}
