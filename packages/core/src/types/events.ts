@@ -141,7 +141,7 @@ export interface TimeAlarm {
 
 /**
  * The continuous backup fails, is more than 10 seconds and twice `maxLagMs` behind, or has a
- * destination that this cluster does not own. Writes continue. Clears when the backup has caught up.
+ * destination that this cluster does not own. Writes continue. Clears when it has caught up.
  */
 export interface BackupAlarm {
   readonly type: "backupLate";

@@ -15,10 +15,14 @@ import type { BackupDestination } from "./types.js";
 // The immutable objects of a continuous backup. Their names describe them, so that the writer needs
 // no key to decrypt them. Numbers have 16 digits, which makes names sort by their first one.
 //
-//   histories/SEQUENCE.HISTORY.PARENT.LAST.INDEX.COMPLETE_AT.CLUSTER   empty; the parent's end
-//   HISTORY/parts/INDEX.ID.NUMBER                                      a backup file, cut into parts
-//   HISTORY/snapshots/INDEX.TIME.REVISION.BYTES.AGE.ID.PREVIOUS.CONFIRMED   empty; follows the parts
-//   HISTORY/log/INDEX.TIME.REVISION.FIRST_INDEX.ID.PREVIOUS            committed entries
+//   histories/SEQUENCE.HISTORY.PARENT.LAST.INDEX.COMPLETE_AT.CLUSTER
+//     Empty. Says where the parent ends.
+//   HISTORY/parts/INDEX.ID.NUMBER
+//     A backup file, cut into parts.
+//   HISTORY/snapshots/INDEX.TIME.REVISION.BYTES.AGE.ID.PREVIOUS.CONFIRMED
+//     Empty. Follows the parts.
+//   HISTORY/log/INDEX.TIME.REVISION.FIRST_INDEX.ID.PREVIOUS
+//     Committed entries.
 
 /** The size of a snapshot's parts, and the size at which a log object ends. */
 export const partBytes: number = 8 * 1024 * 1024;

@@ -19,7 +19,8 @@ it("raises an alarm before a continuous backup fills the data volume", async () 
     ...(await run(Promise.resolve(fileSystem.getSpace?.("/")))),
   };
   disk.configure({ capacityBytes: totalBytes - freeBytes + minFreeBytes + dataBytes / 2 });
-  await world.runUntil(() => node.status().alarms.length > 0);
+  // The cause is known only after the retries of a request.
+  await world.runFor(17_000);
   expect(node.status().alarms).toEqual([
     { type: "backupLate", message: expect.stringContaining("free bytes") },
   ]);
