@@ -90,49 +90,47 @@ it("refuses a revision that a restore has skipped, and finds it in the old histo
   const destination = new MemoryDestination();
   const cluster = await startCluster(ledger, { size: 1, options: { backup: { destination } } });
   const { world, run, leader } = cluster;
-  const { clusterId } = leader().cluster;
-  const replay = (options: { revision: number; clusterId?: number }) => {
+  const replay = (options: { revision: number; history?: number }) => {
     const host = cluster.getProcess(1);
     const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
     return run(replayBackup({ destination }, "/past", { createStateMachine, ...options }, host));
   };
   for (const _ of [1, 2, 3]) await run(leader().commands.write());
   await world.runFor(5_000);
-  await replay({ revision: 1 });
+  const { history } = await replay({ revision: 1 });
   await cluster.restore("/past", "/restored");
+  await run(leader().cluster.claimBackup());
   await run(leader().commands.write());
   await world.runFor(5_000);
-  // The new history starts either at the restored revision or after its jump.
-  const found = await replay({ revision: 3 }).then(({ revision }) => revision, String);
-  expect(String(found)).toMatch(/^3$|has no revision 3/);
-  expect(await replay({ revision: 3, clusterId })).toMatchObject({ revision: 3 });
+  await expect(replay({ revision: 3 })).rejects.toThrow(`is read with --history ${history}`);
+  expect(await replay({ revision: 3, history })).toMatchObject({ revision: 3 });
 });
 
-it("does not advise the old history for a write that precedes the new one's snapshot", async () => {
+it("does not restore the old history for a write that precedes the new one's snapshot", async () => {
   const destination = new MemoryDestination();
   const cluster = await startCluster(ledger, { size: 1, options: { backup: { destination } } });
   const { world, run, leader } = cluster;
-  const replay = (options: { revision?: number; time?: number }) => {
+  const replay = (options: { revision?: number; time?: number; history?: number }) => {
     const host = cluster.getProcess(1);
     const createStateMachine = () => createStoreMachine("ledger", memoryEngine(), host);
     return run(replayBackup({ destination }, "/past", { createStateMachine, ...options }, host));
   };
   await run(leader().commands.write());
   await world.runFor(5_000);
-  await replay({});
-  destination.before = () => Promise.reject(new Error("500 Internal Error"));
+  const { history } = await replay({});
   await cluster.restore("/past", "/restored");
   const revision = await run(leader().commands.write());
   await world.runFor(200);
   const time = Math.floor(cluster.getProcess(1).clock.wallTime());
   await world.runFor(200);
   await run(leader().commands.write());
-  destination.before = () => undefined;
-  await expect(replay({ revision })).rejects.toThrow(/ends before .* may not have arrived yet/);
+  for (const moment of [{ revision }, { time }])
+    await expect(replay(moment)).rejects.toThrow(/ends before .* still uploading/);
 
-  await world.runUntil(() => destination.find("histories/").length === 2);
-  const next = `starts with revision ${revision + 1} at`;
-  await expect(replay({ revision })).rejects.toThrow(next);
-  expect((await replay({ time })).problems).toEqual([expect.stringContaining(next)]);
+  await run(leader().cluster.claimBackup());
+  for (const moment of [{ revision }, { time }]) {
+    await expect(replay(moment)).rejects.toThrow(`later, with revision ${revision + 1} at`);
+    await expect(replay({ ...moment, history })).rejects.toThrow("The history after it");
+  }
   expect(await replay({ revision: revision + 1 })).toMatchObject({ problems: [] });
 });
