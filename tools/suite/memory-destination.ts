@@ -6,16 +6,13 @@ export class MemoryDestination implements BackupDestination {
   readonly objects = new Map<string, Uint8Array>();
   /** The name of every object that was stored, in order, except for the head. */
   readonly puts: string[] = [];
-  readonly #times = new Map<string, number>();
   /** Runs before each operation, and may delay or fail it. */
   before: (operation: keyof BackupDestination, name: string) => Promise<void> | void = () =>
     undefined;
-  /** The destination's clock, in milliseconds since 1970. */
-  now: () => number = () => 0;
 
   async put(name: string, bytes: Uint8Array): Promise<void> {
     await this.before("put", name);
-    this.#store(name, bytes);
+    this.objects.set(name, new Uint8Array(bytes));
     this.puts.push(name);
   }
 
@@ -24,19 +21,17 @@ export class MemoryDestination implements BackupDestination {
     return this.objects.get(name) ?? null;
   }
 
-  async *list(folder: string, after = ""): AsyncGenerator<{ name: string; storedAt: number }> {
+  async *list(folder: string, after = ""): AsyncGenerator<string> {
     await this.before("list", folder);
     const start = folder && `${folder}/`;
     const paths = this.find(start).filter((path) => path.startsWith(start));
     const names = new Set(paths.map((path) => path.slice(start.length).replace(/\/.*/, "/")));
-    for (const name of names)
-      if (name > after) yield { name, storedAt: this.#times.get(start + name) ?? 0 };
+    for (const name of names) if (name > after) yield name;
   }
 
   async delete(name: string): Promise<void> {
     await this.before("delete", name);
     this.objects.delete(name);
-    this.#times.delete(name);
   }
 
   async getHead(): Promise<{ bytes: Uint8Array; version: string } | null> {
@@ -49,18 +44,13 @@ export class MemoryDestination implements BackupDestination {
     await this.before("putHead", "head");
     const current = this.objects.get("head");
     if ((current === undefined ? null : getVersion(current)) !== version) return null;
-    this.#store("head", bytes);
+    this.objects.set("head", new Uint8Array(bytes));
     return getVersion(bytes);
   }
 
   /** Returns the names that contain `part`, in order. */
   find(part: string): string[] {
     return [...this.objects.keys()].filter((name) => name.includes(part)).sort();
-  }
-
-  #store(name: string, bytes: Uint8Array): void {
-    this.objects.set(name, new Uint8Array(bytes));
-    this.#times.set(name, Math.floor(this.now()));
   }
 }
 

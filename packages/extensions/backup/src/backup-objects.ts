@@ -82,8 +82,7 @@ export async function readHead(
 
 /** Whether a destination has no history. Foreign names, such as `lost+found`, do not count. */
 export async function isEmpty(destination: BackupDestination): Promise<boolean> {
-  for await (const { name } of destination.list(""))
-    if (/^(histories|\d+)\/$/.test(name)) return false;
+  for await (const name of destination.list("")) if (/^(histories|\d+)\/$/.test(name)) return false;
   return true;
 }
 
@@ -92,7 +91,7 @@ export async function listHistories(destination: BackupDestination): Promise<His
   const head = (await readHead(destination))?.head;
   const ends = new Map<number, HistoryEnd>();
   const found: Pick<HistoryObject, "history" | "sequence" | "cluster">[] = [];
-  for await (const { name } of destination.list("histories")) {
+  for await (const name of destination.list("histories")) {
     const at = name.lastIndexOf(".");
     const numbers = split(name.slice(0, at), 6);
     if (numbers === null) continue;
@@ -176,7 +175,7 @@ export class HistoryObjects extends HistoryNames {
 
   async #listAll(): Promise<DataObject[]> {
     const objects: DataObject[] = [];
-    for await (const { name } of this.destination.list(`${this.history}/snapshots`)) {
+    for await (const name of this.destination.list(`${this.history}/snapshots`)) {
       const numbers = split(name, 8);
       if (numbers === null) continue;
       const [index, time, revision, bytes, ageMs, id, previous, confirmed] = numbers;
@@ -191,7 +190,7 @@ export class HistoryObjects extends HistoryNames {
         isConfirmed: confirmed === 1,
       });
     }
-    for await (const { name } of this.destination.list(`${this.history}/log`)) {
+    for await (const name of this.destination.list(`${this.history}/log`)) {
       const numbers = split(name, 6);
       if (numbers === null) continue;
       const [index, time, revision, firstIndex, id, previous] = numbers;
@@ -254,7 +253,7 @@ export class HistoryObjects extends HistoryNames {
     folder: "snapshots" | "parts" | "log",
     index: number,
   ): AsyncGenerator<string, void, void> {
-    for await (const { name } of this.destination.list(`${this.history}/${folder}`)) {
+    for await (const name of this.destination.list(`${this.history}/${folder}`)) {
       if (name >= join(index)) return;
       if (/^\d{16}\./.test(name)) yield `${this.history}/${folder}/${name}`;
     }

@@ -35,10 +35,10 @@ export async function deleteBackupHistory(
 async function deleteHistory(destination: BackupDestination, history: number): Promise<void> {
   // The snapshots go first, so that a partly deleted history has no moment to restore.
   for (const kind of ["snapshots", "parts", "log"])
-    for await (const { name } of destination.list(`${history}/${kind}`))
+    for await (const name of destination.list(`${history}/${kind}`))
       await destination.delete(`${history}/${kind}/${name}`);
   const field = `.${String(history).padStart(16, "0")}.`;
-  for await (const { name } of destination.list("histories")) {
+  for await (const name of destination.list("histories")) {
     if (!name.startsWith(field, 16)) continue;
     // The record also says where the previous history ends, so it stays with the ID 0.
     await destination.put(

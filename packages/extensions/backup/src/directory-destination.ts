@@ -59,11 +59,10 @@ export class DirectoryDestination implements BackupDestination {
     }
   }
 
-  async *list(folder: string, after = ""): ReturnType<BackupDestination["list"]> {
-    for (const name of await this.#readFolder(folder)) {
-      const stats = name > after ? await this.#stat(`${this.#root}/${folder}/${name}`) : null;
-      if (stats?.isFile) yield { name, storedAt: Math.floor(stats.modifiedAtMs) };
-      else if (stats !== null && `${name}/` !== after) yield { name: `${name}/`, storedAt: 0 };
+  async *list(folder: string, after = ""): AsyncGenerator<string, void, void> {
+    for (let name of await this.#readFolder(folder)) {
+      if (folder === "" && (await this.#stat(`${this.#root}/${name}`))?.isDirectory) name += "/";
+      if (name > after) yield name;
     }
   }
 

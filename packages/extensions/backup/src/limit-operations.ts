@@ -10,7 +10,7 @@ const maxRetries = 7;
 /** The errors of a file system that a retry does not cure. */
 const lastingCode = /^E(ACCES|PERM|ROFS|NOSPC|DQUOT|NOTDIR|ISDIR|NOTSUP)$/;
 /** One page of an S3 listing. */
-const maxListEntries = 1_000;
+const maxListNames = 1_000;
 /** A transfer reports its progress after this much, which takes 2 s at 1 Mbit/s. */
 const progressBytes = 256 * 1024;
 
@@ -52,16 +52,16 @@ export function limitOperations(
       // Each batch is a new listing, so that a retry continues after the last name.
       for (let last = after, isFull = true; isFull; ) {
         const batch = await send(async (own, onProgress) => {
-          const entries = [];
-          for await (const entry of destination.list(folder, last, own)) {
-            if (own.aborted || entries.push(entry) === maxListEntries) break;
+          const names: string[] = [];
+          for await (const name of destination.list(folder, last, own)) {
+            if (own.aborted || names.push(name) === maxListNames) break;
             onProgress();
           }
-          return entries;
+          return names;
         });
         yield* batch;
-        last = batch.at(-1)?.name;
-        isFull = batch.length === maxListEntries;
+        last = batch.at(-1);
+        isFull = batch.length === maxListNames;
       }
     },
     getHead,

@@ -16,15 +16,10 @@ export interface BackupDestination {
   /** Resolves to null if the object does not exist. */
   get(name: string, signal?: AbortSignal, onProgress?: () => void): Promise<Uint8Array | null>;
   /**
-   * Yields the entries of `folder` whose names follow `after`, in ascending order and without the
-   * folder. The root is `""`, and the name of a subfolder ends with a slash. `storedAt` is when an
-   * object was stored, in milliseconds since 1970 on the destination's clock; 0 for a subfolder.
+   * Yields the names in `folder` that follow `after`, in ascending order and without the folder.
+   * The root is `""`, and yields its folders too, each with a trailing slash.
    */
-  list(
-    folder: string,
-    after?: string,
-    signal?: AbortSignal,
-  ): AsyncIterable<{ readonly name: string; readonly storedAt: number }>;
+  list(folder: string, after?: string, signal?: AbortSignal): AsyncIterable<string>;
   /** Succeeds if the object does not exist. */
   delete(name: string, signal?: AbortSignal): Promise<void>;
   /** Resolves to null if there is no head. `version` changes with the bytes, as an ETag does. */

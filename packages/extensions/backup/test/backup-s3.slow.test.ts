@@ -34,9 +34,6 @@ const minio = findProgram("minio");
 const [user, password] = ["octopii", "not-a-secret"];
 const wait = { timeout: 60_000, interval: 100 };
 
-const listNames = async (listing: AsyncIterable<{ name: string }>) =>
-  (await collect(listing)).map(({ name }) => name);
-
 /** Forwards connections to a local port. During an outage, it closes them all. */
 async function startProxy(port: number) {
   const sockets = new Set<Socket>();
@@ -124,9 +121,9 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
       while (left.length > 0) await destination.put(left.pop() as string, new Uint8Array(0));
     };
     await Promise.all(Array.from({ length: 8 }, upload));
-    expect(await listNames(destination.list("log"))).toEqual(names);
-    expect(await listNames(destination.list("log", "0004"))).toEqual(names.slice(5));
-    expect(await listNames(destination.list("log", "100"))).toEqual(names.slice(1_000));
+    expect(await collect(destination.list("log"))).toEqual(names);
+    expect(await collect(destination.list("log", "0004"))).toEqual(names.slice(5));
+    expect(await collect(destination.list("log", "100"))).toEqual(names.slice(1_000));
   });
 
   it("fails for a missing bucket and an aborted signal", async () => {

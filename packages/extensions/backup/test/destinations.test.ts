@@ -12,9 +12,7 @@ import { DestinationError, limitOperations } from "../src/limit-operations.js";
 import { collect, describeDestinationContract } from "./support/destination-contract.js";
 
 describe("a destination in memory", () => {
-  describeDestinationContract(async () =>
-    Object.assign(new MemoryDestination(), { now: Date.now }),
-  );
+  describeDestinationContract(async () => new MemoryDestination());
 });
 
 describe("a directory", () => {
@@ -74,7 +72,7 @@ describe("limitOperations", () => {
     for (const name of names) await stored.put(`log/${name}`, Buffer.of());
     let requests = 0;
     stored.before = () => (++requests === 2 ? Promise.reject(new Error("reset")) : undefined);
-    expect((await run(collect(limited.list("log")))).map(({ name }) => name)).toEqual(names);
+    expect(await run(collect(limited.list("log")))).toEqual(names);
     expect(requests).toBe(3);
   });
 

@@ -122,19 +122,10 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
         const page = await client
           .send(new sdk.ListObjectsV2Command({ ...request, ...position }), toOptions(signal))
           .catch(reportFailure("ListObjectsV2", folder));
-        yield* [...(page.Contents ?? []), ...(page.CommonPrefixes ?? [])]
-          .map(
-            (entry: {
-              Key?: string | undefined;
-              Prefix?: string | undefined;
-              LastModified?: Date | undefined;
-            }) => ({
-              name: (entry.Key ?? entry.Prefix ?? "").slice(start.length),
-              storedAt: Number(entry.LastModified ?? 0),
-            }),
-          )
-          .filter(({ name }) => name > (after ?? ""))
-          .sort((one, other) => (one.name < other.name ? -1 : 1));
+        const keys = (page.Contents ?? []).map(({ Key: key }) => key);
+        const folders = (folder ? [] : (page.CommonPrefixes ?? [])).map(({ Prefix: key }) => key);
+        for (const key of [...keys, ...folders].sort())
+          if (key !== undefined && key > start + (after ?? "")) yield key.slice(start.length);
         if (!page.NextContinuationToken) return;
         position = { ContinuationToken: page.NextContinuationToken };
       }

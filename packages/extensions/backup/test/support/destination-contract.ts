@@ -28,22 +28,16 @@ export function describeDestinationContract(
       expect(await destination.get("1/parts/large")).toBeNull();
     });
 
-    it("lists one folder in order, with times and subfolders", async (test) => {
+    it("lists one folder in order, and the folders of the root", async (test) => {
       const destination = await open(test);
-      const list = async (folder: string, after?: string) =>
-        (await collect(destination.list(folder, after))).map(({ name }) => name);
+      const list = (folder: string, after?: string) => collect(destination.list(folder, after));
       expect(await list("")).toEqual([]);
-      const startedAt = Date.now();
-      for (const name of ["log/c", "log/a", "log/b/nested", "logs/other"])
+      for (const name of ["log/c", "log/a", "log/b", "logs/other", "a"])
         await destination.put(name, Buffer.of(1));
-      expect(await list("")).toEqual(["log/", "logs/"]);
-      expect(await list("log")).toEqual(["a", "b/", "c"]);
-      expect(await list("log", "a")).toEqual(["b/", "c"]);
-      expect(await list("log", "b/")).toEqual(["c"]);
-      const [object] = await collect(destination.list("log"));
-      // A server may round the time down to a second.
-      expect(object?.storedAt).toBeGreaterThan(startedAt - 2_000);
-      expect(object?.storedAt).toBeLessThanOrEqual(Date.now());
+      expect(await list("")).toEqual(["a", "log/", "logs/"]);
+      expect(await list("", "log/")).toEqual(["logs/"]);
+      expect(await list("log")).toEqual(["a", "b", "c"]);
+      expect(await list("log", "a")).toEqual(["b", "c"]);
     });
 
     it("puts the head only if it is absent or unchanged", async (test) => {

@@ -1,0 +1,59 @@
+import { join } from "node:path";
+import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
+import { coordinationStore } from "@octopii/coordination";
+import { createTransport } from "@octopii/core";
+import { createStoreNode } from "@octopii/store";
+import { expect, it } from "vitest";
+import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
+import { temporaryDirectory } from "./support/directories.js";
+import { octopii } from "./support/in-process.js";
+import { writeClient } from "./support/lossy-node.js";
+
+const directory = temporaryDirectory();
+const cluster = "shop";
+
+it("claims the destination of another cluster, and deletes only the earlier history", async () => {
+  const authority = await createAuthority({ cluster });
+  const members = [{ id: 1, address: `127.0.0.1:${(await reservePorts(1))[0]}` }];
+  const config = await writeClient(directory, cluster, authority, members);
+  const own = await issueNodeCertificate(authority, { cluster, nodeId: 1, name: "node-1" });
+  const credentials = { ...own, authorities: authority.certificate };
+  const destination = join(directory, "backups");
+  const start = async (disk: string, backup: string) => {
+    const options = {
+      cluster,
+      id: 1,
+      members,
+      directory: join(directory, disk),
+      backup,
+      tickMs: 10,
+    };
+    const node = createStoreNode(coordinationStore, options, {
+      transport: createTransport({ credentials }),
+    });
+    await node.start();
+    return node;
+  };
+  for (const [disk, backup] of [
+    ["old", destination],
+    ["new", join(directory, "other")],
+  ] as const) {
+    await using node = await start(disk, backup);
+    await expect.poll(() => node.cluster.status().lastBackupAt, { timeout: 20_000 }).toBeTruthy();
+  }
+  const list = async (): Promise<number[]> =>
+    JSON.parse((await octopii("backup", "list", destination, "--json")).stdout).map(
+      ({ history }: { history: number }) => history,
+    );
+  const [old] = await list();
+  await using _node = await start("new", destination);
+  const { stdout } = await octopii("backup", "claim", "--config", config);
+  expect(stdout).toContain(`History ${old} of cluster shop has ended`);
+  const [, current] = await list();
+  expect(await octopii("backup", "delete", destination, `${current}`)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("it is the current history"),
+  });
+  expect((await octopii("backup", "delete", destination, `${old}`)).code).toBe(0);
+  expect(await list()).toEqual([current]);
+});
