@@ -151,7 +151,7 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
     };
     await expect(start("invalid", { publicKey: "age1typo" })).rejects.toThrow("age recipient");
 
-    const first = await start("first", {});
+    const first = await start("first", { restoreIfEmpty: true, privateKey });
     const waitForBackup = (time: number) =>
       vi.waitUntil(() => (first.status().lastBackupAt ?? 0) > time, wait);
     await keyValueClient(first).put("early", Buffer.from("1"));
