@@ -221,31 +221,14 @@ export class HistoryObjects extends HistoryNames {
     return snapshots.filter((one) => this.listPartNames(one).every((name) => parts.has(name)));
   }
 
-  /** Yields the log objects that end at `index` or later. */
-  async *listLog(index: number): AsyncGenerator<LogObject, void, void> {
-    for (const one of (await this.#list()).linked)
-      if ("firstIndex" in one && one.index >= index) yield one;
-  }
-
-  /** Returns the last log object that ends at `index` or later. */
-  async findLastLog(index: number): Promise<LogObject | undefined> {
-    let last: LogObject | undefined;
-    for await (const one of this.listLog(index)) last = one;
-    return last;
+  /** Returns the log objects, oldest first. */
+  async listLog(): Promise<LogObject[]> {
+    return (await this.#list()).linked.filter((one) => "firstIndex" in one);
   }
 
   /** Returns the last moment that the log reaches from `start` without a gap. */
   async followLog(start: BackupMoment): Promise<BackupMoment> {
-    let end = start;
-    for await (const object of this.listLog(start.index + 1))
-      if (object.firstIndex <= end.index + 1) end = object;
-    return end;
-  }
-
-  /** Returns the newest moment that has an object, whether or not it can be restored. */
-  async findEnd(): Promise<BackupMoment | undefined> {
-    const snapshot = (await this.listSnapshots()).at(-1);
-    return (await this.findLastLog(snapshot?.index ?? 0)) ?? snapshot;
+    return followLog(await this.listLog(), start.index).at(-1) ?? start;
   }
 
   /** Yields the full names in a folder whose index is below `index`, with temporary files. */
@@ -258,6 +241,16 @@ export class HistoryObjects extends HistoryNames {
       if (/^\d{16}\./.test(name)) yield `${this.history}/${folder}/${name}`;
     }
   }
+}
+
+/** Returns the log objects that follow an index without a gap. */
+export function followLog(log: readonly LogObject[], index: number): LogObject[] {
+  const followed: LogObject[] = [];
+  for (const object of log) {
+    const next = (followed.at(-1)?.index ?? index) + 1;
+    if (object.firstIndex <= next && object.index >= next) followed.push(object);
+  }
+  return followed;
 }
 
 // A log object is a version byte, the entries, and the CRC-32 of its name and those bytes. An entry

@@ -1,17 +1,11 @@
 import { checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { BackupMoment, StorageDependencies } from "@octopii/core/embedding";
-import {
-  type HistoryObject,
-  HistoryObjects,
-  type LogObject,
-  listHistories,
-  readHead,
-} from "./backup-objects.js";
+import { type HistoryObject, HistoryObjects, listHistories, readHead } from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import { aDestination } from "./options.js";
-import { type Chain, followLog } from "./replay.js";
+import type { Chain } from "./replay.js";
 import type { BackupDestination, BackupHistory, BackupSource } from "./types.js";
 
 /**
@@ -32,7 +26,7 @@ export async function listBackups(
     for (const one of await listHistories(destination)) {
       const { history, cluster, completeAt } = one;
       const clusterId = head?.history === history ? head.clusterId : null;
-      const ranges = await listRanges(destination, one);
+      const ranges = await listRanges(new HistoryObjects(destination, one));
       histories.push({ history, cluster, clusterId, completeAt, ranges });
     }
     return histories;
@@ -52,11 +46,10 @@ export function unreadableError(source: BackupSource, cause: unknown): CoreError
 export async function readChain(
   destination: BackupDestination,
   history: HistoryObject,
-): Promise<Chain & { names: HistoryObjects }> {
+): Promise<Chain> {
   const names = new HistoryObjects(destination, history);
   const snapshots = await names.listSnapshots();
-  const log: LogObject[] = [];
-  for await (const object of names.listLog(0)) log.push(object);
+  const log = await names.listLog();
   const endIndex = Math.max(history.index, snapshots.at(-1)?.index ?? 0, log.at(-1)?.index ?? 0);
   return { names, snapshots, log, endIndex };
 }
@@ -68,15 +61,11 @@ const toMoment = ({ index, time, revision }: BackupMoment): BackupMoment => ({
 });
 
 /** A range starts at a snapshot, and lasts as long as the log has no gap. */
-async function listRanges(
-  destination: BackupDestination,
-  history: HistoryObject,
-): Promise<BackupHistory["ranges"]> {
-  const { names, log } = await readChain(destination, history);
+async function listRanges(objects: HistoryObjects): Promise<BackupHistory["ranges"]> {
   const ranges: { from: BackupMoment; to: BackupMoment }[] = [];
-  for (const snapshot of await names.listWholeSnapshots()) {
+  for (const snapshot of await objects.listWholeSnapshots()) {
     if (snapshot.index <= (ranges.at(-1)?.to.index ?? 0)) continue;
-    const to = followLog(log, snapshot.index).at(-1) ?? snapshot;
+    const to = await objects.followLog(snapshot);
     ranges.push({ from: toMoment(snapshot), to: toMoment(to) });
   }
   return ranges;

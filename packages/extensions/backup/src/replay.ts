@@ -8,6 +8,7 @@ import {
 import type { File } from "@octopii/interfaces";
 import {
   decodeLog,
+  followLog,
   type HistoryNames,
   type LogObject,
   partBytes,
@@ -258,14 +259,4 @@ export class Replay {
       }
     };
   }
-}
-
-/** Returns the log objects that follow an index without a gap. */
-export function followLog(log: readonly LogObject[], index: number): LogObject[] {
-  const followed: LogObject[] = [];
-  for (const object of log) {
-    const next = (followed.at(-1)?.index ?? index) + 1;
-    if (object.firstIndex <= next && object.index >= next) followed.push(object);
-  }
-  return followed;
 }
