@@ -430,12 +430,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   #operate(request: AdminRequest, options: CallOptions, context?: RpcContext): Promise<unknown> {
     const expectReady = (): StartedNode => this.#expectReady();
     const joining = this.#running?.joining ?? null;
-    const dependencies = {
-      node: this.#context,
-      joining,
-      backup: this.#continuousBackup,
-      expectReady,
-    };
+    const backup = this.#continuousBackup;
+    const dependencies = { node: this.#context, joining, backup, expectReady };
     return runAdminRequest(dependencies, request, this.#createRetryContext(options), context);
   }
 

@@ -1,11 +1,10 @@
 import { keyValueStore } from "@octopii/core";
-import type { BackupExtension, RunningBackup } from "@octopii/core/embedding";
 import { describe, expect, it } from "vitest";
 import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
 import { decodeHead } from "../src/backup-head.js";
-import { type ContinuousBackupOptions, continuousBackup } from "../src/index.js";
+import type { ContinuousBackupOptions } from "../src/index.js";
 import { readBackups } from "./support/backups.js";
 
 /** Creates a cluster in a world of its own, whose time passes only while a test runs it. */
@@ -15,19 +14,8 @@ function create(
   size = 1,
   backup: Partial<ContinuousBackupOptions> = {},
 ) {
-  const running = new Map<number, RunningBackup>();
-  const observed: BackupExtension = {
-    ...continuousBackup,
-    configure(...args) {
-      const configured = continuousBackup.configure(...args);
-      const start: typeof configured.start = (node) =>
-        running.set(node.id, configured.start(node)).get(node.id) as RunningBackup;
-      return { ...configured, start };
-    },
-  };
   const options = { tickMs: 100, trailingEntries: 0, backup: { destination, ...backup } };
-  const dependencies = () => ({ continuousBackup: observed });
-  const cluster = withWrites(createCluster(keyValueStore, { seed, size, options, dependencies }));
+  const cluster = withWrites(createCluster(keyValueStore, { seed, size, options }));
   return {
     ...cluster,
     ...readBackups(cluster, destination),
@@ -36,12 +24,7 @@ function create(
       await cluster.world.runFor(5_000);
     },
     getAlarm: (node = cluster.leader()) => node.status().alarms[0]?.message,
-    claim: () =>
-      cluster.run(
-        (running.get(cluster.leader().status().id) as RunningBackup).claim(
-          new AbortController().signal,
-        ),
-      ),
+    claim: () => cluster.run(cluster.leader().claimBackup()),
   };
 }
 
