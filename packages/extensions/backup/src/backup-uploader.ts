@@ -243,8 +243,9 @@ export class BackupUploader {
   /** Returns null without a quorum. The entries that this node has applied are uploaded anyway. */
   async #passBarrier(): Promise<Barrier | null> {
     const time = this.#node.getClusterTime();
-    // The other members may have closed already, and the wait would outlast the leadership.
-    if (time === null || (this.isClosing && !this.#options.restoreIfEmpty)) return null;
+    const hasPeers = this.#node.status().configuration.voters.length > 1;
+    // The other voters may have closed already, and the wait would outlast the leadership.
+    if (time === null || (this.isClosing && hasPeers)) return null;
     const index = await this.#node.readIndex(this.#signal).catch(() => null);
     this.#moments.recordApplied(this.#node);
     return index === null ? null : { index, time: Math.floor(time) };

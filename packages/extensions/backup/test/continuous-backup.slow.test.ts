@@ -131,8 +131,10 @@ describe("a continuous backup", () => {
   it("uploads the last writes when a single node closes", async () => {
     const cluster = await start({}, { size: 1 });
     await cluster.run(keyValueClient(cluster.leader()).put("last", Buffer.from("write")));
+    await cluster.world.runFor(500);
+    const time = cluster.now();
     await cluster.run(cluster.leader().close());
-    expect((await cluster.replay()).rows.get("last")).toBe("write");
+    expect((await cluster.replay({ time })).rows.get("last")).toBe("write");
   });
 
   it("uploads a write when a single node closes directly after its start", async () => {
