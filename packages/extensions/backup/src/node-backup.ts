@@ -46,10 +46,10 @@ export class NodeBackup implements RunningBackup {
     for (this.#followLeadership(); this.#leading !== null; this.#followLeadership()) {
       const { uploader } = this.#leading;
       const { state } = uploader;
-      const isReleased = state.name === "owning" && state.head.lease === "released";
+      const mayHoldLease =
+        state.name === "owning" ? state.head.lease === "held" : this.#options.restoreIfEmpty;
       const isUploaded = (report.position?.index ?? 0) >= appliedIndex;
-      if (report.refusal !== null || (this.#options.restoreIfEmpty ? isReleased : isUploaded))
-        break;
+      if (report.refusal !== null || (isUploaded && !mayHoldLease)) break;
       this.#moments.recordApplied(this.#node);
       uploader.isClosing = true;
       if (clock.now() >= deadline) {

@@ -290,11 +290,11 @@ describe("retention", () => {
     digests.set(1, "one").set(2, "two");
     await write();
     await world.runFor(2 * retentionMs);
-    expect(destination.find("/snapshots/")).toEqual([...good, expect.stringMatching(/0\.\d+$/)]);
+    expect(destination.find("/snapshots/")).toEqual([...good, expect.stringMatching(/\.0+$/)]);
     digests.clear();
     await write();
     await world.runFor(2 * retentionMs);
-    expect(destination.find("/snapshots/")).toEqual([expect.stringMatching(/1\.\d+$/)]);
+    expect(destination.find("/snapshots/")).toEqual([expect.stringMatching(/\.0+1$/)]);
   });
 
   it("uses an older snapshot in place of a damaged one, and reports that", async () => {
