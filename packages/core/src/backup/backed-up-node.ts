@@ -34,9 +34,9 @@ export async function prepareBackup(context: BackupSettings, signal: AbortSignal
     id,
     cluster,
     dependencies,
-    async readClusterId() {
+    async readStorageId() {
       const identity = await read();
-      return identity === null || identity === "corrupt" ? 0 : identity.clusterId;
+      return identity === null || identity === "corrupt" ? 0 : identity.storageId;
     },
     restoreIfEmpty: (write) => restoreIfEmpty(context, write),
   };
@@ -59,6 +59,9 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
     dependencies,
     get clusterId() {
       return bootstrapper.clusterId;
+    },
+    get storageId() {
+      return bootstrapper.storageId;
     },
     get isStopped() {
       return group.raft.stoppedBy !== null;

@@ -136,6 +136,10 @@ export class Bootstrapper {
     return this.#protocol.identity.clusterId;
   }
 
+  get storageId(): number {
+    return this.#protocol.identity.storageId;
+  }
+
   get isRestored(): boolean {
     return this.#directory.state.backup !== undefined;
   }
@@ -194,7 +198,7 @@ export class Bootstrapper {
     if (this.isRecovering)
       return `Node ${id} is recovering from data loss and needs a leader to repair it. If the other voters cannot form a quorum without it, see "octopii recover". Any damaged files are in ${directory}/quarantine.`;
     if (this.#backupProblem !== null && this.clusterId === 0)
-      return `Node ${id} does not bootstrap a new cluster. ${this.#backupProblem}`;
+      return `Node ${id} does not bootstrap a new cluster until its backup destination proves to be empty, and keeps checking. ${this.#backupProblem}`;
     const { discovery } = this.#context.config;
     if (discovery !== null && this.#initialIds.length === 0)
       return `Node ${id} has not joined the cluster yet. It joins when a replica of ${discovery.name} is the leader.`;

@@ -15,6 +15,8 @@ export interface StorageContext {
     ResolvedDependencies,
     "fileSystem" | "clock" | "scheduler" | "random" | "logger"
   >;
+  /** The ID that a new data directory gets. Default: a random one. */
+  readonly storageId?: number;
 }
 
 /**
@@ -22,7 +24,7 @@ export interface StorageContext {
  * @param stateMachine - The state machine's name: empty if it has none, and null to accept any.
  */
 export function createDataDirectory(
-  { config, dependencies }: StorageContext,
+  { config, dependencies, storageId }: StorageContext,
   stateMachine: string | null = null,
 ): DataDirectory {
   const { cluster, id, directory, credentials } = config;
@@ -32,13 +34,13 @@ export function createDataDirectory(
   const authorities =
     credentials === null || isSingleNode ? null : getAuthorityFingerprints(credentials.authorities);
   // Mix in the time, because a seeded `random` repeats its sequence after every restart.
-  const newStorageId = (random.fork("disk").uint32() ^ Math.floor(clock.wallTime())) >>> 0 || 1;
+  const randomId = (random.fork("disk").uint32() ^ Math.floor(clock.wallTime())) >>> 0 || 1;
   return new DataDirectory(fileSystem, directory, {
     cluster,
     nodeId: id,
     authorities,
     stateMachine,
-    newStorageId,
+    newStorageId: storageId ?? randomId,
   });
 }
 

@@ -1,6 +1,7 @@
 import { ifMissing } from "@octopii/common";
 import { createDataDirectory, type StorageContext } from "../disk/open-storage.js";
 import { identityFile } from "../storage/directory/identity-file.js";
+import type { BackupHost } from "../types/backup-extension.js";
 import { restoreInto } from "./restore-backup.js";
 
 /**
@@ -9,22 +10,20 @@ import { restoreInto } from "./restore-backup.js";
 const replayedFile = "restoring.backup";
 
 /** Implements `BackupHost.restoreIfEmpty`. */
-export async function restoreIfEmpty<Info>(
+export async function restoreIfEmpty(
   context: StorageContext,
-  write: (path: string, stateDirectory: string) => Promise<Info | null>,
-): Promise<Info | null> {
+  write: Parameters<BackupHost["restoreIfEmpty"]>[0],
+): Promise<void> {
   const { config, dependencies } = context;
   const { fileSystem } = dependencies;
+  const directory = createDataDirectory(context);
   const list = (folder: string): Promise<string[]> =>
     fileSystem.readDirectory(`${config.directory}${folder}`).catch(ifMissing([]));
   const isEmpty = async (): Promise<boolean> => {
     const names = await list("");
     if (names.includes(identityFile)) return false;
-    return (
-      names.includes(replayedFile) || !(await createDataDirectory(context).quarantine.hasFiles())
-    );
+    return names.includes(replayedFile) || !(await directory.quarantine.hasFiles());
   };
-  let info: Info | null = null;
   if (await isEmpty()) {
     await fileSystem.makeDirectory(config.directory);
     const lock = await fileSystem.lock(config.directory);
@@ -37,15 +36,16 @@ export async function restoreIfEmpty<Info>(
           for (const name of names) await fileSystem.remove(`${config.directory}${folder}/${name}`);
         }
         const path = `${config.directory}/${replayedFile}`;
-        info = await write(path, `${config.directory}/state`);
-        if (info !== null) await restoreInto(context, path);
+        const { storageId } = directory.state;
+        const result = await write(path, `${config.directory}/state`, storageId);
+        if (result === "written") await restoreInto({ ...context, storageId }, path);
+        if (result === "empty") await directory.claim();
       }
     } finally {
       await lock.release();
     }
   }
-  if (!(await list("")).includes(identityFile)) return info;
+  if (!(await list("")).includes(identityFile)) return;
   for (const name of await list(""))
     if (name.startsWith(replayedFile)) await fileSystem.remove(`${config.directory}/${name}`);
-  return info;
 }

@@ -22,7 +22,7 @@ export interface ConfiguredBackup {
   /**
    * Runs before a new cluster bootstraps, unless it was restored.
    * @throws {CoreError} `DATA_DIRECTORY_MISMATCH` if the destination has a history, or
-   *   `BACKUP_INVALID` if it cannot be read.
+   *   `BACKUP_FAILED` if it cannot be read.
    */
   expectNoHistory(
     dependencies: Pick<BackupHost["dependencies"], "fileSystem" | "random" | "scheduler">,
@@ -60,23 +60,29 @@ export interface BackupHost {
     readonly random: Random;
     readonly logger: Logger;
   };
-  /** Returns the cluster ID in the data directory; 0 if it has none, or cannot be read. */
-  readClusterId(): Promise<number>;
+  /** Returns the random ID of the data directory; 0 if it has none, or cannot be read. */
+  readStorageId(): Promise<number>;
   /**
    * If the data directory is empty, locks it and fills it from the backup file that `write` creates
    * at `path`. It can be repeated after a crash.
-   * @param write - Resolves to null if there is nothing to restore.
-   * @returns The result of `write`, or null if the directory has data.
+   * @param write - Receives the ID that the directory will have. Resolves to `empty` to give it
+   *   that ID without data, and to `none` to leave it alone.
    */
-  restoreIfEmpty<Info>(
-    write: (path: string, stateDirectory: string) => Promise<Info | null>,
-  ): Promise<Info | null>;
+  restoreIfEmpty(
+    write: (
+      path: string,
+      stateDirectory: string,
+      storageId: number,
+    ) => Promise<"written" | "empty" | "none">,
+  ): Promise<void>;
 }
 
 /** What a continuous backup may use of a started node. */
 export interface BackedUpNode extends Pick<BackupHost, "id" | "cluster" | "dependencies"> {
   /** 0 until the cluster has bootstrapped. */
   readonly clusterId: number;
+  /** The random ID of its data directory. */
+  readonly storageId: number;
   readonly isStopped: boolean;
   /** False while the replica is halted or damaged, and so ignores entries that count as applied. */
   readonly isApplying: boolean;
@@ -118,7 +124,7 @@ export interface BackedUpNode extends Pick<BackupHost, "id" | "cluster" | "depen
   /** Waits a few seconds at most, and returns whether a majority confirmed the state at `index`. */
   waitForConfirmation(index: number, signal: AbortSignal): Promise<boolean>;
   /** Throws unless `bytes` more fit into a directory and leave the node its `minFreeBytes`. */
-  expectSpace(directory: string, bytes: number): Promise<void>;
+  readonly expectSpace: (directory: string, bytes: number) => Promise<void>;
   /** Raises the alarm `backupLate`. Null clears it. */
   setAlarm(message: string | null): void;
   /** Stops the node permanently. */

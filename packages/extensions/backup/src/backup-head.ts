@@ -50,7 +50,9 @@ export interface BackupHead extends Omit<HistoryEnd, "index"> {
   readonly ageMs: number;
   /** The lease of `restoreIfEmpty`; null if the owner has not opted in. */
   readonly lease: "held" | "released" | null;
-  /** The cluster IDs from which `restoreIfEmpty` has taken the lease. They must not start again. */
+  /** The storage ID of the writer's data directory, which holds the lease if there is one. */
+  readonly holder?: number;
+  /** The holders from which `restoreIfEmpty` has taken the lease. They must not serve again. */
   readonly displaced?: readonly number[];
   /** Grows with each write, so that no two heads have the same bytes and so the same ETag. */
   readonly writes: number;
@@ -71,7 +73,9 @@ export function encodeHead(head: BackupHead): Uint8Array {
 export function decodeHead(bytes: Uint8Array): BackupHead {
   const [json = "", checksum] = new TextDecoder().decode(bytes).split("\n");
   if (checksum !== String(crc32(json)))
-    throw new Error("its head is damaged. Delete the head, and then restore or claim the backup");
+    throw new Error(
+      'its head is damaged. Delete "head" from the destination, and nothing else. A restore then works with a warning, and a running cluster needs "octopii backup claim"',
+    );
   const { format, ...head } = JSON.parse(json) as BackupHead & { format: number };
   if (format !== headFormat)
     throw new Error(`its head has format ${format}, but this release reads format ${headFormat}`);
@@ -93,11 +97,12 @@ export function getEnd({ history, last, position, snapshot, completeAt }: Backup
 /** Returns the first head of a new history, which replaces `old`. */
 export function createHead(
   old: BackupHead | null,
-  own: Pick<BackupHead, "history" | "cluster" | "clusterId" | "key" | "lease" | "writer">,
+  own: Pick<BackupHead, "history" | "cluster" | "clusterId" | "key" | "lease" | "holder">,
 ): BackupHead {
   // A history without objects is never restored, so it hands its own parent on.
   const parent = old?.last === 0 ? old.parent : old && getEnd(old);
   return {
+    writer: { nonce: 0, index: 0 },
     ...own,
     sequence: (old?.sequence ?? 0) + 1,
     parent,

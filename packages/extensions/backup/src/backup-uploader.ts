@@ -59,6 +59,8 @@ export class BackupUploader {
   claim: { replaces?: number; displaced?: BackupHead | null } | null = null;
   /** The last error of each task that is being retried. */
   readonly failures: Map<"head" | "snapshot" | "prune", unknown> = new Map();
+  /** The error of the last failed request since the head was written, even if it is retried. */
+  lastError: unknown;
   readonly #node: BackedUpNode;
   readonly #options: BackupConfig;
   readonly #moments: AppliedMoments;
@@ -141,13 +143,16 @@ export class BackupUploader {
     const node = this.#node;
     const { clock, fileSystem, random, scheduler, logger } = node.dependencies;
     const { claim } = this;
-    const expectSpace = (directory: string, bytes: number) => node.expectSpace(directory, bytes);
-    const dependencies = { fileSystem, random, scheduler, expectSpace };
+    const onRetry = (error: unknown): void => {
+      this.lastError = error;
+    };
+    const dependencies = { fileSystem, random, scheduler, expectSpace: node.expectSpace, onRetry };
     this.#destination ??= await openDestination(this.#options, dependencies, this.#signal);
     const { head = null, version = null } = (await readHead(this.#destination)) ?? {};
     const own = {
       cluster: node.cluster,
       clusterId: node.clusterId,
+      holder: node.storageId,
       key: fingerprintKey(this.#options.publicKey),
       lease: this.#options.restoreIfEmpty ? ("held" as const) : null,
     };
@@ -171,11 +176,7 @@ export class BackupUploader {
     } else if (verdict.action === "continue") {
       await this.#acquire({ ...(head as BackupHead), ...own }, version);
     } else {
-      const first = createHead(head, {
-        ...own,
-        history: createId(random),
-        writer: { nonce: 0, index: 0 },
-      });
+      const first = createHead(head, { ...own, history: createId(random) });
       this.#snapshot = { name: "none" };
       if (claim !== null) claim.displaced = head;
       // A lost head must not make the new history sort before the older ones.
@@ -219,6 +220,7 @@ export class BackupUploader {
       this.#state = { name: "unknown" };
       throw error;
     }
+    this.lastError = undefined;
     Object.assign(report, { position: head.position, refusal: null });
   }
 

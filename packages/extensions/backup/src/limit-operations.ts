@@ -38,8 +38,10 @@ export function limitOperations(
   destination: BackupDestination,
   scheduler: Scheduler,
   signal: AbortSignal,
+  onRetry?: (error: unknown) => void,
 ): BackupDestination {
-  const send = <Result>(request: Request<Result>) => sendWithRetries(request, scheduler, signal);
+  const send = <Result>(request: Request<Result>) =>
+    sendWithRetries(request, scheduler, signal, onRetry);
   const getHead = () => send((own) => destination.getHead(own));
   const putHead = (bytes: Uint8Array, version: string | null) =>
     send((own) => destination.putHead(bytes, version, own));
@@ -89,6 +91,7 @@ async function sendWithRetries<Result>(
   request: Request<Result>,
   scheduler: Scheduler,
   signal: AbortSignal,
+  onRetry?: (error: unknown) => void,
 ): Promise<Result> {
   for (let retries = 0; ; retries++) {
     signal.throwIfAborted();
@@ -115,6 +118,7 @@ async function sendWithRetries<Result>(
         lastingCode.test(String(getErrorCode(cause)))
       )
         throw new DestinationError(getErrorMessage(cause), { cause });
+      onRetry?.(cause);
     } finally {
       timer.cancel();
       timer = null;

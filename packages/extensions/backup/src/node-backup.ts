@@ -143,18 +143,20 @@ export class NodeBackup implements RunningBackup {
   /** Returns the most serious problem and its remedy, or null. */
   #findProblem(): string | null {
     const { position, refusal } = this.#node.report;
-    const { failures } = this.#leading?.uploader ?? {};
+    const { failures, lastError } = this.#leading?.uploader ?? {};
     const describe = (error: unknown): string => getErrorMessage(error).replace(/\.$/, "");
     const effect = "Writes continue, but the newest ones cannot be restored";
     if (refusal !== null)
       return `has stopped, because ${refusal}. ${effect}. If this cluster should own the destination, run "octopii backup claim". Otherwise give it another one`;
-    const failure = failures?.get("head") ?? failures?.get("snapshot");
-    if (failure !== undefined)
-      return `is failing: ${describe(failure)}. Check the destination. ${effect}`;
     const lateMs = Math.max(minLateMs, 2 * this.#options.maxLagMs);
     const oldest = this.#moments.find((position?.index ?? 0) + 1);
-    if (oldest !== undefined && this.#node.dependencies.clock.now() - oldest.recordedAt > lateMs)
-      return `is more than ${lateMs} ms behind. Check the destination, and that the leader has the backup option. ${effect}`;
+    const isLate = oldest && this.#node.dependencies.clock.now() - oldest.recordedAt > lateMs;
+    const failure =
+      failures?.get("head") ?? failures?.get("snapshot") ?? (isLate ? lastError : undefined);
+    if (failure !== undefined)
+      return `is failing: ${describe(failure)}. Check the destination. ${effect}`;
+    if (isLate)
+      return `is more than ${lateMs} ms behind. Check the destination, and that the leader has the backup option. The leader's alarm names any failure. ${effect}`;
     return failures?.has("prune")
       ? `is up to date, but old objects remain: ${describe(failures.get("prune"))}. Allow listing and deleting, or set backup.prune to false`
       : null;

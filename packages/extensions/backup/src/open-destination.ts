@@ -27,7 +27,10 @@ export const describeDestination = ({ destination, label }: LabelledSource): str
  */
 export async function openDestination(
   source: BackupSource & BackupKeys,
-  dependencies: DirectoryDependencies & { readonly scheduler: Scheduler },
+  dependencies: DirectoryDependencies & {
+    readonly scheduler: Scheduler;
+    readonly onRetry?: (error: unknown) => void;
+  },
   signal: AbortSignal = new AbortController().signal,
 ): Promise<BackupDestination> {
   let storage = source.destination;
@@ -35,5 +38,6 @@ export async function openDestination(
     storage = storage.startsWith("s3://")
       ? await openS3Destination(storage)
       : new DirectoryDestination(storage, dependencies);
-  return withEncryption(limitOperations(storage, dependencies.scheduler, signal), source, signal);
+  const { scheduler, onRetry } = dependencies;
+  return withEncryption(limitOperations(storage, scheduler, signal, onRetry), source, signal);
 }

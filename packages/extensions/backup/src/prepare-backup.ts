@@ -28,15 +28,15 @@ export async function prepareBackup(
   const destination = await openDestination(options, host.dependencies, signal);
   if (!options.restoreIfEmpty) return;
   await restoreIfEmpty({ host, options, destination, signal });
-  const clusterId = await host.readClusterId();
-  if (clusterId === 0) return;
+  const storageId = await host.readStorageId();
+  if (storageId === 0) return;
   const reading = readHead(destination);
   if (!(await settlesWithin(reading, startCheckTimeoutMs, scheduler).catch(() => false)))
     return logger.warn(
       { source: describeDestination(options), timeoutMs: startCheckTimeoutMs },
       "Cannot check whether another node has taken over from the backup; starting anyway",
     );
-  if ((await reading)?.head.displaced?.includes(clusterId))
+  if ((await reading)?.head.displaced?.includes(storageId))
     throw new CoreError(
       "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH",
       describeLostLease(host.id, options),

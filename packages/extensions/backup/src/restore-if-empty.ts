@@ -13,7 +13,7 @@ import { readHead } from "./backup-objects.js";
 import { unreadableError } from "./list-backups.js";
 import { describeDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
-import { type ReplayInfo, replayBackup } from "./replay-backup.js";
+import { replayBackup } from "./replay-backup.js";
 import type { BackupDestination } from "./types.js";
 
 /** A lease has expired if the head has not changed for this long, on the claimer's clock. */
@@ -36,53 +36,48 @@ interface Takeover {
  */
 export async function restoreIfEmpty(takeover: Takeover): Promise<void> {
   const { host, options, signal } = takeover;
-  const info = await host.restoreIfEmpty((path, stateDirectory) =>
-    takeOver(takeover, path, stateDirectory).catch(async (cause: unknown) => {
+  await host.restoreIfEmpty((path, stateDirectory, storageId) =>
+    takeOver(takeover, path, stateDirectory, storageId).catch(async (cause: unknown) => {
       // The file is not encrypted, and "octopii restore" needs an empty directory.
       await host.dependencies.fileSystem.remove(path).catch(() => undefined);
       signal.throwIfAborted();
       throw isCoreError(cause) ? cause : unreadableError(options, cause);
     }),
   );
-  if (info === null) return;
-  const { history, createdAt: time, revision, problems } = info;
-  const fields = { source: describeDestination(options), history, time, revision, problems };
-  host.dependencies.logger.warn(fields, "Restored the data directory from the backup");
 }
 
-/** Takes the lease, and writes the newest state to `path`. Returns null if there is none. */
+/** Takes the lease for the data directory `holder`, and writes the newest state to `path`. */
 async function takeOver(
   takeover: Takeover,
   path: string,
   stateDirectory: string,
-): Promise<ReplayInfo | null> {
+  holder: number,
+): Promise<"written" | "empty" | "none"> {
   const { host, options, destination, signal } = takeover;
-  const { fileSystem, random, scheduler, stateMachine } = host.dependencies;
+  const { fileSystem, random, scheduler, stateMachine, logger } = host.dependencies;
   const found = await waitForLease(takeover);
-  if (found === null) return null;
-  let {
-    version,
-    head: { writes },
-  } = found;
+  if (found === null) return "none";
+  let { version } = found;
+  let { writes } = found.head;
   const write = async (head: BackupHead): Promise<void> => {
     const next = await destination.putHead(encodeHead({ ...head, writes: ++writes }), version);
     if (next === null) throw heldError(takeover);
     version = next;
   };
-  // The node's uploader adopts a head that has no cluster ID.
+  // The holder's uploader fills in the cluster ID.
   const claim = {
     ...createHead(found.head, {
       history: createId(random),
       cluster: host.cluster,
       clusterId: 0,
+      holder,
       key: fingerprintKey(options.publicKey),
       lease: "held",
-      writer: { nonce: 0, index: 0 },
     }),
-    displaced: [...(found.head.displaced ?? []), found.head.clusterId].slice(-maxDisplaced),
+    displaced: [...(found.head.displaced ?? []), found.head.holder ?? 0].slice(-maxDisplaced),
   };
   await write(claim);
-  if (claim.parent === null) return null;
+  if (claim.parent === null) return "empty";
   const { history } = claim.parent;
   const replay = { history, createStateMachine: () => stateMachine, signal, stateDirectory };
   const replaying = replayBackup(options, path, replay, { fileSystem, random, scheduler });
@@ -91,9 +86,11 @@ async function takeOver(
     // The last renewal decides, so one that fails during the download is only repeated.
     while (!(await settlesWithin(ended, renewalIntervalMs, scheduler)))
       await write(claim).catch(() => undefined);
-    const info = await replaying;
+    const { createdAt: time, revision, problems } = await replaying;
     await write(claim);
-    return info;
+    const fields = { source: describeDestination(options), history, time, revision, problems };
+    logger.warn(fields, "Restoring the data directory from the backup");
+    return "written";
   } catch (error) {
     // A node that cannot restore must not lock out the owner.
     await write(found.head).catch(() => undefined);

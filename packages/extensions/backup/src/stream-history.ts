@@ -52,8 +52,7 @@ export async function* streamHistory(
     yield name;
     firstIndex = index + 1;
   }
-  const writer = { nonce: 0, index: 0 };
-  const own = { history: clusterId, cluster, clusterId, key: 0, lease: null, writer };
+  const own = { history: clusterId, cluster, clusterId, key: 0, lease: null };
   const position = { ...moment, index: appliedIndex };
   yield encodeHead({ ...createHead(null, own), last, position, completeAt });
   yield "head";

@@ -1,4 +1,4 @@
-import { concatBytes } from "@octopii/common";
+import { ChunkReader } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
 import type { Entry } from "@octopii/raft";
 import {
@@ -39,27 +39,19 @@ export async function uploadParts(
   signal: AbortSignal,
 ): Promise<SnapshotParts> {
   const { info, chunks } = await node.openSnapshot(moment);
+  const reader = new ChunkReader(chunks);
   let isConfirmed: boolean | undefined;
-  let pending: Uint8Array[] = [];
-  let pendingBytes = 0;
-  let parts = 0;
-  for await (const chunk of chunks) {
-    // The file is open now, so a newer snapshot cannot remove it during the wait.
-    isConfirmed ??= await node.waitForConfirmation(moment.index, signal);
-    pending.push(chunk);
-    pendingBytes += chunk.length;
-    while (
-      pendingBytes >= Math.min(partBytes, info.bytes - parts * partBytes) &&
-      pendingBytes > 0
-    ) {
-      const bytes = concatBytes(pending);
-      await objects.destination.put(
-        objects.getPartName(moment, parts++),
-        bytes.subarray(0, partBytes),
-      );
-      pending = [bytes.subarray(partBytes)];
-      pendingBytes = Math.max(0, pendingBytes - partBytes);
+  try {
+    for (let at = 0; at < info.bytes; at += partBytes) {
+      const bytes = await reader.expect(Math.min(partBytes, info.bytes - at));
+      // The file is open now, so a newer snapshot cannot remove it during the wait.
+      isConfirmed ??= await node.waitForConfirmation(moment.index, signal);
+      await objects.destination.put(objects.getPartName(moment, at / partBytes), bytes);
     }
+    // The stream reports a damaged snapshot at its end.
+    await reader.read(1);
+  } finally {
+    await reader.end();
   }
   return { ...moment, bytes: info.bytes, isConfirmed: isConfirmed === true };
 }

@@ -10,6 +10,8 @@ const minLogBytesPerSnapshot = 256 * 1024 * 1024;
 /** What a leader knows of itself, after a read barrier that followed its read of the head. */
 export interface OwnerFacts {
   readonly clusterId: number;
+  /** The storage ID of its data directory. */
+  readonly holder: number;
   readonly key: number;
   readonly hasUploaded: boolean;
   /** Whether it has the option `restoreIfEmpty`. */
@@ -35,13 +37,16 @@ export function judgeHead(head: BackupHead | null, own: OwnerFacts): Verdict {
       : { action: "create" };
   }
   // `restoreIfEmpty` claims the destination before its node has a cluster ID.
-  const isReserved = head.clusterId === 0 && own.hasLease && !own.hasUploaded;
-  if (!isReserved && head.clusterId !== own.clusterId) {
-    const isTakenOver = own.hasLease && own.hasUploaded && head.lease !== null;
+  const isOwn =
+    head.clusterId === 0 ? head.holder === own.holder : head.clusterId === own.clusterId;
+  if (!isOwn) {
+    // The head remembers only the latest holders, so it may have forgotten one that has uploaded.
+    const hasHeld = own.hasUploaded || head.displaced?.includes(own.holder);
+    const isTakenOver = own.hasLease && hasHeld && head.lease !== null;
     const reason = `its history ${head.history} belongs to another cluster, named ${head.cluster}`;
     return { action: isTakenOver ? "stop" : "refuse", reason };
   }
-  if (!isReserved && own.nonceIndex < head.writer.index)
+  if (own.nonceIndex < head.writer.index)
     return refuse(
       `its history ${head.history} has entries that this cluster lacks, so a data directory was copied or rolled back`,
     );

@@ -137,8 +137,20 @@ describe("the owner of a backup", () => {
     expect(owner.getAlarm()).toContain("belongs to another cluster");
   });
 
-  it("needs a claim after the head was deleted", async () => {
+  it("names the cause of a failure in its first alarm", async () => {
+    const { destination, owner } = await startOwner();
+    destination.before = () => Promise.reject(new Error("503 Slow Down"));
+    await owner.write();
+    await owner.world.runUntil(() => owner.getAlarm() !== undefined);
+    expect(owner.getAlarm()).toContain("503 Slow Down");
+  });
+
+  it("needs a claim after a damaged head was deleted", async () => {
     const { destination, owner, getHead } = await startOwner();
+    destination.objects.get("head")?.fill(48, 30, 40);
+    await owner.write();
+    await owner.write();
+    expect(owner.getAlarm()).toMatch(/Delete "head".*octopii backup claim/);
     destination.objects.delete("head");
     await owner.write();
     expect(owner.getAlarm()).toContain("objects but no head");

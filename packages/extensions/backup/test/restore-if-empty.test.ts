@@ -1,6 +1,7 @@
 import { keyValueClient } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
+import { type BackupHead, encodeHead } from "../src/backup-head.js";
 import { readHead } from "../src/backup-objects.js";
 import { createOther } from "./support/create-other.js";
 import { start } from "./support/start-cluster.js";
@@ -118,6 +119,46 @@ describe("restoreIfEmpty", () => {
     expect(results.filter(({ status }) => status === "rejected")).toMatchObject([
       { reason: failed("another node") },
     ]);
+  });
+
+  it.each([
+    ["while that one downloads", 45_000],
+    ["after that one has started", 90_000],
+  ])("stops a restored node that stalls until another has its lease, %s", async (_, stallMs) => {
+    const cluster = await startSingle();
+    const { world, destination } = cluster;
+    cluster.wipe(1);
+    const direct = Object.assign(new MemoryDestination(), { objects: destination.objects });
+    direct.before = (operation) => (operation === "get" ? cluster.sleep(20_000) : undefined);
+    // Node 1 has its data, but cannot reach the destination once it leads.
+    destination.before = (operation) =>
+      operation === "getHead" && cluster.image(1).has("/data/node.json")
+        ? Promise.reject(new Error("unreachable"))
+        : undefined;
+    await cluster.start(1);
+    const other = createOther(cluster, { backup: { destination: direct, restoreIfEmpty: true } });
+    const started = other.start();
+    await world.runFor(stallMs);
+    destination.before = () => undefined;
+    await world.runFor(100_000);
+    expect(cluster.node(1).status().role).toBe("stopped");
+    await started;
+    expect(other.status()).toMatchObject({ role: "leader", alarms: [] });
+    cluster.crash(1);
+    await expect(cluster.start(1)).rejects.toThrow("Node 1 has lost its lease");
+  });
+
+  it("takes over a lease that has no data yet", async () => {
+    const cluster = await startSingle();
+    const { objects } = cluster.destination;
+    const { head } = (await readHead(cluster.destination)) as { head: BackupHead };
+    cluster.wipe(1);
+    objects.clear();
+    objects.set("head", encodeHead({ ...head, last: 0, position: null, snapshot: null }));
+    await cluster.start(1);
+    await cluster.write(1);
+    expect(cluster.getAlarms()).toEqual([]);
+    expect((await cluster.replay()).rows.size).toBe(1);
   });
 
   it("gives the lease back if it cannot restore", async () => {

@@ -12,7 +12,8 @@ import { chooseSnapshot, chooseStep, judgeHead, type UploaderState } from "../sr
 const own = { history: 1, cluster: "shop", clusterId: 7, key: 0, lease: null };
 const snapshot = { index: 10, time: 0, bytes: 100, logBytes: 0 };
 const head: BackupHead = {
-  ...createHead(null, { ...own, writer: { nonce: 5, index: 20 } }),
+  ...createHead(null, own),
+  writer: { nonce: 5, index: 20 },
   last: 3,
   position: { index: 20, time: 0, revision: 20 },
   snapshot,
@@ -21,12 +22,15 @@ const head: BackupHead = {
 describe("judgeHead", () => {
   const owner = {
     clusterId: 7,
+    holder: 3,
     key: 0,
     hasUploaded: true,
     hasLease: false,
     nonceIndex: 20,
     isEmpty: false,
   };
+  const writer = { nonce: 0, index: 0 };
+  const reserved = { clusterId: 0, holder: 4, lease: "held", writer } as const;
   const [fresh, other] = [{ hasUploaded: false, nonceIndex: 0 }, { clusterId: 8 }];
   it.each([
     ["the owner", {}, {}, "continue"],
@@ -40,12 +44,13 @@ describe("judgeHead", () => {
     ["an unmounted share", null, { isEmpty: true, hasLease: true }, "refuse"],
     [
       "the node that reserved a lease",
-      { clusterId: 0, lease: "held" },
-      { ...fresh, hasLease: true },
+      reserved,
+      { ...fresh, hasLease: true, holder: 4 },
       "continue",
     ],
-    ["a node without that option", { clusterId: 0, lease: "held" }, fresh, "refuse"],
-    ["the old holder of a lease", { clusterId: 0, lease: "held" }, { hasLease: true }, "stop"],
+    ["another restored node", reserved, { ...fresh, hasLease: true }, "refuse"],
+    ["a displaced one", { ...reserved, displaced: [3] }, { ...fresh, hasLease: true }, "stop"],
+    ["the old holder of a lease", reserved, { hasLease: true }, "stop"],
     ["a holder after an operator's claim", other, { hasLease: true }, "refuse"],
     ["an owner that never opted in", { ...other, lease: "held" }, {}, "refuse"],
   ] as const)("judges %s", (_, change, facts, action) => {
