@@ -117,16 +117,31 @@ export function createHead(
 
 /** The part of a data object's name that places it in its history. */
 export interface Link {
-  /** Random, and never 0. */
+  /** See {@link createLink}. */
   readonly id: number;
   /** The head's `last` when the object was written. */
   readonly previous: number;
 }
 
+const tagRange = 2 ** 26;
+
+/** Returns the random half of an object's ID. */
+export const getTag = (id: number): number => id % tagRange;
+
+/**
+ * Places an object after `previous`. Half of its ID comes from `random`. The other half is its
+ * predecessor's tag, so a reference to the object shows its place even after it has been deleted.
+ */
+export const createLink = (previous: number, random: number): Link => ({
+  id: (getTag(previous) + 1) * tagRange + getTag(random),
+  previous,
+});
+
 /**
  * Returns the objects that belong to a history, without those whose writer failed to advance the
  * head. A writer names an object as its predecessor only after the head has named it, so that is
- * proof. An object whose successor is missing is kept too, unless a rival has the same predecessor.
+ * proof. An object whose successor is missing is kept too, unless a rival has the same predecessor,
+ * even a rival that is missing itself.
  * @param objects - All snapshots and log objects of the history, listed after the head was read.
  * @param last - The head's `last`; null if the head is missing.
  */
@@ -140,9 +155,9 @@ export function selectLinked<Item extends Link>(
   // The owner may have continued since the head was read.
   const later = new Set(last === null ? [] : successors.get(last));
   for (const { id } of later) for (const next of successors.get(id) ?? []) later.add(next);
-  return objects.filter(
-    (one) =>
-      !later.has(one) &&
-      (one.id === last || successors.has(one.id) || successors.get(one.previous)?.length === 1),
-  );
+  const proven = new Set([last ?? 0, ...successors.keys()]);
+  const continuedTags = new Set([...proven].map((id) => Math.floor(id / tagRange) - 1));
+  const hasRival = ({ previous }: Link): boolean =>
+    successors.get(previous)?.length !== 1 || continuedTags.has(getTag(previous));
+  return objects.filter((one) => !later.has(one) && (proven.has(one.id) || !hasRival(one)));
 }

@@ -6,6 +6,7 @@ import {
   type BackupHead,
   decodeHead,
   getEnd,
+  getTag,
   type HistoryEnd,
   type Link,
   selectLinked,
@@ -17,7 +18,7 @@ import type { BackupDestination } from "./types.js";
 //
 //   histories/SEQUENCE.HISTORY.PARENT.LAST.INDEX.COMPLETE_AT.CLUSTER
 //     Empty. Says where the parent ends.
-//   HISTORY/parts/INDEX.ID.NUMBER
+//   HISTORY/parts/INDEX.TAG.NUMBER
 //     A backup file, cut into parts.
 //   HISTORY/snapshots/INDEX.TIME.REVISION.BYTES.AGE.ID.PREVIOUS.CONFIRMED
 //     Empty. Follows the parts.
@@ -138,7 +139,7 @@ export class HistoryNames {
   }
 
   getPartName({ index, id }: Pick<SnapshotObject, "index" | "id">, number: number): string {
-    return `${this.history}/parts/${join(index, id, number)}`;
+    return `${this.history}/parts/${join(index, getTag(id), number)}`;
   }
 
   listPartNames(snapshot: SnapshotObject): string[] {

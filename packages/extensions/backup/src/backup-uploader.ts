@@ -6,9 +6,11 @@ import {
   type BackupHead,
   createHead,
   createId,
+  createLink,
   encodeHead,
   fingerprintKey,
   getEnd,
+  getTag,
   renewalIntervalMs,
 } from "./backup-head.js";
 import {
@@ -263,7 +265,7 @@ export class BackupUploader {
       const entries = await readObjectEntries(this.#node, firstIndex, end);
       if (entries.length === 0) return;
       const position = this.#moments.describe(firstIndex + entries.length - 1);
-      const object = { ...position, firstIndex, id: createId(random), previous: head.last };
+      const object = { ...position, firstIndex, ...createLink(head.last, createId(random)) };
       const name = this.#getObjects(head).getLogName(object);
       const bytes = encodeLog(
         name,
@@ -291,11 +293,12 @@ export class BackupUploader {
     if (
       uploaded.name === "uploaded" &&
       uploaded.history === head.history &&
-      uploaded.parts.id !== head.last
+      getTag(uploaded.parts.id) !== getTag(head.last)
     ) {
-      const { index, time, revision, bytes, id, isConfirmed } = uploaded.parts;
+      const { index, time, revision, bytes, isConfirmed } = uploaded.parts;
       const { logger } = this.#node.dependencies;
-      const object = { ...uploaded.parts, previous: head.last, ageMs: this.#getAge() };
+      const link = createLink(head.last, uploaded.parts.id);
+      const object = { ...uploaded.parts, ...link, ageMs: this.#getAge() };
       await this.#destination.put(getHistoryName(head), new Uint8Array(0));
       await this.#destination.put(
         this.#getObjects(head).getSnapshotName(object),
@@ -305,7 +308,7 @@ export class BackupUploader {
         hasGap(head, this.#node.status().compactedIndex) && index > (head.position?.index ?? 0);
       const position = isGap ? { index, time, revision } : head.position;
       await this.#advance(
-        { last: id, position, snapshot: { index, time, bytes, logBytes: 0 } },
+        { last: link.id, position, snapshot: { index, time, bytes, logBytes: 0 } },
         barrier,
       );
       logger.info({ index, bytes, isConfirmed }, "Backup snapshot written");

@@ -142,3 +142,24 @@ it("downloads at most 32 MiB of large objects ahead", async () => {
   for (const position of [0, 1, 0, 2]) await read(position);
   expect(started.join("")).toBe("abcdef");
 });
+
+it("does not replace a deleted object with the one that a copy failed to add", async () => {
+  const cluster = await start({}, { size: 1 });
+  const { destination } = cluster;
+  await cluster.write(1);
+  const image = cluster.image(1);
+  destination.before = (operation) =>
+    operation === "putHead" ? new Promise(() => undefined) : undefined;
+  await cluster.write(10);
+  const revision = cluster.leader().status().appliedIndex;
+  const earlier = destination.find("/log/");
+  cluster.crash(1);
+  destination.before = () => undefined;
+  cluster.getProcess(1).disk.restore(image);
+  await cluster.start(1);
+  for (const count of [1, 20]) await cluster.write(count);
+  const [rival] = destination.find("/log/").filter((name) => !earlier.includes(name));
+  destination.objects.delete(rival as string);
+  for (const options of [{}, { revision }])
+    await expect(cluster.replay(options)).rejects.toThrow("the log is missing");
+});
