@@ -18,6 +18,8 @@ export class AppliedMoments {
   readonly replayedIndex: number;
   readonly #clock: Clock;
   #moments: RecordedMoment[] = [];
+  /** Moments that wait for the cluster's time, which is unknown just after a start or a pause. */
+  readonly #undated: Omit<RecordedMoment, "time">[] = [];
 
   constructor(clock: Clock, replayedIndex: number) {
     this.replayedIndex = replayedIndex;
@@ -32,11 +34,17 @@ export class AppliedMoments {
   /** Records what the node has applied by now. */
   recordApplied(node: BackedUpNode): void {
     const { appliedIndex } = node.status();
-    // The cluster's time follows a majority, so one wrong clock does not misdate the backup.
-    const time = node.isApplying && appliedIndex > this.lastIndex ? node.getClusterTime() : null;
-    if (time === null) return;
+    if (!node.isApplying || appliedIndex <= this.lastIndex) return;
+    const now = this.#clock.now();
     const revision = node.dependencies.stateMachine.revisions?.getCurrent() ?? null;
-    this.record({ index: appliedIndex, time: Math.ceil(time), revision });
+    if (this.#undated.length === maxMoments) this.#undated.pop();
+    if (appliedIndex > (this.#undated.at(-1)?.index ?? 0))
+      this.#undated.push({ index: appliedIndex, revision, recordedAt: now });
+    // The cluster's time follows a majority, so one wrong clock does not misdate the backup.
+    const time = node.getClusterTime();
+    if (time === null) return;
+    for (const one of this.#undated.splice(0))
+      this.record({ ...one, time: Math.ceil(time - (now - one.recordedAt)) });
   }
 
   record({ index, time, revision }: Moment): void {

@@ -163,3 +163,13 @@ it("does not replace a deleted object with the one that a copy failed to add", a
   for (const options of [{}, { revision }])
     await expect(cluster.replay(options)).rejects.toThrow("the log is missing");
 });
+
+it("dates a write that a restarted node applies before it knows the cluster's time", async () => {
+  const cluster = await start({}, { size: 1 });
+  await cluster.restart(1);
+  await cluster.world.runFor(200);
+  await cluster.run(keyValueClient(await cluster.elect()).put("early", Buffer.from("write")));
+  const time = cluster.now() + 150;
+  await cluster.world.runFor(15_000);
+  expect((await cluster.replay({ time })).rows.get("early")).toBe("write");
+});
