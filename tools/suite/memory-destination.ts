@@ -56,3 +56,24 @@ export class MemoryDestination implements BackupDestination {
 
 /** Depends only on the bytes, as an ETag does. */
 const getVersion = (bytes: Uint8Array): string => `${bytes.length}-${crc32(bytes)}`;
+
+/** Returns a view that passes each request to `send`, which may delay or fail it. */
+export function sendThrough(
+  stored: BackupDestination,
+  send: <Result>(request: () => Promise<Result>) => Promise<Result>,
+): BackupDestination {
+  return {
+    put: (name, bytes) => send(() => stored.put(name, bytes)),
+    get: (name) => send(() => stored.get(name)),
+    delete: (name) => send(() => stored.delete(name)),
+    getHead: () => send(() => stored.getHead()),
+    putHead: (bytes, version) => send(() => stored.putHead(bytes, version)),
+    async *list(folder, after) {
+      yield* await send(async () => {
+        const entries = [];
+        for await (const entry of stored.list(folder, after)) entries.push(entry);
+        return entries;
+      });
+    },
+  };
+}

@@ -26,6 +26,7 @@ const testsWithoutQuic = [
 /** The tests that generate many more cases if `OCTOPII_TEST_LONG` is set. */
 const longTests = [
   "packages/core/test/storage/disk-errors.slow.test.ts",
+  "packages/extensions/backup/test/operators",
   "packages/extensions/etcd/test/simulation",
   "packages/extensions/store/test/open/sequences",
   "packages/raft/test/fuzz",

@@ -1,4 +1,5 @@
 import type { Mutant } from "../mutant.js";
+import { backupMutants } from "./backup.js";
 import { coreMutants } from "./core.js";
 import { coreRecoveryMutants } from "./core-recovery.js";
 import { raftElectionsMutants } from "./raft-elections.js";
@@ -28,4 +29,5 @@ export const mutants: readonly Mutant[] = [
   ...rpcMutants,
   ...shippingLaneMutants,
   ...storeMutants,
+  ...backupMutants,
 ];

@@ -17,7 +17,7 @@ import type {
   SeededRandom,
   SimulatedProcess,
 } from "../../../packages/testkit/testing/src/index.js";
-import { MemoryDestination } from "../../suite/memory-destination.js";
+import { MemoryDestination, sendThrough } from "../../suite/memory-destination.js";
 
 const meanStepMs = 700;
 const pollMs = 200;
@@ -79,23 +79,7 @@ class BackupTask implements SideTask {
   getOptions(process: SimulatedProcess): Pick<MemberSetup, "backup" | "tuning"> {
     // Every node draws the same values.
     const random = this.#random.fork("options");
-    const stored = this.#stored;
-    const send = <Result>(operation: () => Promise<Result>) => this.#send(process, operation);
-    const destination = {
-      put: (name: string, bytes: Uint8Array) => send(() => stored.put(name, bytes)),
-      get: (name: string) => send(() => stored.get(name)),
-      delete: (name: string) => send(() => stored.delete(name)),
-      getHead: () => send(() => stored.getHead()),
-      putHead: (bytes: Uint8Array, version: string | null) =>
-        send(() => stored.putHead(bytes, version)),
-      async *list(folder: string, after?: string) {
-        yield* await send(async () => {
-          const names = [];
-          for await (const name of stored.list(folder, after)) names.push(name);
-          return names;
-        });
-      },
-    };
+    const destination = sendThrough(this.#stored, (request) => this.#send(process, request));
     return {
       backup: { destination, maxLagMs: 200, retentionMs: random.pick([1_000, 3_000, week]) },
       tuning: { logRetentionMs: random.pick([1_000, 3_000, week]) },

@@ -1,0 +1,109 @@
+import { isCoreError } from "@octopii/core";
+import type { SimulatedProcess } from "@octopii/testing";
+import { expect } from "vitest";
+import { MemoryDestination } from "../../../../../tools/suite/memory-destination.js";
+import { type BackupHead, decodeHead } from "../../src/backup-head.js";
+import { type BackupDestination, type ReplayOptions, replayBackup } from "../../src/index.js";
+import { createJournal, type Site } from "./site.js";
+
+export const retentionMs = 30_000;
+/** A node notes the time of its writes every 100 ms, and estimates the cluster's time. */
+const precisionMs = 250;
+
+type Target = Pick<ReplayOptions, "history" | "revision" | "time">;
+
+const cutAtRevision = (state: string, revision: number): string =>
+  state.replace(/\d+@(\d+) /g, (write, index) => (Number(index) <= revision ? write : ""));
+
+/** Watches who writes to a destination, and compares restores with what the owners had. */
+export class BackupChecker {
+  readonly stored = new MemoryDestination();
+  /** The clusters that have written the head, by history. */
+  readonly owners = new Map<number, Set<Site>>();
+  /** The last write of the head, even if an operator has deleted it since. */
+  last: { head: BackupHead; site: Site; key: string | undefined } | undefined;
+  /** Restores that have succeeded, and must succeed again until the retention ends. */
+  #promises: { history: number; revision: number; until: number }[] = [];
+  /** False once the clock of a single node was wrong, because it has no other source of time. */
+  areTimesRight = true;
+  #deletions = 0;
+  readonly #host: SimulatedProcess;
+  #files = 0;
+
+  constructor(host: SimulatedProcess) {
+    this.#host = host;
+  }
+
+  get hasDeletions(): boolean {
+    return this.#deletions > 0;
+  }
+
+  /** An operator has deleted an object, which any earlier restore may have needed. */
+  noteDeletion(): void {
+    this.#deletions += 1;
+    this.#promises = [];
+  }
+
+  /** Checks a head that `site` has stored. `wasEmpty` describes the destination before it. */
+  checkHead(site: Site, key: string | undefined, bytes: Uint8Array, wasEmpty: boolean): void {
+    const head = decodeHead(bytes);
+    const { last } = this;
+    if (last?.head.history === head.history) {
+      expect([0, head.clusterId], `${site.name} continues the history`).toContain(
+        last.head.clusterId,
+      );
+      if (last.head.last !== 0) expect(key, "the key of a history").toBe(last.key);
+    } else if (!wasEmpty && !(site.backup.restoreIfEmpty && last?.head.lease))
+      expect(site.claims--, `${site.name} takes over without a command`).toBeGreaterThan(0);
+    this.owners.set(head.history, (this.owners.get(head.history) ?? new Set<Site>()).add(site));
+    this.last = { head, site, key };
+  }
+
+  /** Restores and checks a state. Resolves to the error if the backup refuses. */
+  async restore(destination: BackupDestination, target: Target) {
+    const { machine, getState } = createJournal();
+    const path = `/restored-${this.#files++}`;
+    const options = { ...target, createStateMachine: () => machine };
+    const deletions = this.stored.objects.has("head") ? this.#deletions : null;
+    const info = await replayBackup({ destination }, path, options, this.#host).catch((error) => {
+      if (isCoreError(error)) return error;
+      throw error;
+    });
+    if (info instanceof Error) return info;
+    const { history, revision } = info;
+    const state = getState();
+    const label = `a restore of ${JSON.stringify(target)} reports ${JSON.stringify(info)}`;
+    expect({ history, revision, time: target.time }, label).toMatchObject(target);
+    const all = [...(this.owners.get(history) ?? [])];
+    const owners = all.filter((site) => cutAtRevision(site.state, revision) === state);
+    expect(owners.length, `${label}, but no owner had the state ${state}`).toBeGreaterThan(0);
+    const writtenAt = Math.min(
+      ...owners.map(({ timeline }) => timeline.find((one) => one.state.startsWith(state))?.at ?? 0),
+    );
+    if (this.areTimesRight) {
+      const completeAt = target.time ?? (target.revision === undefined ? info.completeAt : 0);
+      const isComplete = (site: Site) =>
+        state.startsWith(site.getStateAt(completeAt - precisionMs));
+      expect(owners.some(isComplete), `${label}, but lacks an earlier write`).toBe(true);
+      for (const time of [info.createdAt, target.time ?? Infinity])
+        expect(writtenAt, `${label}, but has a later write`).toBeLessThan(time + precisionMs);
+    }
+    if (deletions === this.#deletions)
+      this.#promises.push({ history, revision, until: writtenAt + retentionMs });
+    return { ...info, state, path };
+  }
+
+  /** Repeats up to `count` earlier restores that are still within the retention. */
+  async checkRetention(count: number): Promise<void> {
+    const now = this.#host.clock.wallTime();
+    const destination = new MemoryDestination();
+    for (const [name, bytes] of this.stored.objects) destination.objects.set(name, bytes);
+    const due = this.#promises.filter(({ until }) => until > now);
+    this.#promises = due.slice(count);
+    for (const { history, revision } of due.slice(0, count)) {
+      const restored = await this.restore(destination, { history, revision });
+      if (restored instanceof Error)
+        expect.fail(`Revision ${revision} of history ${history} is lost: ${restored.message}`);
+    }
+  }
+}

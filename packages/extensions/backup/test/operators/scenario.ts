@@ -1,0 +1,300 @@
+import { sleep } from "@octopii/common";
+import { recoverCluster, restoreBackup } from "@octopii/core";
+import { createSimulation, type DiskImage, type SimulatedProcess } from "@octopii/testing";
+import { expect } from "vitest";
+import { MemoryDestination, sendThrough } from "../../../../../tools/suite/memory-destination.js";
+import type { BackupDestination } from "../../src/index.js";
+import { BackupChecker, retentionMs } from "./backup-checker.js";
+import { Site } from "./site.js";
+
+const stepCount = 40;
+const maxRunningSites = 3;
+/** Longer than a request's retries, a lease and the delay of an alarm together. */
+const settleMs = 60_000;
+
+const ignore = (): void => undefined;
+
+/** One seed: clusters share a destination, while an operator acts at random and requests fail. */
+export class Scenario {
+  /** What the operator did, to explain a failure. */
+  readonly steps: string[] = [];
+  readonly #world;
+  readonly #random;
+  readonly #operator: SimulatedProcess;
+  readonly #checker: BackupChecker;
+  readonly #volumes: { site: Site; timeline: Site["timeline"]; images: DiskImage[] }[] = [];
+  #sites: Site[] = [];
+  #count = 0;
+  /** Of 100 requests, how many are slow or fail. */
+  #faultRate: number;
+  #violation: unknown;
+
+  constructor(seed: number) {
+    this.#world = createSimulation({ seed, transport: { idleTimeoutMs: 3_000 } });
+    this.#random = this.#world.random.fork("operator");
+    this.#operator = this.#world.process("operator");
+    this.#checker = new BackupChecker(this.#operator);
+    this.#faultRate = this.#random.pick([0, 5, 25]);
+  }
+
+  async run(): Promise<void> {
+    const random = this.#random;
+    const first = this.#addSite(random.pick([[1], [1], [1, 2, 3]]));
+    if (first.ids.length === 1) first.backup = { restoreIfEmpty: random.chance(1, 3) };
+    this.#startAll(first);
+    await this.#work(random.pick([0, 3_000, 3_000]));
+    // Each seed has only some kinds of action, so that those occur often.
+    const actions = Object.entries(this.#actions).filter(() => random.chance(1, 2));
+    for (let step = 0; step < stepCount; step++) {
+      await this.#work(random.pick([50, 500, 2_000, 6_000]));
+      const site = random.pick(this.#sites);
+      if (actions.length > 0 && random.chance(2, 3)) {
+        const [name, act] = random.pick(actions);
+        this.steps.push(`${Math.round(this.#world.now())} ms, ${site.name}: ${name}`);
+        await act(site, random.pick(site.ids));
+      }
+      const owner = this.#checker.last?.site;
+      if (owner && !this.#sites.includes(owner) && random.chance(1, 4)) await this.#repair();
+      if (random.chance(1, 2)) void this.#restoreAny().catch(this.#violate);
+      await this.#await(this.#checker.checkRetention(2));
+    }
+    await this.#checkLiveness();
+  }
+
+  readonly #actions: Record<string, (site: Site, id: number) => unknown> = {
+    "cut the power": (site, id) => site.start(id),
+    "close a node": (site, id) => void site.nodes.get(id)?.close().catch(ignore),
+    "start the stopped nodes": (site) => this.#startAll(site),
+    "pause a node": (site, id) => {
+      const process = site.getProcess(id);
+      process.pause();
+      void this.#sleep(this.#random.pick([1_000, 8_000, 40_000])).then(() => process.resume());
+    },
+    "isolate the leader": (site, id) => {
+      const fault = this.#world.network.isolate(site.getProcess(site.leader?.id ?? id).name);
+      void this.#sleep(15_000).then(() => fault.heal());
+    },
+    "compact the log": (site, id) => void site.nodes.get(id)?.snapshot().catch(ignore),
+    "start a copy of the volumes": (site) => {
+      const images = site.ids.map((id) => site.getProcess(id).disk.durableImage());
+      this.#volumes.push({ site, timeline: [...site.timeline], images });
+      const volume = this.#random.pick(this.#volumes.slice(-2));
+      const copy = this.#addSite(volume.site.ids, volume.images);
+      copy.timeline = [...volume.timeline];
+      copy.backup = volume.site.backup;
+      this.#startAll(copy);
+    },
+    "restore into a second cluster": () => this.#startRestored(this.#restoreAny()),
+    "start empty": (site) => {
+      const empty = this.#addSite([1]);
+      empty.backup = site.backup;
+      this.#startAll(empty);
+    },
+    "lose a disk": (site) => {
+      if (site.ids.length === 1) {
+        this.#retire(site);
+        this.#actions["start empty"]?.(site, 1);
+        return;
+      }
+      // Always the same member, so that a majority keeps its data.
+      site.crash(3);
+      site.getProcess(3).disk.restore(new Map());
+      site.start(3);
+    },
+    recover: async (old, id) => {
+      const site = this.#addSite([id], [old.getProcess(id).disk.durableImage()]);
+      if (this.#random.chance(1, 2)) this.#retire(old);
+      await this.#await(recoverCluster(site.getOptions(id), site.getProcess(id)).catch(ignore));
+      this.#startAll(site);
+    },
+    "change the key": (site, id) => {
+      const key = this.#random.pick([undefined, "age1a", "age1b"]);
+      site.backup = { ...site.backup, publicKey: key, privateKey: key };
+      site.start(id);
+    },
+    "change a clock": (site) => {
+      this.#checker.areTimesRight &&= site.ids.length > 1;
+      const days = this.#random.pick([-400, -0.001, 0.001, 400]);
+      site.getProcess(site.ids[0] as number).stepWallClock(days * 86_400_000);
+    },
+    "start without the share": (site, id) => {
+      site.isUnmounted = true;
+      site.start(id);
+      site.isUnmounted = false;
+    },
+    "delete an object": () => {
+      const { objects } = this.#checker.stored;
+      const name = this.#random.pick([
+        "head",
+        ...[...objects.keys()].slice(-this.#random.pick([4, 100])),
+      ]);
+      this.steps.push(`deleted ${name}`);
+      objects.delete(name);
+      this.#checker.noteDeletion();
+    },
+    claim: (site) => void this.#claim(site)?.catch(ignore),
+    "fail all requests": () => {
+      const rate = this.#faultRate;
+      if (rate === 100) return;
+      this.#faultRate = 100;
+      void this.#sleep(20_000).then(() => (this.#faultRate &&= rate));
+    },
+  };
+
+  /** Once faults stop, each cluster is backed up or has the alarm, and a claim always succeeds. */
+  async #checkLiveness(): Promise<void> {
+    this.steps.push(`${Math.round(this.#world.now())} ms: faults stop`);
+    this.#faultRate = 0;
+    await this.#work(settleMs / 2);
+    for (const site of this.#sites) for (const id of site.ids) site.start(id);
+    await this.#work(settleMs * 0.75);
+    const { last, hasDeletions } = this.#checker;
+    const mayContinue = !hasDeletions && last?.key === last?.site.backup.publicKey;
+    await this.#expectOwner(mayContinue ? last?.site : undefined);
+    const claimers = this.#sites.filter((site) => site.leader !== undefined);
+    if (claimers.length === 0) return;
+    const claimer = this.#random.pick(claimers);
+    this.steps.push(`${claimer.name} claims`);
+    await this.#await(this.#claim(claimer) as Promise<unknown>);
+    await this.#expectOwner(claimer);
+    await this.#await(this.#checker.checkRetention(10));
+  }
+
+  async #expectOwner(expected: Site | undefined): Promise<void> {
+    await this.#work(1_000);
+    await this.#await(this.#sleep(settleMs / 3));
+    const restored = await this.#await(this.#checker.restore(this.#checker.stored, {}));
+    for (const site of this.#sites) {
+      const alarms = site.leader?.status().alarms.filter(({ type }) => type.startsWith("backup"));
+      if (alarms === undefined) continue;
+      if (site === expected) expect(alarms, `the alarms of ${site.name}`).toEqual([]);
+      if (alarms.length > 0) continue;
+      expect(this.#checker.last?.site.name, "the only cluster without an alarm").toBe(site.name);
+      if (restored instanceof Error) throw restored;
+      expect(restored.state, `the backup of ${site.name}`).toBe(site.state);
+    }
+  }
+
+  async #startRestored(restoring: ReturnType<BackupChecker["restore"]>): Promise<void> {
+    const restored = await this.#await(restoring);
+    if (restored instanceof Error) return;
+    const file = this.#operator.disk.readCached(restored.path) as Uint8Array;
+    const site = this.#addSite([1], [new Map([["/file", file]])]);
+    await this.#await(restoreBackup("/file", site.getOptions(1), site.getProcess(1)));
+    this.#startAll(site);
+  }
+
+  /** Gives the destination an owner again, so that the rest of the run tests something. */
+  async #repair(): Promise<void> {
+    this.steps.push(`${Math.round(this.#world.now())} ms: repair`);
+    const site = this.#sites.findLast(({ leader }) => leader !== undefined);
+    if (site === undefined)
+      await this.#startRestored(this.#checker.restore(this.#checker.stored, {}));
+    else void this.#claim(site)?.catch(ignore);
+  }
+
+  #claim(site: Site): Promise<unknown> | undefined {
+    site.claims += 1;
+    return site.leader?.claimBackup();
+  }
+
+  #restoreAny() {
+    const random = this.#random;
+    const { owners, last } = this.#checker;
+    const history = owners.size > 1 && random.chance(1, 4) && random.pick([...owners.keys()]);
+    const target = random.pick([
+      {},
+      { time: Math.floor(this.#operator.clock.wallTime()) - random.below(retentionMs / 2) },
+      { revision: Math.max(1, (last?.head.writer.index ?? 0) - random.below(30)) },
+    ]);
+    const destination = this.#connect(this.#operator, this.#checker.stored);
+    return this.#checker.restore(destination, history ? { ...target, history } : target);
+  }
+
+  #addSite(ids: readonly number[], images: DiskImage[] = []): Site {
+    const site = new Site(this.#world, `site${this.#count++}`, ids, (process) => {
+      const stored = site.isUnmounted ? new MemoryDestination() : this.#watch(site);
+      const destination = this.#connect(process, stored);
+      return {
+        backup: { destination, retentionMs, maxLagMs: 1_000, ...site.backup },
+        trailingEntries: 0,
+        tuning: process.random.chance(1, 2) ? { maxCatchUpBytes: 0 } : {},
+      };
+    });
+    for (const [at, image] of images.entries())
+      site.getProcess(ids[at] as number).disk.restore(image);
+    if (this.#sites.length === maxRunningSites)
+      this.#retire(
+        this.#sites.find((one) => one.nodes.size === 0) ?? this.#random.pick(this.#sites),
+      );
+    this.#sites.push(site);
+    this.steps.push(`added ${site.name}`);
+    return site;
+  }
+
+  #retire(site: Site): void {
+    for (const id of site.ids) site.crash(id);
+    this.#sites = this.#sites.filter((one) => one !== site);
+  }
+
+  #startAll(site: Site): void {
+    for (const id of site.ids)
+      if ((site.nodes.get(id)?.status().role ?? "stopped") === "stopped") site.start(id);
+  }
+
+  /** Returns the shared destination, and shows the checker each head that the site stores. */
+  #watch(site: Site): BackupDestination {
+    const { stored } = this.#checker;
+    const { publicKey } = site.backup;
+    return {
+      ...sendThrough(stored, (request) => request()),
+      putHead: async (bytes, expected) => {
+        const wasEmpty = stored.objects.size === 0;
+        const version = await stored.putHead(bytes, expected);
+        try {
+          if (version !== null) this.#checker.checkHead(site, publicKey, bytes, wasEmpty);
+        } catch (error) {
+          this.#violate(error);
+        }
+        return version;
+      },
+    };
+  }
+
+  /** A request can take effect long after its process has seen it fail, or has died. */
+  #connect({ scheduler, random }: SimulatedProcess, stored: BackupDestination) {
+    return sendThrough(stored, async (request) => {
+      const faults = ["slow", "failed", "late", "lost response"] as const;
+      const fault = random.chance(this.#faultRate, 100) ? random.pick(faults) : null;
+      const delayMs = random.exponential(fault === "slow" || fault === "late" ? 1_500 : 10);
+      const response = fault === "failed" ? null : this.#sleep(delayMs).then(request);
+      if (fault !== "late") await response;
+      await sleep(scheduler, 5);
+      if (response === null || (fault ?? "slow") !== "slow") throw new Error("503 Slow Down");
+      return response;
+    });
+  }
+
+  /** Lets time pass, while clients write to every cluster unless it is a quiet period. */
+  async #work(durationMs: number): Promise<void> {
+    const isQuiet = durationMs > 1_000 && this.#random.chance(1, 4);
+    for (let left = durationMs; left > 0; left -= 500) {
+      for (const { leader } of isQuiet ? [] : this.#sites)
+        for (let count = this.#random.pick([0, 1, 1, 5]); count > 0; count--)
+          void leader?.propose(Buffer.from(`${this.#count++}`)).catch(ignore);
+      await this.#await(this.#sleep(Math.min(left, 500)));
+    }
+  }
+
+  async #await<Result>(promise: Promise<Result>): Promise<Result> {
+    const result = await this.#world.runUntilSettled(promise, { withinMs: 10 * settleMs });
+    if (this.#violation !== undefined) throw this.#violation;
+    return result;
+  }
+
+  #sleep = (ms: number): Promise<void> => sleep(this.#world.scheduler(), ms);
+
+  #violate = (error: unknown): void => {
+    this.#violation ??= error;
+  };
+}
