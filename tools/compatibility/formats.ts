@@ -6,13 +6,19 @@ import { memberMessages } from "./formats/member-messages.js";
 import { partialFile } from "./formats/partial-file.js";
 import { raftMessages } from "./formats/raft-messages.js";
 import { raftServer } from "./formats/raft-server.js";
-import { lmdbDirectory, storeBackup, storeDirectory } from "./formats/store-directories.js";
+import {
+  continuousBackup,
+  lmdbDirectory,
+  storeBackup,
+  storeDirectory,
+} from "./formats/store-directories.js";
 import { transportFrames } from "./formats/transport-frames.js";
 import { wal } from "./formats/wal.js";
 
 /** All formats, by the name of their fixture directory. */
 export const formats: Readonly<Record<string, Format>> = {
   certificates,
+  "continuous-backup": continuousBackup,
   "core-client": coreClient,
   "core-directories": coreDirectories,
   "lane-transfer": laneTransfer,

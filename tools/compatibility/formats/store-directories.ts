@@ -18,7 +18,14 @@ import {
   type SimulatedProcess,
   type World,
 } from "../../../packages/testkit/testing/src/index.js";
-import { type Files, type Format, readFiles, writeFiles } from "../fixture.js";
+import {
+  type Files,
+  type Format,
+  packMessages,
+  readFiles,
+  unpackMessages,
+  writeFiles,
+} from "../fixture.js";
 import { defineLedger, richValue, rowKeys } from "../ledger.js";
 import {
   copyDisk,
@@ -36,10 +43,14 @@ const options = getNodeOptions(1, 1);
 const payment = { name: "ada", amount: 5 };
 const idleLedger = defineLedger(async () => undefined);
 
-async function start(process: SimulatedProcess, definition: typeof idleLedger): Promise<Ledger> {
+async function start(
+  process: SimulatedProcess,
+  definition: typeof idleLedger,
+  more: object = {},
+): Promise<Ledger> {
   const node = createStoreNode(
     definition,
-    { ...options, timers: { maxAttempts: 1 }, recordStacks: false },
+    { ...options, ...more, timers: { maxAttempts: 1 }, recordStacks: false },
     { ...getDependencies(process), logger: noopLogger },
   );
   await node.start();
@@ -149,6 +160,27 @@ export const storeBackup: Format = {
       await restoreNode(idleLedger, "/ledger.backup", options, getSystem(process));
       await verifyStore(world, process);
     }),
+};
+
+const withLease = { backup: { destination: "/backup", restoreIfEmpty: true } };
+
+/** A destination with a snapshot and a log. It is packed, because its names are long for a path. */
+export const continuousBackup: Format = {
+  record: () =>
+    simulate(async (world) => {
+      const process = spawn(world, 1);
+      await process.fileSystem.makeDirectory("/backup");
+      const node = await start(process, idleLedger, withLease);
+      await sleep(world, 10_000);
+      await writeRows(node);
+      await node.close();
+      const files = [...copyDisk(process)].filter(([path]) => path.startsWith("backup/"));
+      return packMessages(new Map(files));
+    }),
+  verify: (files) =>
+    simulate(async (world) =>
+      verifyRows(await start(spawn(world, 1, unpackMessages(files)), idleLedger, withLease)),
+    ),
 };
 
 /** LMDB needs a real directory. Returns the files that the node leaves in it. */
