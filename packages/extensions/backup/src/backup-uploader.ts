@@ -50,7 +50,12 @@ type Barrier = Pick<BackupMoment, "index" | "time">;
 type SnapshotState =
   | { readonly name: "none" | "lost" }
   /** A retry reuses it, so that a broken destination does not cause a snapshot each time. */
-  | { readonly name: "taken"; readonly index: number; readonly id: number }
+  | {
+      readonly name: "taken";
+      readonly index: number;
+      readonly id: number;
+      readonly stored: Map<string, number>;
+    }
   | { readonly name: "uploaded"; readonly history: number; readonly parts: SnapshotParts };
 
 /** Writes to the destination during one term of this node's leadership. */
@@ -334,13 +339,24 @@ export class BackupUploader {
       node.expectMajorityState();
       // An older snapshot would look like the newest state until the log has followed.
       const index = choice === "take" ? await node.takeSnapshot(this.#signal) : 0;
-      this.#snapshot = { name: "taken", index, id: createId(node.dependencies.random) };
+      this.#snapshot = {
+        name: "taken",
+        index,
+        id: createId(node.dependencies.random),
+        stored: new Map(),
+      };
     }
     const index = Math.max(this.#snapshot.index, node.status().snapshotIndex);
     this.#moments.recordApplied(node);
     if (index > this.#moments.lastIndex) return;
     const moment = { ...this.#moments.describe(index), id: this.#snapshot.id };
-    const parts = await uploadParts(node, this.#getObjects(head), moment, this.#signal);
+    const parts = await uploadParts(
+      node,
+      this.#getObjects(head),
+      moment,
+      this.#snapshot.stored,
+      this.#signal,
+    );
     this.#snapshot = { name: "uploaded", history: head.history, parts };
   }
 

@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import { ChunkReader } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
 import type { Entry } from "@octopii/raft";
@@ -31,11 +32,15 @@ export async function readObjectEntries(
   return entries;
 }
 
-/** Uploads the node's snapshot at `moment`, cut into parts. */
+/**
+ * Uploads the node's snapshot at `moment`, cut into parts.
+ * @param stored - The CRC-32 of each part that an earlier attempt has stored, by name.
+ */
 export async function uploadParts(
   node: BackedUpNode,
   objects: HistoryObjects,
   moment: BackupMoment & { readonly id: number },
+  stored: Map<string, number>,
   signal: AbortSignal,
 ): Promise<SnapshotParts> {
   const { info, chunks } = await node.openSnapshot(moment);
@@ -46,7 +51,13 @@ export async function uploadParts(
       const bytes = await reader.expect(Math.min(partBytes, info.bytes - at));
       // The file is open now, so a newer snapshot cannot remove it during the wait.
       isConfirmed ??= await node.waitForConfirmation(moment.index, signal);
-      await objects.destination.put(objects.getPartName(moment, at / partBytes), bytes);
+      const name = objects.getPartName(moment, at / partBytes);
+      const checksum = crc32(bytes);
+      if (stored.get(name) === checksum) continue;
+      // An upload that fails may still have replaced the part.
+      stored.delete(name);
+      await objects.destination.put(name, bytes);
+      stored.set(name, checksum);
     }
     // The stream reports a damaged snapshot at its end.
     await reader.read(1);

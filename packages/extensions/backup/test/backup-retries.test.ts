@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
+import { partBytes } from "../src/backup-objects.js";
 import { readBackups } from "./support/backups.js";
 
 describe.each([
@@ -46,4 +47,23 @@ describe.each([
     expect(destination.find("/snapshots/")).toHaveLength(1);
     expect((await replay()).rows).toEqual(acknowledged);
   });
+});
+
+it("continues a snapshot at the part that failed, even after a long outage", async () => {
+  const destination = new MemoryDestination();
+  destination.before = (_, name) => {
+    if (name.includes("/parts/") && name.endsWith("1")) throw new Error("503 Slow Down");
+  };
+  // Padding makes a snapshot of two parts without a large log.
+  const createPadded = () => ({ ...keyValueStore(), snapshot: () => [new Uint8Array(partBytes)] });
+  const options = { tickMs: 100, backup: { destination } };
+  const cluster = withWrites(createCluster(createPadded, { size: 1, options }));
+  await cluster.start();
+  await cluster.write(1);
+  await cluster.run(cluster.leader().snapshot());
+  await cluster.world.runFor(30_000);
+  destination.before = () => undefined;
+  await cluster.world.runUntil(() => destination.find("/parts/").length > 1);
+  const parts = destination.puts.filter((name) => name.includes("/parts/"));
+  expect(parts).toEqual([...new Set(parts)]);
 });
