@@ -83,12 +83,6 @@ export const toBackupSource = (destination: string): BackupSource => ({
   privateKey: process.env.OCTOPII_BACKUP_PRIVATE_KEY?.trim() || undefined,
 });
 
-/** Throws if a moment is selected, for a command that does not read a continuous backup. */
-function rejectMoment({ at, atRevision, history }: MomentOptions, remedy: string): void {
-  if ((at ?? atRevision ?? history) !== undefined)
-    throw usageError(`--at, --at-revision and --history need a continuous backup. ${remedy}`);
-}
-
 /** Describes what a replay has reached, for use inside a sentence. */
 function describeReplay({ history, revision, createdAt, completeAt }: ReplayInfo): string {
   const show = (time: number): string => new Date(time).toISOString();
@@ -107,45 +101,41 @@ export async function withBackupFile<Result>(
   run: (path: string, replayed?: ReplayInfo) => Promise<Result>,
 ): Promise<Result> {
   if (!isDestination(location)) {
-    rejectMoment(moment, `${location} is not one, so name its directory or bucket`);
+    if (hasMoment(moment) || moment.history !== undefined)
+      throw usageError(
+        `--at, --at-revision and --history need a continuous backup. ${location} is not one, so name its directory or bucket`,
+      );
     return run(location);
   }
-  const directory = mkdtempSync(join(tmpdir(), "octopii-replay-"));
-  const interruption = new Interruption("Reading the backup was interrupted.");
-  const { signal } = interruption;
   const progress = new ProgressLine(io);
-  try {
-    return await withTemporaryPath(directory, signal, async () => {
-      const path = join(directory, "backup");
-      const stateDirectory = join(directory, "state");
-      const { at: time, atRevision: revision, history, start, observe } = moment;
-      const createStateMachine = (name: string | null, snapshotBytes: number) =>
-        createReplayMachine({ name, snapshotBytes, observe }, io);
-      const options = {
-        createStateMachine,
-        time,
-        revision,
-        history,
-        start,
-        stateDirectory,
-        cache: moment.cache,
-        onProgress: (done: number, total: number) =>
-          progress.show(`Reading the backup: ${done} of ${total} objects`),
-        signal,
-      };
-      // The copy of a node's log is never encrypted, and its temporary path means nothing to users.
-      const source = moment.isFromNode
-        ? { destination: location, label: "the node's log" }
-        : toBackupSource(location);
-      const info = await replayBackup(source, path, options).finally(() => progress.clear());
-      rmSync(stateDirectory, { recursive: true, force: true });
-      for (const problem of info.problems) io.stderr.write(`Warning: ${problem}\n`);
-      io.stderr.write(`Read ${describeReplay(info)}.\n`);
-      return run(path, info);
-    });
-  } finally {
-    interruption.release();
-  }
+  return withScratchDirectory("replay", async (directory, signal) => {
+    const path = join(directory, "backup");
+    const stateDirectory = join(directory, "state");
+    const { at: time, atRevision: revision, history, start, observe } = moment;
+    const createStateMachine = (name: string | null, snapshotBytes: number) =>
+      createReplayMachine({ name, snapshotBytes, observe }, io);
+    const options = {
+      createStateMachine,
+      time,
+      revision,
+      history,
+      start,
+      stateDirectory,
+      cache: moment.cache,
+      onProgress: (done: number, total: number) =>
+        progress.show(`Reading the backup: ${done} of ${total} objects`),
+      signal,
+    };
+    // The copy of a node's log is never encrypted, and its temporary path means nothing to users.
+    const source = moment.isFromNode
+      ? { destination: location, label: "the node's log" }
+      : toBackupSource(location);
+    const info = await replayBackup(source, path, options).finally(() => progress.clear());
+    rmSync(stateDirectory, { recursive: true, force: true });
+    for (const problem of info.problems) io.stderr.write(`Warning: ${problem}\n`);
+    io.stderr.write(`Read ${describeReplay(info)}.\n`);
+    return run(path, info);
+  });
 }
 
 /**
@@ -166,18 +156,26 @@ export async function withPastSource<Result>(
     io.stderr.write(
       `${backup} is not a continuous backup, so the cluster's log is read instead.\n`,
     );
-  const directory = mkdtempSync(join(tmpdir(), "octopii-log-"));
-  const interruption = new Interruption("Reading the log was interrupted.");
+  return withScratchDirectory("log", async (directory, signal) => {
+    if (isContinuous) {
+      const cache = isReadOften ? createFileCache(directory) : undefined;
+      return run({ location: backup, options: { ...(history && { history }), cache } });
+    }
+    await withCluster(data, io, ({ client }) => downloadHistory(client, directory, { signal }));
+    return run({ location: directory, options: { isFromNode: true } });
+  });
+}
+
+/** Calls `run` with a temporary directory, which is also removed if the user interrupts. */
+async function withScratchDirectory<Result>(
+  name: string,
+  run: (directory: string, signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const directory = mkdtempSync(join(tmpdir(), `octopii-${name}-`));
+  const interruption = new Interruption("Reading the backup was interrupted.");
   const { signal } = interruption;
   try {
-    return await withTemporaryPath(directory, signal, async () => {
-      if (isContinuous) {
-        const cache = isReadOften ? createFileCache(directory) : undefined;
-        return run({ location: backup, options: { ...(history && { history }), cache } });
-      }
-      await withCluster(data, io, ({ client }) => downloadHistory(client, directory, { signal }));
-      return run({ location: directory, options: { isFromNode: true } });
-    });
+    return await withTemporaryPath(directory, signal, () => run(directory, signal));
   } finally {
     interruption.release();
   }

@@ -226,7 +226,7 @@ async function createFormatter(
     signal.throwIfAborted();
     layout.add(row);
   }
-  const origin = `CSV records neither types nor that the rows are from version ${header.version} of the store ${header.store}. For an exact copy, export JSON Lines.`;
+  const origin = `CSV has no end mark, so an import cannot detect a truncated file. It records neither types nor that the rows are from version ${header.version} of the store ${header.store}. For an exact copy, export JSON Lines.`;
   return {
     head: layout.formatHead(),
     formatRow: (row) => layout.formatRow(row),
