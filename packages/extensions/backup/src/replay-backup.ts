@@ -12,8 +12,7 @@ import {
   withMethods,
 } from "@octopii/common";
 import { type BackupInfo, CoreError, isCoreError, type StateMachine } from "@octopii/core";
-import type { StorageDependencies } from "@octopii/core/embedding";
-import { type BackupMoment, writeFile } from "@octopii/core/embedding";
+import { type BackupMoment, type StorageDependencies, writeFile } from "@octopii/core/embedding";
 import { listHistories, readHead, type SnapshotObject } from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
 import { DestinationError } from "./limit-operations.js";
@@ -115,7 +114,7 @@ export async function replayBackup(
       options.signal?.throwIfAborted();
       throw isCoreError(cause) ? cause : unreadableError(source, cause);
     });
-    const { chain, histories } = selected;
+    const { chain, ...described } = selected;
     const download = (name: string) => downloadOnce(name, destination, options.cache);
     replay = new Replay(chain, { ...options, stateDirectory, download });
     const bases = findBases(source, selected, target, options.start);
@@ -130,10 +129,8 @@ export async function replayBackup(
     const { size: bytes } = await dependencies.fileSystem.stat(path);
     return {
       ...info,
+      ...described,
       bytes,
-      history: selected.history,
-      histories,
-      completeAt: selected.completeAt,
       revision: reached.revision,
       startRevision: replay.startRevision,
       problems: [...selected.problems, ...problems],
@@ -204,12 +201,10 @@ async function selectHistory(
   const chosen = history === undefined ? all.at(-1) : all.find((one) => one.history === history);
   if (chosen === undefined)
     throw invalidError(source, 'it has no such backup. See "octopii backup list".');
-  // Each claim records the end of the history that it replaced, so the others have ended.
-  const open = all.filter(({ last }) => last === null).map((one) => one.history);
-  if (history === undefined && chosen.last === null && open.length > 1)
+  if (history === undefined && chosen.last === null)
     throw invalidError(
       source,
-      `its head is missing, and any of the histories ${open.join(", ")} may be the current one. Compare them with "octopii backup list", and select one with --history.`,
+      `its head is missing, so nothing shows where it ends. Look at the histories ${histories.join(", ")} with "octopii backup list", and select one with --history.`,
     );
   const problems =
     chosen.last === null

@@ -85,22 +85,23 @@ export class Replay {
     const hasOwnTime = target.time < Infinity && this.#machine?.revisions !== undefined;
     const isStepwise = target.revision < Infinity || hasOwnTime;
     const readLog = this.#openLog(log);
-    let isStopped = false;
-    for (let at = 0; at < log.length && !isStopped; at++) {
+    let next: TimedEntry | undefined;
+    for (let at = 0; at < log.length && next === undefined; at++) {
       const entries = await readLog(at, this.#replica.index + 1).catch((error: unknown) =>
         // Damage after the target is harmless. A failed request must not change the result.
         this.failure === undefined && this.#hasReached(target) ? null : Promise.reject(error),
       );
       if (entries === null) break;
       const batches = isStepwise ? entries.map((entry) => [entry]) : [entries];
-      for (const batch of batches) isStopped ||= await this.#apply(batch, target);
+      for (const batch of batches) next ??= await this.#apply(batch, target);
       await this.#flush();
       report(partCount + at + 1);
     }
     const { halt } = this.#replica;
     if (halt !== null)
       throw new Error(`the state machine cannot apply entry ${halt.index}: ${halt.reason}`);
-    if (isStopped || this.#hasReached(target)) return true;
+    if (target.time < Infinity) this.#expectTrueTime(target.time, next);
+    if (next !== undefined || this.#hasReached(target)) return true;
     const { index } = this.#replica;
     if (index < this.#chain.endIndex) throw new Error(`the log is missing after entry ${index}`);
     return false;
@@ -125,17 +126,26 @@ export class Replay {
     throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { oldest } });
   }
 
-  /** Throws if the first entry that is dated after the target may really be older than that. */
-  #expectTrueTime(entry: TimedEntry): void {
-    const limit = this.#getTime(entry) - maxSkewMs;
-    const isEarlier = ({ index, time }: LogObject): boolean =>
-      index >= entry.index && time !== unknownTime && time < limit;
-    const isLost = entry.isTimeLate === true && this.#machine?.revisions === undefined;
-    if (!isLost && !this.#chain.log.some(isEarlier)) return;
-    const problem = isLost
-      ? `a restart has lost the time of entry ${entry.index}`
-      : `the cluster's clock was wrong around entry ${entry.index}, which is dated after later ones`;
-    const message = `Cannot select a moment by this time: ${problem}. Select a revision instead.`;
+  /**
+   * Throws if the writes on either side of `time` may really be on its other side. When two times
+   * are out of order, nothing shows which of them is wrong, so neither is trusted.
+   * @param next - The first entry that was left out.
+   */
+  #expectTrueTime(time: number, next: TimedEntry | undefined): void {
+    const log = this.#chain.log.filter((one) => one.time !== unknownTime);
+    const last = log.findLast((one) => one.time <= time);
+    const isLastEarly =
+      last && log.some((one) => one.index < last.index && one.time > last.time + maxSkewMs);
+    const nextTime = next ? this.#getTime(next) : 0;
+    const isLater = next !== undefined && nextTime > time;
+    const isNextLate =
+      isLater && log.some((one) => one.index >= next.index && one.time < nextTime - maxSkewMs);
+    const isLost = isLater && next.isTimeLate && this.#machine?.revisions === undefined;
+    if (!isLastEarly && !isNextLate && !isLost) return;
+    const problem = isLost ? "a restart has lost the next write's time" : "the clock was wrong";
+    const { revision } = this.moment as BackupMoment;
+    const rival = last && last.revision > revision ? `, and last after ${last.revision}` : "";
+    const message = `Cannot select a moment by this time, because ${problem}. The log first passes it after revision ${revision}${rival}. Select a revision instead.`;
     throw new CoreError("OCTOPII_CORE_BACKUP_INVALID", message);
   }
 
@@ -183,23 +193,20 @@ export class Replay {
     });
   }
 
-  /** Applies the entries up to the target, and returns whether any write was left out. */
-  async #apply(entries: readonly TimedEntry[], target: ReplayTarget): Promise<boolean> {
+  /** Applies the entries up to the target, and returns the first that was not applied in full. */
+  async #apply(entries: TimedEntry[], target: ReplayTarget): Promise<TimedEntry | undefined> {
     const selected: TimedEntry[] = [];
-    let isStopped = false;
-    for (const entry of entries) {
+    const next = entries.find((entry) => {
       const isLater = target.time < Infinity && this.#getTime(entry) > target.time;
       const data = isLater ? null : this.#replica.truncate(entry, target.revision);
       if (data !== null) selected.push({ ...entry, data });
-      isStopped = data !== entry.data;
-      if (isLater) this.#expectTrueTime(entry);
-      if (isStopped) break;
-    }
+      return data !== entry.data;
+    });
     const last = selected.at(-1);
-    if (last === undefined) return isStopped;
+    if (last === undefined) return next;
     await this.#replica.apply(selected);
     if (this.#replica.halt === null) this.#recordMoment(last.time);
-    return isStopped;
+    return next;
   }
 
   #recordMoment(recorded: number): void {

@@ -57,10 +57,14 @@ describe("a restore", () => {
   it("follows the links if the head is missing, but vouches for no later time", async () => {
     const { destination, replay, crash } = await startWithObjects(2);
     crash(1);
-    const { rows, createdAt } = await replay();
+    const { rows, createdAt, history } = await replay();
     destination.objects.delete("head");
-    expect(await replay()).toMatchObject({ rows, problems: [expect.stringContaining("head")] });
-    await expect(replay({ time: createdAt + 1 })).rejects.toMatchObject(
+    await expect(replay()).rejects.toMatchObject(failure("INVALID", "--history"));
+    expect(await replay({ history })).toMatchObject({
+      rows,
+      problems: [expect.stringContaining("head")],
+    });
+    await expect(replay({ history, time: createdAt + 1 })).rejects.toMatchObject(
       failure("INVALID", "ends before"),
     );
   });
@@ -91,6 +95,21 @@ describe("a restore", () => {
     await expect(cluster.replay({ time })).rejects.toMatchObject(
       failure("INVALID", "clock was wrong"),
     );
+  });
+
+  it("does not include a later write that a wrong clock has dated back", async () => {
+    const { world, leaderProcess, write, replay, now } = await start({}, { size: 1 });
+    await write();
+    const time = now();
+    await world.runFor(10_000);
+    for (const ms of [-3_600_000, 3_600_000]) {
+      leaderProcess().stepWallClock(ms);
+      await write();
+    }
+    const end = now();
+    await write();
+    await expect(replay({ time })).rejects.toMatchObject(failure("INVALID", "clock was wrong"));
+    expect((await replay({ time: end })).rows.size).toBe((await replay()).rows.size - 1);
   });
 
   it.each(["/parts/", "/log/"])(
