@@ -9,8 +9,9 @@ const firstRetryDelayMs = 100;
 const maxRetries = 7;
 /** The errors of a file system that a retry does not cure. */
 const lastingCode = /^E(ACCES|PERM|ROFS|NOSPC|DQUOT|NOTDIR|ISDIR|NOTSUP)$/;
-/** One page of an S3 listing. */
-const maxListNames = 1_000;
+/** One page of an S3 listing. Later batches are larger, because each reads a directory in full. */
+const firstBatchNames = 1_000;
+const maxBatchNames = 32_000;
 /** A transfer reports its progress after this much, which takes 2 s at 1 Mbit/s. */
 const progressBytes = 256 * 1024;
 
@@ -52,18 +53,17 @@ export function limitOperations(
     delete: (name) => send((own) => destination.delete(name, own)),
     async *list(folder, after) {
       // Each batch is a new listing, so that a retry continues after the last name.
-      for (let last = after, isFull = true; isFull; ) {
-        const batch = await send(async (own, onProgress) => {
-          const names: string[] = [];
-          for await (const name of destination.list(folder, last, own)) {
-            if (own.aborted || names.push(name) === maxListNames) break;
+      for (let last = after, size = firstBatchNames; ; size = Math.min(2 * size, maxBatchNames)) {
+        const names: string[] = [];
+        await send(async (own, onProgress) => {
+          for await (const name of destination.list(folder, names.at(-1) ?? last, own)) {
+            if (own.aborted || names.push(name) === size) break;
             onProgress();
           }
-          return names;
         });
-        yield* batch;
-        last = batch.at(-1);
-        isFull = batch.length === maxListNames;
+        yield* names;
+        if (names.length < size) return;
+        last = names.at(-1);
       }
     },
     getHead,

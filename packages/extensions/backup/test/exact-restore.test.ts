@@ -1,5 +1,6 @@
 import { keyValueClient } from "@octopii/core";
 import { describe, expect, it } from "vitest";
+import { limitOperations } from "../src/limit-operations.js";
 import { readAhead } from "../src/read-ahead.js";
 import { start } from "./support/start-cluster.js";
 
@@ -191,4 +192,24 @@ it("dates a write that a restarted node applies before it knows the cluster's ti
   const time = cluster.now() + 150;
   await cluster.world.runFor(15_000);
   expect((await cluster.replay({ time })).rows.get("early")).toBe("write");
+});
+
+it("lists a week of objects with few listings", async () => {
+  const { world, run, destination } = await startWithObjects(0);
+  const names = Array.from({ length: 242_000 }, (_, at) => String(at));
+  let listings = 0;
+  destination.list = async function* (folder, after) {
+    if (folder !== "week") return;
+    listings++;
+    yield* names.slice(Number(after ?? -1) + 1);
+  };
+  const { scheduler } = world.process("reader");
+  const limited = limitOperations(destination, scheduler, new AbortController().signal);
+  const count = async (): Promise<number> => {
+    let matches = 0;
+    for await (const name of limited.list("week")) if (name === names[matches]) matches++;
+    return matches;
+  };
+  expect(await run(count())).toBe(names.length);
+  expect(listings).toBeLessThan(15);
 });
