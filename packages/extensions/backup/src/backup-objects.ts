@@ -38,6 +38,8 @@ export interface HistoryObject extends Omit<HistoryEnd, "last"> {
   readonly last: number | null;
   readonly sequence: number;
   readonly cluster: string;
+  /** The ID of the cluster that continues it; null unless the head names this history. */
+  readonly clusterId: number | null;
 }
 
 /** A snapshot whose parts have all been stored. */
@@ -64,13 +66,25 @@ export interface TimedEntry extends Entry {
 const join = (...numbers: number[]): string =>
   numbers.map((number) => String(number).padStart(16, "0")).join(".");
 
-type Numbers = [number, number, number, number, number, number, number, number];
+/** The fields in the names of each folder, in order. */
+const historyFields = ["sequence", "history", "parent", "last", "index", "completeAt"] as const;
+const momentFields = ["index", "time", "revision"] as const;
+const snapshotFields = [
+  ...momentFields,
+  "bytes",
+  "ageMs",
+  "id",
+  "previous",
+  "isConfirmed",
+] as const;
+const logFields = [...momentFields, "firstIndex", "id", "previous"] as const;
 
 /** Returns null for a foreign name, such as that of a temporary file. */
-function split(name: string, count: number): Numbers | null {
-  const fields = name.split(".");
-  const isValid = fields.length === count && fields.every((field) => /^\d{16}$/.test(field));
-  return isValid ? (fields.map(Number) as Numbers) : null;
+function split<Field extends string>(name: string, fields: readonly Field[]) {
+  const values = name.split(".");
+  if (values.length !== fields.length || !values.every((one) => /^\d{16}$/.test(one))) return null;
+  const entries = fields.map((field, at) => [field, Number(values[at])]);
+  return Object.fromEntries(entries) as Record<Field, number>;
 }
 
 /** Returns null if the destination has no head. */
@@ -94,10 +108,10 @@ export async function listHistories(destination: BackupDestination): Promise<His
   const found: Pick<HistoryObject, "history" | "sequence" | "cluster">[] = [];
   for await (const name of destination.list("histories")) {
     const at = name.lastIndexOf(".");
-    const numbers = split(name.slice(0, at), 6);
+    const numbers = split(name.slice(0, at), historyFields);
     if (numbers === null) continue;
-    const [sequence, history, parent, last, index, completeAt] = numbers;
-    ends.set(parent, { history: parent, last, index, completeAt });
+    const { sequence, history, parent, ...end } = numbers;
+    ends.set(parent, { history: parent, ...end });
     const cluster = name.slice(at + 1).replace(/[^a-z\d-]/g, "?");
     // The record of a deleted history has the ID 0.
     if (history !== 0 && sequence < (head?.sequence ?? Infinity))
@@ -110,6 +124,7 @@ export async function listHistories(destination: BackupDestination): Promise<His
   }
   return found.map((one) => ({
     ...one,
+    clusterId: one.history === head?.history ? head.clusterId : null,
     last: null,
     index: 0,
     completeAt: 0,
@@ -133,8 +148,7 @@ export class HistoryNames {
   }
 
   getSnapshotName(snapshot: SnapshotObject): string {
-    const { index, time, revision, bytes, ageMs, id, previous, isConfirmed } = snapshot;
-    const name = join(index, time, revision, bytes, ageMs, id, previous, Number(isConfirmed));
+    const name = join(...snapshotFields.map((field) => Number(snapshot[field])));
     return `${this.history}/snapshots/${name}`;
   }
 
@@ -147,8 +161,8 @@ export class HistoryNames {
     return Array.from({ length }, (_, number) => this.getPartName(snapshot, number));
   }
 
-  getLogName({ index, time, revision, firstIndex, id, previous }: LogObject): string {
-    return `${this.history}/log/${join(index, time, revision, firstIndex, id, previous)}`;
+  getLogName(object: LogObject): string {
+    return `${this.history}/log/${join(...logFields.map((field) => object[field]))}`;
   }
 }
 
@@ -166,38 +180,22 @@ export class HistoryObjects extends HistoryNames {
     this.#last = end.last;
   }
 
-  #list(): Promise<{ all: DataObject[]; linked: DataObject[] }> {
-    this.#listing ??= this.#listAll().then((all) => ({
-      all,
-      linked: selectLinked(all, this.#last),
-    }));
+  #list() {
+    this.#listing ??= this.#listAll();
     return this.#listing;
   }
 
-  async #listAll(): Promise<DataObject[]> {
+  async #listAll() {
     const objects: DataObject[] = [];
     for await (const name of this.destination.list(`${this.history}/snapshots`)) {
-      const numbers = split(name, 8);
-      if (numbers === null) continue;
-      const [index, time, revision, bytes, ageMs, id, previous, confirmed] = numbers;
-      objects.push({
-        index,
-        time,
-        revision,
-        bytes,
-        ageMs,
-        id,
-        previous,
-        isConfirmed: confirmed === 1,
-      });
+      const fields = split(name, snapshotFields);
+      if (fields !== null) objects.push({ ...fields, isConfirmed: fields.isConfirmed === 1 });
     }
     for await (const name of this.destination.list(`${this.history}/log`)) {
-      const numbers = split(name, 6);
-      if (numbers === null) continue;
-      const [index, time, revision, firstIndex, id, previous] = numbers;
-      objects.push({ index, time, revision, firstIndex, id, previous });
+      const fields = split(name, logFields);
+      if (fields !== null) objects.push(fields);
     }
-    return objects;
+    return { all: objects, linked: selectLinked(objects, this.#last) };
   }
 
   /** Returns the names of the objects in whose place the head has named another one. */

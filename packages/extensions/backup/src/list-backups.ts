@@ -1,7 +1,7 @@
 import { checkArgument, checkDependencies, getErrorMessage } from "@octopii/common";
 import { CoreError } from "@octopii/core";
 import type { BackupMoment, StorageDependencies } from "@octopii/core/embedding";
-import { type HistoryObject, HistoryObjects, listHistories, readHead } from "./backup-objects.js";
+import { type HistoryObject, HistoryObjects, listHistories } from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
 import { describeDestination, openDestination } from "./open-destination.js";
 import { aDestination } from "./options.js";
@@ -22,10 +22,8 @@ export async function listBackups(
   try {
     const destination = await openDestination(source, resolveStorageDependencies(provided));
     const histories: BackupHistory[] = [];
-    const head = (await readHead(destination))?.head;
     for (const one of await listHistories(destination)) {
-      const { history, cluster, completeAt } = one;
-      const clusterId = head?.history === history ? head.clusterId : null;
+      const { history, cluster, clusterId, completeAt } = one;
       const ranges = await listRanges(new HistoryObjects(destination, one));
       histories.push({ history, cluster, clusterId, completeAt, ranges });
     }

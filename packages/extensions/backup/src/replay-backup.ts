@@ -13,7 +13,7 @@ import {
 } from "@octopii/common";
 import { type BackupInfo, CoreError, isCoreError, type StateMachine } from "@octopii/core";
 import { type BackupMoment, type StorageDependencies, writeFile } from "@octopii/core/embedding";
-import { listHistories, readHead, type SnapshotObject } from "./backup-objects.js";
+import { listHistories, type SnapshotObject } from "./backup-objects.js";
 import { resolveStorageDependencies } from "./dependencies.js";
 import { DestinationError } from "./limit-operations.js";
 import { readChain, unreadableError } from "./list-backups.js";
@@ -195,7 +195,6 @@ async function selectHistory(
   destination: BackupDestination,
   { history }: ReplayOptions,
 ): Promise<Selection> {
-  const head = (await readHead(destination))?.head;
   const all = await listHistories(destination);
   const histories = all.map((one) => one.history);
   const chosen = history === undefined ? all.at(-1) : all.find((one) => one.history === history);
@@ -210,7 +209,7 @@ async function selectHistory(
     chosen.last === null
       ? [`The head of history ${chosen.history} is missing, so its last writes may be missing too.`]
       : [];
-  if (history === undefined && head?.last === 0 && head.history !== chosen.history)
+  if (history === undefined && chosen.clusterId === null)
     problems.push("The current history has no snapshot yet, so the one before it was read.");
   const chain = await readChain(destination, chosen);
   return { history: chosen.history, completeAt: chosen.completeAt, histories, chain, problems };

@@ -6,6 +6,7 @@ import { addClusterOptions, type ClusterCall, withCluster } from "../client/clus
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { type CommandContext, type Io, usageError } from "../command/command.js";
 import { Interruption } from "../command/interruption.js";
+import { showTime } from "../data/row-table.js";
 import { CliError } from "../errors.js";
 import { giveToDirectoryOwner } from "../files/ownership.js";
 import { ProgressLine } from "../lane/progress.js";
@@ -90,10 +91,9 @@ async function printHistories(destination: string, json: boolean, io: Io): Promi
     );
   if (json) return void io.stdout.write(`${JSON.stringify(histories)}\n`);
   const describe = ({ time, revision }: BackupMoment): string =>
-    `${new Date(time).toISOString()} (revision ${revision})`;
+    `${showTime(time)} (revision ${revision})`;
   for (const { history, cluster, completeAt, ranges } of histories) {
-    const end =
-      completeAt > 0 ? `complete until ${new Date(completeAt).toISOString()}` : "end unknown";
+    const end = completeAt > 0 ? `complete until ${showTime(completeAt)}` : "end unknown";
     io.stdout.write(`History ${history} of cluster ${cluster}, ${end}\n`);
     for (const { from, to } of ranges) io.stdout.write(`  ${describe(from)} to ${describe(to)}\n`);
   }
@@ -125,6 +125,5 @@ async function takeBackup(file: string, call: ClusterCall): Promise<void> {
 
 /** Describes a backup for use inside a sentence: "backup of cluster NAME from TIME (…)". */
 export function describeBackup({ cluster, createdAt, index, bytes }: BackupInfo): string {
-  const time = new Date(createdAt).toISOString();
-  return `backup of cluster ${cluster} from ${time} (entry ${index}, ${formatSize(bytes)})`;
+  return `backup of cluster ${cluster} from ${showTime(createdAt)} (entry ${index}, ${formatSize(bytes)})`;
 }

@@ -15,6 +15,7 @@ import { integerParser } from "../command/argument-parsers.js";
 import { type Io, usageError } from "../command/command.js";
 import { Interruption } from "../command/interruption.js";
 import { withTemporaryPath } from "../data/replace-file.js";
+import { showTime } from "../data/row-table.js";
 import { ProgressLine } from "../lane/progress.js";
 import { createReplayMachine } from "./create-replay-machine.js";
 
@@ -85,9 +86,8 @@ export const toBackupSource = (destination: string): BackupSource => ({
 
 /** Describes what a replay has reached, for use inside a sentence. */
 function describeReplay({ history, revision, createdAt, completeAt }: ReplayInfo): string {
-  const show = (time: number): string => new Date(time).toISOString();
-  const complete = completeAt > 0 ? `, which is complete until ${show(completeAt)}` : "";
-  return `revision ${revision}, written at ${show(createdAt)}, of history ${history}${complete}`;
+  const complete = completeAt > 0 ? `, which is complete until ${showTime(completeAt)}` : "";
+  return `revision ${revision}, written at ${showTime(createdAt)}, of history ${history}${complete}`;
 }
 
 /**
