@@ -74,7 +74,7 @@ export function decodeHead(bytes: Uint8Array): BackupHead {
   const [json = "", checksum] = new TextDecoder().decode(bytes).split("\n");
   if (checksum !== String(crc32(json)))
     throw new Error(
-      'its head is damaged. Delete "head" from the destination, and nothing else. A restore then works with a warning, and a running cluster needs "octopii backup claim"',
+      'its head is damaged. Delete "head" from the destination, and nothing else. A restore then needs --history, and a running cluster needs "octopii backup claim"',
     );
   const { format, ...head } = JSON.parse(json) as BackupHead & { format: number };
   if (format !== headFormat)
