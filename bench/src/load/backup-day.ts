@@ -1,8 +1,7 @@
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { createServer, type Server } from "node:http";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { listBackups } from "@octopii/backup";
 import { createStoreNode, defineStore, startNode, table } from "@octopii/store";
@@ -62,8 +61,7 @@ async function writeBackup(destination: MemoryDestination): Promise<number> {
 /** Answers `GetObject` and `ListObjectsV2` for one bucket, each after a delay. */
 function serveBucket({ objects }: MemoryDestination): Server {
   const keys = [...objects.keys()].sort();
-  return createServer(async (request, response) => {
-    await sleep(requestMs);
+  const answer = (request: IncomingMessage, response: ServerResponse) => {
     const { pathname, searchParams: query } = new URL(request.url ?? "", "http://bucket");
     if (!query.has("list-type")) {
       const bytes = objects.get(pathname.slice("/bucket/".length));
@@ -78,7 +76,9 @@ function serveBucket({ objects }: MemoryDestination): Server {
     const token = `<NextContinuationToken>${page.at(-1)}</NextContinuationToken>`;
     const next = rest.length > page.length ? token : "";
     return response.end(`<ListBucketResult>${contents.join("")}${next}</ListBucketResult>`);
-  }).listen(0, "127.0.0.1");
+  };
+  const server = createServer((...exchange) => void setTimeout(answer, requestMs, ...exchange));
+  return server.listen(0, "127.0.0.1");
 }
 
 /** Measures the commands that restore, and undo the last write of, a day of a small store. */
@@ -104,6 +104,10 @@ export async function measureDayOfWrites(progress: Progress): Promise<Row[]> {
     const restore = await measure("backup/day-restore", "restore");
     const node = await startNode(shop, { directory });
     const line = `data revert orders --from ${revision} --history ${history} --backup`;
-    return [restore, await measure("backup/day-revert", line).finally(() => node.close())];
+    try {
+      return [restore, await measure("backup/day-revert", line)];
+    } finally {
+      await node.close();
+    }
   }).finally(() => server.close());
 }

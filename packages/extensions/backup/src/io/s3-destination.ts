@@ -60,6 +60,29 @@ async function createClient({ endpoint, region }: S3Location) {
   return { sdk, client };
 }
 
+const toOptions = (signal: AbortSignal | undefined) => (signal ? { abortSignal: signal } : {});
+
+async function* listNames(
+  { sdk, client }: Awaited<ReturnType<typeof createClient>>,
+  { bucket, prefix }: ReturnType<typeof parseS3Url>,
+  ...[folder, after, signal]: Parameters<BackupDestination["list"]>
+): AsyncIterable<string> {
+  const start = prefix + (folder && `${folder}/`);
+  const request = { Bucket: bucket, Prefix: start, Delimiter: "/" };
+  let position: object = after ? { StartAfter: start + after } : {};
+  for (;;) {
+    const page = await client
+      .send(new sdk.ListObjectsV2Command({ ...request, ...position }), toOptions(signal))
+      .catch(reportFailure("ListObjectsV2", folder));
+    const keys = (page.Contents ?? []).map(({ Key: key }) => key);
+    const folders = (folder ? [] : (page.CommonPrefixes ?? [])).map(({ Prefix: key }) => key);
+    for (const key of [...keys, ...folders].sort())
+      if (key !== undefined && key > start + (after ?? "")) yield key.slice(start.length);
+    if (!page.NextContinuationToken) return;
+    position = { ContinuationToken: page.NextContinuationToken };
+  }
+}
+
 /**
  * Opens `s3://bucket/prefix?endpoint=URL&region=NAME`, without sending a request.
  * @throws {CoreError} `CONFIGURATION_INVALID` if the URL is invalid or the SDK is not installed.
@@ -69,7 +92,6 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
   const { bucket, prefix } = location;
   const { sdk, client } = await createClient(location);
   const locate = (name: string) => ({ Bucket: bucket, Key: prefix + name });
-  const toOptions = (signal: AbortSignal | undefined) => (signal ? { abortSignal: signal } : {});
   function upload(name: string, bytes: Uint8Array, input: object, signal?: AbortSignal) {
     // A bucket with Object Lock refuses an upload without a checksum.
     const checksum = createHash("md5").update(bytes).digest("base64");
@@ -114,22 +136,7 @@ export async function openS3Destination(url: string): Promise<BackupDestination>
         return hasChanged ? null : reportFailure("PutObject", "head")(error);
       }
     },
-    async *list(folder, after, signal) {
-      const start = prefix + (folder && `${folder}/`);
-      const request = { Bucket: bucket, Prefix: start, Delimiter: "/" };
-      let position: object = after ? { StartAfter: start + after } : {};
-      for (;;) {
-        const page = await client
-          .send(new sdk.ListObjectsV2Command({ ...request, ...position }), toOptions(signal))
-          .catch(reportFailure("ListObjectsV2", folder));
-        const keys = (page.Contents ?? []).map(({ Key: key }) => key);
-        const folders = (folder ? [] : (page.CommonPrefixes ?? [])).map(({ Prefix: key }) => key);
-        for (const key of [...keys, ...folders].sort())
-          if (key !== undefined && key > start + (after ?? "")) yield key.slice(start.length);
-        if (!page.NextContinuationToken) return;
-        position = { ContinuationToken: page.NextContinuationToken };
-      }
-    },
+    list: (...request) => listNames({ sdk, client }, location, ...request),
     async delete(name, signal) {
       const command = new sdk.DeleteObjectCommand(locate(name));
       await client.send(command, toOptions(signal)).catch(reportFailure("DeleteObject", name));
