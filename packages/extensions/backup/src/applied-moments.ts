@@ -14,15 +14,12 @@ type RecordedMoment = Moment & { readonly recordedAt: number };
  * is never too early, so a restore to a time includes no later write.
  */
 export class AppliedMoments {
-  /** The entries up to this index may have been applied long before this process started. */
-  readonly replayedIndex: number;
   readonly #clock: Clock;
   #moments: RecordedMoment[] = [];
   /** Moments that wait for the cluster's time, which is unknown just after a start or a pause. */
   readonly #undated: Omit<RecordedMoment, "time">[] = [];
 
-  constructor(clock: Clock, replayedIndex: number) {
-    this.replayedIndex = replayedIndex;
+  constructor(clock: Clock) {
     this.#clock = clock;
   }
 

@@ -59,7 +59,7 @@ export interface LogObject extends BackupMoment, Link {
 /** An entry, and a time at which it had been applied. */
 export interface TimedEntry extends Entry {
   readonly time: number;
-  /** Whether `time` is only that of a later restart. */
+  /** Whether `time` may be much later than the write, because a later leader has uploaded it. */
   readonly isTimeLate?: boolean;
 }
 
@@ -262,12 +262,15 @@ const kinds = ["command", "noop", "configuration", "bootstrap"] as const;
 
 export const measureEntry = ({ data }: Entry): number => entryHeaderBytes + data.length;
 
-/** @param lateIndex - The entries up to this index have only the time of a later restart. */
+/**
+ * @param leaderTerm - The uploader's term. It may have applied the entries of earlier terms long
+ *   after they were written, following a restart or a partition.
+ */
 export function encodeLog(
   name: string,
   entries: readonly Entry[],
   getTime: (index: number) => number,
-  lateIndex = 0,
+  leaderTerm = 0,
 ): Uint8Array {
   const bytes = new Uint8Array(entries.reduce((sum, entry) => sum + measureEntry(entry), 5));
   bytes[0] = logVersion;
@@ -276,7 +279,7 @@ export function encodeLog(
     writeU64(bytes, at, term);
     writeU64(bytes, at + 8, getTime(index));
     writeU32(bytes, at + 16, data.length);
-    bytes[at + 20] = kinds.indexOf(kind) | (index <= lateIndex ? lateFlag : 0);
+    bytes[at + 20] = kinds.indexOf(kind) | (term < leaderTerm ? lateFlag : 0);
     bytes.set(data, at + entryHeaderBytes);
     at += entryHeaderBytes + data.length;
   }

@@ -272,12 +272,8 @@ export class BackupUploader {
       const position = this.#moments.describe(firstIndex + entries.length - 1);
       const object = { ...position, firstIndex, ...createLink(head.last, createId(random)) };
       const name = this.#getObjects(head).getLogName(object);
-      const bytes = encodeLog(
-        name,
-        entries,
-        this.#moments.createDater(),
-        this.#moments.replayedIndex,
-      );
+      const { currentTerm } = this.#node.status();
+      const bytes = encodeLog(name, entries, this.#moments.createDater(), currentTerm);
       // On a slow link, one object takes longer than a lease lasts.
       const stored = this.#destination.put(name, bytes);
       while (!(await settlesWithin(stored, renewalIntervalMs, scheduler)))

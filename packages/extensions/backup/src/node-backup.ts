@@ -27,7 +27,7 @@ export class NodeBackup implements RunningBackup {
   constructor(node: BackedUpNode, options: BackupConfig) {
     this.#node = node;
     this.#options = options;
-    this.#moments = new AppliedMoments(node.dependencies.clock, node.status().lastIndex);
+    this.#moments = new AppliedMoments(node.dependencies.clock);
     this.#poll();
   }
 

@@ -142,7 +142,9 @@ export class Replay {
       isLater && log.some((one) => one.index >= next.index && one.time < nextTime - maxSkewMs);
     const isLost = isLater && next.isTimeLate && this.#machine?.revisions === undefined;
     if (!isLastEarly && !isNextLate && !isLost) return;
-    const problem = isLost ? "a restart has lost the next write's time" : "the clock was wrong";
+    const problem = isLost
+      ? "a change of leader has lost the next write's time"
+      : "the clock was wrong";
     const { revision } = this.moment as BackupMoment;
     const rival = last && last.revision > revision ? `, and last after ${last.revision}` : "";
     const message = `Cannot select a moment by this time, because ${problem}. The log first passes it after revision ${revision}${rival}. Select a revision instead.`;

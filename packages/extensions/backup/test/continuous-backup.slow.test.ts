@@ -204,7 +204,7 @@ describe("a continuous backup", () => {
     const time = cluster.now() + 1_000;
     await cluster.powerCycle([1], 60_000);
     await cluster.world.runFor(5_000);
-    await expect(cluster.replay({ time })).rejects.toMatchObject(invalid("a restart has lost"));
+    await expect(cluster.replay({ time })).rejects.toMatchObject(invalid("change of leader"));
   });
 
   it("detects a disk that was rolled back after the log has expired", async () => {

@@ -194,6 +194,23 @@ it("dates a write that a restarted node applies before it knows the cluster's ti
   expect((await cluster.replay({ time })).rows.get("early")).toBe("write");
 });
 
+it("refuses a time if the next write was uploaded by a leader that had applied it late", async () => {
+  const { world, run, leader, destination, replay, now } = await start();
+  const late = (leader().id % 3) + 1;
+  const others = [1, 2, 3].filter((id) => id !== late).map((id) => `n${id}`);
+  destination.before = () => Promise.reject(new Error("503 Service Unavailable"));
+  world.network.partition([`n${late}`], others);
+  await run(keyValueClient(leader()).put("missed", Buffer.from("write")));
+  const time = now() + 1_000;
+  await world.runFor(5_000);
+  world.network.heal();
+  await world.runFor(5_000);
+  await run(leader().transferLeadership(late));
+  destination.before = () => undefined;
+  await world.runFor(30_000);
+  await expect(replay({ time })).rejects.toMatchObject(failure("INVALID", "change of leader"));
+});
+
 it("lists a week of objects with few listings", async () => {
   const { world, run, destination } = await startWithObjects(0);
   const names = Array.from({ length: 242_000 }, (_, at) => String(at));
