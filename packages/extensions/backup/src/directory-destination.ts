@@ -12,6 +12,9 @@ export interface DirectoryDependencies {
   readonly expectSpace?: (directory: string, bytes: number) => Promise<void>;
 }
 
+/** Each slice is a round trip to the thread pool. At 1 Mbit/s, it takes under ten seconds. */
+const sliceBytes = 1024 * 1024;
+
 const getHeadName = (number: number): string => `head/${String(number).padStart(16, "0")}`;
 
 /** The checksum tells apart two directories at one path, such as a mount point and its share. */
@@ -40,7 +43,7 @@ export class DirectoryDestination implements BackupDestination {
     const folder = getParentDirectory(path) as string;
     await this.#makeDirectory(folder);
     await this.#dependencies.expectSpace?.(folder, bytes.length);
-    await writeFile(sliceWithProgress(bytes, onProgress), path, this.#dependencies);
+    await writeFile(sliceWithProgress(bytes, onProgress, sliceBytes), path, this.#dependencies);
   }
 
   async get(name: string, _?: AbortSignal, onProgress?: () => void): Promise<Uint8Array | null> {
@@ -51,7 +54,7 @@ export class DirectoryDestination implements BackupDestination {
     try {
       const bytes = new Uint8Array(await file.size());
       let length = 0;
-      for (const slice of sliceWithProgress(bytes, onProgress))
+      for (const slice of sliceWithProgress(bytes, onProgress, sliceBytes))
         length += await file.read(slice, length);
       return bytes.subarray(0, length);
     } finally {

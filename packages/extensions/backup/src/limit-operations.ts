@@ -24,9 +24,10 @@ type Request<Result> = (signal: AbortSignal, onProgress: () => void) => Promise<
 export function* sliceWithProgress(
   bytes: Uint8Array,
   onProgress?: () => void,
+  sliceBytes = progressBytes,
 ): Generator<Uint8Array> {
-  for (let at = 0; at < bytes.length; at += progressBytes) {
-    yield bytes.subarray(at, at + progressBytes);
+  for (let at = 0; at < bytes.length; at += sliceBytes) {
+    yield bytes.subarray(at, at + sliceBytes);
     onProgress?.();
   }
 }
