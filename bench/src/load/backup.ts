@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { replayBackup } from "@octopii/backup";
 import { restoreBackup } from "@octopii/core";
 import { createStoreMachine } from "@octopii/store/admin";
@@ -13,7 +14,7 @@ const rounds = readSize("OCTOPII_BENCH_ROUNDS", 11);
 const rowCount = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
 const callsInFlight = 256;
 /** Long enough for several uploads. */
-const roundMs = 8_000;
+const roundMs = 4_000;
 const keyCount = 10_000;
 
 /** Resolves when the backup has every write that has been made so far. */
@@ -43,8 +44,10 @@ async function compare(
   for (let round = 0; round <= rounds; round++) {
     progress(`backup: round ${round} of ${rounds}`);
     samples.backedUp.push(await measureWrites(backedUp));
-    await waitForBackup(backedUp);
+    const pauseMs = await time(() => waitForBackup(backedUp));
     samples.plain.push(await measureWrites(plain));
+    // A cluster goes on compacting after its round, so both get the same pause.
+    await sleep(pauseMs);
   }
   return createRow({
     name: "backup/write-throughput",
