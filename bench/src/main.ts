@@ -1,11 +1,9 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
-import { benchClusterBulk } from "./cluster/bulk.js";
 import { benchClusterDatabases } from "./cluster/databases/databases.js";
 import { benchQuiet } from "./cluster/quiet.js";
-import { benchClusterSpeed } from "./cluster/speed.js";
-import { benchClusterSweep } from "./cluster/sweep.js";
+import { benchCluster } from "./cluster/speed.js";
 import { benchEmbedded } from "./embedded/embedded.js";
 import { benchEtcd } from "./etcd/etcd.js";
 import { benchFailover } from "./failover/failover.js";
@@ -48,10 +46,8 @@ const groups: Readonly<Record<string, (progress: (line: string) => void) => Prom
   tables: benchTables,
   jobs: benchJobs,
   etcd: benchEtcd,
-  "cluster-speed": benchClusterSpeed,
-  "cluster-sweep": benchClusterSweep,
-  "cluster-databases": benchClusterDatabases,
-  "cluster-bulk": benchClusterBulk,
+  "cluster-speed": benchCluster,
+  databases: benchClusterDatabases,
   "walrus-speed": benchWalrusSpeed,
   "walrus-opening": benchWalrusOpening,
 };

@@ -31,10 +31,7 @@ Benchmarks (default: all):
   jobs                jobs against BullMQ and Graphile Worker, and a topic against a Redis stream
   etcd                puts, ranges and a leader kill through the etcd API, against etcd (7 minutes)
   cluster             node processes and a client process, against etcd; needs Linux and Go
-    cluster-speed     puts, gets and latency on TCP and QUIC (5 minutes)
-    cluster-sweep     throughput and latency by concurrency and by value size (4 minutes)
-    cluster-databases a put and a transfer, against Redis and PostgreSQL (5 minutes)
-    cluster-bulk      listing many keys, reading a large value, and how long they delay a write
+  databases           a put and a transfer, against Redis and PostgreSQL (5 minutes)
   walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
     walrus-speed      appends and reads, compared with bare loops and fio
     walrus-opening    opening, scanning and verifying a long log, and the memory of its index

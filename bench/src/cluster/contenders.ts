@@ -11,7 +11,17 @@ import type { ClientSetup } from "./octopii-client.js";
 import { getProfileFlags, startOctopiiCluster } from "./octopii-cluster.js";
 import { writeSelfSignedCertificate } from "./self-signed-certificate.js";
 
-export type ContenderName = "tcp" | "quic" | "quic-jumbo" | "etcd" | "floor" | "redis" | "postgres";
+/** `node` is `octopii node`, and `embedded` calls `startNode()`. Both have default options. */
+export type ContenderName =
+  | "node"
+  | "embedded"
+  | "tcp"
+  | "quic"
+  | "quic-jumbo"
+  | "etcd"
+  | "floor"
+  | "redis"
+  | "postgres";
 
 /** A running cluster and its client process. */
 export interface Contender {
@@ -73,19 +83,20 @@ async function startContender(
     const cluster = await startEtcdCluster(etcd, { directory });
     return startClient(name, cluster.getClientCommand("rounds"), cluster);
   }
-  const transport = name === "tcp" ? "tcp" : "quic";
+  const transport = name === "tcp" ? "tcp" : name.startsWith("quic") ? "quic" : "auto";
   const transportOptions =
     name === "quic-jumbo" ? { udpPayloadBytes: jumboPayloadBytes } : undefined;
-  const getCommand = hasAccounts
-    ? (home: string) => getScriptCommand("databases/accounts-node.ts", home)
-    : undefined;
+  const getCommand =
+    hasAccounts || name === "embedded"
+      ? (home: string) => getScriptCommand("databases/accounts-node.ts", home)
+      : undefined;
   const cluster = await startOctopiiCluster({ directory, getCommand, transport, transportOptions });
   const leader = await cluster.findLeader();
   const addresses = [...new Set([leader, ...cluster.members])].map(({ address }) => address);
   const setup: ClientSetup = {
     addresses,
     certificates: cluster.clientCertificates,
-    transport,
+    ...(transport !== "auto" && { transport }),
     ...transportOptions,
   };
   const profileFlags = getProfileFlags(`${name}-client`);

@@ -20,6 +20,11 @@ export interface Load {
   readonly ratePerSecond?: number;
 }
 
+/** Returns the load of `inFlight` callers that put 256-byte values. */
+export function createSmallPuts(inFlight: number): Load {
+  return { operation: "put", keyBytes: 8, valueBytes: 256, keys: 100_000, inFlight };
+}
+
 export interface Round extends Load {
   readonly durationMs: number;
 }

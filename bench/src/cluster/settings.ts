@@ -14,7 +14,17 @@ export interface Settings {
   isRowSelected(name: string): boolean;
 }
 
-const allContenders = ["tcp", "quic", "quic-jumbo", "etcd", "floor", "redis", "postgres"];
+const allContenders = [
+  "node",
+  "embedded",
+  "tcp",
+  "quic",
+  "quic-jumbo",
+  "etcd",
+  "floor",
+  "redis",
+  "postgres",
+];
 
 export function readSettings(
   progress: (line: string) => void,

@@ -1,106 +1,111 @@
-import { median, type Row } from "../row.js";
-import { type ContenderName, type Contenders, withContenders } from "./contenders.js";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createRow, median, type Row } from "../row.js";
+import { readCpuMs } from "./cluster.js";
+import { type Contender, type ContenderName, withContenders } from "./contenders.js";
+import { createSmallPuts, type Load } from "./load.js";
 import { readSettings, type Settings } from "./settings.js";
-import {
-  createRows,
-  createSmallPuts,
-  defaultContenders,
-  sampleWorkload,
-  type Workload,
-} from "./workload.js";
 
-const withFloor: readonly ContenderName[] = [...defaultContenders, "floor"];
+/** A load on two clusters. Its figure is the latency with one call in flight, or else the rate. */
+interface Workload {
+  readonly name: string;
+  readonly load: Load;
+  readonly ours: ContenderName;
+  readonly peer: ContenderName;
+  readonly goalRatio?: number;
+}
 
-const saturation: Workload = {
-  name: "put-256B-1000-in-flight",
-  load: createSmallPuts(1_000),
-  figure: "perSecond",
-  contenders: withFloor,
-  goals: { tcp: 7, quic: 5 },
-};
-
-/** Its rate is set at run time. */
-const fixedRate: Workload = {
-  name: "put-256B-fixed-rate-p99",
-  load: createSmallPuts(1),
-  figure: "p99Ms",
-  goals: { tcp: 1, quic: 1 },
-};
+const againstEtcd = { ours: "node", peer: "etcd" } as const;
+const againstTcp = { ours: "node", peer: "tcp", goalRatio: 0.9 } as const;
+const createLargePuts = (kib: number): Load => ({
+  ...createSmallPuts(32),
+  valueBytes: kib * 1_024,
+  keys: 100,
+});
 
 const workloads: readonly Workload[] = [
-  saturation,
-  {
-    name: "put-256B-64-in-flight",
-    load: createSmallPuts(64),
-    figure: "perSecond",
-    contenders: withFloor,
-    goals: { tcp: 4, quic: 3 },
-  },
-  {
-    name: "put-256B-p50",
-    load: createSmallPuts(1),
-    figure: "p50Ms",
-    contenders: withFloor,
-    goals: { tcp: 1, quic: 1 },
-  },
-  fixedRate,
+  { name: "put-256B-1000-in-flight", load: createSmallPuts(1_000), ...againstEtcd },
+  { name: "put-256B-64-in-flight", load: createSmallPuts(64), ...againstEtcd },
+  { name: "put-256B-one-at-a-time", load: createSmallPuts(1), ...againstEtcd, goalRatio: 1.42 },
   {
     name: "get-1000-in-flight",
     load: { ...createSmallPuts(1_000), operation: "get", keys: 1_000 },
-    figure: "perSecond",
-    goals: { tcp: 10, quic: 7 },
+    ...againstEtcd,
   },
-  {
-    name: "put-256B-key-1KiB-1000-in-flight",
-    load: { ...createSmallPuts(1_000), keyBytes: 256, valueBytes: 1_024 },
-    figure: "perSecond",
-    contenders: withFloor,
-    goals: { tcp: 5, quic: 2.5 },
-  },
-  {
-    name: "put-64KiB-32-in-flight",
-    load: { ...createSmallPuts(32), valueBytes: 64 * 1_024, keys: 100 },
-    figure: "perSecond",
-    contenders: [...withFloor, "quic-jumbo"],
-    goals: { tcp: 1.25, quic: 0.5, "quic-jumbo": 1 },
-  },
+  { name: "put-256B-1000-in-flight", load: createSmallPuts(1_000), ...againstTcp },
+  { name: "put-256B-64-in-flight", load: createSmallPuts(64), ...againstTcp },
+  { name: "put-8KiB", load: createLargePuts(8), ...againstEtcd, goalRatio: 1.15 },
+  { name: "put-64KiB", load: createLargePuts(64), ...againstEtcd, goalRatio: 1.25 },
+  { name: "put-64KiB", load: createLargePuts(64), ours: "embedded", peer: "etcd", goalRatio: 0.9 },
 ];
 
-/** Compares three nodes and a remote client with etcd and with the floor. */
-export async function benchClusterSpeed(progress: (line: string) => void): Promise<Row[]> {
+/** V8 has optimized the path of a single call after about this many. */
+const warmUpCalls = 5_000;
+/** Lets a cluster finish the work of its round before the other's starts. */
+const pauseMs = 200;
+
+const getRowName = ({ ours, name, peer }: Workload): string => `cluster/${ours}/${name}-vs-${peer}`;
+
+/** Compares three nodes and a remote client with a peer. */
+export async function benchCluster(progress: (line: string) => void): Promise<Row[]> {
   const settings = readSettings(progress);
-  const selected = workloads.filter(({ name }) => settings.isRowSelected(name));
+  const selected = workloads.filter(
+    (workload) =>
+      settings.isRowSelected(getRowName(workload)) && settings.select([workload.ours]).length > 0,
+  );
+  // Only a row's two clusters run, because even an idle one uses CPU time. Each size of value gets
+  // new ones, so that no row pays for the data of another.
+  const getGroup = ({ ours, peer, load }: Workload) => `${ours} ${peer} ${load.valueBytes}`;
   const rows: Row[] = [];
-  // Each value size gets new clusters, so that no row pays for the data of another.
-  for (const bytes of new Set(selected.map(({ load }) => load.valueBytes))) {
-    const group = selected.filter(({ load }) => load.valueBytes === bytes);
-    rows.push(...(await runOnNewClusters(group, settings)));
+  for (const key of new Set(selected.map(getGroup))) {
+    const group = selected.filter((workload) => getGroup(workload) === key);
+    const { ours, peer } = group[0] as Workload;
+    await withContenders(settings.select([ours, peer]), settings, async (contenders) => {
+      for (const workload of group) rows.push(await measure(workload, contenders, settings));
+    });
   }
   return rows;
 }
 
-function runOnNewClusters(selected: readonly Workload[], settings: Settings): Promise<Row[]> {
-  const names = new Set(selected.flatMap(({ contenders = defaultContenders }) => contenders));
-  return withContenders(
-    settings.select([...names]),
-    { etcd: settings.etcd },
-    async (contenders) => {
-      const rows: Row[] = [];
-      for (const next of selected) {
-        const workload = next === fixedRate ? await setRate(contenders, settings) : next;
-        const samples = await sampleWorkload(workload, contenders, settings);
-        rows.push(...createRows(workload, samples, settings));
-      }
-      return rows;
-    },
-  );
-}
-
-/** Sets the rate to half of etcd's current maximum, or to 1,000 per second without etcd. */
-async function setRate(contenders: Contenders, settings: Settings): Promise<Workload> {
-  const etcdAlone: Workload = { ...saturation, name: "maximum rate", contenders: ["etcd"] };
-  const samples = await sampleWorkload(etcdAlone, contenders, settings);
-  const ratePerSecond = median(samples.get("etcd") ?? [2_000]) / 2;
-  settings.progress(`cluster: the fixed rate is ${Math.round(ratePerSecond)} calls/s`);
-  return { ...fixedRate, load: { ...fixedRate.load, ratePerSecond } };
+async function measure(
+  workload: Workload,
+  contenders: ReadonlyMap<ContenderName, Contender>,
+  settings: Settings,
+): Promise<Row> {
+  const { load, ours, peer, goalRatio } = workload;
+  const name = getRowName(workload);
+  const isLatency = load.inFlight === 1;
+  for (const [who, contender] of contenders) {
+    let calls = 0;
+    do calls += (await contender.run({ ...load, durationMs: 2 * settings.roundMs })).successes;
+    while (isLatency && who === ours && calls < warmUpCalls);
+  }
+  const results = [...contenders].map(([who, contender]) => ({
+    who,
+    contender,
+    samples: [] as number[],
+    cpuMs: [] as number[],
+  }));
+  for (let round = 0; round < settings.rounds; round++) {
+    for (const { contender, samples, cpuMs } of results) {
+      const readAllCpuMs = () =>
+        contender.members.reduce((sum, { pid }) => sum + readCpuMs(pid), 0);
+      await sleep(pauseMs);
+      const beforeMs = readAllCpuMs();
+      const result = await contender.run({ ...load, durationMs: settings.roundMs });
+      samples.push(isLatency ? result.p50Ms : result.perSecond);
+      cpuMs.push((readAllCpuMs() - beforeMs) / result.successes);
+    }
+  }
+  const costs = results.map(({ who, cpuMs }) => `${who} ${median(cpuMs).toFixed(3)} ms`);
+  settings.progress(`${name}: CPU time of all nodes for a call: ${costs.join(", ")}`);
+  const getSamples = (name: ContenderName) =>
+    results.find(({ who }) => who === name)?.samples ?? [];
+  const title = peer === "etcd" ? `etcd ${settings.etcd?.version ?? ""}` : 'transport: "tcp"';
+  return createRow({
+    name,
+    ...(isLatency ? { unit: "ms", better: "less" } : { unit: "calls/s", better: "more" }),
+    samples: getSamples(ours),
+    peer: { name: title, samples: getSamples(peer) },
+    ...(goalRatio !== undefined && { goalRatio }),
+  });
 }

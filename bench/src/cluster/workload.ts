@@ -25,10 +25,7 @@ const figures = {
 
 export const defaultContenders: readonly ContenderName[] = ["tcp", "etcd", "quic"];
 
-/** Returns the load of `inFlight` callers that put 256-byte values. */
-export function createSmallPuts(inFlight: number): Load {
-  return { operation: "put", keyBytes: 8, valueBytes: 256, keys: 100_000, inFlight };
-}
+export { createSmallPuts } from "./load.js";
 
 /** One call at a time takes seconds to reach the optimizing compiler. */
 const warmUpRounds = 3;
