@@ -220,9 +220,7 @@ describe("refused dials to a healthy leader", () => {
 describe("a snapshot between members with QUIC and TCP", () => {
   /** Restarts a follower that needs a snapshot, and waits until it has installed one. */
   async function catchUp(disturb: (cluster: ReturnType<typeof setUp>, id: number) => void) {
-    // A stalled transfer of a small snapshot ends after `snapshotSyncMs`, by default ten minutes.
-    const options = { trailingEntries: 0, tuning: { snapshotSyncMs: 10_000 } };
-    const cluster = setUp("dual", { options });
+    const cluster = setUp("dual", { options: { trailingEntries: 0 } });
     const leader = await cluster.start();
     const id = (leader.id % 3) + 1;
     cluster.kill(id);
@@ -246,11 +244,11 @@ describe("a snapshot between members with QUIC and TCP", () => {
     expect(tcp.used).toEqual([]);
   });
 
-  it("uses the shared connection after two transfers over TCP have stalled", async () => {
+  it("uses the shared connection if the TCP connection carries nothing", async () => {
     const { tcp } = await catchUp((cluster) => {
       cluster.tcp.isWorking = false;
     });
-    expect(tcp.used).toHaveLength(2);
+    expect(tcp.used).toHaveLength(1);
   });
 
   it("is not sent to another node that listens on the member's TCP port", async () => {

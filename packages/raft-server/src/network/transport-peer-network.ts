@@ -9,6 +9,7 @@ import {
   type PeerNetwork,
   type PeerReceiver,
 } from "@octopii/raft";
+import type { BulkConnection } from "./peers/bulk-connection.js";
 import { SnapshotTransfers } from "./snapshot-transfers.js";
 
 /** The protocol name and version of streams that carry Raft messages. */
@@ -28,7 +29,7 @@ export interface PeerNetworkLimits {
   readonly maxQueuedBytes: number;
 }
 
-/** The two outgoing streams to a peer. They are opened and reset together. */
+/** The two outgoing streams on a connection. They are opened and reset together. */
 class PeerStreams {
   readonly connection: Connection;
   readonly control: FrameWriter;
@@ -61,7 +62,8 @@ class PeerStreams {
 /**
  * Carries Raft messages over transport connections, on two streams per peer. One is for messages
  * with entries, which must stay in order. The other is for the rest, so that a heartbeat never
- * waits behind a large append. Snapshots use a third stream.
+ * waits behind a large append. Snapshots use a third stream. Appends, their responses and snapshots
+ * use the peer's bulk connection while that works.
  */
 export class TransportPeerNetwork implements PeerNetwork {
   readonly #connectionTo: (peer: NodeId) => Connection | null;
@@ -69,19 +71,14 @@ export class TransportPeerNetwork implements PeerNetwork {
   readonly #logger: Logger;
   readonly #receivers = new Map<GroupId, PeerReceiver>();
   readonly #streams = new Map<NodeId, PeerStreams>();
+  readonly #bulkStreams = new WeakMap<Connection, PeerStreams>();
   readonly #snapshots: SnapshotTransfers;
-  /** How many snapshots to each peer have failed in a row. */
-  readonly #failedSnapshots = new Map<NodeId, number>();
   /** The length of the last oversized frame. The leader sends it again, but it is logged once. */
   #oversizedBytes = 0;
   /** Whether to deliver the messages and snapshots of an authenticated node. Default: always. */
   accepts: (from: NodeId) => boolean = () => true;
-  /**
-   * Opens a faster connection to the peer of `connection`, for one snapshot. Resolves to null if
-   * there is none, which is the default.
-   */
-  connectForBulk: (connection: Connection, signal: AbortSignal) => Promise<Connection | null> =
-    async () => null;
+  /** Returns the bulk connection to a peer. Default: there is none. */
+  bulkTo: (peer: NodeId) => BulkConnection | null = () => null;
 
   /** @param connectionTo - Returns the connection to a peer, or starts dialing and returns null. */
   constructor(
@@ -111,7 +108,7 @@ export class TransportPeerNetwork implements PeerNetwork {
     const connection = this.#connectionTo(to);
     if (connection === null) return this.#reportUnreachable(to);
     try {
-      if (!this.#write(this.#getStreams(to, connection), messages)) this.#reportUnreachable(to);
+      if (!this.#write(to, this.#getStreams(to, connection), messages)) this.#reportUnreachable(to);
     } catch (error) {
       // The connection or stream has closed. Treat it as message loss.
       this.#logger.debug({ peer: to, error }, "Failed to send Raft messages");
@@ -129,16 +126,9 @@ export class TransportPeerNetwork implements PeerNetwork {
     const connection = this.#connectionTo(to);
     if (connection === null)
       throw new Error(`Cannot send a snapshot: node ${to} is not connected.`);
-    const failures = this.#failedSnapshots.get(to) ?? 0;
-    // The faster connection may be the cause of the failures, so every third attempt avoids it.
-    const bulk = failures % 3 === 2 ? null : await this.connectForBulk(connection, signal);
-    this.#failedSnapshots.set(to, failures + 1);
-    try {
-      await this.#snapshots.send(bulk ?? connection, message, chunks, signal);
-      this.#failedSnapshots.delete(to);
-    } finally {
-      bulk?.close(0, "the snapshot has ended");
-    }
+    const send = (over: Connection): Promise<void> =>
+      this.#snapshots.send(over, message, chunks, signal);
+    await (this.bulkTo(to)?.use(send) ?? send(connection));
   }
 
   /**
@@ -229,6 +219,22 @@ export class TransportPeerNetwork implements PeerNetwork {
     return streams;
   }
 
+  /** Returns the streams on the peer's bulk connection, or null while it has none. */
+  #getBulkStreams(to: NodeId, bytes: number): PeerStreams | null {
+    const connection = this.bulkTo(to)?.select(bytes) ?? null;
+    if (connection === null) return null;
+    let streams = this.#bulkStreams.get(connection);
+    if (streams === undefined) {
+      // The peer is still reachable. Raft detects the lost messages with its next append.
+      streams = new PeerStreams(connection, this.#limits.maxQueuedBytes, (over) => {
+        over.abandon();
+        this.#bulkStreams.delete(connection);
+      });
+      this.#bulkStreams.set(connection, streams);
+    }
+    return streams;
+  }
+
   #forget(peer: NodeId): void {
     this.#streams.get(peer)?.abandon();
     this.#streams.delete(peer);
@@ -238,18 +244,20 @@ export class TransportPeerNetwork implements PeerNetwork {
    * Writes consecutive messages for the same stream in as few frames as the limit allows.
    * @returns False if any was dropped.
    */
-  #write({ control, entries }: PeerStreams, messages: readonly Message[]): boolean {
+  #write(to: NodeId, shared: PeerStreams, messages: readonly Message[]): boolean {
     let delivered = true;
     for (let start = 0, end = 0; start < messages.length; start = end) {
-      const isAppend = (messages[start] as Message).type === "AppendEntries";
-      for (let bytes = 0; end < messages.length; end++) {
+      const kind = getKind(messages[start] as Message);
+      let bytes = 0;
+      for (; end < messages.length; end++) {
         const message = messages[end] as Message;
-        if ((message.type === "AppendEntries") !== isAppend) break;
+        if (getKind(message) !== kind) break;
         bytes += estimateSize(message);
         if (end > start && bytes > this.#limits.maxBatchBytes) break;
       }
       const frame = addLengthPrefix(encodeMessages(messages.slice(start, end)));
-      delivered = (isAppend ? entries : control).write(frame) && delivered;
+      const { control, entries } = (kind !== "other" && this.#getBulkStreams(to, bytes)) || shared;
+      delivered = (kind === "append" ? entries : control).write(frame) && delivered;
     }
     return delivered;
   }
@@ -257,6 +265,11 @@ export class TransportPeerNetwork implements PeerNetwork {
   #reportUnreachable(peer: NodeId, isRefused = false): void {
     for (const receiver of this.#receivers.values()) receiver.unreachable(peer, isRefused);
   }
+}
+
+function getKind({ type }: Message): "append" | "response" | "other" {
+  if (type === "AppendEntries") return "append";
+  return type === "AppendEntriesResponse" ? "response" : "other";
 }
 
 /** An upper bound on a message's encoded size. */

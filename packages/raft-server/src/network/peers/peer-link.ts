@@ -1,6 +1,7 @@
 import { getErrorMessage, getIdentityRejection } from "@octopii/common";
 import type { Connection, NodeId, Timer } from "@octopii/interfaces";
 import { Backoff, type BackoffOptions } from "./backoff.js";
+import { BulkConnection } from "./bulk-connection.js";
 import { closeCodes } from "./close-codes.js";
 import { connectToPeer, isRefused } from "./connect-to-peer.js";
 import { type Handshake, sendHandshake } from "./handshake.js";
@@ -64,6 +65,7 @@ export class PeerLink {
   #monitor: SilenceMonitor | null = null;
   /** Outlives the connection, which may close before the redial is refused. */
   #liveness: LivenessConnection | null = null;
+  #bulk: BulkConnection | null = null;
   #address: string | null;
   #connection: Connection | null = null;
   #isDialed = false;
@@ -100,6 +102,11 @@ export class PeerLink {
   get connection(): Connection | null {
     this.dial();
     return this.#connection;
+  }
+
+  /** Null without a connection, an address or a transport that also has TCP. */
+  get bulk(): BulkConnection | null {
+    return this.#bulk;
   }
 
   /** The address to dial; null if unknown. */
@@ -167,13 +174,22 @@ export class PeerLink {
     this.#observer.disconnected();
   }
 
-  /** Replaces the liveness connection with one for the current connection and address. */
+  /** Replaces the TCP connections with those for the current connection and address. */
   #watch(): void {
     this.#liveness?.close();
     this.#liveness = null;
+    this.#bulk?.close();
+    this.#bulk = null;
     const { tcp } = this.#dependencies.transport;
     const [address, connection] = [this.#address, this.#connection];
     if (tcp === undefined || address === null || connection === null || this.#closed) return;
+    this.#bulk = new BulkConnection(tcp, this.#dependencies, {
+      address,
+      shared: connection,
+      incarnation: this.#establishedBy?.incarnation ?? 0,
+      ping: this.#createPing(connection),
+      admit: (dialed) => this.#observer.admit?.(dialed) !== false,
+    });
     this.#liveness = new LivenessConnection(tcp, this.#dependencies, {
       address,
       connection,
@@ -275,6 +291,7 @@ export class PeerLink {
     this.#closed = true;
     this.#monitor?.stop();
     this.#liveness?.close();
+    this.#bulk?.close();
     this.#backoff.end();
     this.#cancelAttempt(closeCodes.gone, "node is closing");
     this.#connection?.close(closeCodes.gone, "node is closing");
@@ -416,6 +433,8 @@ export class PeerLink {
   #forget(): void {
     this.#monitor?.stop();
     this.#monitor = null;
+    this.#bulk?.close();
+    this.#bulk = null;
     this.#endRefresh();
     this.#connection = null;
     this.#isDialed = false;

@@ -1,7 +1,7 @@
 import type { Connection, NodeId, Stream, Timer } from "@octopii/interfaces";
 import type { TransportPeerNetwork } from "../transport-peer-network.js";
 import type { BackoffOptions } from "./backoff.js";
-import { closeCodes } from "./close-codes.js";
+import { acknowledgeBulk, type BulkConnection, bulkProtocol } from "./bulk-connection.js";
 import { acceptHandshake, type Handshake, linkProtocol } from "./handshake.js";
 import type { HandshakeError, KnownPeers } from "./known-peers.js";
 import type { LinkDependencies, LocalNode } from "./link-types.js";
@@ -23,8 +23,6 @@ export interface StreamAcceptor {
 /** Stream reset codes: the protocol is unknown; the peer may not use it. */
 const unknownProtocol = 3;
 const notPermitted = 4;
-/** How long a snapshot waits for a TCP connection, in addition to four round trips. */
-const bulkDialTimeoutMs = 2_000;
 
 /**
  * Manages a node's connections, one per member plus those of clients, and routes their streams by
@@ -83,7 +81,7 @@ export class Peers {
   /** The handler of Raft streams. Set it once, before any connection is accepted. */
   set network(network: TransportPeerNetwork) {
     this.#network = network;
-    network.connectForBulk = (connection, signal) => this.#connectOverTcp(connection, signal);
+    network.bulkTo = (id) => this.bulkTo(id);
   }
 
   /** Enables handshakes. Until then, every hello gets a `yield` response. */
@@ -122,6 +120,11 @@ export class Peers {
     return this.#links.get(id)?.connection ?? null;
   }
 
+  /** Returns the connection for bulk traffic to a connected member, if the transport has TCP. */
+  bulkTo(id: NodeId): BulkConnection | null {
+    return this.#links.get(id)?.bulk ?? null;
+  }
+
   /** Returns why a member is not connected. Null if it is, or if no dial has failed yet. */
   getConnectionError(id: NodeId): string | null {
     return this.#links.get(id)?.connectionError ?? null;
@@ -143,7 +146,8 @@ export class Peers {
   /** Routes the streams that the peer opens on a connection. */
   accept(connection: Connection): void {
     connection.onStream = (stream) => {
-      if (stream.protocol === linkProtocol) this.#onHandshake(stream, connection);
+      if (stream.protocol === linkProtocol || stream.protocol === bulkProtocol)
+        this.#onLinkStream(stream, connection);
       else this.#routeStream(stream, connection);
     };
   }
@@ -155,30 +159,13 @@ export class Peers {
     for (const link of this.#links.values()) link.close();
   }
 
-  /**
-   * Dials a connected member again, if the transport also has TCP. QUIC needs a system call for
-   * each datagram, which makes a large transfer several times as slow.
-   */
-  async #connectOverTcp(shared: Connection, signal: AbortSignal): Promise<Connection | null> {
-    const { nodeId, serialNumber } = shared.peer;
-    const { tcp } = this.#dependencies.transport;
-    const address = this.#links.get(nodeId ?? 0)?.address ?? null;
-    if (tcp === undefined || address === null) return null;
-    const timeoutMs = bulkDialTimeoutMs + 4 * Math.ceil(shared.stats().roundTripMs ?? 0);
-    const connection = await tcp.connect(address, { signal, timeoutMs }).catch(() => null);
-    if (connection === null) return null;
-    // Only the shared connection has passed the handshake, so require the same certificate.
-    const { peer } = connection;
-    if (peer.nodeId === nodeId && peer.serialNumber === serialNumber && this.admit(connection))
-      return connection;
-    connection.close(closeCodes.wrongNode, "another certificate than on the member's connection");
-    return null;
-  }
-
-  #onHandshake(stream: Stream, connection: Connection): void {
+  #onLinkStream(stream: Stream, connection: Connection): void {
     const { nodeId } = connection.peer;
     if (nodeId === null || nodeId === this.#id || this.#isForeign(connection))
       return rejectStream(stream, notPermitted);
+    const { scheduler } = this.#dependencies;
+    if (stream.protocol === bulkProtocol)
+      return void acknowledgeBulk(stream, connection, this.#incarnation, scheduler);
     acceptHandshake(stream, (hello) => {
       if (this.#self === null) return createYield(this.#incarnation);
       const response = this.#linkTo(nodeId, this.#self).acceptHello(connection, hello);

@@ -1,0 +1,213 @@
+import { getErrorMessage, writeU32 } from "@octopii/common";
+import type { Connection, Scheduler, Stream, Timer, Transport } from "@octopii/interfaces";
+import { FrameStream } from "../frame-stream.js";
+import type { LinkDependencies } from "./link-types.js";
+import type { Ping } from "./silence-monitor.js";
+
+/**
+ * The protocol name and version of the stream that watches a bulk connection, in length-prefixed
+ * frames. The dialer sends padding, and then an empty frame in every interval. The other side
+ * acknowledges the padding, and then every interval in which the connection received any bytes. An
+ * acknowledgement is its incarnation (u32, little-endian).
+ */
+export const bulkProtocol = "octopii/bulk/1";
+
+const intervalMs = 200;
+/** Larger than any packet, so that a path that drops large packets is never used. */
+const paddingBytes = 16 * 1024;
+/** TCP has stalled once the member has responded to this many pings since its acknowledgement. */
+const maxPings = 4;
+/** The traffic on the shared connection that justifies a TLS handshake. */
+const dialAfterBytes = 32 * 1024;
+/** How long a transfer waits for a new connection, in addition to six round trips. */
+const dialWaitMs = 1_000;
+const maxIdleMs = 5_000;
+/** The delay before a dial after a failure. It doubles with each failure in a row. */
+const retryMs = { min: 5_000, max: 300_000 };
+
+/** The member at the other end of a {@link BulkConnection}. */
+export interface BulkMember {
+  readonly address: string;
+  /** The connection that has passed the handshake, and carries all other traffic. */
+  readonly shared: Connection;
+  /** The incarnation in that handshake. */
+  readonly incarnation: number;
+  /** Pings on the shared connection. */
+  readonly ping: Ping;
+  /** Returns false if the connection's certificate is revoked. */
+  readonly admit: (connection: Connection) => boolean;
+}
+
+/**
+ * A TCP connection for the bulk traffic to a member, beside the shared connection. QUIC needs a
+ * system call for each datagram, which makes it several times as slow.
+ *
+ * It is dialed on demand, used once the member's process has acknowledged data on it, and closed
+ * when idle. It has stalled if the acknowledgements stop while the member still responds on the
+ * shared connection. A slow link keeps acknowledging, and a busy process responds on neither.
+ */
+export class BulkConnection {
+  readonly #tcp: Transport;
+  readonly #member: BulkMember;
+  readonly #dependencies: LinkDependencies;
+  /** Null unless the connection is ready for use. */
+  #connection: Connection | null = null;
+  /** Ends the current dial or connection. */
+  #abort: AbortController | null = null;
+  /** Resolves when transfers should stop waiting for the current dial. */
+  #dialed: Promise<void> = Promise.resolve();
+  #sharedBytes = 0;
+  #transfers = 0;
+  #idleMs = 0;
+  #retryMs = retryMs.min;
+  #retryAt = Number.NEGATIVE_INFINITY;
+
+  constructor(tcp: Transport, dependencies: LinkDependencies, member: BulkMember) {
+    this.#tcp = tcp;
+    this.#member = member;
+    this.#dependencies = dependencies;
+  }
+
+  /** Returns the connection for a message of `bytes`, or null to use the shared one. */
+  select(bytes: number): Connection | null {
+    this.#idleMs = 0;
+    if (this.#connection !== null) return this.#connection;
+    this.#sharedBytes += bytes;
+    if (this.#sharedBytes >= dialAfterBytes) this.#dial();
+    return null;
+  }
+
+  /** Runs a transfer on this connection, or on the shared one if TCP does not work. */
+  async use<T>(transfer: (connection: Connection) => Promise<T>): Promise<T> {
+    this.#transfers += 1;
+    try {
+      this.#dial();
+      await this.#dialed;
+      return await transfer(this.#connection ?? this.#member.shared);
+    } finally {
+      this.#transfers -= 1;
+      this.#idleMs = 0;
+    }
+  }
+
+  close(): void {
+    this.#retryAt = Number.POSITIVE_INFINITY;
+    this.#end("the shared connection has closed");
+  }
+
+  #dial(): void {
+    const { clock, scheduler } = this.#dependencies;
+    if (this.#abort !== null || clock.now() < this.#retryAt) return;
+    const abort = new AbortController();
+    this.#abort = abort;
+    this.#dialed = new Promise((resolve) => {
+      const roundTripMs = this.#member.shared.stats().roundTripMs ?? 0;
+      const timer = scheduler.setTimer(dialWaitMs + 6 * roundTripMs, resolve);
+      this.#run(abort.signal, resolve).catch((error: unknown) => {
+        if (!abort.signal.aborted) this.#fail(getErrorMessage(error));
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Dials, and reads acknowledgements. Rejects when the connection ends. */
+  async #run(signal: AbortSignal, onReady: () => void): Promise<never> {
+    const { address, shared, incarnation, admit, ping } = this.#member;
+    const connection = await this.#tcp.connect(address, { signal });
+    const close = (): void => connection.close(0, getErrorMessage(signal.reason));
+    if (signal.aborted) close();
+    signal.addEventListener("abort", close);
+    const { nodeId, cluster, name } = connection.peer;
+    if (nodeId !== shared.peer.nodeId || cluster !== shared.peer.cluster || !admit(connection))
+      throw new Error(`The certificate of ${name} at the member's address is not acceptable.`);
+    const frames = new FrameStream(connection.openStream(bulkProtocol), paddingBytes);
+    frames.write(new Uint8Array(paddingBytes));
+    let isAcknowledged = false;
+    let isPinging = false;
+    let pings = 0;
+    this.#idleMs = 0;
+    const stop = repeat(this.#dependencies.scheduler, () => {
+      this.#idleMs += intervalMs;
+      if (this.#idleMs > maxIdleMs && this.#transfers === 0) {
+        this.#retryMs = retryMs.min;
+        return this.#end("idle");
+      }
+      frames.write(new Uint8Array(0));
+      if (isAcknowledged) pings = 0;
+      else if (pings >= maxPings) this.#fail("The member acknowledges nothing over TCP.");
+      else if (!isPinging) {
+        isPinging = true;
+        ping((hasResponded) => {
+          isPinging = false;
+          if (hasResponded) pings += 1;
+        });
+      }
+      isAcknowledged = false;
+    });
+    signal.addEventListener("abort", stop);
+    for (const expected = encodeIncarnation(incarnation); ; ) {
+      const frame = await frames.read();
+      signal.throwIfAborted();
+      if (frame === null || !expected.equals(frame))
+        throw new Error("Another process has the member's address.");
+      isAcknowledged = true;
+      this.#connection = connection;
+      onReady();
+    }
+  }
+
+  #fail(reason: string): void {
+    const { clock, logger } = this.#dependencies;
+    const fields = { peer: this.#member.shared.peer.nodeId, reason, retryMs: this.#retryMs };
+    logger.info(fields, "Bulk traffic to a peer cannot use TCP");
+    this.#retryAt = clock.now() + this.#retryMs;
+    this.#retryMs = Math.min(2 * this.#retryMs, retryMs.max);
+    this.#end(reason);
+  }
+
+  #end(reason: string): void {
+    this.#abort?.abort(new Error(reason));
+    this.#abort = null;
+    this.#connection = null;
+    this.#sharedBytes = 0;
+  }
+}
+
+/** Serves an incoming {@link bulkProtocol} stream until it ends. */
+export async function acknowledgeBulk(
+  stream: Stream,
+  connection: Connection,
+  incarnation: number,
+  scheduler: Scheduler,
+): Promise<void> {
+  const frames = new FrameStream(stream, paddingBytes);
+  let acknowledgedBytes = 0;
+  const acknowledge = (): void => {
+    const { bytesReceived } = connection.stats();
+    if (bytesReceived !== acknowledgedBytes) frames.write(encodeIncarnation(incarnation));
+    acknowledgedBytes = bytesReceived;
+  };
+  const read = (): Promise<Uint8Array | null> => frames.read().catch(() => null);
+  if ((await read()) !== null) acknowledge();
+  const stop = repeat(scheduler, acknowledge);
+  while ((await read()) !== null);
+  stop();
+  connection.close(0, "the bulk stream has ended");
+}
+
+/** Calls `work` in every interval, until the returned function is called. */
+function repeat(scheduler: Scheduler, work: () => void): () => void {
+  const run = (): void => {
+    timer = scheduler.setTimer(intervalMs, run);
+    work();
+  };
+  let timer: Timer = scheduler.setTimer(intervalMs, run);
+  return () => timer.cancel();
+}
+
+function encodeIncarnation(incarnation: number): Buffer {
+  const bytes = Buffer.alloc(4);
+  writeU32(bytes, 0, incarnation);
+  return bytes;
+}
