@@ -1,6 +1,6 @@
 import type { NetworkFault } from "@octopii/testing";
 import { getClientHost } from "../cluster/clients.js";
-import type { networkFaults as kinds } from "../plan/kinds.js";
+import type { networkFaults as kinds, protocolFaults } from "../plan/kinds.js";
 import type { FaultAction, FaultContext, Injection } from "./fault.js";
 
 /** Packet size limits of `mtuBlackhole`. Heartbeats, votes and single small entries still fit. */
@@ -8,8 +8,10 @@ const mtuBytes = [700, 1_500] as const;
 /** Enough time to elect a new leader, if that is possible. */
 const maxLateLeaderMs = 1_000;
 
+type Kind = (typeof kinds | typeof protocolFaults)[number];
+
 /** Partitions and faulty links. */
-export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
+export const networkFaults: Readonly<Record<Kind, FaultAction>> = {
   halves: (context, injection) =>
     shape(context, injection, (hosts) =>
       context.world.network.splitInHalves(hosts, injection.random),
@@ -76,6 +78,17 @@ export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
     context.impose(network.refuse(host, member.host), durationMs);
     if (random.chance(1, 2)) context.impose(network.refuse(member.host, host), durationMs);
     return true;
+  },
+  blockTcp: (context, { member, random, durationMs }) => {
+    const others = context.fleet.members.filter((other) => other !== member);
+    const { network } = context.world;
+    const block = random.pick([
+      (host: string) => network.cut(member.host, `${host}.tcp`),
+      (host: string) => network.cut(host, `${member.host}.tcp`),
+      (host: string) => network.refuse(`${host}.tcp`, member.host),
+    ]);
+    for (const { host } of others) context.impose(block(host), durationMs);
+    return others.length > 0;
   },
 };
 

@@ -32,6 +32,9 @@ export const networkFaults = [
   "refuseDials",
 ] as const;
 
+/** Faults of one protocol. In a run that has them, members send bulk traffic over TCP. */
+export const protocolFaults = ["blockTcp"] as const;
+
 /** Clock faults. */
 export const clockFaults = ["skew", "wallStep", "wrongClock", "suspend"] as const;
 
@@ -74,6 +77,7 @@ export type FaultKind =
   | (typeof storeFaults)[number]
   | (typeof processFaults)[number]
   | (typeof networkFaults)[number]
+  | (typeof protocolFaults)[number]
   | (typeof clockFaults)[number]
   | (typeof diskFaults)[number]
   | (typeof dataLossFaults)[number]
@@ -91,6 +95,7 @@ export const faultKinds: readonly FaultKind[] = [
   ...repairableFaults,
   ...operatorFaults,
   ...targetedFaults,
+  ...protocolFaults,
 ];
 
 /** Admin requests that do not change the membership. */

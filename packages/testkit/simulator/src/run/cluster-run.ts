@@ -395,11 +395,12 @@ function makeWorld(
   tracer: Pick<Tracer<never, never>, "forward"> | null,
 ): World {
   const { lossPerMillion, duplicatePerMillion, meanDelayMs, streamWindowBytes } = plan;
+  const hasTcp = plan.faults.includes("blockTcp");
   return createSimulation({
     seed,
     network: { lossPerMillion, duplicatePerMillion, meanDelayMs },
     disk: getHealthyDiskConfig(plan),
-    transport: { idleTimeoutMs: 1_000, connectTimeoutMs: 400, streamWindowBytes },
+    transport: { idleTimeoutMs: 1_000, connectTimeoutMs: 400, streamWindowBytes, hasTcp },
     ...(tracer && { traceSink: tracer.forward }),
   });
 }

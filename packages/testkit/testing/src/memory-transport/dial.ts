@@ -35,11 +35,12 @@ export class Dial {
     core: TransportCore,
     address: string,
     options: ConnectOptions,
+    hostSuffix: string,
     onFinished: (dial: Dial) => void,
   ) {
     const parsed = parseAddress(address, core.endpoint.host);
     this.#core = core;
-    this.#peerHost = parsed.host;
+    this.#peerHost = parsed.host + hostSuffix;
     this.#address = formatAddress(parsed.host, parsed.port);
     this.#signal = options.signal ?? null;
     this.#onFinished = onFinished;
@@ -47,6 +48,7 @@ export class Dial {
       endpoint: core.endpoint,
       chain: core.chain,
       config: core.config,
+      hostSuffix,
       respondedBy: null,
       onAccepted: (server, chain, config) => this.#accepted(server, chain, config),
       onRejected: (reason, isIdentity) => this.#onRejected(reason, isIdentity ? "remote" : null),

@@ -15,6 +15,9 @@ export interface Endpoint {
   readonly alive: () => boolean;
 }
 
+/** Added to the host name that a packet is sent to, if its connection stands for TCP. */
+export const tcpSuffix = ".tcp";
+
 /** Carries packets between endpoints. */
 export interface Wire {
   /** Whether dials from `from` to `toHost` are refused. */

@@ -9,6 +9,8 @@ export interface HandshakeRequest {
   readonly endpoint: Endpoint;
   readonly chain: readonly Uint8Array[];
   readonly config: MemoryTransportConfig;
+  /** `tcpSuffix` or the empty string. */
+  readonly hostSuffix: string;
   /** The listener that has responded, so that a retransmission creates no second connection. */
   respondedBy: Listener | null;
   /** Runs in the dialer's process. */

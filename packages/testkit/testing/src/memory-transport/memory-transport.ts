@@ -18,7 +18,7 @@ import { createOptionsError } from "../errors.js";
 import { parseAddress } from "./address.js";
 import { Dial } from "./dial.js";
 import type { Endpoint } from "./endpoint.js";
-import { limitAttempts } from "./endpoint.js";
+import { limitAttempts, tcpSuffix } from "./endpoint.js";
 import { type HandshakeListener, type HandshakeRequest, identifyPeer } from "./handshake.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryNetwork, NetworkRegistry } from "./memory-network.js";
@@ -26,12 +26,19 @@ import { type MemoryTransportOptions, transportTable } from "./options.js";
 import { TransportCore } from "./transport-core.js";
 
 class MemoryTransport implements Transport {
+  readonly tcp?: Transport;
   readonly #core: TransportCore;
   readonly #dials = new Set<Dial>();
   #closing: Promise<void> | null = null;
 
   constructor(core: TransportCore) {
     this.#core = core;
+    if (!core.config.hasTcp) return;
+    this.tcp = {
+      listen: (options) => this.listen(options),
+      connect: (address, options = {}) => this.#dial(address, options, tcpSuffix),
+      close: () => this.close(),
+    };
   }
 
   async listen(options: ListenOptions): Promise<Listener> {
@@ -55,7 +62,11 @@ class MemoryTransport implements Transport {
     return listener;
   }
 
-  async connect(address: string, options: ConnectOptions = {}): Promise<Connection> {
+  connect(address: string, options: ConnectOptions = {}): Promise<Connection> {
+    return this.#dial(address, options, "");
+  }
+
+  async #dial(address: string, options: ConnectOptions, hostSuffix: string): Promise<Connection> {
     this.#checkOpen();
     options.signal?.throwIfAborted();
     const { connections, config } = this.#core;
@@ -65,7 +76,9 @@ class MemoryTransport implements Transport {
         `This transport has reached its limit of ${config.maxConnections} connections (maxConnections). Close a connection first.`,
       );
     }
-    const dial = new Dial(this.#core, address, options, (finished) => this.#dials.delete(finished));
+    const dial = new Dial(this.#core, address, options, hostSuffix, (finished) =>
+      this.#dials.delete(finished),
+    );
     this.#dials.add(dial);
     return dial.connected;
   }
@@ -185,9 +198,10 @@ class MemoryListener implements HandshakeListener {
       );
     }
     const { endpoint, network, chain, config } = this.#core;
+    const peerHost = request.endpoint.host + request.hostSuffix;
     const connection = this.#core.createConnection({
       peer: identification.peer,
-      peerHost: request.endpoint.host,
+      peerHost,
       remoteAddress: request.endpoint.host,
       peerConfig: request.config,
       initiator: false,
@@ -195,7 +209,7 @@ class MemoryListener implements HandshakeListener {
     });
     const arrive = (): void =>
       request.endpoint.enter(() => request.onAccepted(connection, chain, config));
-    network.wire.send(endpoint, request.endpoint.host, arrive, () => connection.isClosed);
+    network.wire.send(endpoint, peerHost, arrive, () => connection.isClosed);
   }
 
   #reject(request: HandshakeRequest, reason: string, isIdentity: boolean): void {

@@ -1,4 +1,4 @@
-import { between, integer } from "@octopii/common";
+import { between, boolean, integer } from "@octopii/common";
 import type { Identify, OptionTable, PeerIdentity } from "@octopii/interfaces";
 import { maxSendBufferBytes } from "@octopii/transport-common";
 
@@ -27,6 +27,12 @@ export interface MemoryTransportLimits {
   readonly maxStreams?: number;
   /** The maximum number of concurrent connections. Default: 3,072. */
   readonly maxConnections?: number;
+  /**
+   * Whether the transport has `tcp`, as the transport `auto` does. Its connections share the faults
+   * of their link, and have those of the host name `HOST.tcp`: `cut("a", "b.tcp")` drops only their
+   * packets from `a` to `b`. `refuse` works alike. Default: false.
+   */
+  readonly hasTcp?: boolean;
 }
 
 /** Options of {@link createMemoryTransport}. */
@@ -56,4 +62,5 @@ export const transportTable: OptionTable<MemoryTransportConfig> = {
   sendBufferBytes: [256 * 1024, integer(1, maxSendBufferBytes)],
   maxStreams: [1_024, integer(1, 1_000_000)],
   maxConnections: [3_072, integer(1, 1_000_000)],
+  hasTcp: [false, boolean],
 };

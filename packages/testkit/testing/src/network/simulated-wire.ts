@@ -1,4 +1,4 @@
-import type { Endpoint, Wire } from "../memory-transport/endpoint.js";
+import { type Endpoint, tcpSuffix, type Wire } from "../memory-transport/endpoint.js";
 import type { EventLoop } from "../world/event-loop.js";
 import type { Lifetime } from "../world/simulated-event.js";
 import { createEventKind } from "../world/simulated-event.js";
@@ -21,6 +21,8 @@ export interface SimulatedEndpoint extends Endpoint {
 
 interface Packet {
   readonly link: Link;
+  /** The link to `HOST.tcp`, whose cuts also apply, or else the same as `link`. */
+  readonly protocolLink: Link;
   readonly sender: Lifetime;
   readonly arrive: () => void;
   readonly abandoned: () => boolean;
@@ -44,8 +46,8 @@ export class SimulatedWire implements Wire {
   }
 
   refuses(from: Endpoint, toHost: string): boolean {
-    const link = this.#network.link(from.host, toHost);
-    return link.refusals > 0 && link.cuts === 0;
+    const links = this.#getLinks(from, toHost);
+    return links.some((link) => link.refusals > 0) && links.every((link) => link.cuts === 0);
   }
 
   send(
@@ -55,11 +57,12 @@ export class SimulatedWire implements Wire {
     abandoned: () => boolean,
     bytes: number = 0,
   ): void {
-    const link = this.#network.link(from.host, toHost);
+    const [link, protocolLink] = this.#getLinks(from, toHost);
     const { minDelayMs, meanDelayMs } = link.config;
     const retryMs = Math.min(maxRetryMs, Math.max(minRetryMs, 4 * (minDelayMs + meanDelayMs)));
     this.#attempt({
       link,
+      protocolLink,
       sender: (from as SimulatedEndpoint).lifetime,
       arrive,
       abandoned,
@@ -69,8 +72,16 @@ export class SimulatedWire implements Wire {
     });
   }
 
+  #getLinks({ host }: Endpoint, toHost: string): [link: Link, protocolLink: Link] {
+    const link = this.#network.link(host, toHost);
+    if (!toHost.endsWith(tcpSuffix)) return [link, link];
+    return [this.#network.link(host, toHost.slice(0, -tcpSuffix.length)), link];
+  }
+
   #attempt(packet: Packet): void {
     if (packet.delivered || !packet.sender.alive || packet.abandoned()) return;
+    if (packet.protocolLink !== packet.link && packet.protocolLink.cuts > 0)
+      return this.#retryLater(packet);
     const land = (): void => {
       if (packet.delivered) return;
       packet.delivered = true;
