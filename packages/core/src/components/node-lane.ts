@@ -8,11 +8,13 @@ import {
   withStream,
 } from "@octopii/common";
 import type { Connection, NodeId } from "@octopii/interfaces";
-import type {
-  SendOptions,
-  ShippingLane,
-  ShippingLaneStats,
-  TransferResult,
+import type { Peers } from "@octopii/raft-server/internal";
+import {
+  isLaneError,
+  type SendOptions,
+  type ShippingLane,
+  type ShippingLaneStats,
+  type TransferResult,
 } from "@octopii/shipping-lane";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
@@ -24,8 +26,11 @@ export interface NodeSendOptions extends SendOptions {
 }
 
 /**
- * Bulk transfer to other members over the node's existing connections. Incoming transfers, from
- * members and clients, go to `NodeDependencies.onOffer`.
+ * Bulk transfer to other members. Incoming transfers, from members and clients, go to
+ * `NodeDependencies.onOffer`.
+ *
+ * With the transport `auto`, files, directories and bytes use TCP. If TCP fails, they are offered
+ * again and resume on QUIC, unless the member may already have published them.
  */
 export interface NodeLane {
   /**
@@ -67,15 +72,19 @@ export interface NodeLane {
   stats(): ShippingLaneStats;
 }
 
-/** Retries `getConnection` until it returns a connection or the deadline passes. */
-type Connect = (
-  getConnection: (peers: ConnectedPeers) => Connection,
-  options: CallOptions,
-) => Promise<Connection>;
+/** Looks up the current connections to a member. */
+export type ConnectedPeers = Pick<Peers, "connectionTo" | "bulkTo">;
 
-/** Looks up the current connection to a member. */
-export interface ConnectedPeers {
-  connectionTo(member: NodeId): Connection | null;
+/** Retries `find` until it returns or the deadline passes. */
+type Connect = <Found>(
+  find: (peers: ConnectedPeers) => Found,
+  options: CallOptions,
+) => Promise<Found>;
+
+/** The connections to a member. */
+interface Route {
+  readonly shared: Connection;
+  readonly bulk: ReturnType<Peers["bulkTo"]>;
 }
 
 /** Adapts a {@link ShippingLane} to take member IDs instead of connections. */
@@ -97,7 +106,7 @@ export class MemberLane implements NodeLane {
     checkArgument("sendFile()", "path", path, aPath);
     checkArgument("sendFile()", "options", options, anObject);
     const { connectTimeoutMs, ...sendOptions } = options;
-    return this.#lane.sendFile(await this.#connectionTo(member, options), path, sendOptions);
+    return this.#send(member, options, (over) => this.#lane.sendFile(over, path, sendOptions));
   }
 
   async sendDirectory(
@@ -109,7 +118,7 @@ export class MemberLane implements NodeLane {
     checkArgument("sendDirectory()", "path", path, aPath);
     checkArgument("sendDirectory()", "options", options, anObject);
     const { connectTimeoutMs, ...sendOptions } = options;
-    return this.#lane.sendDirectory(await this.#connectionTo(member, options), path, sendOptions);
+    return this.#send(member, options, (over) => this.#lane.sendDirectory(over, path, sendOptions));
   }
 
   async sendBytes(
@@ -121,7 +130,7 @@ export class MemberLane implements NodeLane {
     checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
     checkArgument("sendBytes()", "options", options, anObject);
     const { connectTimeoutMs, ...sendOptions } = options;
-    return this.#lane.sendBytes(await this.#connectionTo(member, options), bytes, sendOptions);
+    return this.#send(member, options, (over) => this.#lane.sendBytes(over, bytes, sendOptions));
   }
 
   async sendStream(
@@ -133,8 +142,9 @@ export class MemberLane implements NodeLane {
     checkArgument("sendStream()", "source", source, anAsyncIterable);
     checkArgument("sendStream()", "options", options, anObject);
     const { connectTimeoutMs, ...sendOptions } = options;
+    // A stream cannot resume, so it must not depend on a second connection.
     return withStream(source, async () =>
-      this.#lane.sendStream(await this.#connectionTo(member, options), source, sendOptions),
+      this.#lane.sendStream((await this.#findRoute(member, options)).shared, source, sendOptions),
     );
   }
 
@@ -146,19 +156,28 @@ export class MemberLane implements NodeLane {
     return this.#lane.stats();
   }
 
-  #connectionTo(
+  async #send<Result>(
     member: NodeId,
-    { connectTimeoutMs, signal }: NodeSendOptions,
-  ): Promise<Connection> {
+    options: NodeSendOptions,
+    transfer: (connection: Connection) => Promise<Result>,
+  ): Promise<Result> {
+    const { shared, bulk } = await this.#findRoute(member, options);
+    return bulk?.use(transfer, isRepeatable) ?? transfer(shared);
+  }
+
+  #findRoute(member: NodeId, { connectTimeoutMs, signal }: NodeSendOptions): Promise<Route> {
     const options: CallOptions = {
       ...(connectTimeoutMs !== undefined && { timeoutMs: connectTimeoutMs }),
       ...(signal !== undefined && { signal }),
     };
     return this.#connect((peers) => {
-      const connection = peers.connectionTo(member);
-      if (connection !== null) return connection;
+      const shared = peers.connectionTo(member);
+      if (shared !== null) return { shared, bulk: peers.bulkTo(member) };
       const message = `Cannot send to node ${member}: it is not another member of the cluster, or it is not connected.`;
       throw new CoreError("OCTOPII_UNAVAILABLE", message);
     }, options);
   }
 }
+
+const isRepeatable = (error: unknown): boolean =>
+  isLaneError(error, "OCTOPII_LANE_INTERRUPTED") && error.outcome === "failed";

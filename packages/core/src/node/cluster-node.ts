@@ -95,8 +95,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const permissions = new Permissions(config.cluster, authorize, logger);
     permissions.showsStatusToRemoved = config.discovery !== null;
     lane.onOffer = onOffer && permissions.guardOffers(onOffer);
-    this.shippingLane = new MemberLane(lane, (getConnection, options) =>
-      this.#createRetryContext(options).run(async () => getConnection(this.#expectRunning().peers)),
+    this.shippingLane = new MemberLane(lane, (find, options) =>
+      this.#createRetryContext(options).run(async () => find(this.#expectRunning().peers)),
     );
     const recorders = new Recorders(clock);
     this.#context = {

@@ -80,7 +80,8 @@ export async function openNode(context: NodeContext): Promise<RunningNode> {
     );
     bootstrapper.start();
     const host = { transport, managedTransport, listenAddress: listener.address, links: peers };
-    const calls = { rpc, memberCalls, peers: { connectionTo } };
+    const bulkTo = (member: NodeId) => peers.bulkTo(member);
+    const calls = { rpc, memberCalls, peers: { connectionTo, bulkTo } };
     const components = { ...context, ...host, ...calls, wal, group, snapshots, bootstrapper };
     const features = startFeatures(context, components);
     const { repairer } = features.stateChecker;

@@ -11,9 +11,9 @@ import type { ShippingLaneOptions } from "@octopii/shipping-lane";
 import type { ConfiguredBackup } from "./backup-extension.js";
 
 /**
- * With `auto`, members use QUIC where it works, and all other peers use TCP at the same port
- * number. `quic` and `tcp` use only that protocol. A node with `quic` must be able to trust its
- * clients.
+ * With `auto`, members use QUIC where it works and TCP for bulk traffic. All other peers use TCP at
+ * the same port number. `quic` and `tcp` use only that protocol. A node with `quic` must be able to
+ * trust its clients.
  */
 export type TransportName = "auto" | "quic" | "tcp";
 

@@ -77,13 +77,26 @@ export class BulkConnection {
     return null;
   }
 
-  /** Runs a transfer on this connection, or on the shared one if TCP does not work. */
-  async use<T>(transfer: (connection: Connection) => Promise<T>): Promise<T> {
+  /**
+   * Runs a transfer on this connection, or on the shared one if TCP does not work.
+   * @param isRepeatable - Whether to run it again on the shared connection, if it fails with this
+   *   error after TCP has failed. Default: never.
+   */
+  async use<T>(
+    transfer: (connection: Connection) => Promise<T>,
+    isRepeatable: (error: unknown) => boolean = () => false,
+  ): Promise<T> {
     this.#transfers += 1;
     try {
       this.#dial();
       await this.#dialed;
-      return await transfer(this.#connection ?? this.#member.shared);
+      const connection = this.#connection;
+      try {
+        if (connection !== null) return await transfer(connection);
+      } catch (error) {
+        if (connection === this.#connection || !isRepeatable(error)) throw error;
+      }
+      return await transfer(this.#member.shared);
     } finally {
       this.#transfers -= 1;
       this.#idleMs = 0;

@@ -1,0 +1,219 @@
+import type { Connection, PeerIdentity, Transport } from "@octopii/interfaces";
+import { describe, expect, it } from "vitest";
+import { asNode, createCluster, defaultTiming } from "../../../../tools/suite/simulated-cluster.js";
+import { keyValueClient, keyValueStore, type NodeDependencies } from "../../src/index.js";
+
+const kibibyte = 1_024;
+
+/** Starts two members, so that every write needs the link between them. */
+async function start(dependencies: Pick<NodeDependencies, "onOffer"> = {}) {
+  /** The TCP connections that were used for bulk traffic, and the node that dialed each. */
+  const dialed: { by: number; connection: Connection; isOpen: boolean }[] = [];
+  /** Changes what the members learn from the certificates of new TCP connections. */
+  const certificate: { change: Partial<PeerIdentity> } = { change: {} };
+  const observe = (by: number, transport: Transport): Transport => {
+    const tcp = transport.tcp as Transport;
+    const { connect } = tcp;
+    tcp.connect = async (address, options) => {
+      const connection = await connect(address, options);
+      Object.assign(connection, { peer: { ...connection.peer, ...certificate.change } });
+      const openStream = connection.openStream.bind(connection);
+      connection.openStream = (...parameters) => {
+        connection.openStream = openStream;
+        const record = { by, connection, isOpen: true };
+        dialed.push(record);
+        void connection.closed.then(() => Object.assign(record, { isOpen: false }));
+        return openStream(...parameters);
+      };
+      return connection;
+    };
+    return transport;
+  };
+  const cluster = createCluster(keyValueStore, {
+    size: 2,
+    options: defaultTiming,
+    simulation: { transport: { hasTcp: true } },
+    dependencies: (id): object => ({
+      ...dependencies,
+      transport: observe(id, cluster.getProcess(id).transport),
+    }),
+  });
+  await cluster.start();
+  const leader = await cluster.agreeOnLeader();
+  const { world, run } = cluster;
+  const put = (bytes: number) => keyValueClient(leader).put("key", new Uint8Array(bytes));
+  return {
+    ...cluster,
+    dialed,
+    certificate,
+    put,
+    leader,
+    followerId: 3 - leader.id,
+    from: `n${leader.id}`,
+    to: `n${3 - leader.id}`,
+    listOpen: () => dialed.filter(({ isOpen }) => isOpen),
+    /** Writes for `durationMs`, and returns the time of the slowest write. */
+    async write(durationMs: number, { bytes = 4 * kibibyte, pauseMs = 50 } = {}): Promise<number> {
+      let slowestMs = 0;
+      for (const end = world.now() + durationMs; world.now() < end; await world.runFor(pauseMs)) {
+        const startedAt = world.now();
+        await run(put(bytes));
+        slowestMs = Math.max(slowestMs, world.now() - startedAt);
+      }
+      return slowestMs;
+    },
+  };
+}
+
+type Cluster = Awaited<ReturnType<typeof start>>;
+
+/** Writes until the leader sends its appends over TCP, and the follower its responses. */
+async function startLoaded(): Promise<Cluster> {
+  const cluster = await start();
+  while (cluster.listOpen().length < 2) await cluster.write(20, { bytes: 256, pauseMs: 0 });
+  await cluster.write(100);
+  return cluster;
+}
+
+const faults: Record<string, (cluster: Cluster) => { heal(): void }> = {
+  "is refused": ({ world, to }) => world.network.refuse(`${to}.tcp`),
+  "loses the leader's packets": ({ world, from, to }) => world.network.cut(from, `${to}.tcp`),
+  "loses the follower's packets": ({ world, from, to }) => world.network.cut(to, `${from}.tcp`),
+};
+
+describe("appends between members with QUIC and TCP", () => {
+  it("use TCP under load, and leave no connection in a quiet cluster", async () => {
+    const { dialed, leader, write, world, listOpen } = await startLoaded();
+    const countSent = () => dialed.find(({ by }) => by === leader.id)?.connection.stats().bytesSent;
+    const before = countSent() ?? 0;
+    await write(1, { bytes: 500 * kibibyte });
+    expect(countSent()).toBeGreaterThan(before + 500 * kibibyte);
+    await world.runFor(6_000);
+    await write(1, { bytes: 10 });
+    expect([dialed.length, listOpen()]).toEqual([2, []]);
+  });
+
+  it.each(Object.entries(faults))("never wait for TCP that %s from the start", async (_, block) => {
+    const cluster = await start();
+    block(cluster);
+    expect(await cluster.write(20_000, { pauseMs: 500 })).toBeLessThan(50);
+  });
+
+  it.each(Object.entries(faults))("wait once, under 2 s, for TCP that %s", async (_, block) => {
+    const cluster = await startLoaded();
+    const { term } = cluster.leader.status();
+    const fault = block(cluster);
+    expect(await cluster.write(2_000)).toBeLessThan(2_000);
+    expect(await cluster.write(12_000, { pauseMs: 300 })).toBeLessThan(50);
+    fault.heal();
+    await cluster.write(15_000, { pauseMs: 300 });
+    expect(cluster.listOpen().map(({ by }) => by)).toContain(cluster.leader.id);
+    expect(cluster.leader.status().term).toBe(term);
+  });
+
+  it("stay on TCP while a large one crosses a slow link", async () => {
+    const { world, from, to, write, dialed, listOpen } = await startLoaded();
+    world.network.configureLink(from, to, { bytesPerSecond: 320 * kibibyte });
+    expect(await write(1, { bytes: 900 * kibibyte })).toBeGreaterThan(2_500);
+    expect([dialed.length, listOpen().length]).toEqual([2, 2]);
+  });
+
+  it.each(["from", "to"] as const)(
+    "stay on TCP while the process they go %s is busy",
+    async (end) => {
+      const cluster = await startLoaded();
+      const process = cluster.world.process(cluster[end]);
+      const stop = process.slowDown(400);
+      await cluster.write(4_000);
+      stop();
+      process.pause();
+      await cluster.world.runFor(2_000);
+      process.resume();
+      await cluster.world.runFor(600);
+      expect([cluster.dialed.length, cluster.listOpen().length]).toEqual([2, 2]);
+    },
+  );
+
+  it("use TCP to a restarted member at once, whatever failed before", async () => {
+    const cluster = await start();
+    const fault = cluster.world.network.refuse(`${cluster.to}.tcp`);
+    await cluster.write(1_000);
+    fault.heal();
+    await cluster.restart(cluster.followerId);
+    await cluster.write(1_000);
+    expect(cluster.listOpen().map(({ by }) => by)).toEqual([cluster.leader.id]);
+  });
+
+  it("close their TCP connections with the connection that passed the handshake", async () => {
+    const { node, followerId, run, world, listOpen } = await startLoaded();
+    await run(node(followerId).close());
+    await world.runFor(50);
+    expect(listOpen()).toEqual([]);
+  });
+
+  it.each([
+    [{ serialNumber: "0A" }, 1],
+    [{ nodeId: 9 }, 0],
+    [{ cluster: "other" }, 0],
+  ])("with a certificate that has %o, use %i TCP connections", async (change, count) => {
+    const { certificate, write, listOpen } = await start();
+    certificate.change = change;
+    await write(1_000);
+    expect(listOpen()).toHaveLength(count);
+  });
+
+  it("are not sent to another process with the member's certificate", async () => {
+    const { world, from, followerId, write } = await start();
+    const protocols = new Set<string>();
+    await world.process("clone", { identity: asNode(followerId) }).transport.listen({
+      address: "clone:7000",
+      onConnection(connection) {
+        connection.onStream = (stream) => {
+          protocols.add(stream.protocol);
+          stream.write(Uint8Array.of(4, 0, 0, 0, 1, 2, 3, 4));
+        };
+      },
+    });
+    const tcp = world.process(from).transport.tcp as Transport;
+    const { connect } = tcp;
+    tcp.connect = (_address, options) => connect("clone:7000", options);
+    expect(await write(1_000)).toBeLessThan(50);
+    expect([...protocols]).toEqual(["octopii/bulk/1"]);
+  });
+});
+
+describe("a shipping lane between members with QUIC and TCP", () => {
+  const content = Uint8Array.from({ length: 4_096 * kibibyte }, (_, index) => index % 251);
+
+  /** Sends `content` at 4 MiB/s, and calls `disturb` after `afterMs`. */
+  async function send(disturb: (cluster: Cluster) => unknown, afterMs: number) {
+    const cluster = await start({
+      onOffer: async (offer) => void (await offer.saveTo("/data/file")),
+    });
+    const { world, leader, followerId, run } = cluster;
+    const startedAt = world.now();
+    const options = { name: "file", maxBytesPerSecond: content.length };
+    const sending = leader.shippingLane.sendBytes(followerId, content, options);
+    if (afterMs > 0) await world.runFor(afterMs);
+    disturb(cluster);
+    const result = await run(sending);
+    const saved = cluster.image(followerId).get("/data/file") ?? new Uint8Array(0);
+    expect(Buffer.compare(saved, content)).toBe(0);
+    return { ...cluster, result, tookMs: world.now() - startedAt };
+  }
+
+  it("uses TCP", async () => {
+    const { dialed } = await send(() => undefined, 0);
+    expect(dialed[0]?.connection.stats().bytesSent).toBeGreaterThan(content.length);
+  });
+
+  it.each(Object.entries(faults))("uses QUIC if TCP %s from the start", async (_, block) => {
+    expect((await send(block, 0)).tookMs).toBeLessThan(1_000 + 2_000);
+  });
+
+  it.each(Object.entries(faults))("resumes on QUIC if TCP %s later", async (_, block) => {
+    const { result, tookMs } = await send(block, 300);
+    expect(result.resumedBytes).toBeGreaterThan(0);
+    expect(tookMs).toBeLessThan(1_000 + 2_000);
+  });
+});
