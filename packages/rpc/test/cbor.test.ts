@@ -247,6 +247,20 @@ describe("cborCodec", () => {
     expect(codec.decode(codec.encode(value))).toEqual({ a: 1 });
   });
 
+  it("keeps each result intact while later calls encode, fail or run inside a getter", () => {
+    const results: [Uint8Array, unknown][] = [];
+    const encode = (value: unknown, expected = value) =>
+      results.push([codec.encode(value), expected]);
+    for (let length = 0; length < 40_000; length = Math.ceil(1.1 * length) + 1) {
+      const texts = ["a".repeat(length), "é".repeat(length % 70)];
+      const get = () => encode(texts) > 0;
+      const nested = Object.defineProperty({}, "a", { get, enumerable: true });
+      encode([texts, nested, texts], [texts, { a: true }, texts]);
+      if (length % 5 === 0) expect(() => encode([texts, /x/])).toThrow(TypeError);
+    }
+    for (const [bytes, expected] of results) expect(codec.decode(bytes)).toEqual(expected);
+  });
+
   const cycle: unknown[] = [];
   cycle.push(cycle);
   it.each<[string, unknown[]]>([
