@@ -99,12 +99,14 @@ export function createFastHashBytes(
 
 /** Adds a string to a hash. The negative length distinguishes it from bytes. */
 export function hashText(seed: number, text: string): number {
+  const { length } = text;
   let hash = seed;
-  for (let at = 0; at < text.length; at++) {
-    hash = (hash + Math.imul(text.charCodeAt(at), prime2)) | 0;
+  for (let at = 0; at < length; at++) {
+    // V8 has many representations of strings, so looking up the method on each one is slow.
+    hash = (hash + Math.imul(String.prototype.charCodeAt.call(text, at), prime2)) | 0;
     hash = Math.imul((hash << 13) | (hash >>> 19), prime1);
   }
-  return hashWord(hash, ~text.length);
+  return hashWord(hash, ~length);
 }
 
 /** Returns the 32-bit FNV-1a hash of a string. Never returns 0. */

@@ -9,6 +9,9 @@ const headerBytes = 4;
 /** The value length of a row whose value is stored outside the page. */
 const overflowLength = 0xffff;
 
+/** V8 has many representations of strings, so looking up the method on each one is slow. */
+const getByte = (key: string, at: number): number => String.prototype.charCodeAt.call(key, at);
+
 const toWords = ({ buffer, byteOffset }: Buffer): Uint16Array =>
   new Uint16Array(buffer, byteOffset, pageBytes / 2);
 
@@ -44,6 +47,7 @@ export class Page extends Block {
   find(key: string): number {
     const { bytes } = this;
     const words = this.#words;
+    const keyLength = key.length;
     let low = 0;
     let high = this.count;
     // The lengths of the prefixes that `key` shares with the rows at the search's two bounds. All
@@ -54,14 +58,14 @@ export class Page extends Block {
       const middle = (low + high) >> 1;
       const record = words[middle] as number;
       const length = words[record >> 1] as number;
-      const end = Math.min(length, key.length);
+      const end = Math.min(length, keyLength);
       let at = Math.min(lowShared, highShared);
       let order = 0;
       for (; at < end; at++) {
-        order = (bytes[record + headerBytes + at] as number) - key.charCodeAt(at);
+        order = (bytes[record + headerBytes + at] as number) - getByte(key, at);
         if (order !== 0) break;
       }
-      order ||= length - key.length;
+      order ||= length - keyLength;
       if (order === 0) return middle;
       if (order < 0) {
         low = middle + 1;
@@ -81,7 +85,7 @@ export class Page extends Block {
     if (this.#words[record >> 1] !== key.length) return false;
     // The keys of a page mostly differ at the end.
     for (let at = key.length - 1; at >= 0; at--)
-      if (bytes[record + headerBytes + at] !== key.charCodeAt(at)) return false;
+      if (bytes[record + headerBytes + at] !== getByte(key, at)) return false;
     return true;
   }
 
@@ -121,7 +125,7 @@ export class Page extends Block {
     words[index] = record;
     words[record >> 1] = key.length;
     words[(record >> 1) + 1] = value?.length ?? overflowLength;
-    for (let i = 0; i < key.length; i++) bytes[record + headerBytes + i] = key.charCodeAt(i);
+    for (let i = key.length - 1; i >= 0; i--) bytes[record + headerBytes + i] = getByte(key, i);
     if (value !== null) bytes.set(value, record + headerBytes + key.length);
     this.usedBytes += slotBytes + size;
     this.lastInsert = index;
