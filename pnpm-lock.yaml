@@ -374,9 +374,6 @@ importers:
       '@octopii/core':
         specifier: workspace:^
         version: link:../packages/core
-      '@octopii/etcd':
-        specifier: workspace:^
-        version: link:../packages/extensions/etcd
       '@octopii/interfaces':
         specifier: workspace:^
         version: link:../packages/interfaces

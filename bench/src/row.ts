@@ -1,11 +1,11 @@
-/** One benchmark result and its peer's, as written by `pnpm bench --json`. */
+/** One benchmark result and its peer's, as written by `pnpm bench --record`. */
 export interface Row {
   /** `group/measurement`. Stable across releases. */
   readonly name: string;
   /** The median of `samples`. */
   readonly value: number;
   readonly unit: string;
-  /** The peer's name and the source of its figure, or null if there is no peer. */
+  /** The peer's name and version, or null if there is no peer. */
   readonly peer: string | null;
   readonly peerValue: number | null;
   /**
@@ -34,15 +34,11 @@ export type Figure = Pick<Row, "name" | "unit" | "samples" | "better"> & {
   );
 };
 
-/** Describes a peer by its samples, or by its published figure if it could not be run. */
-export function measuredOrPublished(
-  published: number,
-  name: string,
-  samples: readonly number[],
-): NonNullable<Figure["peer"]> {
-  return samples.length === 0
-    ? { name: `${name}, published`, value: published }
-    : { name: `${name}, in this run`, samples };
+/** Fails the run unless `count` is 0. The benchmark goes on, so that its figures are not lost. */
+export function expectNone(count: number, what: string): void {
+  if (count === 0) return;
+  console.error(`FAILED: ${count} ${what}.`);
+  process.exitCode = 1;
 }
 
 /** Computes the median, the ratio and whether the goal was met. */

@@ -3,7 +3,7 @@ import { cpus, totalmem } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Row } from "./row.js";
 
-/** The file that `pnpm bench --json` writes. It contains no paths or host names. */
+/** The file that `pnpm bench --record` writes. It contains no paths or host names. */
 export interface Run {
   /** The day in UTC, such as `2026-12-26`. */
   readonly date: string;
@@ -20,12 +20,11 @@ export interface Run {
   readonly versions: { readonly node: string; readonly v8: string };
   /** The `OCTOPII_BENCH_` variables that were set, except those that contain a path. */
   readonly settings: Readonly<Record<string, string | undefined>>;
-  /** The rows of each benchmark, by its name. */
-  readonly benchmarks: Record<string, readonly Row[]>;
+  readonly rows: readonly Row[];
 }
 
 /** Describes the conditions of a run that is about to start. Takes one second. */
-export async function describeRun(): Promise<Omit<Run, "benchmarks">> {
+export async function describeRun(): Promise<Omit<Run, "rows">> {
   const settings = Object.entries(process.env).filter(([name]) =>
     /^OCTOPII_BENCH_(?!DIRECTORY$|ETCD$|PROFILES$)/.test(name),
   );

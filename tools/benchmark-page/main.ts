@@ -1,17 +1,22 @@
-/** `pnpm bench:page`: generates the table of all benchmarks from the committed results. */
+/** `pnpm bench:page`: generates the tables of benchmarks from the committed results. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseCommandLine } from "../shared/command-line.js";
 import { repositoryRoot } from "../shared/root.js";
-import { readRuns, renderResults } from "./render-results.js";
+import { listUnrecorded, readRuns, renderFiles } from "./render-results.js";
 
 parseCommandLine(
   `Usage: pnpm bench:page
 
-Generates bench/RESULTS.md from bench/results/*.json. Each of those files is the output of one
-"pnpm bench --json FILE".`,
+Generates bench/RESULTS.md and the table in docs/benchmarks.md from the files that
+"pnpm bench --record" wrote to bench/results.`,
   {},
 );
 
-writeFileSync(join(repositoryRoot, "bench/RESULTS.md"), renderResults(readRuns()));
-console.log("wrote bench/RESULTS.md");
+const runs = readRuns();
+for (const [path, text] of Object.entries(renderFiles(runs))) {
+  writeFileSync(join(repositoryRoot, path), text);
+  console.log(`wrote ${path}`);
+}
+for (const name of listUnrecorded(runs))
+  console.error(`docs/benchmarks.md lacks ${name}, because it is not recorded.`);

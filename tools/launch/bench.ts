@@ -1,59 +1,88 @@
-/** `pnpm bench`: builds the packages and runs the benchmarks in bench/. */
-import { spawnSync } from "node:child_process";
+/** `pnpm bench`: builds the packages and runs the benchmarks in bench/, each in its own process. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { resolve } from "node:path";
+import { benchmarks, missedExitCode } from "../../bench/src/benchmarks.js";
 import { buildJavaScript } from "../build/build-javascript.js";
-import { parseCommandLine } from "../shared/command-line.js";
+import { exitWithUsageError, parseCommandLine } from "../shared/command-line.js";
 import { repositoryRoot } from "../shared/root.js";
 
+const timeoutMinutes = 12;
+const variables = "ROUNDS ROUND_MS ROWS JOBS WORKLOADS CONTENDERS DIRECTORY PROFILES ETCD"
+  .split(" ")
+  .map((name) => `OCTOPII_BENCH_${name}`);
+const summaries = Object.entries(benchmarks).map(
+  ([name, { summary }]) => `  ${name.padEnd(15)}${summary}`,
+);
+
 const { values, positionals } = parseCommandLine(
-  `Usage: pnpm bench [NAME...] [--json FILE]
+  `Usage: pnpm bench [NAME...] [--record]
 
-Benchmarks Octopii and its reference implementations in one run. Use an otherwise idle machine.
+Compares Octopii with similar software. Use an otherwise idle Linux machine; see bench/README.md.
 
-Benchmarks (default: all):
-  quiet               20 puts a second and idle CPU time, against etcd (7 minutes)
-  failover            time without a successful write when the leader stops or fails, against etcd
-  raft                proposals per second and heap size of three in-memory replicas
-  transport           QUIC and TCP: bulk, echo, one stream per call, memory of 10,000 streams
-  rpc                 unary calls and a server stream between two processes, against grpc-js
-  shipping-lane       a 1 GiB file over TCP and QUIC, compared with rsync over SSH
-    shipping-lane-small-files   only a directory of 3,000 small files
-  busy                nodes beside a busy application, overload, and firewalls (31 minutes)
-  large               memory, disk and catch-up with 1 GB under updates (25 minutes); needs 16 GB of disk
-  backup              writes with and without a continuous backup, restores and a revert (7 minutes)
-  wan                 snapshots and the shipping lane at 80 ms, against plain TCP; needs root and cc
-  store               the store; needs 12 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
-    store-large       heap and restart time with 2 GiB in LMDB
-    store-speed       single-row commands with each engine, against core's key-value machine
-    store-blocking    the longest event-loop block in a snapshot, a scan and a restore
-  embedded            reads from a node in the same process, against SQLite; needs Node.js 22.13
-  tables              indexes, counts, live queries and bytes per row, against PostgreSQL and etcd
-  jobs                jobs against BullMQ and Graphile Worker, and a topic against a Redis stream
-  etcd                puts, ranges and a leader kill through the etcd API, against etcd (7 minutes)
-  cluster             node processes and a client process, against etcd; needs Linux and Go
-  databases           a put and a transfer, against Redis and PostgreSQL (5 minutes)
-  walrus              the WAL; needs 11 GB in this checkout or in $OCTOPII_BENCH_DIRECTORY
-    walrus-speed      appends and reads, compared with bare loops and fio
-    walrus-opening    opening, scanning and verifying a long log, and the memory of its index
+Benchmarks (default: all, which takes 25 to 50 minutes):
+${summaries.join("\n")}
 
 Options:
-  --json FILE   also write all results and samples to FILE, for "pnpm bench:page"
+  --record       also write each benchmark's results to bench/results, for "pnpm bench:page"
 
-The last line counts the goals that were met and missed. The exit code is 0 if all goals were met,
-1 if a goal was missed or a reference implementation is unavailable, and 2 for invalid arguments.`,
-  { json: { type: "string" } },
+A benchmark is stopped after ${timeoutMinutes} minutes, and the others run even if one fails. The exit code is 1
+if one failed, missed a goal or lacked a peer, and 2 for invalid arguments.`,
+  { record: { type: "boolean" } },
   true,
 );
 
-await buildJavaScript();
-const json = typeof values.json === "string" ? ["--json", resolve(values.json)] : [];
-// A separate process gives the benchmarks a clean heap and access to `gc()`.
-const { status } = spawnSync(
-  process.execPath,
-  ["--expose-gc", "--import", "tsx", "src/main.ts", ...positionals, ...json],
-  {
+function checkKnown(given: readonly string[], known: readonly string[]): void {
+  const unknown = given.find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    exitWithUsageError(`"${unknown}" is unknown. Choose from: ${known.join(", ")}.`);
+}
+
+/** The process group of the running benchmark, which includes its servers. */
+let group: number | undefined;
+
+function killGroup(): void {
+  try {
+    if (group !== undefined) process.kill(-group, "SIGKILL");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
+  group = undefined;
+}
+
+/** Returns how the benchmark ended. */
+async function run(name: string): Promise<string> {
+  const file = values.record ? [`results/${name}.json`] : [];
+  const args = ["--expose-gc", "--import", "tsx", "src/main.ts", name, ...file];
+  const child = spawn(process.execPath, args, {
     cwd: resolve(repositoryRoot, "bench"),
-    stdio: "inherit",
-  },
+    stdio: ["ignore", "inherit", "inherit"],
+    detached: true,
+    timeout: timeoutMinutes * 60_000,
+    killSignal: "SIGKILL",
+  });
+  group = child.pid;
+  const [code] = await once(child, "exit");
+  killGroup();
+  if (code === 0) return "done";
+  if (code === missedExitCode) return "done, but missed a goal or lacked a peer";
+  return child.killed ? "FAILED: timed out" : "FAILED";
+}
+
+checkKnown(positionals, Object.keys(benchmarks));
+checkKnown(
+  Object.keys(process.env).filter((name) => name.startsWith("OCTOPII_BENCH_")),
+  variables,
 );
-process.exitCode = status ?? 1;
+await buildJavaScript();
+process.once("exit", killGroup);
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(1));
+const lines: string[] = [];
+for (const name of positionals.length > 0 ? positionals : Object.keys(benchmarks)) {
+  const startedAt = performance.now();
+  const outcome = await run(name);
+  if (outcome !== "done") process.exitCode = 1;
+  lines.push(`${name}: ${Math.round((performance.now() - startedAt) / 1_000)} s, ${outcome}`);
+  console.log(`${lines.at(-1)}\n`);
+}
+if (lines.length > 1) console.log(lines.join("\n"));

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,9 +15,9 @@ import (
 
 // The counterparts of Round, RoundResult and runRound in bench/src/cluster/load.ts.
 type round struct {
-	Operation                            string
-	KeyBytes, ValueBytes, Keys, InFlight int
-	RatePerSecond, DurationMs            float64
+	Operation                  string
+	ValueBytes, Keys, InFlight int
+	RatePerSecond, DurationMs  float64
 }
 
 type result struct {
@@ -26,7 +25,6 @@ type result struct {
 	Failures  int     `json:"failures"`
 	PerSecond float64 `json:"perSecond"`
 	P50Ms     float64 `json:"p50Ms"`
-	P99Ms     float64 `json:"p99Ms"`
 }
 
 const failedCallMs = 10_000
@@ -76,24 +74,21 @@ func (r round) run(client *clientv3.Client) result {
 	successes := len(latencies) - failures
 	perSecond := float64(successes) / time.Since(start).Seconds()
 	slices.Sort(latencies)
-	return result{successes, failures, perSecond, latencies[len(latencies)/2], latencies[len(latencies)*99/100]}
+	return result{successes, failures, perSecond, latencies[len(latencies)/2]}
 }
 
 // Returns the round's operation. Before a round of gets, writes the keys that it will read.
 func (r round) prepare(ctx context.Context, client *clientv3.Client) func(int) error {
 	bytes := make([]byte, r.ValueBytes)
 	rand.Read(bytes)
-	value, padding := string(bytes), strings.Repeat("k", r.KeyBytes-8)
-	key := func(index int) string { return fmt.Sprintf("%08d%s", index%r.Keys, padding) }
+	value := string(bytes)
+	key := func(index int) string { return fmt.Sprintf("%08d", index%r.Keys) }
 	put := func(index int) error {
 		_, err := client.Put(ctx, key(index), value)
 		return err
 	}
 	if r.Operation == "put" {
 		return put
-	}
-	if r.Operation == "count" {
-		return r.prepareCount(ctx, client, key, value)
 	}
 	var puts sync.WaitGroup
 	for index := range r.Keys {
@@ -107,31 +102,6 @@ func (r round) prepare(ctx context.Context, client *clientv3.Client) func(int) e
 		}
 		return err
 	}
-}
-
-// Writes the keys unless they exist, and returns an operation that counts them.
-func (r round) prepareCount(ctx context.Context, client *clientv3.Client, key func(int) string, value string) func(int) error {
-	count := func(int) error {
-		response, err := client.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly())
-		if err == nil && response.Count != int64(r.Keys) {
-			return errors.New("keys are missing")
-		}
-		return err
-	}
-	if count(0) == nil {
-		return count
-	}
-	// A transaction may have 128 operations.
-	for from := 0; from < r.Keys; from += 128 {
-		var puts []clientv3.Op
-		for index := from; index < min(from+128, r.Keys); index++ {
-			puts = append(puts, clientv3.OpPut(key(index), value))
-		}
-		_, err := client.Txn(ctx).Then(puts...).Commit()
-		check(err)
-	}
-	check(count(0))
-	return count
 }
 
 func toDuration(ms float64) time.Duration {

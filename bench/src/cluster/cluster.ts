@@ -103,11 +103,12 @@ export function readMemoryMiB(pid: number): number {
   return Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1_024;
 }
 
-/** Returns the CPU time of a process's threads. `/proc/PID/stat` is too coarse for an idle one. */
-export function readCpuMs(pid: number): number {
-  const readThreadNs = (thread: string): number =>
-    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10);
-  return readdirSync(`/proc/${pid}/task`).reduce((sum, id) => sum + readThreadNs(id), 0) / 1e6;
+/** Returns the CPU time of all their threads. `/proc/PID/stat` is too coarse for idle ones. */
+export function readCpuMs(members: readonly Member[]): number {
+  const files = members.flatMap(({ pid }) =>
+    readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`),
+  );
+  return files.reduce((ns, file) => ns + Number.parseInt(readFileSync(file, "utf8"), 10), 0) / 1e6;
 }
 
 /** Polls `find` until it returns the leader. After 30 s, stops the members and throws. */

@@ -11,7 +11,7 @@ import {
 } from "./cluster.js";
 import { writeSelfSignedCertificate } from "./self-signed-certificate.js";
 
-/** The programs that {@link buildEtcd} built. */
+/** The programs that {@link findEtcd} built. */
 export interface Etcd {
   readonly server: string;
   readonly client: string;
@@ -19,36 +19,35 @@ export interface Etcd {
   readonly version: string;
 }
 
-/** What a client of the etcd API needs to reach a cluster. */
-export interface EtcdApi {
-  /** The `host:port` of each member. */
-  readonly endpoints: readonly string[];
-  /** The directory with a client's `ca.crt`, `tls.crt` and `tls.key`. */
-  readonly certificates: string;
-}
-
-export interface EtcdCluster extends Cluster, EtcdApi {
+export interface EtcdCluster extends Cluster {
   /** Returns the command line of the Go client. `peers/etcd/main.go` describes the modes. */
   getClientCommand(mode: "rounds" | "sequential" | "leader"): [string, ...string[]];
 }
 
-/** Builds the Go package `source` in `bench/peers/MODULE`. Returns the program's path. */
-export function buildGoProgram(name: string, source: string, module = "etcd"): string {
+/** Builds the Go package `source` in `bench/peers/etcd`. Returns the program's path. */
+function buildGoProgram(name: string, source: string): string {
   const program = join(import.meta.dirname, "../../.cache/peers", name);
   execFileSync("go", ["build", "-o", program, source], {
-    cwd: join(import.meta.dirname, "../../peers", module),
+    cwd: join(import.meta.dirname, "../../peers/etcd"),
     stdio: ["ignore", process.stderr, process.stderr],
   });
   return program;
 }
 
+let built: Etcd | null | undefined;
+
 /**
  * Builds the client in `bench/peers/etcd`, and the server from its published module unless
- * `OCTOPII_BENCH_ETCD` names one.
+ * `OCTOPII_BENCH_ETCD` names one. Later calls return the same programs.
  * @returns Null if Go is missing, a build fails, or the server is older than 3.6.
  */
-export function buildEtcd(progress: (line: string) => void): Etcd | null {
-  progress("etcd: building with Go, which takes a few minutes the first time");
+export function findEtcd(): Etcd | null {
+  if (built === undefined) built = buildEtcd();
+  return built;
+}
+
+function buildEtcd(): Etcd | null {
+  console.error("etcd: building with Go, which takes a few minutes the first time");
   try {
     const client = buildGoProgram("etcd-peer", ".");
     const server =
@@ -57,10 +56,9 @@ export function buildEtcd(progress: (line: string) => void): Etcd | null {
     const version = /etcd Version: (\S+)/.exec(output)?.[1] ?? "0";
     if (version.localeCompare("3.6", "en", { numeric: true }) < 0)
       throw new Error(`${server} has version ${version}, but 3.6 or later is required`);
-    progress(`etcd: version ${version}`);
     return { server, client, version };
   } catch (error) {
-    progress(`etcd: missing (${(error as Error).message}). It needs Go; see bench/README.md.`);
+    console.error(`etcd: missing (${(error as Error).message}). It needs Go; see bench/README.md.`);
     return null;
   }
 }
@@ -94,8 +92,6 @@ export async function startEtcdCluster(etcd: Etcd, options: ClusterOptions): Pro
   };
   return {
     members,
-    endpoints,
-    certificates: options.directory,
     getClientCommand,
     findLeader,
     close,

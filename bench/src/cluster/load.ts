@@ -4,13 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 /** The calls of one round. `peers/etcd/round.go` implements the same load for etcd. */
 export interface Load {
-  /**
-   * A transfer reads and writes two rows in one transaction. etcd's client has none, but only it
-   * has a count, which counts all keys.
-   */
-  readonly operation: "put" | "get" | "transfer" | "count";
-  /** A key is eight digits, padded to this length. */
-  readonly keyBytes: number;
+  /** A transfer reads and writes two rows in one transaction. etcd's client has none. */
+  readonly operation: "put" | "get" | "transfer";
   readonly valueBytes: number;
   /** The number of keys. Calls cycle through them in order, and continue in the next round. */
   readonly keys: number;
@@ -22,7 +17,7 @@ export interface Load {
 
 /** Returns the load of `inFlight` callers that put 256-byte values. */
 export function createSmallPuts(inFlight: number): Load {
-  return { operation: "put", keyBytes: 8, valueBytes: 256, keys: 100_000, inFlight };
+  return { operation: "put", valueBytes: 256, keys: 100_000, inFlight };
 }
 
 export interface Round extends Load {
@@ -34,27 +29,25 @@ export interface RoundResult {
   readonly failures: number;
   readonly perSecond: number;
   readonly p50Ms: number;
-  readonly p99Ms: number;
 }
 
 interface Target {
-  put(key: string, value: Uint8Array): Promise<unknown>;
+  put?(key: string, value: Uint8Array): Promise<unknown>;
   get?(key: string): Promise<unknown>;
   transfer?(from: string, to: string): Promise<unknown>;
 }
 
 /** Makes one call. Each has a higher `index`, and a result of undefined is a failure. */
-export type Send = (index: number) => Promise<unknown>;
+type Send = (index: number) => Promise<unknown>;
 
 /** The latency recorded for a failed call, so that failing fast improves no percentile. */
-export const failedCallMs = 10_000;
+const failedCallMs = 10_000;
 let nextKey = 0;
 
 /** Reads one round per line and prints its result. Returns when the input is closed. */
-export async function serveRounds(target: Target, prepare?: () => Promise<void>): Promise<void> {
+export async function serveRounds(target: Target): Promise<void> {
   for await (const line of createInterface({ input: process.stdin })) {
     const round = JSON.parse(line) as Round;
-    await prepare?.();
     const result = await runRound(round, await prepareOperation(round, target));
     process.stdout.write(`${JSON.stringify(result)}\n`);
   }
@@ -63,18 +56,17 @@ export async function serveRounds(target: Target, prepare?: () => Promise<void>)
 /** Before a round of gets, writes the keys that it will read. */
 async function prepareOperation(round: Round, target: Target): Promise<Send> {
   const value = randomFillSync(new Uint8Array(round.valueBytes));
-  const padding = "k".repeat(round.keyBytes - 8);
-  const getKey = (index: number): string => String(index % round.keys).padStart(8, "0") + padding;
-  const put: Send = (index) => target.put(getKey(index), value);
-  if (round.operation === "put") return put;
-  const { get, transfer } = target;
+  const getKey = (index: number): string => String(index % round.keys).padStart(8, "0");
+  const { put, get, transfer } = target;
   // Concurrent transfers use different rows, so that no system waits for locks.
   if (round.operation === "transfer" && transfer !== undefined)
     return (index) => transfer(getKey(2 * index), getKey(2 * index + 1));
-  if (round.operation !== "get" || get === undefined)
+  if (round.operation === "transfer" || put === undefined || get === undefined)
     throw new Error(`This contender has no ${round.operation}.`);
-  await Promise.all(Array.from({ length: round.keys }, (_, index) => put(index)));
-  return (index) => get.call(target, getKey(index));
+  const write: Send = (index) => put(getKey(index), value);
+  if (round.operation === "put") return write;
+  await Promise.all(Array.from({ length: round.keys }, (_, index) => write(index)));
+  return (index) => get(getKey(index));
 }
 
 export async function runRound(
@@ -116,6 +108,5 @@ export async function runRound(
   const successes = latencies.length - failures;
   const perSecond = (successes * 1_000) / (performance.now() - start);
   const sorted = Float64Array.from(latencies).sort();
-  const getQuantile = (q: number): number => sorted[Math.floor(q * sorted.length)] as number;
-  return { successes, failures, perSecond, p50Ms: getQuantile(0.5), p99Ms: getQuantile(0.99) };
+  return { successes, failures, perSecond, p50Ms: sorted[sorted.length >> 1] as number };
 }

@@ -9,8 +9,7 @@ import {
   readCertificateDirectory,
 } from "@octopii/certificates";
 import { createClient, type NodeStatus } from "@octopii/core";
-import type { TransportOptions } from "@octopii/core/embedding";
-import { createQuicTransport } from "@octopii/transport-quic";
+import type { ConnectOptions } from "@octopii/store";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import {
   type Cluster,
@@ -20,11 +19,10 @@ import {
   Member,
   waitForLeader,
 } from "./cluster.js";
-import type { EtcdApi } from "./etcd-cluster.js";
 
 export interface OctopiiOptions extends ClusterOptions {
-  readonly transport: "tcp" | "quic" | "auto";
-  readonly transportOptions?: TransportOptions | undefined;
+  /** Default: none, so the nodes have `auto`. */
+  readonly transport?: "tcp" | undefined;
   /** Returns the command of the node whose files are in `home`. Default: `octopii node`. */
   readonly getCommand?: ((home: string) => string[]) | undefined;
   /** The port of each node's `--http`. Default: none, so the nodes record no metrics. */
@@ -36,6 +34,8 @@ export interface OctopiiOptions extends ClusterOptions {
 export interface OctopiiCluster extends Cluster {
   /** The `certificates` option of `connect()`. */
   readonly clientCertificates: string;
+  /** Returns the options of `connect()`, with the leader as the first address. */
+  getConnectOptions(): Promise<Omit<ConnectOptions, "version">>;
   /** Returns the status of each of `members`, or null for one that does not respond. */
   readStatuses(members: readonly Member[]): Promise<(NodeStatus | null)[]>;
 }
@@ -48,7 +48,7 @@ export const cli: string = join(
 
 /** Starts `octopii node` processes from the built CLI, with default options. Waits for a leader. */
 export async function startOctopiiCluster(options: OctopiiOptions): Promise<OctopiiCluster> {
-  const { directory, transport } = options;
+  const { directory } = options;
   const authority = await createAuthority({ cluster });
   const members = await configureMembers(options, authority);
   const clientCertificates = join(directory, "client");
@@ -56,7 +56,7 @@ export async function startOctopiiCluster(options: OctopiiOptions): Promise<Octo
   writeCertificates(clientCertificates, authority, issued);
   for (const member of members) member.start();
   const readStatuses: OctopiiCluster["readStatuses"] = (chosen) =>
-    queryStatuses(chosen, transport, clientCertificates);
+    queryStatuses(chosen, clientCertificates);
   const findLeader = () =>
     waitForLeader(members, async () => {
       const statuses = await readStatuses(members);
@@ -68,17 +68,11 @@ export async function startOctopiiCluster(options: OctopiiOptions): Promise<Octo
     const signal = process.env.OCTOPII_BENCH_PROFILES === undefined ? "SIGKILL" : "SIGTERM";
     await Promise.all(members.map((member) => member.stop(signal)));
   };
-  return { members, clientCertificates, readStatuses, findLeader, close };
-}
-
-/** Starts three nodes on loopback that also serve the etcd API, with mutual TLS. */
-export async function startOctopiiEtcdCluster(
-  options: Pick<OctopiiOptions, "directory" | "transport">,
-): Promise<OctopiiCluster & EtcdApi> {
-  const ports = await Promise.all(Array.from({ length: 3 }, findFreePort));
-  const endpoints = ports.map((port) => `${loopback.ip}:${port}`);
-  const started = await startOctopiiCluster({ ...options, etcdEndpoints: endpoints });
-  return { ...started, endpoints, certificates: started.clientCertificates };
+  const getConnectOptions = async (): Promise<Omit<ConnectOptions, "version">> => ({
+    addresses: [...new Set([await findLeader(), ...members])].map(({ address }) => address),
+    certificates: clientCertificates,
+  });
+  return { members, clientCertificates, getConnectOptions, readStatuses, findLeader, close };
 }
 
 /** Returns the Node.js flags that write a CPU profile to `$OCTOPII_BENCH_PROFILES/name`, if set. */
@@ -92,7 +86,7 @@ async function configureMembers(
   { directory, size = 3, hosts, httpPorts, getCommand, ...options }: OctopiiOptions,
   authority: IssuedCertificate,
 ): Promise<Member[]> {
-  const { transport, transportOptions, etcdEndpoints } = options;
+  const { transport, etcdEndpoints } = options;
   const nodes = [];
   for (let id = 1; id <= size; id++) {
     const { ip, commandPrefix } = hosts?.[id - 1] ?? loopback;
@@ -109,7 +103,7 @@ async function configureMembers(
       const issued = await issueNodeCertificate(authority, subject);
       writeCertificates(home, authority, issued);
       const files = { certificate: "tls.crt", privateKey: "tls.key", authorities: "ca.crt" };
-      const network = { listenAddress: address, transport, transportOptions };
+      const network = { listenAddress: address, transport };
       const config = { cluster, id, members, directory: join(home, "data"), ...network, ...files };
       const configFile = join(home, "config.json");
       writeFileSync(configFile, JSON.stringify(config));
@@ -138,10 +132,9 @@ export function writeCertificates(
 /** Uses new connections and closes them, so that they add no traffic to a measurement. */
 async function queryStatuses(
   members: readonly Member[],
-  transportName: OctopiiOptions["transport"],
   certificates: string,
 ): Promise<(NodeStatus | null)[]> {
-  const transport = (transportName === "quic" ? createQuicTransport : createTcpTransport)({
+  const transport = createTcpTransport({
     credentials: await readCertificateDirectory(certificates),
     identify: identifyForCluster({ cluster }),
   });

@@ -1,50 +1,42 @@
 import { readSize } from "../store/cluster.js";
-import type { ContenderName } from "./contenders.js";
-import { buildEtcd, type Etcd } from "./etcd-cluster.js";
+import { type ContenderName, contenderNames } from "./contenders.js";
 
-/** What the environment selects. `bench/README.md` lists the variables. */
+/** The length of a measurement. `bench/README.md` lists the variables that change it. */
 export interface Settings {
   readonly rounds: number;
   readonly roundMs: number;
-  /** Null if etcd is missing or was not selected. */
-  readonly etcd: Etcd | null;
-  readonly progress: (line: string) => void;
-  /** Returns those of `names` that are selected. */
-  select(names: readonly ContenderName[]): ContenderName[];
-  isRowSelected(name: string): boolean;
 }
 
-const allContenders = [
-  "node",
-  "embedded",
-  "tcp",
-  "quic",
-  "quic-jumbo",
-  "etcd",
-  "floor",
-  "redis",
-  "postgres",
-];
-
-export function readSettings(
-  progress: (line: string) => void,
-  defaultRoundMs = 1_500,
-  defaultRounds = 5,
-  usesEtcd = true,
-): Settings {
-  const selected = process.env.OCTOPII_BENCH_CONTENDERS?.split(",") ?? allContenders;
-  const unknown = selected.find((name) => !allContenders.includes(name));
-  if (unknown !== undefined)
-    throw new RangeError(
-      `OCTOPII_BENCH_CONTENDERS contains "${unknown}". Choose from: ${allContenders.join(", ")}.`,
-    );
-  const rows = new RegExp(process.env.OCTOPII_BENCH_WORKLOADS ?? "");
+export function readSettings({ rounds = 5, roundMs = 1_000 }: Partial<Settings> = {}): Settings {
   return {
-    rounds: readSize("OCTOPII_BENCH_ROUNDS", defaultRounds),
-    roundMs: readSize("OCTOPII_BENCH_ROUND_MS", defaultRoundMs),
-    etcd: usesEtcd && selected.includes("etcd") ? buildEtcd(progress) : null,
-    progress,
-    select: (names) => names.filter((name) => selected.includes(name)),
-    isRowSelected: (name) => rows.test(name),
+    rounds: readSize("OCTOPII_BENCH_ROUNDS", rounds),
+    roundMs: readSize("OCTOPII_BENCH_ROUND_MS", roundMs),
   };
+}
+
+export const isSelected = (workload: string): boolean =>
+  new RegExp(process.env.OCTOPII_BENCH_WORKLOADS ?? "").test(workload);
+
+export function isContending(name: ContenderName): boolean {
+  const all: readonly string[] = contenderNames;
+  const selected = process.env.OCTOPII_BENCH_CONTENDERS?.split(",") ?? all;
+  const unknown = selected.find((one) => !all.includes(one));
+  if (unknown === undefined) return selected.includes(name);
+  throw new RangeError(
+    `OCTOPII_BENCH_CONTENDERS contains "${unknown}". Choose from: ${all.join(", ")}.`,
+  );
+}
+
+/** The length of the round that warms up the compiler and the connections, in rounds. */
+export const warmUpRounds = 3;
+
+/** Calls `run` for each round, after a longer round that warms up. */
+export async function repeat<Result>(
+  { rounds, roundMs }: Settings,
+  run: (durationMs: number) => Promise<Result>,
+): Promise<Result[]> {
+  await run(warmUpRounds * roundMs);
+  const results: Result[] = [];
+  while (results.length < rounds) results.push(await run(roundMs));
+  return results;
 }

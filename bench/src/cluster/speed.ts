@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { createRow, median, type Row } from "../row.js";
 import { readCpuMs } from "./cluster.js";
-import { type Contender, type ContenderName, withContenders } from "./contenders.js";
+import { type ContenderName, type Contenders, findTitle, withContenders } from "./contenders.js";
 import { createSmallPuts, type Load } from "./load.js";
-import { readSettings, type Settings } from "./settings.js";
+import { isContending, isSelected, readSettings, warmUpRounds } from "./settings.js";
 
 /** A load on two clusters. Its figure is the latency with one call in flight, or else the rate. */
 interface Workload {
@@ -16,6 +16,11 @@ interface Workload {
 
 const againstEtcd = { ours: "node", peer: "etcd" } as const;
 const againstTcp = { ours: "node", peer: "tcp", goalRatio: 0.9 } as const;
+const createTransfers = (inFlight: number): Load => ({
+  ...createSmallPuts(inFlight),
+  operation: "transfer",
+  keys: 10_000,
+});
 const createLargePuts = (kib: number): Load => ({
   ...createSmallPuts(32),
   valueBytes: kib * 1_024,
@@ -36,6 +41,11 @@ const workloads: readonly Workload[] = [
   { name: "put-8KiB", load: createLargePuts(8), ...againstEtcd, goalRatio: 1.15 },
   { name: "put-64KiB", load: createLargePuts(64), ...againstEtcd, goalRatio: 1.25 },
   { name: "put-64KiB", load: createLargePuts(64), ours: "embedded", peer: "etcd", goalRatio: 0.9 },
+  { name: "put-256B-64-in-flight", load: createSmallPuts(64), ours: "etcd-api", peer: "etcd" },
+  { name: "transfer-64-in-flight", load: createTransfers(64), ours: "embedded", peer: "redis" },
+  { name: "transfer-one-at-a-time", load: createTransfers(1), ours: "embedded", peer: "redis" },
+  { name: "transfer-64-in-flight", load: createTransfers(64), ours: "embedded", peer: "postgres" },
+  { name: "transfer-one-at-a-time", load: createTransfers(1), ours: "embedded", peer: "postgres" },
 ];
 
 /** V8 has optimized the path of a single call after about this many. */
@@ -47,10 +57,8 @@ const getRowName = ({ ours, name, peer }: Workload): string => `cluster/${ours}/
 
 /** Compares three nodes and a remote client with a peer. */
 export async function benchCluster(progress: (line: string) => void): Promise<Row[]> {
-  const settings = readSettings(progress);
   const selected = workloads.filter(
-    (workload) =>
-      settings.isRowSelected(getRowName(workload)) && settings.select([workload.ours]).length > 0,
+    (workload) => isSelected(getRowName(workload)) && isContending(workload.ours),
   );
   // Only a row's two clusters run, because even an idle one uses CPU time. Each size of value gets
   // new ones, so that no row pays for the data of another.
@@ -59,8 +67,8 @@ export async function benchCluster(progress: (line: string) => void): Promise<Ro
   for (const key of new Set(selected.map(getGroup))) {
     const group = selected.filter((workload) => getGroup(workload) === key);
     const { ours, peer } = group[0] as Workload;
-    await withContenders(settings.select([ours, peer]), settings, async (contenders) => {
-      for (const workload of group) rows.push(await measure(workload, contenders, settings));
+    await withContenders([ours, peer].filter(isContending), async (contenders) => {
+      for (const workload of group) rows.push(await measure(workload, contenders, progress));
     });
   }
   return rows;
@@ -68,16 +76,19 @@ export async function benchCluster(progress: (line: string) => void): Promise<Ro
 
 async function measure(
   workload: Workload,
-  contenders: ReadonlyMap<ContenderName, Contender>,
-  settings: Settings,
+  contenders: Contenders,
+  progress: (line: string) => void,
 ): Promise<Row> {
   const { load, ours, peer, goalRatio } = workload;
+  const { rounds, roundMs } = readSettings();
   const name = getRowName(workload);
   const isLatency = load.inFlight === 1;
   for (const [who, contender] of contenders) {
     let calls = 0;
-    do calls += (await contender.run({ ...load, durationMs: 2 * settings.roundMs })).successes;
-    while (isLatency && who === ours && calls < warmUpCalls);
+    do {
+      const warmUp = await contender.run({ ...load, durationMs: warmUpRounds * roundMs });
+      calls += warmUp.successes + warmUp.failures;
+    } while (isLatency && who === ours && calls < warmUpCalls);
   }
   const results = [...contenders].map(([who, contender]) => ({
     who,
@@ -85,27 +96,28 @@ async function measure(
     samples: [] as number[],
     cpuMs: [] as number[],
   }));
-  for (let round = 0; round < settings.rounds; round++) {
+  for (let round = 0; round < rounds; round++) {
     for (const { contender, samples, cpuMs } of results) {
-      const readAllCpuMs = () =>
-        contender.members.reduce((sum, { pid }) => sum + readCpuMs(pid), 0);
       await sleep(pauseMs);
-      const beforeMs = readAllCpuMs();
-      const result = await contender.run({ ...load, durationMs: settings.roundMs });
+      const beforeMs = readCpuMs(contender.members);
+      const result = await contender.run({ ...load, durationMs: roundMs });
       samples.push(isLatency ? result.p50Ms : result.perSecond);
-      cpuMs.push((readAllCpuMs() - beforeMs) / result.successes);
+      cpuMs.push((readCpuMs(contender.members) - beforeMs) / result.successes);
     }
   }
-  const costs = results.map(({ who, cpuMs }) => `${who} ${median(cpuMs).toFixed(3)} ms`);
-  settings.progress(`${name}: CPU time of all nodes for a call: ${costs.join(", ")}`);
+  const costs = results
+    .filter(({ contender }) => contender.members.length > 0)
+    .map(({ who, cpuMs }) => `${who} ${median(cpuMs).toFixed(3)} ms`);
+  progress(`${name}: CPU time of all nodes for a call: ${costs.join(", ")}`);
   const getSamples = (name: ContenderName) =>
     results.find(({ who }) => who === name)?.samples ?? [];
-  const title = peer === "etcd" ? `etcd ${settings.etcd?.version ?? ""}` : 'transport: "tcp"';
   return createRow({
     name,
     ...(isLatency ? { unit: "ms", better: "less" } : { unit: "calls/s", better: "more" }),
     samples: getSamples(ours),
-    peer: { name: title, samples: getSamples(peer) },
+    ...(isContending(peer) && {
+      peer: { name: findTitle(peer) ?? peer, samples: getSamples(peer) },
+    }),
     ...(goalRatio !== undefined && { goalRatio }),
   });
 }

@@ -1,6 +1,7 @@
 import { deepStrictEqual } from "node:assert";
+import { isSelected, readSettings, repeat } from "../cluster/settings.js";
 import { createRow, type Row } from "../row.js";
-import { readSize, withDirectory } from "../store/cluster.js";
+import { withDirectory } from "../store/cluster.js";
 import type { EngineName } from "../store/rows-store.js";
 import {
   customerCount,
@@ -16,74 +17,67 @@ type Read = (step: number) => unknown;
 interface Workload {
   readonly name: string;
   readonly ours: Read;
-  readonly peer: { readonly name: string; readonly read: Read | undefined };
-  readonly goals: Readonly<Record<EngineName, number>>;
+  readonly theirs: Read;
+  readonly goals: Partial<Record<EngineName, number>>;
 }
 
-const stale = { consistency: "stale" } as const;
 const toId = (step: number): string => `order-${step % orderCount}`;
 const toCustomer = (step: number): string => `customer-${step % customerCount}`;
 
 /** Compares a request handler's reads from a single node in its process with reads from SQLite. */
 export function benchEmbedded(progress: (line: string) => void): Promise<Row[]> {
-  const selected = new RegExp(process.env.OCTOPII_BENCH_WORKLOADS ?? "");
   return withDirectory(async (directory) => {
     const sqlite = openSqlite(directory);
-    if (sqlite === null) progress("embedded: SQLite is missing. Use Node.js 22.13 or later.");
+    if (sqlite === null) {
+      progress("embedded: skipped, because node:sqlite needs Node.js 22.13 or later.");
+      return [];
+    }
     const rows: Row[] = [];
     for (const engine of ["memory", "lmdb"] as const) {
       const node = await startOrders(directory, engine);
       try {
-        if (sqlite !== null) await compareResults(node, sqlite);
-        for (const workload of listWorkloads(node, sqlite)) {
+        await compareResults(node, sqlite);
+        for (const { ours, theirs, goals, ...workload } of listWorkloads(node, sqlite)) {
           const name = `embedded/${engine}/${workload.name}`;
-          if (!selected.test(name)) continue;
+          if (!isSelected(name)) continue;
           progress(name);
-          rows.push(await measure(name, workload, workload.goals[engine]));
+          const rounds = await repeat(readSettings({ roundMs: 400 }), async (durationMs) => ({
+            own: await time(ours, durationMs),
+            other: await time(theirs, durationMs),
+          }));
+          rows.push(
+            createRow({
+              name,
+              unit: "µs",
+              better: "less",
+              samples: rounds.map(({ own }) => own),
+              peer: { name: sqlite.name, samples: rounds.map(({ other }) => other) },
+              ...(goals[engine] !== undefined && { goalRatio: goals[engine] }),
+            }),
+          );
         }
       } finally {
         await node.close();
       }
     }
-    sqlite?.close();
+    sqlite.close();
     return rows;
   });
 }
 
-function listWorkloads(node: OrdersNode, sqlite: SqliteOrders | null): Workload[] {
-  const { queries } = node;
-  const session = node.startCausalSession();
-  const inSqlite = (read: (db: SqliteOrders, step: number) => unknown) => ({
-    name: sqlite?.name ?? "SQLite",
-    read: sqlite ? read.bind(null, sqlite) : undefined,
-  });
-  const getStale: Read = (step) => queries.get(toId(step), stale);
-  const getInSqlite = inSqlite((db, step) => db.get(toId(step)));
+function listWorkloads({ queries }: OrdersNode, sqlite: SqliteOrders): Workload[] {
   return [
-    { name: "row-stale", ours: getStale, peer: getInSqlite, goals: { memory: 0.9, lmdb: 1.5 } },
     {
-      name: "row-linearizable",
+      name: "row",
       ours: (step) => queries.get(toId(step)),
-      peer: getInSqlite,
+      theirs: (step) => sqlite.get(toId(step)),
       goals: { memory: 1.25, lmdb: 2 },
     },
     {
-      name: "row-causal",
-      ours: (step) => session.queries.get(toId(step)),
-      peer: { name: "a stale read", read: getStale },
-      goals: { memory: 1.1, lmdb: 1.1 },
-    },
-    {
       name: "page",
-      ours: (step) => queries.page(toCustomer(step), stale),
-      peer: inSqlite((db, step) => db.page(toCustomer(step))),
-      goals: { memory: 1, lmdb: 2 },
-    },
-    {
-      name: "scan",
-      ours: () => queries.sum(undefined, stale),
-      peer: inSqlite((db) => db.sum()),
-      goals: { memory: 1, lmdb: 1.75 },
+      ours: (step) => queries.page(toCustomer(step)),
+      theirs: (step) => sqlite.page(toCustomer(step)),
+      goals: { lmdb: 2 },
     },
   ];
 }
@@ -96,26 +90,10 @@ async function compareResults({ queries }: OrdersNode, sqlite: SqliteOrders): Pr
     entries.map(({ value }) => value),
     sqlite.page(toCustomer(7)).map((row) => ({ ...row })),
   );
-  deepStrictEqual(await queries.sum(), sqlite.sum());
-}
-
-async function measure(name: string, { ours, peer }: Workload, goalRatio: number): Promise<Row> {
-  const samples: number[] = [];
-  const peerSamples: number[] = [];
-  // Round 0 warms up the JIT compiler.
-  for (let round = 0; round <= readSize("OCTOPII_BENCH_ROUNDS", 5); round++) {
-    const [own, other] = [await time(ours), peer.read && (await time(peer.read))];
-    if (round === 0) continue;
-    samples.push(own);
-    if (other !== undefined) peerSamples.push(other);
-  }
-  const compared = { name: peer.name, samples: peerSamples };
-  return createRow({ name, unit: "µs", better: "less", samples, peer: compared, goalRatio });
 }
 
 /** Returns the mean time of a read in microseconds. Each read waits for the previous one. */
-async function time(read: Read): Promise<number> {
-  const roundMs = readSize("OCTOPII_BENCH_ROUND_MS", 500);
+async function time(read: Read, roundMs: number): Promise<number> {
   const startedAt = performance.now();
   let count = 0;
   // The prime spreads consecutive reads over the table.

@@ -7,7 +7,6 @@ import type { EngineName } from "../store/rows-store.js";
 export const orderCount = 100_000;
 export const customerCount = 2_000;
 const pageRows = 20;
-const scanRows = 10_000;
 const transactionRows = 1_000;
 
 const createOrder = (number: number) => ({
@@ -36,11 +35,6 @@ const ordersStore = defineStore({
     get: ({ db }, id: string) => db.orders.get(id),
     page: ({ db }, customer: string) =>
       db.orders.by.customer.page({ prefix: [customer], limit: pageRows }),
-    sum({ db }) {
-      let sum = 0;
-      for (const { value } of db.orders.iterate({ limit: scanRows })) sum += value.total;
-      return sum;
-    },
   },
 });
 
@@ -64,7 +58,6 @@ export interface SqliteOrders {
   readonly name: string;
   get(id: string): Order;
   page(customer: string): Order[];
-  sum(): number;
   close(): void;
 }
 
@@ -99,12 +92,10 @@ export function openSqlite(directory: string): SqliteOrders | null {
   const page = db.prepare(
     `select * from orders where customer = ? order by placedAt limit ${pageRows}`,
   );
-  const scan = db.prepare(`select * from orders limit ${scanRows}`);
   return {
     name: `SQLite ${process.versions.sqlite}`,
     get: (id) => get.get(id),
     page: (customer) => page.all(customer),
-    sum: () => scan.all().reduce((sum, { total }) => sum + total, 0),
     close: () => db.close(),
   };
 }

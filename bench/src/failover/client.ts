@@ -1,5 +1,5 @@
 /**
- * The counterpart of `etcd-peer sequential`. Arguments: TRANSPORT CERTIFICATES ADDRESS...
+ * The counterpart of `etcd-peer sequential`. Arguments: CERTIFICATES ADDRESS...
  *
  * Writes one key at a time with default options, until its input is closed. Prints one line per
  * call: the outcome, the Unix time in milliseconds, and the message of an error.
@@ -7,14 +7,8 @@
 import { type coordinationStore, createCoordinator } from "@octopii/coordination";
 import { connect } from "@octopii/store";
 
-const [transport, certificates = "", ...addresses] = process.argv.slice(2);
-const { kv } = createCoordinator(
-  connect<typeof coordinationStore>({
-    addresses,
-    certificates,
-    ...(transport === "tcp" && { transport }),
-  }),
-);
+const [certificates = "", ...addresses] = process.argv.slice(2);
+const { kv } = createCoordinator(connect<typeof coordinationStore>({ addresses, certificates }));
 process.stdin.resume().once("end", () => process.exit(0));
 
 const print = (outcome: string, message = ""): void =>

@@ -11,7 +11,7 @@ import { createNetwork, type Network } from "./network.js";
 import { type System, type SystemChoice, startSystem } from "./systems.js";
 import { type Outage, Writer } from "./writer.js";
 
-export type EventName = "sigterm" | "rolling" | "sigkill" | "frozen" | "partitioned";
+export type EventName = "rolling" | "sigkill" | "partitioned";
 
 export interface Series {
   readonly system: SystemChoice;
@@ -44,14 +44,12 @@ async function runEvent(
     });
   const outage = await writer.observe(async () => {
     if (event === "partitioned") network?.setConnected(position, false);
-    else if (event === "frozen") leader.signal("SIGSTOP");
-    else await leader.stop(event === "sigterm" ? "SIGTERM" : "SIGKILL");
+    else await leader.stop("SIGKILL");
     // The first responses may have been sent before the fault.
     await sleep(200);
     await writer.waitForWrites(2);
   });
   if (event === "partitioned") network?.setConnected(position, true);
-  else if (event === "frozen") leader.signal("SIGCONT");
   else leader.start();
   await rejoin(leader);
   await writer.waitForWrites(10);
@@ -74,6 +72,6 @@ async function runSeries({ system: choice, event, count }: Series, directory: st
   }
 }
 
-// Exiting kills the members. A frozen member would not handle the terminal's signal.
+// Exiting kills the members.
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
 await withDirectory((directory) => runSeries(JSON.parse(process.argv[2] ?? ""), directory));

@@ -1,23 +1,11 @@
 import { join } from "node:path";
 import type { Cluster, ClusterOptions, Member } from "../cluster/cluster.js";
 import { type Etcd, startEtcdCluster } from "../cluster/etcd-cluster.js";
-import {
-  type OctopiiCluster,
-  startOctopiiCluster,
-  startOctopiiEtcdCluster,
-} from "../cluster/octopii-cluster.js";
+import { startOctopiiCluster } from "../cluster/octopii-cluster.js";
 import { Writer, waitUntil } from "./writer.js";
 
-type Transport = "auto" | "tcp";
-
-/** An Octopii cluster that serves the etcd API to the Go client at the path `etcdClient`. */
-interface OctopiiEtcd {
-  readonly transport: Transport;
-  readonly etcdClient: string;
-}
-
-/** etcd's programs, or the transport of an Octopii cluster and optionally another client. */
-export type SystemChoice = Etcd | Transport | OctopiiEtcd;
+/** Octopii, or the programs of etcd. */
+export type SystemChoice = "octopii" | Etcd;
 
 /** A running cluster, with the parts that differ between Octopii and etcd. */
 export interface System {
@@ -29,29 +17,16 @@ export interface System {
 }
 
 export function startSystem(choice: SystemChoice, options: ClusterOptions): Promise<System> {
-  if (typeof choice === "string") return startOctopii(choice, options);
-  return "etcdClient" in choice ? startOctopiiEtcd(choice, options) : startEtcd(choice, options);
+  return choice === "octopii" ? startOctopii(options) : startEtcd(choice, options);
 }
 
-async function startOctopii(transport: Transport, options: ClusterOptions): Promise<System> {
-  const cluster = await startOctopiiCluster({ ...options, transport });
+async function startOctopii(options: ClusterOptions): Promise<System> {
+  const cluster = await startOctopiiCluster(options);
   const client = [process.execPath, "--import", "tsx", join(import.meta.dirname, "client.ts")];
   const addresses = cluster.members.map(({ address }) => address);
-  return toSystem(cluster, [...client, transport, cluster.clientCertificates, ...addresses]);
-}
-
-async function startOctopiiEtcd(
-  { transport, etcdClient }: OctopiiEtcd,
-  { directory }: ClusterOptions,
-): Promise<System> {
-  const cluster = await startOctopiiEtcdCluster({ directory, transport });
-  return toSystem(cluster, [etcdClient, "sequential", cluster.certificates, ...cluster.endpoints]);
-}
-
-function toSystem(cluster: OctopiiCluster, clientCommand: readonly string[]): System {
   return {
     cluster,
-    clientCommand,
+    clientCommand: [...client, cluster.clientCertificates, ...addresses],
     waitForMember: async (member) => {
       const others = await cluster.readStatuses(cluster.members.filter((one) => one !== member));
       const committed = Math.max(...others.map((status) => status?.commitIndex ?? 0));

@@ -1,7 +1,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { basename, join } from "node:path";
-import { connect, type Store } from "@octopii/store";
+import { connect } from "@octopii/store";
 import { Queue as BullQueue } from "bullmq";
 import { makeWorkerUtils } from "graphile-worker";
 import { getScriptCommand } from "../cluster/contenders.js";
@@ -9,7 +9,7 @@ import { startPostgres } from "../cluster/databases/postgres-cluster.js";
 import { startRedis } from "../cluster/databases/redis-cluster.js";
 import { getProfileFlags, startOctopiiCluster } from "../cluster/octopii-cluster.js";
 import { postgresSettings } from "../tables/users-postgres.js";
-import { messages, type Work } from "./work.js";
+import type { Work } from "./work.js";
 import type { Request, Target } from "./worker.js";
 
 /** Three servers, a producer in this process, and a worker process. */
@@ -18,14 +18,10 @@ export interface System {
   /** Enqueues `count` jobs in one call. */
   enqueue(count: number): Promise<unknown>;
   hasUnfinishedJobs(): Promise<boolean>;
-  /** For a number n, resolves with the times at which the first and the nth job started. */
-  callWorker(request: Request): Promise<[firstMs: number, lastMs: number]>;
-  /** Appends to a log, and resolves when two servers have fsynced the message. */
-  append?(message: Buffer): Promise<unknown>;
+  /** For a number n, resolves with the time at which the nth job started. */
+  callWorker(request: Request): Promise<number>;
   close(): Promise<void>;
 }
-
-export type Octopii = Required<System> & { readonly client: Store<Work> };
 
 function forkWorker(target: Target, closeServers: () => Promise<void>) {
   const execArgv = [...getProfileFlags(`jobs-${target.system}-worker`), ...process.execArgv];
@@ -36,7 +32,7 @@ function forkWorker(target: Target, closeServers: () => Promise<void>) {
   const running = new AbortController();
   child.once("exit", () => running.abort(new Error(`The ${target.system} worker exited.`)));
   return {
-    async callWorker(request: Request): Promise<[number, number]> {
+    async callWorker(request: Request): Promise<number> {
       child.send(request);
       return (await once(child, "message", { signal: running.signal }))[0];
     },
@@ -48,22 +44,17 @@ function forkWorker(target: Target, closeServers: () => Promise<void>) {
   };
 }
 
-export async function startOctopii(directory: string): Promise<Octopii> {
+export async function startOctopii(directory: string): Promise<System> {
   const getCommand = (home: string): string[] =>
     getScriptCommand("../jobs/work-node.ts", home, getProfileFlags(`jobs-${basename(home)}`));
-  const transport = "tcp";
-  const cluster = await startOctopiiCluster({ directory, transport, getCommand });
-  const members = new Set([await cluster.findLeader(), ...cluster.members]);
-  const addresses = [...members].map(({ address }) => address);
-  const options = { addresses, certificates: cluster.clientCertificates, transport } as const;
+  const cluster = await startOctopiiCluster({ directory, getCommand });
+  const options = await cluster.getConnectOptions();
   const client = connect<Work>(options);
   return {
-    client,
     enqueueOne: () => client.jobs.enqueue("empty", null),
     enqueue: (count) => client.commands.enqueue(count, { timeoutMs: 120_000 }),
     hasUnfinishedJobs: async () =>
       (await client.jobs.status()).some(({ counts }) => counts.waiting + counts.active > 0),
-    append: (message) => messages.append(client, message),
     ...forkWorker({ system: "octopii", options }, async () => {
       await client.close();
       await cluster.close();
@@ -72,7 +63,7 @@ export async function startOctopii(directory: string): Promise<Octopii> {
 }
 
 export async function startBullMq(directory: string): Promise<System> {
-  const { redis, port, waitUntilDurable, close } = await startRedis(directory);
+  const { port, close } = await startRedis(directory);
   const queue = new BullQueue("empty", {
     connection: { host: "127.0.0.1", port },
     defaultJobOptions: { removeOnComplete: true },
@@ -81,7 +72,6 @@ export async function startBullMq(directory: string): Promise<System> {
     enqueueOne: () => queue.add("empty", {}),
     enqueue: (length) => queue.addBulk(Array.from({ length }, () => ({ name: "empty", data: {} }))),
     hasUnfinishedJobs: async () => (await queue.getJobCountByTypes("waiting", "active")) > 0,
-    append: (message) => waitUntilDurable(redis.xadd("messages", "*", "value", message)),
     ...forkWorker({ system: "bullmq", port }, async () => {
       await queue.close();
       await close();

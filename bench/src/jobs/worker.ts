@@ -17,7 +17,7 @@ let starts: number[] = [];
 let awaited = 0;
 let stop: (() => Promise<void>) | undefined;
 
-const reply = (): unknown => process.send?.([starts[0], starts[awaited - 1]]);
+const reply = (): unknown => process.send?.(starts[awaited - 1] ?? 0);
 
 function onStart(): void {
   if (starts.push(Number(process.hrtime.bigint()) / 1e6) === awaited) reply();

@@ -11,17 +11,10 @@ import { connect, type Store } from "@octopii/store";
 import { findFreePort, type Host, loopback } from "../cluster/cluster.js";
 import { getProfileFlags } from "../cluster/octopii-cluster.js";
 import { withDirectory } from "../store/cluster.js";
-import type { EngineName } from "../store/rows-store.js";
 import type { Probes } from "./load-node.js";
 import type { loadStore } from "./load-store.js";
 
-export type TransportName = "tcp" | "auto";
 export type Progress = (line: string) => void;
-/** The results of a workload, by name. By default, less is better. */
-export type Figures = Record<
-  string,
-  readonly [value: number, unit: string, goal?: number | undefined, better?: "more"]
->;
 export const mebibyte: number = 2 ** 20;
 
 /** One process of {@link loadStore}, with default options. */
@@ -35,7 +28,7 @@ export class LoadNode {
 
   constructor(options: { readonly directory: string }, { commandPrefix }: Host) {
     this.directory = options.directory;
-    const flags = ["--expose-gc", "--import", "tsx", ...getProfileFlags(basename(this.directory))];
+    const flags = ["--import", "tsx", ...getProfileFlags(basename(this.directory))];
     const script = join(import.meta.dirname, "load-node.ts");
     this.#options = options;
     this.#command = [...commandPrefix, process.execPath, ...flags, script];
@@ -45,11 +38,8 @@ export class LoadNode {
     return this.#child.pid as number;
   }
 
-  start(changes?: { readonly transport: TransportName }): void {
-    const [program = "", ...args] = [
-      ...this.#command,
-      JSON.stringify({ ...this.#options, ...changes }),
-    ];
+  start(): void {
+    const [program = "", ...args] = [...this.#command, JSON.stringify(this.#options)];
     const logFile = `${this.directory}.log`;
     const log = openSync(logFile, "a");
     this.#child = spawn(program, args, { stdio: ["ignore", log, log, "ipc"] });
@@ -84,15 +74,10 @@ export class LoadNode {
 }
 
 export interface LoadSettings {
-  readonly size: number;
-  readonly transport: TransportName;
-  readonly engine?: EngineName;
+  /** Default: none, so the nodes have `auto`. */
+  readonly transport?: "tcp";
   /** Where each node runs. Default: loopback. */
   readonly hosts?: readonly Host[];
-  /** The IP address that the nodes listen on, if the hosts' addresses only lead to it. */
-  readonly listenIp?: string;
-  /** 0 makes a node that lags at all need a snapshot. */
-  readonly trailingEntries?: number;
   /** Writes a continuous backup to `backup` in the cluster's directory. */
   readonly hasBackup?: boolean;
 }
@@ -106,26 +91,17 @@ export interface LoadCluster {
   connectClient(): Store<typeof loadStore>;
 }
 
-/** Starts a cluster, calls `run`, and stops it. */
+/** Starts three nodes, calls `run`, and stops it. */
 export function withLoadCluster<Result>(
-  {
-    size,
-    transport,
-    engine = "memory",
-    hosts = [],
-    listenIp,
-    trailingEntries,
-    hasBackup,
-  }: LoadSettings,
+  { transport, hosts = [loopback, loopback, loopback], hasBackup }: LoadSettings,
   run: (cluster: LoadCluster) => Promise<Result>,
 ): Promise<Result> {
   return withDirectory(async (directory) => {
     const cluster = "bench";
     const authority = await createAuthority({ cluster });
     const authorities = authority.certificate;
-    const places = Array.from({ length: size }, (_, at) => hosts[at] ?? loopback);
-    const ports = await Promise.all(places.map(findFreePort));
-    const members = places.map(({ ip }, at) => ({ id: at + 1, address: `${ip}:${ports[at]}` }));
+    const ports = await Promise.all(hosts.map(findFreePort));
+    const members = hosts.map(({ ip }, at) => ({ id: at + 1, address: `${ip}:${ports[at]}` }));
     const create = async (host: Host, at: number): Promise<LoadNode> => {
       const [id, name] = [at + 1, `node-${at + 1}`];
       const issued = await issueNodeCertificate(authority, { cluster, nodeId: id, name });
@@ -133,29 +109,23 @@ export function withLoadCluster<Result>(
       const network = {
         transport,
         credentials,
-        listenAddress: `${listenIp ?? host.ip}:${ports[at]}`,
+        listenAddress: `${host.ip}:${ports[at]}`,
       };
       const options = {
         cluster,
         id,
         members,
-        engine,
-        trailingEntries,
         backup: hasBackup ? join(directory, "backup") : undefined,
         ...network,
         directory: join(directory, name),
       };
       return new LoadNode(options, host);
     };
-    const nodes = (await Promise.all(places.map(create))) as [LoadNode, LoadNode, LoadNode];
+    const nodes = (await Promise.all(hosts.map(create))) as [LoadNode, LoadNode, LoadNode];
     const issued = await issueClientCertificate(authority, { cluster, name: "client" });
     const addresses = members.map(({ address }) => address);
     const connectClient = () =>
-      connect<typeof loadStore>({
-        addresses,
-        transport,
-        credentials: { ...issued, authorities },
-      });
+      connect<typeof loadStore>({ addresses, credentials: { ...issued, authorities } });
     const client = connectClient();
     try {
       for (const node of nodes) node.start();
@@ -168,20 +138,8 @@ export function withLoadCluster<Result>(
   });
 }
 
-/**
- * Returns the transports and engines to measure: all, or those that `OCTOPII_BENCH_VARIANTS` names.
- */
-export function selectVariants<Name extends string>(all: readonly Name[]): readonly Name[] {
-  const named = all.filter((name) => process.env.OCTOPII_BENCH_VARIANTS?.split(",").includes(name));
-  return named.length > 0 ? named : all;
-}
-
-export const isSelected = (workload: string): boolean =>
-  new RegExp(process.env.OCTOPII_BENCH_WORKLOADS ?? "").test(workload);
-
 /** One call that {@link callRepeatedly} made. */
 export interface Sample {
-  readonly startedAt: number;
   readonly ms: number;
   readonly error: { readonly outcome?: string } | null;
 }
@@ -201,7 +159,7 @@ export function callRepeatedly(
       () => null,
       (cause: object) => cause,
     );
-    return { startedAt, ms: performance.now() - startedAt, error };
+    return { ms: performance.now() - startedAt, error };
   };
   const timer = setInterval(() => samples.push(start()), intervalMs);
   // A benchmark that fails must not keep the process alive.

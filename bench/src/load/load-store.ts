@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { coordination } from "@octopii/coordination";
 import { defineStore, table } from "@octopii/store";
 
 const rowBytes = 1_000;
@@ -9,40 +8,25 @@ const neverNotified = new Int32Array(new SharedArrayBuffer(4));
 /** Blocks the event loop without using a core, so that the nodes do not slow each other. */
 export const block = (ms: number): void => void Atomics.wait(neverNotified, 0, 0, ms);
 
-/** The store of `busy`, `large` and `wan`. A job returns the number of its attempt. */
+/** The store of `busy`, `large` and `backup`. A job returns the number of its attempt. */
 export const loadStore = defineStore({
   name: "load",
-  include: [coordination()],
   tables: { rows: table<Uint8Array, number>() },
   commands: {
     put({ db }, keys: number[]) {
       for (const key of keys) db.rows.set(key, value);
-    },
-    remove({ db }, keys: number[]) {
-      for (const key of keys) db.rows.delete(key);
     },
     compute: (_context, ms: number) => block(ms),
     echo: (_context, value: number) => value,
   },
   queries: {
     has: ({ db }, key: number) => db.rows.get(key) !== undefined,
-    revision: ({ revision }) => revision,
   },
   jobs: {
-    wait: {
-      timeoutMs: 120_000,
-      run: (ms: number, { attempt }) => sleep(attempt === 1 ? ms : 0, attempt),
-    },
     charge: {
       async run(ms: number, { attempt, complete }): Promise<number> {
         await sleep(ms);
         return complete.echo(attempt);
-      },
-    },
-    compute: {
-      async run(ms: number, { attempt }) {
-        block(ms);
-        return attempt;
       },
     },
   },

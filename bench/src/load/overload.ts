@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Store } from "@octopii/store";
+import { createRow, expectNone, type Row } from "../row.js";
 import { readSize } from "../store/cluster.js";
 import {
   type ExcessLoad,
@@ -8,16 +9,10 @@ import {
   measureRecovery,
   sendExcess,
 } from "./excess-load.js";
-import {
-  callRepeatedly,
-  countFailures,
-  type Figures,
-  type LoadCluster,
-  type Progress,
-} from "./load-cluster.js";
+import { callRepeatedly, countFailures, type LoadCluster, type Progress } from "./load-cluster.js";
 import { loadStore } from "./load-store.js";
 
-const durationMs = readSize("OCTOPII_BENCH_ROUND_MS", 60_000);
+const durationMs = readSize("OCTOPII_BENCH_ROUND_MS", 10_000);
 const defaultTimeoutMs = 10_000;
 
 /** Runs the loads of one sender, and measures what they do to it and to the `other` client. */
@@ -68,7 +63,7 @@ type Run = Awaited<ReturnType<typeof measure>>;
 type Count = Exclude<keyof Run, "shares">;
 
 /** Sends more commands than the leader can run, beside jobs and another client's cheap calls. */
-export async function overload(cluster: LoadCluster, progress: Progress): Promise<Figures> {
+export async function overload(cluster: LoadCluster, progress: Progress): Promise<Row[]> {
   const { nodes, client } = cluster;
   // A new cluster first records which code its members run.
   await sleep(1_500);
@@ -77,31 +72,37 @@ export async function overload(cluster: LoadCluster, progress: Progress): Promis
   await nodes[0].call("work");
   const other = cluster.connectClient();
   const runs: Run[] = [];
-  const shares: Figures = {};
   try {
     for (const sender of ["client", "node"] as const)
       for (const loop of ["open", "closed"] as const) {
         const run = await measure(cluster, other, sender, { loop, capacity, durationMs });
         progress(`busy: ${loop} loop from a ${sender}: ${JSON.stringify(run)}`);
         runs.push(run);
-        shares[`${sender}-${loop}`] = [Math.min(...run.shares), "of the capacity", 0.8, "more"];
       }
   } finally {
     await other.close();
   }
   const sum = (name: Count) => runs.reduce((total, run) => total + run[name], 0);
-  const worst = (name: Count) => Math.max(...runs.map((run) => run[name]));
-  return {
-    capacity: [capacity, "commands a second", undefined, "more"],
-    ...shares,
-    "other-failed": [sum("otherFailed"), "calls", 0],
-    "other-p99": [worst("otherP99Ms"), "ms", 500],
-    unknown: [sum("unknown"), "calls", 0],
-    elections: [sum("elections"), "terms", 0],
-    "repeated-or-dead": [sum("harmedJobs"), "jobs", 0],
-    "other-recovery": [worst("otherRecoveryMs"), "ms", 2_000],
-    "sender-recovery": [worst("recoveryMs"), "ms", defaultTimeoutMs],
-    "slowest-refusal": [worst("slowestRefusalMs"), "ms", 1_000],
-    "missing-alarm": [sum("missingAlarms"), "of 4", 0],
+  expectNone(sum("otherFailed"), "calls of the other client failed");
+  expectNone(sum("unknown"), "calls had an unknown outcome");
+  expectNone(sum("elections"), "elections took place");
+  expectNone(sum("harmedJobs"), "jobs were repeated or died");
+  expectNone(sum("missingAlarms"), "overloads raised no alarm");
+  const createWorstRow = (name: string, figure: Count, goal: number): Row => {
+    const samples = [Math.max(...runs.map((run) => run[figure]))];
+    return createRow({ name: `busy/overload-${name}`, unit: "ms", better: "less", samples, goal });
   };
+  return [
+    createRow({
+      name: "busy/overload-completed",
+      unit: "of the capacity",
+      better: "more",
+      samples: [Math.min(...runs.flatMap(({ shares }) => shares))],
+      goal: 0.8,
+    }),
+    createWorstRow("other-p99", "otherP99Ms", 500),
+    createWorstRow("other-recovery", "otherRecoveryMs", 2_000),
+    createWorstRow("sender-recovery", "recoveryMs", defaultTimeoutMs),
+    createWorstRow("slowest-refusal", "slowestRefusalMs", 1_000),
+  ];
 }

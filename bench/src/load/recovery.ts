@@ -45,27 +45,27 @@ const block = (cluster: LoadCluster, protocol: string): Promise<number> =>
     for (const host of hosts) drop(host, `ip saddr 10.0.0.1-10.0.0.3 ip protocol ${protocol}`);
   });
 
-const tcp = await withLoadCluster({ size: 3, transport: "tcp", hosts }, measureDeafLeader);
+const tcp = await withLoadCluster({ transport: "tcp", hosts }, measureDeafLeader);
 const pause = { unit: "ms", better: "less" } as const;
 const rows = await withLoadCluster(
-  { size: 3, transport: "auto", hosts },
+  { hosts },
   async (cluster): Promise<Row[]> => [
     createRow({
-      name: "busy/auto-leader-cannot-receive",
+      name: "busy/firewall-leader-cannot-receive",
       ...pause,
       samples: await measureDeafLeader(cluster),
-      peer: { name: "TCP, in this run", samples: tcp },
+      peer: { name: "Octopii on TCP", samples: tcp },
       // The election timeout is random.
       goalRatio: 1.25,
     }),
     createRow({
-      name: "busy/auto-udp-blocked",
+      name: "busy/firewall-udp-blocked",
       ...pause,
       samples: [await block(cluster, "udp")],
       goal: 3_000,
     }),
     createRow({
-      name: "busy/auto-then-tcp-blocked",
+      name: "busy/firewall-then-tcp-blocked",
       ...pause,
       samples: [await block(cluster, "tcp")],
       goal: 3_000,

@@ -22,15 +22,14 @@ const resolvePath = (relative: string): string =>
 
 /**
  * Builds `bench/peers/NAME` from its lock file.
- * @returns Null if cargo is missing or fails. The caller then uses the peer's published figures.
+ * @returns Null if cargo is missing or fails.
  */
 export function buildRustPeer(
   name: string,
   progress: (line: string) => void,
 ): StartRustPeer | null {
-  const fallback = "using its published figures instead";
   if (spawnSync("cargo", ["--version"]).status !== 0) {
-    progress(`${name}: cargo not found (see https://rustup.rs); ${fallback}`);
+    progress(`${name}: cargo not found (see https://rustup.rs)`);
     return null;
   }
   progress(`${name}: building with cargo, which takes a few minutes the first time`);
@@ -41,7 +40,7 @@ export function buildRustPeer(
       stdio: ["ignore", process.stderr, process.stderr],
     });
   } catch {
-    progress(`${name}: the cargo build failed; ${fallback}`);
+    progress(`${name}: the cargo build failed`);
     return null;
   }
   return (...args) => start(`${built}/release/${name}-peer`, args);

@@ -19,13 +19,13 @@ const handlers: ServiceHandlers<typeof service> = {
 };
 
 /** The typed API with default options. Like grpc-js here, it sends the payload as raw bytes. */
-export const createOctopii = (transport: "tcp" | "quic"): Contender => ({
+export const octopii: Contender = {
   async serve(certificates) {
-    const options = { address: "127.0.0.1:0", transport, certificates, dev: true };
+    const options = { address: "127.0.0.1:0", certificates, dev: true };
     return (await serve(service, handlers, options)).address;
   },
   async connect(address, certificates) {
-    const options = { addresses: [address], transport, certificates, dev: true };
+    const options = { addresses: [address], certificates, dev: true };
     const { echo, watch, close } = await connect(service, options);
     return {
       echo,
@@ -35,4 +35,4 @@ export const createOctopii = (transport: "tcp" | "quic"): Contender => ({
       },
     };
   },
-});
+};

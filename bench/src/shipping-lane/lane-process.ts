@@ -4,35 +4,30 @@ import { statSync } from "node:fs";
 import { identifyForCluster } from "@octopii/certificates";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { createShippingLane } from "@octopii/shipping-lane";
-import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 
 /** Sends `path` to `address`. Without an address, reports its own and receives into `path`. */
 export interface Job {
-  readonly transport: "tcp" | "quic";
   readonly credentials: TlsCredentials;
   readonly path: string;
   readonly address?: string;
-  readonly listenIp?: string;
 }
 
 /** The cost of the transfer on one side. */
 export interface Report {
   readonly durationMs: number;
-  readonly cpuSeconds: number;
   /** The peak resident memory, minus that before the transfer. */
   readonly extraBytes: number;
 }
 
 const [job] = (await once(process, "message")) as [Job];
-const createTransport = job.transport === "tcp" ? createTcpTransport : createQuicTransport;
 const identify = identifyForCluster({ cluster: "bench" });
-const transport = createTransport({ credentials: job.credentials, identify });
+const transport = createTcpTransport({ credentials: job.credentials, identify });
 const lane = createShippingLane();
 process.once("disconnect", () => process.exit());
 
 async function measure(transfer: () => Promise<unknown>): Promise<void> {
-  const [rss, cpu, start] = [process.memoryUsage.rss(), process.cpuUsage(), performance.now()];
+  const [rss, start] = [process.memoryUsage.rss(), performance.now()];
   // Sampled, because the kernel's high-water mark includes the startup and the parent process.
   let peak = rss;
   const sampler = setInterval(() => {
@@ -40,10 +35,8 @@ async function measure(transfer: () => Promise<unknown>): Promise<void> {
   }, 10);
   await transfer();
   clearInterval(sampler);
-  const { user, system } = process.cpuUsage(cpu);
   process.send?.({
     durationMs: performance.now() - start,
-    cpuSeconds: (user + system) / 1e6,
     extraBytes: peak - rss,
   } satisfies Report);
 }
@@ -55,7 +48,7 @@ if (job.address === undefined) {
     await (offer.entries?.[0]?.path ? save() : measure(save));
   };
   const { address } = await transport.listen({
-    address: `${job.listenIp}:0`,
+    address: "127.0.0.1:0",
     onConnection: (connection) => lane.serve(connection),
   });
   process.send?.(address);

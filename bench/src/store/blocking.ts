@@ -3,25 +3,25 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeOptions } from "@octopii/core";
 import { createRow, type Row } from "../row.js";
 import { planCluster, readSize, withDirectory } from "./cluster.js";
-import { type EngineName, fill, type RowsNode, scan, startRowsNode, toKey } from "./rows-store.js";
+import { type EngineName, fill, type RowsNode, startRowsNode, toKey } from "./rows-store.js";
 
 const timeoutMs = 120_000;
 
-export interface Block {
+interface Block {
   readonly ms: number;
   /** Major page faults. LMDB reads a page that is not cached on the event loop's thread. */
   readonly faults: number;
 }
 
-/** Measures the longest event-loop block during a snapshot, a scan and a restore. */
+/** Measures the longest event-loop block during a snapshot and a restore. */
 export async function benchStoreBlocking(progress: (line: string) => void): Promise<Row[]> {
   const count = readSize("OCTOPII_BENCH_ROWS", 1_000_000);
   const rows: Row[] = [];
   for (const engine of ["lmdb", "memory"] as const) {
-    progress(`store-blocking: ${count} rows in ${engine}`);
+    progress(`store: ${count} rows in ${engine}`);
     const blocks = await withDirectory((directory) => measureEngine(directory, engine, count));
     for (const [operation, { ms, faults }] of Object.entries(blocks)) {
-      progress(`store-blocking: ${operation} ${Math.round(ms)} ms, ${faults} major page faults`);
+      progress(`store: ${operation} ${Math.round(ms)} ms, ${faults} major page faults`);
       const name = `store/longest-block-${operation}-${engine}`;
       rows.push(createRow({ name, unit: "ms", better: "less", samples: [ms], goal: 50 }));
     }
@@ -42,9 +42,8 @@ async function measureEngine(
   const leader = await startRowsNode(alone, engine);
   let learner: RowsNode | undefined;
   try {
-    await fill(leader, count, 64);
+    await fill(leader, count);
     const snapshot = await measureLongestBlock(() => leader.cluster.snapshot({ timeoutMs }));
-    const scanned = await measureLongestBlock(() => scan(leader, count));
     const join = first.members[0]?.address as string;
     const restore = await measureLongestBlock(async () => {
       learner = await startRowsNode({ ...second, members: second.members.slice(1), join }, engine);
@@ -53,14 +52,14 @@ async function measureEngine(
       if (!(await learner.queries.has(toKey(count - 1), { timeoutMs })))
         throw new Error("The new member did not receive the last row.");
     });
-    return { snapshot, scan: scanned, restore };
+    return { snapshot, restore };
   } finally {
     await learner?.close();
     await leader.close();
   }
 }
 
-export async function measureLongestBlock(run: () => Promise<unknown>): Promise<Block> {
+async function measureLongestBlock(run: () => Promise<unknown>): Promise<Block> {
   // Otherwise the garbage of the previous step would be counted.
   globalThis.gc?.();
   const { majorPageFault } = process.resourceUsage();

@@ -1,9 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
-import type { Node, NodeOptions } from "@octopii/core";
+import type { NodeOptions } from "@octopii/core";
 
 /** Calls `run` with a new directory on the benchmarked disk, and removes it afterwards. */
 export async function withDirectory<Result>(
@@ -19,7 +18,7 @@ export async function withDirectory<Result>(
   }
 }
 
-/** Returns the options of each member of a new cluster on loopback, with TCP and mutual TLS. */
+/** Returns the options of each member of a new cluster on loopback, with mutual TLS. */
 export async function planCluster(directory: string, size: number): Promise<NodeOptions[]> {
   const cluster = "bench";
   const authority = await createAuthority({ cluster });
@@ -31,7 +30,6 @@ export async function planCluster(directory: string, size: number): Promise<Node
       id,
       members,
       directory: join(directory, `node-${id}`),
-      transport: "tcp" as const,
       credentials: {
         ...(await issueNodeCertificate(authority, { cluster, nodeId: id, name: `node-${id}` })),
         authorities: authority.certificate,
@@ -47,16 +45,6 @@ async function findFreePorts(count: number): Promise<number[]> {
   const ports = servers.map((server) => (server.address() as AddressInfo).port);
   for (const server of servers) await new Promise((resolve) => server.close(resolve));
   return ports;
-}
-
-/** Waits for an election and returns the leader's position in `nodes`. */
-export async function findLeader(nodes: readonly Node[]): Promise<number> {
-  for (let attempt = 0; attempt < 3_000; attempt++) {
-    const position = nodes.findIndex((node) => node.isLeader);
-    if (position >= 0) return position;
-    await sleep(10);
-  }
-  throw new Error("The cluster did not elect a leader within 30 s.");
 }
 
 /** Reads a size from an environment variable. */

@@ -3,15 +3,12 @@ import { serveRounds } from "../load.js";
 import { startPostgres } from "./postgres-cluster.js";
 
 const { pool, close } = await startPostgres(process.argv[2] ?? "");
-await pool.query(`CREATE TABLE kv (key text PRIMARY KEY, value bytea);
-  CREATE TABLE accounts (key text PRIMARY KEY, balance bigint)`);
+await pool.query("CREATE TABLE accounts (key text PRIMARY KEY, balance bigint)");
 
 // Each call is one prepared statement, and so one round trip.
-const put = "INSERT INTO kv VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET value = $2";
 const transfer = `INSERT INTO accounts VALUES ($1, -1), ($2, 1)
   ON CONFLICT (key) DO UPDATE SET balance = accounts.balance + excluded.balance`;
 await serveRounds({
-  put: (key, value) => pool.query({ name: "put", text: put, values: [key, Buffer.from(value)] }),
   transfer: (from, to) => pool.query({ name: "transfer", text: transfer, values: [from, to] }),
 });
 await close();

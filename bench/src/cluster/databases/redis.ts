@@ -14,7 +14,6 @@ const transfer = (await redis.script(
 )) as string;
 
 await serveRounds({
-  put: (key, value) => waitUntilDurable(redis.set(key, Buffer.from(value))),
   transfer: (from, to) => waitUntilDurable(redis.evalsha(transfer, 2, `a${from}`, `a${to}`)),
 });
 await close();

@@ -5,11 +5,8 @@ import { messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
 
 type Mode = "bulk" | "echo";
 
-/**
- * Plain node:tls with TLS 1.3 and mutual authentication. It is a single byte stream, so it has no
- * `calls` benchmark.
- */
-export async function openNodeTls({ server, client }: Identities): Promise<Omit<Wire, "calls">> {
+/** Plain node:tls with TLS 1.3 and mutual authentication. */
+export async function openNodeTls({ server, client }: Identities): Promise<Wire> {
   let mode: Mode = "echo";
   let wanted = 0;
   let onBulkEnd = (): void => undefined;

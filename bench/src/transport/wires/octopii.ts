@@ -2,7 +2,7 @@ import type { Connection, Stream, Transport } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import type { Identities } from "../credentials.js";
-import { inParallel, messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
+import { messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
 
 type Kind = "quic" | "tcp";
 
@@ -10,28 +10,25 @@ function createTransport(
   kind: Kind,
   credentials: Identities["server"],
   identify: Identities["identify"],
-  streams: number,
 ): Transport {
-  const options = { credentials, identify, maxIncomingStreams: streams };
+  const options = { credentials, identify };
   return kind === "quic" ? createQuicTransport(options) : createTcpTransport(options);
 }
 
 /** A pair of Octopii transports with their default options. */
-export interface OctopiiPair {
+interface OctopiiPair {
   readonly dialer: Connection;
   readonly acceptor: Connection;
   close(): Promise<void>;
 }
 
-/** @param streams - The maximum number of concurrent streams per side. */
-export async function openPair(
+async function openPair(
   kind: Kind,
   { server, client, identify }: Identities,
-  streams = 4_096,
 ): Promise<OctopiiPair> {
   const [listening, dialing] = [
-    createTransport(kind, server, identify, streams),
-    createTransport(kind, client, identify, streams),
+    createTransport(kind, server, identify),
+    createTransport(kind, client, identify),
   ];
   const accepted: Connection[] = [];
   const listener = await listening.listen({
@@ -95,16 +92,6 @@ export async function openOctopii(kind: Kind, identities: Identities): Promise<W
         return () => void stream.write(new Uint8Array(messageBytes));
       }).finally(() => stream.end());
     },
-    calls: (count, inFlight) =>
-      inParallel(count, inFlight, (done) => {
-        const stream = dialer.openStream("echo");
-        stream.write(new Uint8Array(messageBytes));
-        stream.end();
-        stream.onReadable = () => {
-          while (stream.read() !== null);
-        };
-        stream.onClose = done;
-      }),
     close,
   };
 }
