@@ -24,7 +24,7 @@ type Request<Result> = (signal: AbortSignal, onProgress: () => void) => Promise<
 export function* sliceWithProgress(
   bytes: Uint8Array,
   onProgress?: () => void,
-  sliceBytes = progressBytes,
+  sliceBytes: number = progressBytes,
 ): Generator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += sliceBytes) {
     yield bytes.subarray(at, at + sliceBytes);
