@@ -1,5 +1,6 @@
 /** Runs one benchmark. Arguments: its name, and optionally a file for the results. */
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { benchmarks, missedExitCode } from "./benchmarks.js";
 import type { Row } from "./row.js";
 import { describeRun, type Run } from "./run.js";
@@ -24,7 +25,9 @@ if (benchmark === undefined) throw new RangeError(`There is no benchmark "${name
 const context = await describeRun();
 const rows = await benchmark.run((line) => console.error(line));
 for (const row of rows) console.log(formatRow(row));
-if (file !== undefined && rows.length > 0)
+if (file !== undefined && rows.length > 0) {
+  mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, `${JSON.stringify({ ...context, rows } satisfies Run, null, 2)}\n`);
+}
 if (rows.some(({ met, peer, peerValue }) => met === false || (peer !== null && peerValue === null)))
   process.exitCode ??= missedExitCode;

@@ -16,7 +16,7 @@ const summaries = Object.entries(benchmarks).map(
 );
 
 const { values, positionals } = parseCommandLine(
-  `Usage: pnpm bench [NAME...] [--record]
+  `Usage: pnpm bench [NAME...] [--record | --json FILE]
 
 Compares Octopii with similar software. Use an otherwise idle Linux machine; see bench/README.md.
 
@@ -25,10 +25,11 @@ ${summaries.join("\n")}
 
 Options:
   --record       also write each benchmark's results to bench/results, for "pnpm bench:page"
+  --json FILE    also write the results and samples of one benchmark to FILE
 
 A benchmark is stopped after ${timeoutMinutes} minutes, and the others run even if one fails. The exit code is 1
 if one failed, missed a goal or lacked a peer, and 2 for invalid arguments.`,
-  { record: { type: "boolean" } },
+  { record: { type: "boolean" }, json: { type: "string" } },
   true,
 );
 
@@ -52,7 +53,8 @@ function killGroup(): void {
 
 /** Returns how the benchmark ended. */
 async function run(name: string): Promise<string> {
-  const file = values.record ? [`results/${name}.json`] : [];
+  const recorded = values.record ? [`results/${name}.json`] : [];
+  const file = typeof values.json === "string" ? [resolve(values.json)] : recorded;
   const args = ["--expose-gc", "--import", "tsx", "src/main.ts", name, ...file];
   const child = spawn(process.execPath, args, {
     cwd: resolve(repositoryRoot, "bench"),
@@ -74,15 +76,20 @@ checkKnown(
   Object.keys(process.env).filter((name) => name.startsWith("OCTOPII_BENCH_")),
   variables,
 );
+if (values.json !== undefined && (positionals.length !== 1 || values.record))
+  exitWithUsageError("--json takes the results of one benchmark. Name one, and omit --record.");
 await buildJavaScript();
 process.once("exit", killGroup);
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(1));
 const lines: string[] = [];
+let goodCount = 0;
 for (const name of positionals.length > 0 ? positionals : Object.keys(benchmarks)) {
   const startedAt = performance.now();
   const outcome = await run(name);
-  if (outcome !== "done") process.exitCode = 1;
+  if (outcome === "done") goodCount++;
+  else process.exitCode = 1;
   lines.push(`${name}: ${Math.round((performance.now() - startedAt) / 1_000)} s, ${outcome}`);
   console.log(`${lines.at(-1)}\n`);
 }
 if (lines.length > 1) console.log(lines.join("\n"));
+console.log(`${goodCount} of ${lines.length} benchmarks met all of their goals`);
