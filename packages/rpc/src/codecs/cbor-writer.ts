@@ -156,7 +156,7 @@ class CborWriter {
     else if (Number.isInteger(value) && value < 0 && value >= -(2 ** 32))
       this.#writeHead(majorTypes.negative, -1 - value);
     else {
-      this.#reserve(9);
+      if (this.#at + 9 > this.#slab.length) this.#grow(9);
       this.#slab[this.#at] = float64Head;
       this.#at = this.#slab.writeDoubleBE(value, this.#at + 1);
     }
@@ -254,7 +254,7 @@ class CborWriter {
 
   /** Writes the head of an item (RFC 8949 §3), and makes room for `contentBytes` after it. */
   #writeHead(major: number, argument: number, contentBytes = 0): void {
-    this.#reserve(5 + contentBytes);
+    if (this.#at + 5 + contentBytes > this.#slab.length) this.#grow(5 + contentBytes);
     const slab = this.#slab;
     if (argument < 24) slab[this.#at++] = (major << 5) | argument;
     else {
@@ -266,13 +266,9 @@ class CborWriter {
   }
 
   #append(bytes: Uint8Array): void {
-    this.#reserve(bytes.length);
+    if (this.#at + bytes.length > this.#slab.length) this.#grow(bytes.length);
     this.#slab.set(bytes, this.#at);
     this.#at += bytes.length;
-  }
-
-  #reserve(bytes: number): void {
-    if (this.#at + bytes > this.#slab.length) this.#grow(bytes);
   }
 
   /** Moves the output to a new slab. A large byte string is allocated once, at about its size. */

@@ -9,9 +9,6 @@ const headerBytes = 4;
 /** The value length of a row whose value is stored outside the page. */
 const overflowLength = 0xffff;
 
-/** V8 has many representations of strings, so looking up the method on each one is slow. */
-const getByte = (key: string, at: number): number => String.prototype.charCodeAt.call(key, at);
-
 const toWords = ({ buffer, byteOffset }: Buffer): Uint16Array =>
   new Uint16Array(buffer, byteOffset, pageBytes / 2);
 
@@ -62,7 +59,9 @@ export class Page extends Block {
       let at = Math.min(lowShared, highShared);
       let order = 0;
       for (; at < end; at++) {
-        order = (bytes[record + headerBytes + at] as number) - getByte(key, at);
+        // V8 has many representations of strings, so looking up the method on each one is slow.
+        const byte = String.prototype.charCodeAt.call(key, at);
+        order = (bytes[record + headerBytes + at] as number) - byte;
         if (order !== 0) break;
       }
       order ||= length - keyLength;
@@ -85,7 +84,8 @@ export class Page extends Block {
     if (this.#words[record >> 1] !== key.length) return false;
     // The keys of a page mostly differ at the end.
     for (let at = key.length - 1; at >= 0; at--)
-      if (bytes[record + headerBytes + at] !== getByte(key, at)) return false;
+      if (bytes[record + headerBytes + at] !== String.prototype.charCodeAt.call(key, at))
+        return false;
     return true;
   }
 
@@ -125,7 +125,8 @@ export class Page extends Block {
     words[index] = record;
     words[record >> 1] = key.length;
     words[(record >> 1) + 1] = value?.length ?? overflowLength;
-    for (let i = key.length - 1; i >= 0; i--) bytes[record + headerBytes + i] = getByte(key, i);
+    for (let i = key.length - 1; i >= 0; i--)
+      bytes[record + headerBytes + i] = String.prototype.charCodeAt.call(key, i);
     if (value !== null) bytes.set(value, record + headerBytes + key.length);
     this.usedBytes += slotBytes + size;
     this.lastInsert = index;
