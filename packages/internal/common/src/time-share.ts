@@ -1,9 +1,13 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 
+/** The weight of the latest turn in the average. */
+const lastTurnWeight = 1 / 8;
+
 /**
  * Divides long work into slices, one in each turn of the event loop. A slice lasts as long as the
- * rest of the previous turn, so the work gets up to half of a busy process. With a fixed amount for
- * each turn, it would starve when turns are long.
+ * rest of a recent turn on average, so the work gets up to half of a busy process. With a fixed
+ * amount for each turn, it would starve when turns are long. Without the average, a slice would
+ * double each single pause, such as a garbage collection.
  */
 export class TimeShare {
   readonly #clock: Clock;
@@ -11,6 +15,8 @@ export class TimeShare {
   readonly #minSliceMs: number;
   readonly #maxSliceMs: number;
   #sliceEndsAt = 0;
+  /** The moving average of the time between two slices. */
+  #otherMs = 0;
   /** When the work last finished a step. */
   #steppedAt: number;
   /** Resolves when the turn of the current slice has ended. Null from then on. */
@@ -56,7 +62,8 @@ export class TimeShare {
   #startSlice(): Promise<void> {
     const now = this.#clock.now();
     const otherMs = Math.min(now - this.#steppedAt, this.#maxSliceMs);
-    this.#sliceEndsAt = now + Math.max(this.#minSliceMs, otherMs);
+    this.#otherMs += (otherMs - this.#otherMs) * lastTurnWeight;
+    this.#sliceEndsAt = now + Math.max(this.#minSliceMs, this.#otherMs);
     this.#turn = new Promise((resolve) =>
       this.#scheduler.nextTurn(() => {
         this.#turn = null;
