@@ -101,10 +101,12 @@ export class Leadership {
   }
 
   async #takeOver(term: number, signal: AbortSignal): Promise<void> {
-    const { executor, scheduler, logger, reads } = this.#parts;
+    const { cluster, executor, scheduler, logger, reads } = this.#parts;
     try {
-      // Apply the entries of earlier leaders first.
-      if (!signal.aborted) await reads.barrier();
+      // Apply the entries of earlier leaders first. The last entry is this leader's own, and after
+      // a handover it is usually the only one left. The barrier would then cost two round trips.
+      const { appliedIndex, lastIndex } = cluster.status();
+      if (!signal.aborted && appliedIndex < lastIndex - 1) await reads.barrier();
       if (signal.aborted) return;
       executor.start(term);
       await this.#prepare(signal);
