@@ -71,6 +71,8 @@ export interface TlsSocket {
   onDrain: (() => void) | null;
   /** Called with received bytes, never with an empty array. The callee owns them. */
   onData: ((bytes: Uint8Array) => void) | null;
+  /** Returns whether the next `length` received bytes all go to one stream, which may free them. */
+  isForOneStream?: (length: number) => boolean;
   /** Sends the queued data and ends the local side. Data from the peer still goes to `onData`. */
   end(): void;
   /** Closes the connection immediately and discards queued data. */

@@ -1,4 +1,5 @@
 import { readU32, writeU32 } from "./bytes.js";
+import { freeBytes, freeIfMarked } from "./free-bytes.js";
 
 /** Each frame is preceded by its length: a little-endian u32 that does not count itself. */
 const prefixBytes = 4;
@@ -85,7 +86,10 @@ export class FrameReader {
     return received;
   }
 
-  /** Supplies the next chunk. `next` must have returned false since the previous one. */
+  /**
+   * Supplies the next chunk, which the reader owns from now on and may free. `next` must have
+   * returned false since the previous one.
+   */
   push(chunk: Uint8Array): void {
     this.#chunk = chunk;
     this.#offset = Math.min(this.#skipBytes, chunk.length);
@@ -136,6 +140,7 @@ export class FrameReader {
     const partial = this.#reserve(this.#partialFilled + count);
     partial.set(this.#chunk.subarray(start, this.#offset), this.#partialFilled);
     this.#partialFilled += count;
+    if (count === this.#chunk.length) freeIfMarked(this.#chunk);
     if (this.#partialFilled < this.#length) return false;
     this.#partial = empty;
     this.#partialFilled = 0;
@@ -155,6 +160,7 @@ export class FrameReader {
     const capacity = Math.min(this.#length, Math.max(this.maxPreallocateBytes, 2 * size));
     this.#partial = new Uint8Array(capacity);
     this.#partial.set(old);
+    freeBytes(old);
     return this.#partial;
   }
 }

@@ -45,6 +45,7 @@ export {
   ifMissing,
 } from "./errors.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
+export { freeBytes, markFreeable } from "./free-bytes.js";
 export { HappyEyeballs } from "./happy-eyeballs.js";
 export { createFastHashBytes, hashBytes, hashFnv1a, hashText, hashWord } from "./hash.js";
 export { JsonScanner } from "./json-scanner.js";

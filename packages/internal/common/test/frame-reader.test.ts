@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { addLengthPrefix, concatBytes, FrameReader } from "../src/index.js";
+import { addLengthPrefix, concatBytes, FrameReader, markFreeable } from "../src/index.js";
 
 function read(reader: FrameReader, chunk: ArrayLike<number>): Uint8Array[] {
   const frames: Uint8Array[] = [];
@@ -31,6 +31,43 @@ describe("FrameReader", () => {
         },
       ),
     );
+  });
+
+  it("frees a chunk only if it is marked, fills its buffer and was copied in full", () => {
+    const size = 16 * 1024;
+    const frame = Uint8Array.from({ length: 5 * size }, (_, at) => at % 251);
+    const stream = concatBytes([
+      ...addLengthPrefix([frame]),
+      ...addLengthPrefix([frame.slice(0, 9_000)]),
+    ]);
+    const cut = (from: number, to?: number) => stream.slice(from * size, to && to * size);
+    const [withPrefix, marked, unmarked, split, withFrame] = [
+      cut(0, 1),
+      cut(1, 2),
+      cut(2, 3),
+      cut(3, 5),
+      cut(5),
+    ] as const;
+    for (const chunk of [withPrefix, marked, split, withFrame]) markFreeable(chunk);
+    const chunks = [
+      withPrefix,
+      marked,
+      unmarked,
+      split.subarray(0, size),
+      split.subarray(size),
+      withFrame,
+    ];
+    const reader = new FrameReader(frame.length);
+    const found = chunks.flatMap((chunk) => read(reader, chunk));
+    expect(Buffer.compare(concatBytes(found), concatBytes([frame, frame.slice(0, 9_000)]))).toBe(0);
+    expect(chunks.map(({ length }) => length === 0)).toEqual([
+      false,
+      true,
+      false,
+      false,
+      false,
+      false,
+    ]);
   });
 
   it("reads a little-endian length and does not copy a frame within one chunk", () => {

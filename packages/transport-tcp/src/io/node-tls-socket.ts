@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { markAsUntransferable } from "node:worker_threads";
-import { formatAddress } from "@octopii/common";
+import { formatAddress, markFreeable } from "@octopii/common";
 import type { RawSocket } from "@octopii/system";
 import type { TlsFailure, TlsSocket } from "../dependencies.js";
 
@@ -26,6 +26,7 @@ export class NodeTlsSocket implements TlsSocket {
   onSecure: ((problem: string | null) => void) | null = null;
   onDrain: (() => void) | null = null;
   onData: ((bytes: Uint8Array) => void) | null = null;
+  isForOneStream?: (length: number) => boolean;
   onClose: ((failure: TlsFailure | null) => void) | null = null;
   readonly #options: SocketOptions;
   #tcp: RawSocket;
@@ -70,8 +71,9 @@ export class NodeTlsSocket implements TlsSocket {
       return;
     }
     tls.on("data", (bytes: Uint8Array) => {
-      // Streams share this buffer. Posting one stream's data to a worker must not detach the rest.
-      markAsUntransferable(bytes.buffer);
+      // If streams share this buffer, posting one's data to a worker must not detach the rest.
+      if (!(this.isForOneStream?.(bytes.length) && markFreeable(bytes)))
+        markAsUntransferable(bytes.buffer);
       this.onData?.(bytes);
     });
     this.onSecure?.(describeProblem(tls));

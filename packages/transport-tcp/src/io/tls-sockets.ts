@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { appendFileSync, closeSync, openSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, createServer, Socket } from "node:net";
 import {
   connect,
   createSecureContext,
@@ -8,7 +8,7 @@ import {
   type SecureContext,
   type Server as TlsServerSocket,
 } from "node:tls";
-import { checkArgument, formatAddress, isSocketPath, rule } from "@octopii/common";
+import { checkArgument, formatAddress, freeBytes, isSocketPath, rule } from "@octopii/common";
 import type { DuplexListener, DuplexTransport } from "@octopii/interfaces";
 import { HandshakeQueue, QueuedSocket, type RawSocket } from "@octopii/system";
 import type {
@@ -210,6 +210,11 @@ class TlsAcceptor {
     const queued = new QueuedSocket(tcp, this.#handshakes);
     this.#sockets.set(queued, socket);
     this.#tls.emit("connection", queued);
+    // TLS in Node.js copies its input, in a listener that runs before this one, and writes copies.
+    // The stream of a custom transport may keep the chunks.
+    if (!(tcp instanceof Socket) || process.versions.bun !== undefined) return;
+    queued.on("data", freeBytes);
+    queued.onWritten = freeBytes;
   }
 
   /**

@@ -83,6 +83,7 @@ export class TcpConnection
     this.#reader = new FrameReader(this.receiver);
     socket.onSecure = (problem) => this.#guard(() => this.#onSecure(problem));
     socket.onData = this.#onData;
+    socket.isForOneStream = (length) => length <= this.#reader.dataLeft;
     socket.onDrain = () => {
       sender.isBlocked = false;
       this.wake();

@@ -59,6 +59,11 @@ export class FrameReader {
     this.#handler = handler;
   }
 
+  /** The bytes of the current data frame that have not arrived yet. */
+  get dataLeft(): number {
+    return this.#dataLeft;
+  }
+
   /**
    * Parses the next chunk.
    * @returns a description of a protocol violation, after which the reader is unusable, or null.

@@ -1,3 +1,4 @@
+import { freeBytes } from "@octopii/common";
 import type { CommandContext, QueryContext } from "@octopii/store";
 import type {
   Comparison,
@@ -48,6 +49,8 @@ export function putKey(context: Context, input: PutInput): number | LeaseNotFoun
     if (row === undefined || row.ended) return context.reject("LEASE_NOT_FOUND", { lease });
   }
   const previous = getKey(context, key);
+  // Reading the row has copied its value, which is not needed.
+  if (previous?.value instanceof Uint8Array) freeBytes(previous.value);
   const previousLease = previous?.lease ?? 0;
   if (previousLease !== lease) {
     if (previousLease !== 0) db.leaseKeys.delete([previousLease, key]);

@@ -18,6 +18,8 @@ export interface InputQueue {
  */
 export class QueuedSocket extends Duplex {
   readonly tcp: RawSocket;
+  /** Called with each chunk once `tcp` has written it. */
+  onWritten: ((chunk: Buffer) => void) | null = null;
   #queue: InputQueue | undefined;
   #handshakeBytes = 0;
   #isFull = false;
@@ -86,8 +88,12 @@ export class QueuedSocket extends Duplex {
   /** Writes all chunks with one system call. A failure closes `tcp`, which reports it. */
   override _writev(chunks: { chunk: Buffer }[], done: () => void): void {
     const last = chunks.at(-1);
+    const finish = (error?: Error | null): void => {
+      if (!error) for (const { chunk } of chunks) this.onWritten?.(chunk);
+      done();
+    };
     this.tcp.cork();
-    for (const one of chunks) this.tcp.write(one.chunk, one === last ? () => done() : undefined);
+    for (const one of chunks) this.tcp.write(one.chunk, one === last ? finish : undefined);
     this.tcp.uncork();
   }
 
