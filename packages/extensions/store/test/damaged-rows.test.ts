@@ -210,6 +210,22 @@ describe("a row that changes without an error", () => {
     expect(alarms).toEqual(repaired);
   });
 
+  it.each([
+    ["is found in a large row that has since been deleted", "t", 1],
+    ["does not matter in a large history row that has since been dropped", "$history", 0],
+  ])("%s", (_title, name, expected) => {
+    const engine = memoryEngine();
+    const rows = new CheckedRows(engine);
+    let reports = 0;
+    rows.onDamage = () => void reports++;
+    const key = encodeKey(name, ["t", 1]);
+    rows.write(key, new Uint8Array(99_000).fill(1));
+    engine.put(key, new Uint8Array(99_000).fill(2));
+    rows.write(key, undefined);
+    rows.scrub();
+    expect(reports).toBe(expected);
+  });
+
   it("is found by a scrub of many steps, which writes in between do not mislead", () => {
     const engine = memoryEngine();
     const rows = new CheckedRows(engine);

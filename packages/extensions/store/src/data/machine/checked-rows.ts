@@ -17,11 +17,17 @@ const scrubRowOverheadBytes = 128;
  */
 const minCallsPerPass = 20;
 
+/** The hash of a history row of this size is kept, so that dropping the row need not read it. */
+const minKeptHashBytes = 16 * 1024;
+
 const hashBytes = createFastHashBytes(loadXxhash);
 
 /** Returns 0 for a row that does not exist. */
 export const hashRow = (key: string, value: Uint8Array | undefined): number =>
   value === undefined ? 0 : hashBytes(hashText(0, key), value);
+
+const isLargeHistory = (key: string, value: Uint8Array | undefined): boolean =>
+  value !== undefined && value.length >= minKeptHashBytes && key.startsWith("$history\0");
 
 const mismatch = "its rows do not match their checksum";
 
@@ -55,6 +61,11 @@ export class CheckedRows implements EngineReader {
   readonly #engine: Engine;
   readonly #snapshots: RowSnapshots;
   #sum = 0;
+  /**
+   * The hashes of large history rows. Other rows are hashed again when they are replaced, which
+   * reveals damage that a command may have read.
+   */
+  readonly #historyHashes = new Map<string, number>();
   #damage: string | null = null;
   #isApplying = false;
   /** From the start of a restore until one has succeeded, the engine has only some of the rows. */
@@ -166,12 +177,16 @@ export class CheckedRows implements EngineReader {
 
   /** Like {@link write}, for a caller that has the previous value. */
   replace(key: string, previous: Uint8Array | undefined, value: Uint8Array | undefined): void {
-    const change = hashRow(key, value) - hashRow(key, previous);
+    const hash = hashRow(key, value);
+    const kept = isLargeHistory(key, previous) ? this.#historyHashes.get(key) : undefined;
+    const change = hash - (kept ?? hashRow(key, previous));
     try {
       if (!this.#snapshots.isEmpty) this.#snapshots.save(key, previous);
     } catch (error) {
       this.#fail(error);
     }
+    if (isLargeHistory(key, value)) this.#historyHashes.set(key, hash);
+    else if (kept !== undefined) this.#historyHashes.delete(key);
     this.#sum = (this.#sum + change) | 0;
     if (key < this.#scrubbedTo) this.#scrubbedSum = (this.#scrubbedSum + change) | 0;
     if (value === undefined) this.#engine.delete(key);
@@ -258,6 +273,7 @@ export class CheckedRows implements EngineReader {
   /** Sets the checksum after the engine was opened or restored, and clears the damaged state. */
   resume(sum: number): void {
     this.#sum = sum;
+    this.#historyHashes.clear();
     this.#damage = null;
     this.#isPartial = false;
     this.#snapshots.reset();

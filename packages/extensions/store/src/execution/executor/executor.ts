@@ -11,6 +11,7 @@ import {
 } from "../../data/machine/entry.js";
 import { isDiscarded, type StoreMachine } from "../../data/machine/store-machine.js";
 import { StoreError } from "../../definition/errors.js";
+import { maxBatchBytes } from "../requests/batch.js";
 import { FairQueue, type Queued } from "./fair-queue.js";
 import { Overlay } from "./overlay.js";
 import type { StoreClock } from "./store-clock.js";
@@ -30,10 +31,12 @@ const maxQueuedTransactions = 131_072;
 const maxEntriesInFlight = 16;
 const maxBytesInFlight = 16 * 1024 * 1024;
 /**
- * An entry is closed at this size, so that applying it blocks no node's event loop for long. Only
- * an entry with a single transaction can be larger.
+ * An entry is closed at this size, so that applying it blocks no node's event loop for long. Large
+ * rows take less time per byte, so they may fill it up to the size of a batch. Only an entry with a
+ * single transaction can be larger than that.
  */
 const targetEntryBytes = 256 * 1024;
+const largeRowBytes = 4 * 1024;
 /** How long transactions run in a turn that finds no backlog. */
 const sliceMs = 10;
 /**
@@ -230,7 +233,6 @@ export class Executor implements Submitter {
     if (storeClock.isWaiting) return void scheduler.setTimer(clockPollMs, () => this.#schedule());
     let now = clock.now();
     const deadline = now + this.#getSliceMs(now);
-    const maxBytes = Math.min(maxEntryBytes, targetEntryBytes);
     const entries = [this.#openEntry()];
     let entry = entries[0] as PendingEntry;
     // A transaction that does not fit starts a second entry, which ends the turn.
@@ -239,6 +241,8 @@ export class Executor implements Submitter {
       const tx = this.#run(queued, entry);
       const startedAt = now;
       now = clock.now();
+      const hasLargeRows = tx.bytes > largeRowBytes * tx.writes.length;
+      const maxBytes = Math.min(maxEntryBytes, hasLargeRows ? maxBatchBytes : targetEntryBytes);
       // A lane's quantum is `sliceMs` or one full entry, whichever it uses first.
       const cost = Math.max((now - startedAt) / sliceMs, tx.bytes / maxBytes, minTransactionCost);
       this.#queue.charge(cost);

@@ -86,8 +86,11 @@ export const isPoll = ({ calls }: Batch): boolean => calls.every(([name]) => nam
 
 export const maxJobIdChars = 64;
 export const maxBatchCalls = 256;
-/** The size limit of a batch. A single call that exceeds it is sent in a batch of its own. */
-export const maxBatchBytes: number = 256 * 1024;
+/**
+ * The size limit of a batch. A single call that exceeds it is sent in a batch of its own. Its
+ * history row then stays below the 1 MiB up to which the memory engine reuses memory.
+ */
+export const maxBatchBytes: number = 896 * 1024;
 /**
  * An RPC frame always has room for this many bytes in addition to one value of `maxEntryBytes`. The
  * leader stops running a batch's commands once their results reach this size.
