@@ -1,4 +1,3 @@
-import { setFlagsFromString } from "node:v8";
 import { formatLogLine, parseAddress } from "@octopii/common";
 import { coordinationStore } from "@octopii/coordination";
 import { isCoreError } from "@octopii/core";
@@ -22,6 +21,7 @@ import { createLineLogger, jsonLine, type LogLevel, logLevels } from "../termina
 import { setNonBlocking } from "../terminal/output.js";
 import { readVersion } from "../version.js";
 import { addEtcdOptions, type EtcdFlags, loadEtcd } from "./etcd.js";
+import { keepHeapHeadroom } from "./heap-headroom.js";
 import { getNodeRelease } from "./release.js";
 
 const help = `
@@ -115,16 +115,6 @@ export function addNodeCommand(program: Command, context: CommandContext): void 
   addEtcdOptions(command);
 }
 
-/**
- * V8 counts new buffers as growth of the heap. A node's heap is small, so large values would start
- * a full garbage collection every few megabytes.
- */
-function reduceFullCollections(): void {
-  const isSet = process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag));
-  if (!isSet && process.versions.bun === undefined)
-    setFlagsFromString("--heap-growing-percent=200");
-}
-
 async function runNode(
   {
     config: configPath,
@@ -143,7 +133,7 @@ async function runNode(
   const options = readNodeOptions(file, flags.transport);
   validateDirectoryOwner(options.directory, { mayCreate: true });
   const etcd = await loadEtcd(etcdSettings, options.maxEntryBytes);
-  reduceFullCollections();
+  keepHeapHeadroom();
   const logger = createNodeLogger(io, level, isJson);
   const onOffer: OfferHandler =
     inbox === undefined
