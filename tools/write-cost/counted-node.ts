@@ -1,10 +1,11 @@
 /**
  * A node of the built packages that counts its work. Its argument is its options as JSON. It
  * sends a message when it has started and when it has stored a value, and answers every message
- * with a {@link Report}. The message "stop time" also stops its clock.
+ * with a {@link Report}. The message "stop time" also stops its clock. The message "bytes" is
+ * answered with the result of {@link takeAllocatedBytes} instead.
  */
 import type { Clock, Scheduler } from "../../packages/interfaces/src/index.js";
-import { type Counts, countCalls, startCounting } from "./counters.js";
+import { type Counts, countCalls, startCounting, takeAllocatedBytes } from "./counters.js";
 
 export interface Report {
   readonly isLeader: boolean;
@@ -22,6 +23,8 @@ const {
 
 const definition = defineStore({
   name: "counted",
+  // A short history is soon full, and the engine then allocates no more.
+  maxHistoryBytes: 2 * 1024 * 1024,
   tables: { values: table<Uint8Array>() },
   commands: {
     put({ db }, { key, value }: { key: string; value: Uint8Array }) {
@@ -60,6 +63,7 @@ const options = { ...JSON.parse(process.argv[2] ?? ""), engine };
 const node = await startNode(definition, options, { clock, scheduler });
 
 process.on("message", (message) => {
+  if (message === "bytes") return void process.send?.(takeAllocatedBytes());
   // Commands are 50 ms apart on the stopped clock.
   if (message === "stop time" || stoppedAtMs !== null) stoppedAtMs = now() + 50;
   void takeCounts().then((counts) => {

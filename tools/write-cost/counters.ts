@@ -2,6 +2,8 @@ import { createHook } from "node:async_hooks";
 import fs from "node:fs";
 import { Session } from "node:inspector/promises";
 import { syncBuiltinESMExports } from "node:module";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 
 /** The work of one process. It does not depend on the machine's speed. */
 export interface Counts {
@@ -32,6 +34,20 @@ const createCounts = (): Counts => ({
 });
 
 let counts = createCounts();
+let liveBytes = 0;
+
+/**
+ * Returns the bytes of the buffers that were allocated since the previous call and not freed at
+ * once, including those of sockets and TLS. Then collects the garbage, so that V8 does not.
+ */
+export function takeAllocatedBytes(): number {
+  const allocated = process.memoryUsage().arrayBuffers - liveBytes;
+  for (const flag of ["--expose-gc", "--heap-growing-percent=1000"]) setFlagsFromString(flag);
+  // The second collection waits until the first one has freed its buffers.
+  runInNewContext("gc(); gc();");
+  liveBytes = process.memoryUsage().arrayBuffers;
+  return allocated;
+}
 
 /** Counts each call of `owner[name]` for which `isCounted` returns true. */
 export function countCalls(

@@ -1,11 +1,11 @@
 import type { ChildProcess } from "node:child_process";
-import { once } from "node:events";
+import { on, once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { connect } from "../../../packages/extensions/store/src/index.js";
 import { createRealCluster } from "../../suite/real-cluster.js";
 import type { CountedStore, Report } from "../counted-node.js";
-import { type Counts, payloadBytes } from "../counters.js";
+import { type Counts, payloadBytes, takeAllocatedBytes } from "../counters.js";
 
 /**
  * Every user pays for this work on every write. If a change exceeds a limit, remove other work from
@@ -16,6 +16,16 @@ const limits: Record<"leader" | "follower", Counts> = {
   leader: { calls: 1_825, promises: 13, immediates: 3, copies: 11, stats: 2, rows: 3 },
   follower: { calls: 825, promises: 6, immediates: 0, copies: 6, stats: 2, rows: 3 },
 };
+
+/**
+ * The bytes that are allocated and left to the garbage collector, for each byte of a large value.
+ * - Client: the encoded input, and the batch.
+ * - Leader: the batch, the handler's input, the encoded row, and the log entry.
+ * - Follower: the log entry.
+ *
+ * Each node adds the TLS records that contain the header of a frame. It frees the others at once.
+ */
+const allocationLimits = { client: 2.2, leader: 4.9, follower: 1.5 };
 
 const cluster = "counted";
 const commands = 21;
@@ -35,9 +45,29 @@ async function startNodes() {
   return { nodes, members, credentials: await issueClient() };
 }
 
-function readReport(node: ChildProcess, message = "report"): Promise<Report> {
+function readReport<Reply = Report>(node: ChildProcess, message = "report"): Promise<Reply> {
   node.send(message);
   return once(node, "message").then(([report]) => report);
+}
+
+/** Writes 2 MiB of large values, and returns the bytes that each process allocated per byte. */
+async function countAllocations(
+  nodes: readonly ChildProcess[],
+  put: (input: { key: string; value: Uint8Array }) => Promise<unknown>,
+): Promise<number[]> {
+  const value = new Uint8Array(64 * 1024).fill(7);
+  const keys = Array.from({ length: 32 }, (_, at) => `large-${at}`);
+  const stored = nodes.map((node) => receive(node, keys.length));
+  await Promise.all([...keys.map((key) => put({ key, value })), ...stored]);
+  const client = takeAllocatedBytes();
+  const replies = nodes.map((node) => readReport<number>(node, "bytes"));
+  const bytes = [client, ...(await Promise.all(replies))];
+  return bytes.map((allocated) => allocated / (keys.length * value.length));
+}
+
+async function receive(node: ChildProcess, count: number): Promise<void> {
+  let left = count;
+  for await (const _ of on(node, "message")) if (--left === 0) return;
 }
 
 it("does no more work for one remote command than its budget allows", async () => {
@@ -72,5 +102,15 @@ it("does no more work for one remote command than its budget allows", async () =
       expect.soft(count, `${kind} on the ${role}`).toBeLessThanOrEqual(limits[role][kind]);
       if (limits[role][kind] > 0) expect(count, `${kind} are counted`).toBeGreaterThan(0);
     }
+  }
+
+  // Some rounds also allocate memory for the engine or the log, so the lowest count is judged.
+  const rounds: number[][] = [];
+  for (let i = 0; i < 5; i++) rounds.push(await countAllocations(nodes, client.commands.put));
+  const roles = nodes.map((_, at) => (at === leader ? "leader" : "follower"));
+  for (const [at, role] of (["client", ...roles] as const).entries()) {
+    const count = Math.min(...rounds.map((round) => round[at] as number));
+    expect.soft(count, `bytes on the ${role}`).toBeLessThanOrEqual(allocationLimits[role]);
+    expect(rounds[0]?.[at], "bytes are counted").toBeGreaterThan(0);
   }
 }, 120_000);
