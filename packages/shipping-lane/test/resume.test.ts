@@ -38,6 +38,14 @@ describe("resuming a transfer", () => {
     expect(await harness.names()).toEqual(["x"]);
   });
 
+  it("works for a file in the root directory", async () => {
+    const harness = await openHarness();
+    harness.receiver.onOffer = async (offer) => void (await offer.saveTo("/x"));
+    await interrupt(harness, 80);
+    const sending = harness.sender.sendBytes(await harness.connect(), whole, { name: "x" });
+    expect((await harness.wait(sending)).resumedBytes).toBe(80 * chunkBytes);
+  });
+
   it("reuses the fsynced data after a power failure", async () => {
     const harness = await LaneHarness.open();
     const large = new Uint8Array(9 * 1024 * 1024).fill(7);

@@ -115,7 +115,7 @@ export class PartialFileStore {
     const { fileSystem } = this.#dependencies;
     let removed = await this.clear(directory);
     for (const name of await fileSystem.readDirectory(directory)) {
-      const path = `${directory}/${name}`;
+      const path = joinPath(directory, name);
       try {
         if ((await fileSystem.stat(path, { followLinks: false })).isDirectory)
           removed += await this.clearTree(path);
@@ -168,7 +168,7 @@ export class PartialFileStore {
     const names = await this.#dependencies.fileSystem.readDirectory(directory);
     return names
       .filter((name) => name.startsWith(temporaryPrefix) && !this.#inUse.has(name))
-      .map((name) => `${directory}/${name}`);
+      .map((name) => joinPath(directory, name));
   }
 
   /** Returns null if the file name has an unknown format, or the file is not a regular file. */
@@ -181,7 +181,8 @@ export class PartialFileStore {
 
   #newPath(directory: string, key: string): string {
     const { clock, random } = this.#dependencies;
-    return `${directory}/${temporaryPrefix}1-${key}-${Math.floor(clock.wallTime())}-${toHex(random.bytes(12))}`;
+    const suffix = `${Math.floor(clock.wallTime())}-${toHex(random.bytes(12))}`;
+    return joinPath(directory, `${temporaryPrefix}1-${key}-${suffix}`);
   }
 
   /** Future timestamps expire too, so that setting the clock back does not keep files for years. */
@@ -189,6 +190,10 @@ export class PartialFileStore {
     return Math.abs(this.#dependencies.clock.wallTime() - interruptedAt) > maxPartialAgeMs;
   }
 }
+
+/** The parent of `//name` is `//`, which would be a second key for the root directory. */
+const joinPath = (directory: string, name: string): string =>
+  directory === "/" ? `/${name}` : `${directory}/${name}`;
 
 function selectNewestWithinLimits(
   partials: PartialFile[],
