@@ -1,6 +1,11 @@
 import type { Connection, PeerIdentity, Transport } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { asNode, createCluster, defaultTiming } from "../../../../tools/suite/simulated-cluster.js";
+import {
+  asClient,
+  asNode,
+  createCluster,
+  defaultTiming,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type NodeDependencies } from "../../src/index.js";
 
 const kibibyte = 1_024;
@@ -109,6 +114,50 @@ describe("appends between members with QUIC and TCP", () => {
     await cluster.write(15_000, { pauseMs: 300 });
     expect(cluster.listOpen().map(({ by }) => by)).toContain(cluster.leader.id);
     expect(cluster.leader.status().term).toBe(term);
+  });
+
+  it("continue after both protocols were blocked", async () => {
+    const { world, from, to, run, put, write, agreeOnLeader } = await startLoaded();
+    const fault = world.network.cut(from, to);
+    await expect(run(put(10))).rejects.toMatchObject({ outcome: "unknown" });
+    fault.heal();
+    await agreeOnLeader();
+    await write(1_000);
+    expect(await write(1_000)).toBeLessThan(50);
+  });
+
+  it("use QUIC to a member that does not know the protocol, and rarely ask again", async () => {
+    const { world, from, write, dialed, listOpen } = await start();
+    const tcp = world.process(from).transport.tcp as Transport;
+    const { connect } = tcp;
+    tcp.connect = async (address, options) => {
+      const connection = await connect(address, options);
+      const openStream = connection.openStream.bind(connection);
+      connection.openStream = () => openStream("octopii/unknown/1");
+      return connection;
+    };
+    expect(await write(12_000, { bytes: 32 * kibibyte, pauseMs: 500 })).toBeLessThan(50);
+    expect([dialed.length, listOpen()]).toEqual([2, []]);
+  });
+
+  it("leave no TCP connection to or from a removed member", async () => {
+    const { leader, followerId, run, write, listOpen } = await startLoaded();
+    await run(leader.remove(followerId));
+    await write(6_000, { pauseMs: 300 });
+    expect(listOpen()).toEqual([]);
+  });
+
+  it.each([
+    ["a node", asNode(9), true],
+    ["a client", asClient("admin"), false],
+    ["a node of another cluster", { ...asNode(9), cluster: "other" }, false],
+  ])("are acknowledged only to a node of the cluster: %s", async (_, identity, isAcknowledged) => {
+    const { world, to, run } = await start();
+    const { transport } = world.process("stranger", { identity });
+    const stream = (await run(transport.connect(`${to}:7000`))).openStream("octopii/bulk/1");
+    stream.write(Uint8Array.of(0, 0, 0, 0));
+    await world.runFor(500);
+    expect(stream.read() !== null).toBe(isAcknowledged);
   });
 
   it("stay on TCP while a large one crosses a slow link", async () => {
