@@ -24,6 +24,7 @@ import {
 } from "../../../packages/extensions/store/src/schema/schema-migrator.js";
 import type { Connection, Stream } from "../../../packages/interfaces/src/index.js";
 import { hashBytes, hashText, hashWord } from "../../../packages/internal/common/src/hash.js";
+import { bulkProtocol } from "../../../packages/raft-server/src/network/peers/bulk-connection.js";
 import {
   acceptHandshake,
   type Handshake,
@@ -117,7 +118,7 @@ const caller = {
 } as const;
 
 export const memberMessages: Format = defineSamples({
-  protocols: createConstants({ linkProtocol, raftProtocol, snapshotProtocol }),
+  protocols: createConstants({ linkProtocol, raftProtocol, snapshotProtocol, bulkProtocol }),
   "close codes": createConstants({ tooManyClientsCode, revokedCode, revokedWhileOpenCode }),
   "rpc frame types": createConstants(frameTypes),
   "rpc frame flags": createConstants(frameFlags),
