@@ -45,6 +45,15 @@ const block = (cluster: LoadCluster, protocol: string): Promise<number> =>
     for (const host of hosts) drop(host, `ip saddr 10.0.0.1-10.0.0.3 ip protocol ${protocol}`);
   });
 
+/** Blocks TCP after enough writes that the members send their appends over it. */
+async function blockBulkTraffic(cluster: LoadCluster): Promise<number> {
+  for (let done = 0; done < 600; done++) await cluster.client.commands.put([0]);
+  const ms = await block(cluster, "tcp");
+  for (const host of hosts) drop(host, null);
+  return ms;
+}
+
+const bulk = await withLoadCluster({ hosts }, blockBulkTraffic);
 const tcp = await withLoadCluster({ transport: "tcp", hosts }, measureDeafLeader);
 const pause = { unit: "ms", better: "less" } as const;
 const rows = await withLoadCluster(
@@ -57,6 +66,12 @@ const rows = await withLoadCluster(
       peer: { name: "Octopii on TCP", samples: tcp },
       // The election timeout is random.
       goalRatio: 1.25,
+    }),
+    createRow({
+      name: "busy/firewall-tcp-blocked-under-load",
+      ...pause,
+      samples: [bulk],
+      goal: 2_000,
     }),
     createRow({
       name: "busy/firewall-udp-blocked",
