@@ -12,9 +12,14 @@ import {
 } from "@octopii/common";
 import { addExtension, Encoder } from "cbor-x/encode";
 import { RpcError } from "../errors.js";
-import { findCborProblem, objectEntriesTag, utf16StringTag } from "./cbor-validator.js";
-import { uint8ArrayTag, writeCbor } from "./cbor-writer.js";
+import {
+  findCborProblem,
+  firstStructureTag,
+  objectEntriesTag,
+  utf16StringTag,
+} from "./cbor-validator.js";
 import type { Codec } from "./codec.js";
+import { ObjectEntries, StructuredValues, toEncodable, Utf16String } from "./to-encodable.js";
 
 /** Options of {@link cborCodec}. */
 export interface CborCodecOptions<T> {
@@ -64,10 +69,12 @@ export interface CborStructures {
 export const defaultCborDepth = 64;
 const defaultMaxItems = 250_000;
 
-// Decoded bytes are copied, so that a small value does not retain a large buffer. The instance is
-// shared, because it keeps no state between calls.
+// Produces standard CBOR: no record extension and shortest map headers. A Buffer is a byte string
+// and a Uint8Array has tag 64 (RFC 8746), so each keeps its type. Decoded bytes are copied, so that
+// a small value does not retain a large buffer. The instance is shared, because it keeps no state
+// between calls.
 const decoderOptions = { useRecords: false, mapsAsObjects: true, copyBuffers: true };
-const cbor = new Encoder(decoderOptions);
+const cbor = new Encoder({ ...decoderOptions, variableMapSize: true, tagUint8Array: true });
 
 /**
  * Small inputs are copied here. cbor-x needs a DataView of its input, and keeps it in a property of
@@ -78,12 +85,28 @@ const scratch = Buffer.allocUnsafeSlow(512);
 // cbor-x would copy a Uint8Array twice. Its argument is already a copy, with a buffer of its own.
 const decodeUint8Array = (copy: Uint8Array): Uint8Array =>
   new Uint8Array(copy.buffer, copy.byteOffset, copy.length);
-addExtension({ tag: uint8ArrayTag, decode: decodeUint8Array } as never);
-addExtension({
+addExtension({ tag: 64, decode: decodeUint8Array } as Parameters<typeof addExtension>[0]);
+
+addExtension<Utf16String, Buffer>({
+  Class: Utf16String,
   tag: utf16StringTag,
-  decode: (bytes: Buffer) => bytes.toString("utf16le"),
+  encode: ({ bytes }, encode) => encode(bytes),
+  decode: (bytes) => bytes.toString("utf16le") as never,
+});
+
+addExtension<ObjectEntries, unknown[]>({
+  Class: ObjectEntries,
+  tag: objectEntriesTag,
+  encode: ({ items }, encode) => encode(items),
+  decode: decodeObjectEntries as never,
+});
+
+// cbor-x decodes these tags itself. Its own encoder of structures cannot undo a new one.
+addExtension({
+  Class: StructuredValues,
+  getTag: ({ structure }: StructuredValues) => firstStructureTag + structure,
+  encode: ({ values }: StructuredValues, encode: (value: unknown) => void) => encode(values),
 } as never);
-addExtension({ tag: objectEntriesTag, decode: decodeObjectEntries } as never);
 
 /** Like `JSON.parse`, makes `__proto__` an own property and leaves the prototype alone. */
 function decodeObjectEntries(items: readonly unknown[]): object {
@@ -106,14 +129,14 @@ export function encodeCbor(
   maxItems: number = defaultMaxItems,
   structures?: CborStructures,
 ): Uint8Array {
-  const encoded = writeCbor(value, maxDepth, structures?.select);
+  const encoded = cbor.encode(toEncodable(value, maxDepth, structures?.select));
   // Each item takes at least one byte, so a shorter message cannot exceed the limit.
   const problem =
     encoded.length > maxItems
       ? findCborProblem(encoded, maxDepth, maxItems, structures?.list)
       : null;
   if (problem !== null) throw new TypeError(problem);
-  return encoded;
+  return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
 }
 
 /**

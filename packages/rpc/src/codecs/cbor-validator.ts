@@ -6,16 +6,7 @@
 /** 8,192 bits. Converting a byte string to a bigint takes quadratic time. */
 export const maxBigIntegerBytes = 1_024;
 
-export const majorTypes = {
-  unsigned: 0,
-  negative: 1,
-  bytes: 2,
-  text: 3,
-  array: 4,
-  map: 5,
-  tag: 6,
-  simple: 7,
-} as const;
+const majorTypes = { bytes: 2, text: 3, array: 4, map: 5, tag: 6, simple: 7 } as const;
 
 /** The RFC 8746 tags of JavaScript's typed arrays: big-endian, then little-endian. */
 const typedArrayTags = new Set([
@@ -23,8 +14,8 @@ const typedArrayTags = new Set([
 ]);
 const dateTag = 1;
 const bigIntegerTags = new Set([2, 3]);
-export const setTag = 258;
-export const mapTag = 259;
+const setTag = 258;
+const mapTag = 259;
 /** Two unregistered tags, for the rare strings and objects that standard CBOR would change. */
 export const utf16StringTag = 48_016;
 export const objectEntriesTag = 48_017;

@@ -1,0 +1,206 @@
+// cbor-x encodes almost any value, but it changes many of them without an error. This pass runs
+// first. It copies the data of a value to a form that cbor-x preserves, and rejects the rest.
+import { types } from "node:util";
+import { maxBigIntegerBytes } from "./cbor-validator.js";
+
+const bigIntegerLimit = 1n << BigInt(8 * maxBigIntegerBytes);
+/** A bigint of this magnitude or more is encoded with a tag. */
+const taggedBigInteger = 1n << 64n;
+
+type TypedArrayClass = new (buffer: ArrayBufferLike, offset: number, length: number) => object;
+
+const typedArrayClasses = new Map<unknown, TypedArrayClass>(
+  [
+    Uint8Array,
+    Uint8ClampedArray,
+    Int8Array,
+    Uint16Array,
+    Int16Array,
+    Uint32Array,
+    Int32Array,
+    Float32Array,
+    Float64Array,
+    BigInt64Array,
+    BigUint64Array,
+  ].map((Class) => [Class.name, Class as TypedArrayClass]),
+);
+
+/** The fake timers of Jest and Vitest replace `Date` with a subclass that adds no data. */
+const dateClassNames = new Set(["Date", "ClockDate", "MockDate"]);
+
+/** A string that is encoded as UTF-16, because a CBOR text string would change it. */
+export class Utf16String {
+  readonly bytes: Buffer;
+
+  constructor(text: string) {
+    this.bytes = Buffer.from(text, "utf16le");
+  }
+}
+
+/** An object encoded as a list of keys and values, because a CBOR map would change a key. */
+export class ObjectEntries {
+  readonly items: unknown[] = [];
+}
+
+/** An object encoded as the index of its structure and its values. */
+export class StructuredValues {
+  readonly structure: number;
+  readonly values: unknown[];
+
+  constructor(structure: number, values: unknown[]) {
+    this.structure = structure;
+    this.values = values;
+  }
+}
+
+/** UTF-8 has no unpaired surrogates, and cbor-x drops a leading byte order mark. */
+const isText = (text: string): boolean => text.isWellFormed() && text.charCodeAt(0) !== 0xfeff;
+
+/** cbor-x renames the key `__proto__` when it decodes a map. */
+const isMapKey = (key: string): boolean => isText(key) && key !== "__proto__";
+
+/**
+ * Returns a copy of `value` for cbor-x. It reads each property once, so a getter or a proxy cannot
+ * change the value after it was checked. Typed arrays are not copied.
+ * @param maxDepth - The nesting limit for arrays, maps and tags, counted as the decoder counts it.
+ * @throws {TypeError} with the path of the first unsupported value and a remedy.
+ */
+export function toEncodable(value: unknown, maxDepth: number, select?: SelectStructure): unknown {
+  return new Converter(maxDepth, select).convert(value, 0);
+}
+
+type SelectStructure = (keys: readonly string[]) => number;
+
+class Converter {
+  readonly #maxDepth: number;
+  readonly #select: SelectStructure | undefined;
+  /** The containers around the current value, outermost first, and its key in each of them. */
+  readonly #ancestors: object[] = [];
+  readonly #path: (string | number)[] = [];
+
+  constructor(maxDepth: number, select: SelectStructure | undefined) {
+    this.#select = select;
+    this.#maxDepth = maxDepth;
+  }
+
+  convert(value: unknown, depth: number): unknown {
+    this.#checkDepth(depth);
+    if (typeof value === "string" && !isText(value)) {
+      this.#checkDepth(depth + 1);
+      return new Utf16String(value);
+    }
+    if (typeof value === "bigint") this.#checkBigInteger(value, depth);
+    if (typeof value === "function" || typeof value === "symbol")
+      this.#reject(`a ${typeof value}`, "Remove it.");
+    if (typeof value !== "object" || value === null) return value;
+    if (this.#ancestors.includes(value)) this.#reject("a cycle", "Remove the reference.");
+    this.#ancestors.push(value);
+    const copy = this.#convertObject(value, depth);
+    this.#ancestors.pop();
+    return copy;
+  }
+
+  #checkDepth(depth: number): void {
+    if (depth > this.#maxDepth)
+      this.#reject(`nesting deeper than ${this.#maxDepth} levels`, "Flatten it.");
+  }
+
+  #checkBigInteger(value: bigint, depth: number): void {
+    const magnitude = value < 0n ? -value : value;
+    if (magnitude >= bigIntegerLimit)
+      this.#reject(`a bigint above ${8 * maxBigIntegerBytes} bits`, "Send it as bytes.");
+    if (magnitude >= taggedBigInteger) this.#checkDepth(depth + 1);
+  }
+
+  /** Recognizes classes by name, because another realm, such as a Jest test, has its own. */
+  #convertObject(value: object, depth: number): unknown {
+    const prototype = Object.getPrototypeOf(value) as object | null;
+    if (prototype === null || Object.getPrototypeOf(prototype) === null)
+      return this.#convertRecord(value as Record<string, unknown>, depth);
+    const name = prototype.constructor?.name;
+    if (name === "Array" && Array.isArray(value)) {
+      const copy: unknown[] = [];
+      for (let index = 0; index < value.length; index++)
+        copy.push(this.#convertChild(index, value[index], depth + 1));
+      return copy;
+    }
+    if (prototype === Buffer.prototype && types.isUint8Array(value)) return value;
+    this.#checkDepth(depth + 1);
+    const TypedArray = typedArrayClasses.get(name);
+    if (TypedArray !== undefined && types.isTypedArray(value))
+      return new TypedArray(value.buffer, value.byteOffset, value.length);
+    if (dateClassNames.has(name) && types.isDate(value)) return this.#convertDate(value.getTime());
+    if (name === "Set" && types.isSet(value))
+      return new Set(Array.from(value, (item, at) => this.#convertChild(at, item, depth + 2)));
+    if (name === "Map" && types.isMap(value)) return this.#convertMap(value, depth + 2);
+    this.#reject(
+      name === "Object" ? "inherited properties" : `an instance of ${name || "an anonymous class"}`,
+      "Convert it to a plain object, an array, a string or a Uint8Array.",
+    );
+  }
+
+  #convertRecord(source: Record<string, unknown>, depth: number): unknown {
+    // Spreading is faster than adding each property to a copy. cbor-x ignores the symbols.
+    const record = { ...source };
+    const keys = Object.keys(record);
+    if (keys.every(isMapKey)) {
+      const structure = depth === 0 ? (this.#select?.(keys) ?? -1) : -1;
+      if (structure >= 0) {
+        const values = keys.map((key) => this.#convertChild(key, record[key], depth + 1));
+        return new StructuredValues(structure, values);
+      }
+      for (const key of keys) {
+        const value = record[key];
+        const converted = this.#convertChild(key, value, depth + 1);
+        if (converted !== value) record[key] = converted;
+      }
+      return record;
+    }
+    const entries = new ObjectEntries();
+    for (const key of keys)
+      for (const item of [key, record[key]])
+        entries.items.push(this.#convertChild(key, item, depth + 2));
+    return entries;
+  }
+
+  #convertDate(ms: number): unknown {
+    // A date is sent as floating-point seconds. The comparison also fails for an invalid date.
+    if (Math.round((ms / 1_000) * 1_000) !== ms)
+      this.#reject("an invalid or very distant date", "Send getTime() instead.");
+    // oxlint-disable-next-line no-restricted-globals -- Copying a Date does not read the clock.
+    return new Date(ms);
+  }
+
+  #convertMap(map: ReadonlyMap<unknown, unknown>, depth: number): unknown {
+    const copy = new Map<unknown, unknown>();
+    for (const [key, item] of map) {
+      this.#path.push(copy.size);
+      copy.set(this.#convertChild("key", key, depth), this.#convertChild("value", item, depth));
+      this.#path.pop();
+    }
+    return copy;
+  }
+
+  #convertChild(key: string | number, value: unknown, depth: number): unknown {
+    const isPlain =
+      typeof value === "number" || typeof value === "boolean" || value === null
+        ? true
+        : typeof value === "string" && isText(value);
+    if (isPlain && depth <= this.#maxDepth) return value;
+    this.#path.push(key);
+    const copy = this.convert(value, depth);
+    this.#path.pop();
+    return copy;
+  }
+
+  #reject(kind: string, remedy: string): never {
+    const path = this.#path.map(formatKey).join("");
+    throw new TypeError(`The CBOR codec does not support ${kind} at value${path}. ${remedy}`);
+  }
+}
+
+function formatKey(key: string | number): string {
+  return typeof key === "string" && /^[a-z_$][\w$]*$/i.test(key)
+    ? `.${key}`
+    : `[${JSON.stringify(key)}]`;
+}
