@@ -1,7 +1,7 @@
 import { CoreError } from "@octopii/core";
 import { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import type { Batch, BatchResponse } from "../../src/execution/requests/batch.js";
+import { type Batch, type BatchResponse, pack } from "../../src/execution/requests/batch.js";
 import { encodeError } from "../../src/execution/requests/wire-error.js";
 import { StoreError } from "../../src/index.js";
 import { Batcher } from "../../src/remote/client/batcher.js";
@@ -105,6 +105,24 @@ it("yields before it refuses a call at its own limit, and recovers", async () =>
   batcher.close();
   expect(await accepted).toMatchObject({ code: "OCTOPII_CLOSED" });
   expect(await excess).toMatchObject({ code: "OCTOPII_CLOSED" });
+});
+
+it.each([
+  ["splits queries with large results", "queries", 2_500, [32, 32]],
+  ["keeps queries with small results together", "queries", 256, [64]],
+  ["keeps commands together", "commands", 2_500, [64]],
+] as const)("%s", async (_, kind, resultBytes, expected) => {
+  const world = new World({ seed: 1 });
+  const sizes: number[] = [];
+  const send = async ({ time, calls }: Batch): Promise<BatchResponse> => {
+    sizes.push(calls.length);
+    return { time, results: calls.map(() => pack(new Uint8Array(resultBytes), "The result")) };
+  };
+  const batcher = new Batcher(send, kind, 2 ** 24, world.process("caller"));
+  const add = () => batcher.add(["work", null], 10_000, undefined);
+  await world.runUntilSettled(add());
+  await world.runUntilSettled(Promise.all(Array.from({ length: 64 }, add)));
+  expect(sizes).toEqual([1, ...expected]);
 });
 
 describe("a batch without a response", () => {

@@ -90,6 +90,11 @@ const maxPendingBytes = 256 * 1024 * 1024;
  */
 const maxSendingBatches = 512;
 const maxSendingBytes = 4 * 1024 * 1024;
+/**
+ * A batch of queries is full once it has this many calls and this expected response size. The node
+ * then runs the next batch while the caller decodes the response, instead of waiting for it.
+ */
+const fullQueries = { calls: 32, responseBytes: 64 * 1024 };
 /** If the leader refuses a batch's time, it is resent with a corrected time after this delay. */
 const correctedTimeDelayMs = 50;
 /**
@@ -134,6 +139,8 @@ export class Batcher {
   #sendingBytes = 0;
   /** The expected size of a response to queries: the last size, or half the previous estimate. */
   #responseBytes = 0;
+  /** The mean size of the results in the last response to queries. */
+  #resultBytes = 0;
   /** The leader's log time minus the local monotonic clock, as of the last response. */
   #timeOffset: number;
   /** When a response last arrived for the oldest batch of queries in flight. */
@@ -212,6 +219,8 @@ export class Batcher {
    */
   #hasRoom(group: Group, bytes: number): boolean {
     if (group.count >= maxBatchCalls || group.bytes + bytes > this.#maxBytes) return false;
+    const { calls, responseBytes } = fullQueries;
+    if (group.count >= calls && group.count * this.#resultBytes >= responseBytes) return false;
     return !this.#waiting.has(group) || this.#getAgeMs(group) < group.timeoutMs / 100;
   }
 
@@ -363,6 +372,7 @@ export class Batcher {
     if (this.#kind === "queries") {
       const bytes = results === null ? this.#maxSendingBytes : getResponseSize(response);
       this.#responseBytes = Math.max(bytes, this.#responseBytes >> 1);
+      if (results !== null) this.#resultBytes = bytes / results.length;
       const [oldest] = this.#sending.keys();
       if (group === oldest) this.#respondedAt = this.#clock.now();
     }
