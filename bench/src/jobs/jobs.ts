@@ -64,7 +64,11 @@ function withSystems(
   if (start === undefined) return run([]);
   return withDirectory(async (directory) => {
     const system = await start(directory);
-    return withSystems(rest, (others) => run([system, ...others])).finally(system.close);
+    try {
+      return await withSystems(rest, (others) => run([system, ...others]));
+    } finally {
+      await system.close();
+    }
   });
 }
 

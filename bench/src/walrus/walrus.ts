@@ -53,8 +53,12 @@ function measureOurs({ batch, entries }: Workload): Promise<number> {
 
 /** Walrus in Rust never closes a file, so each round gets a new process. */
 function measureRust(start: StartRustPeer, { batch, entries }: Workload): Promise<number> {
-  return withDirectory((directory) => {
+  return withDirectory(async (directory) => {
     const peer = start(directory, "always");
-    return peer.round(`1 ${batch} ${entries}`).finally(peer.close);
+    try {
+      return await peer.round(`1 ${batch} ${entries}`);
+    } finally {
+      await peer.close();
+    }
   });
 }

@@ -8,7 +8,10 @@ const minFreedBytes = 8 * 1024;
 const freeable: unique symbol = Symbol.for("octopii.freeable");
 type MarkedBuffer = ArrayBufferLike & { [freeable]?: true };
 
-let closedPort: InstanceType<typeof MessageChannel>["port1"] | undefined;
+/** The jsdom environment of Jest has none. */
+// oxlint-disable-next-line no-restricted-globals -- A closed port schedules nothing.
+const Channel = typeof MessageChannel === "undefined" ? undefined : MessageChannel;
+let closedPort: InstanceType<NonNullable<typeof Channel>>["port1"] | undefined;
 
 const fillsLargeBuffer = (bytes: Uint8Array): boolean =>
   bytes.length >= minFreedBytes && bytes.length === bytes.buffer.byteLength;
@@ -18,10 +21,9 @@ const fillsLargeBuffer = (bytes: Uint8Array): boolean =>
  * owner.
  */
 export function freeBytes(bytes: Uint8Array): void {
-  // The jsdom environment of Jest has no MessageChannel.
-  if (!fillsLargeBuffer(bytes) || typeof MessageChannel === "undefined") return;
+  if (!fillsLargeBuffer(bytes) || Channel === undefined) return;
   if (closedPort === undefined) {
-    closedPort = new MessageChannel().port1;
+    closedPort = new Channel().port1;
     closedPort.close();
   }
   // A closed port detaches and drops what it is sent. Node.js 20 has no `ArrayBuffer.transfer`.
