@@ -140,7 +140,10 @@ export class FrameReader {
     const partial = this.#reserve(this.#partialFilled + count);
     partial.set(this.#chunk.subarray(start, this.#offset), this.#partialFilled);
     this.#partialFilled += count;
-    if (count === this.#chunk.length) freeIfMarked(this.#chunk);
+    if (count === this.#chunk.length) {
+      freeIfMarked(this.#chunk);
+      this.#chunk = empty;
+    }
     if (this.#partialFilled < this.#length) return false;
     this.#partial = empty;
     this.#partialFilled = 0;

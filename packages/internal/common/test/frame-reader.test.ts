@@ -70,6 +70,15 @@ describe("FrameReader", () => {
     ]);
   });
 
+  it("has no unframed bytes to take after a frame whose last chunk it has freed", () => {
+    const chunk = new Uint8Array(16 * 1024);
+    markFreeable(chunk);
+    const reader = new FrameReader(2 * chunk.length);
+    read(reader, concatBytes(addLengthPrefix([new Uint8Array(chunk.length + 1)])).subarray(0, 5));
+    reader.push(chunk);
+    expect([reader.next(), chunk.length, reader.take(1).length]).toEqual([true, 0, 0]);
+  });
+
   it("reads a little-endian length and does not copy a frame within one chunk", () => {
     const chunk = Uint8Array.of(2, 0, 0, 0, 7, 8);
     const [frame] = read(new FrameReader(50), chunk);

@@ -66,9 +66,11 @@ export class QueuedSocket extends Duplex {
     // A read of exactly the buffered size would not report an end that has already arrived.
     const bytes: Buffer | null = tcp.read(tcp.readableLength > maxBytes ? maxBytes : undefined);
     if (bytes === null) return;
-    this.#handshakeBytes += bytes.length;
+    // The reader may free the bytes, which empties them.
+    const { length } = bytes;
+    this.#handshakeBytes += length;
     this.#isFull = !this.push(bytes);
-    if (this.#queue?.isHandshake && bytes.length === maxBytes) {
+    if (this.#queue?.isHandshake && length === maxBytes) {
       const problem = `the handshake exceeds ${queue.maxBytes} bytes; shorten the certificate chain`;
       tcp.destroy(new Error(problem));
     } else if (tcp.readableLength > 0) this.#enqueue();
