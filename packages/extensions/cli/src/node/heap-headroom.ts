@@ -1,15 +1,17 @@
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { systemMeasureMemory } from "@octopii/system";
 
 /** V8 collects anyway once buffers have grown by 64 MiB, so much more would gain nothing. */
-const headroomBytes = 128 * 1024 * 1024;
+const maxHeadroomBytes = 128 * 1024 * 1024;
 const checkIntervalMs = 5_000;
 
 /**
- * Returns the `--heap-growing-percent` that lets a heap grow by about `headroomBytes`. It is a
- * multiple of 100, so that it seldom changes. For a larger heap it is 0, which lets V8 choose.
+ * Returns the `--heap-growing-percent` that lets a heap grow by up to `maxHeadroomBytes`, and up to
+ * a quarter of the memory limit. It is a multiple of 100, so that it seldom changes. For a heap
+ * that is larger than its headroom it is 0, which lets V8 choose.
  */
-export const getGrowingPercent = (heapBytes: number): number =>
-  100 * Math.floor(headroomBytes / heapBytes);
+export const getGrowingPercent = (heapBytes: number, limitBytes: number): number =>
+  100 * Math.floor(Math.min(maxHeadroomBytes, limitBytes / 4) / heapBytes);
 
 /**
  * V8 counts new buffers as growth of the heap. A node's heap is usually small, so large values
@@ -19,9 +21,11 @@ export const getGrowingPercent = (heapBytes: number): number =>
 export function keepHeapHeadroom(): void {
   const isSet = process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag));
   if (isSet || process.versions.bun !== undefined) return;
+  const { heap, resident } = systemMeasureMemory();
+  const limitBytes = Math.min(heap.limitBytes, resident.limitBytes);
   let current = 0;
   const update = (): void => {
-    const percent = getGrowingPercent(getHeapStatistics().used_heap_size);
+    const percent = getGrowingPercent(getHeapStatistics().used_heap_size, limitBytes);
     if (percent !== current) setFlagsFromString(`--heap-growing-percent=${percent}`);
     current = percent;
   };
