@@ -1,8 +1,8 @@
 /**
  * A node of the built packages that counts its work. Its argument is its options as JSON. It
  * sends a message when it has started and when it has stored a value, and answers every message
- * with a {@link Report}. The message "stop time" also stops its clock. The message "bytes" is
- * answered with the result of {@link takeAllocatedBytes} instead.
+ * with a {@link Report}. The messages "stop time" and "resume time" also control its clock. The
+ * message "bytes" is answered with the result of {@link takeAllocatedBytes} instead.
  */
 import type { Clock, Scheduler } from "../../packages/interfaces/src/index.js";
 import { type Counts, countCalls, startCounting, takeAllocatedBytes } from "./counters.js";
@@ -35,17 +35,18 @@ const definition = defineStore({
 });
 export type CountedStore = typeof definition;
 
-/** Once it is set, time stands still and periodic work stops, so only commands are counted. */
+/** While it is set, time stands still and periodic work stops, so only commands are counted. */
 let stoppedAtMs: number | null = null;
+let offsetMs = 0;
 const epochMs = Date.now() - performance.now();
-const now = (): number => stoppedAtMs ?? performance.now();
+const now = (): number => stoppedAtMs ?? performance.now() + offsetMs;
 const clock: Clock = { now, wallTime: () => Math.round(epochMs + now()) };
 const scheduler: Scheduler = {
   nextTurn: (callback) => void setImmediate(callback),
   setTimer(delayMs, callback) {
     const handle = setTimeout(() => {
       // Shorter timers are part of a write, such as the one that delays a commit announcement.
-      if (stoppedAtMs !== null && delayMs > 10) return;
+      if (stoppedAtMs !== null && delayMs > 10) return void handle.refresh();
       if (stoppedAtMs !== null) stoppedAtMs += Math.max(0, delayMs);
       callback();
     }, delayMs);
@@ -64,6 +65,10 @@ const node = await startNode(definition, options, { clock, scheduler });
 
 process.on("message", (message) => {
   if (message === "bytes") return void process.send?.(takeAllocatedBytes());
+  if (message === "resume time") {
+    offsetMs = now() - performance.now();
+    stoppedAtMs = null;
+  }
   // Commands are 50 ms apart on the stopped clock.
   if (message === "stop time" || stoppedAtMs !== null) stoppedAtMs = now() + 50;
   void takeCounts().then((counts) => {

@@ -29,6 +29,7 @@ const allocationLimits = { client: 2.2, leader: 4.9, follower: 1.5 };
 
 const cluster = "counted";
 const commands = 21;
+const maxRounds = 20;
 
 async function startNodes() {
   const { members, fork, issueClient } = await createRealCluster({ cluster });
@@ -104,13 +105,21 @@ it("does no more work for one remote command than its budget allows", async () =
     }
   }
 
-  // Some rounds also allocate memory for the engine or the log, so the lowest count is judged.
-  const rounds: number[][] = [];
-  for (let i = 0; i < 5; i++) rounds.push(await countAllocations(nodes, client.commands.put));
-  const roles = nodes.map((_, at) => (at === leader ? "leader" : "follower"));
-  for (const [at, role] of (["client", ...roles] as const).entries()) {
-    const count = Math.min(...rounds.map((round) => round[at] as number));
-    expect.soft(count, `bytes on the ${role}`).toBeLessThanOrEqual(allocationLimits[role]);
-    expect(rounds[0]?.[at], "bytes are counted").toBeGreaterThan(0);
+  // Without its timers, a node could not recover if a burst stalled it.
+  await Promise.all(nodes.map((node) => readReport(node, "resume time")));
+  // The first rounds also allocate memory for the engine or the log, and so does periodic work. So
+  // each process must stay within its limit in one round.
+  const nodeRoles = nodes.map((_, at) => (at === leader ? "leader" : "follower"));
+  const roles = ["client", ...nodeRoles] as const;
+  let lowest = await countAllocations(nodes, client.commands.put);
+  expect(Math.min(...lowest), "bytes are counted").toBeGreaterThan(1);
+  const getExcess = () =>
+    roles.flatMap((role, at) =>
+      (lowest[at] as number) > allocationLimits[role] ? [{ role, bytes: lowest[at] }] : [],
+    );
+  for (let i = 0; i < maxRounds && getExcess().length > 0; i++) {
+    const round = await countAllocations(nodes, client.commands.put);
+    lowest = lowest.map((bytes, at) => Math.min(bytes, round[at] as number));
   }
+  expect(getExcess()).toEqual([]);
 }, 120_000);
