@@ -18,15 +18,20 @@ function drop({ commandPrefix: [program = "", ...args] }: Host, rule: string | n
   execFileSync(program, [...args, "nft", "-f", "-"], { input });
 }
 
-/** Returns the time from `change` until a write that starts after it succeeds. */
+/**
+ * Returns the time of the slowest write that starts within 3 s after `change`. The first ones may
+ * succeed, because the members use two connections.
+ */
 async function measurePause({ client }: LoadCluster, change: () => void): Promise<number> {
   const write = () => client.commands.put([0], { timeoutMs: 60_000 });
   const stop = callRepeatedly(write, 100);
   await sleep(1_500);
   change();
-  const ms = await time(write);
+  let slowestMs = 0;
+  for (const endAt = performance.now() + 3_000; performance.now() < endAt; await sleep(10))
+    slowestMs = Math.max(slowestMs, await time(write));
   await stop();
-  return ms;
+  return slowestMs;
 }
 
 async function measureDeafLeader(cluster: LoadCluster): Promise<number[]> {
