@@ -1,4 +1,4 @@
-import { settlesWithin, sleep } from "@octopii/common";
+import { ifMissing, settlesWithin, sleep } from "@octopii/common";
 import { CoreError, isCoreError } from "@octopii/core";
 import type { BackupHost } from "@octopii/core/embedding";
 import {
@@ -39,7 +39,13 @@ export async function restoreIfEmpty(takeover: Takeover): Promise<void> {
   await host.restoreIfEmpty((path, stateDirectory, storageId) =>
     takeOver(takeover, path, stateDirectory, storageId).catch(async (cause: unknown) => {
       // The file is not encrypted, and "octopii restore" needs an empty directory.
-      await host.dependencies.fileSystem.remove(path).catch(() => undefined);
+      const { fileSystem, logger } = host.dependencies;
+      await fileSystem
+        .remove(path)
+        .catch(ifMissing(undefined))
+        .catch((error: unknown) =>
+          logger.warn({ path, error }, "Failed to delete a replayed backup"),
+        );
       signal.throwIfAborted();
       throw isCoreError(cause) ? cause : unreadableError(options, cause);
     }),
@@ -93,7 +99,9 @@ async function takeOver(
     return "written";
   } catch (error) {
     // A node that cannot restore must not lock out the owner.
-    await write(found.head).catch(() => undefined);
+    await write(found.head).catch((cause: unknown) =>
+      logger.warn({ error: cause }, "Failed to give the backup's lease back"),
+    );
     throw error;
   }
 }
