@@ -11,7 +11,6 @@ import {
 } from "../../data/machine/entry.js";
 import { isDiscarded, type StoreMachine } from "../../data/machine/store-machine.js";
 import { StoreError } from "../../definition/errors.js";
-import { maxBatchBytes } from "../requests/batch.js";
 import { FairQueue, type Queued } from "./fair-queue.js";
 import { Overlay } from "./overlay.js";
 import type { StoreClock } from "./store-clock.js";
@@ -31,12 +30,16 @@ const maxQueuedTransactions = 131_072;
 const maxEntriesInFlight = 16;
 const maxBytesInFlight = 16 * 1024 * 1024;
 /**
- * An entry is closed at this size, so that applying it blocks no node's event loop for long. Large
- * rows take less time per byte, so they may fill it up to the size of a batch. Only an entry with a
- * single transaction can be larger than that.
+ * An entry is closed at this size, so that applying it blocks no node's event loop for long. Only
+ * an entry with large rows or a single transaction can be larger.
  */
 const targetEntryBytes = 256 * 1024;
 const largeRowBytes = 4 * 1024;
+/**
+ * Large rows take less time per byte, so they may fill an entry up to this size. Its history row
+ * then stays below the 1 MiB up to which the memory engine reuses memory.
+ */
+const largeEntryBytes = 896 * 1024;
 /** How long transactions run in a turn that finds no backlog. */
 const sliceMs = 10;
 /**
@@ -242,7 +245,7 @@ export class Executor implements Submitter {
       const startedAt = now;
       now = clock.now();
       const hasLargeRows = tx.bytes > largeRowBytes * tx.writes.length;
-      const maxBytes = Math.min(maxEntryBytes, hasLargeRows ? maxBatchBytes : targetEntryBytes);
+      const maxBytes = Math.min(maxEntryBytes, hasLargeRows ? largeEntryBytes : targetEntryBytes);
       // A lane's quantum is `sliceMs` or one full entry, whichever it uses first.
       const cost = Math.max((now - startedAt) / sliceMs, tx.bytes / maxBytes, minTransactionCost);
       this.#queue.charge(cost);

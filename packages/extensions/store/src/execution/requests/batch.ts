@@ -87,8 +87,8 @@ export const isPoll = ({ calls }: Batch): boolean => calls.every(([name]) => nam
 export const maxJobIdChars = 64;
 export const maxBatchCalls = 256;
 /**
- * The size limit of a batch. A single call that exceeds it is sent in a batch of its own. Its
- * history row then stays below the 1 MiB up to which the memory engine reuses memory.
+ * The size limit of a batch, which is that of a log entry with large rows. A single call that
+ * exceeds it is sent in a batch of its own.
  */
 export const maxBatchBytes: number = 896 * 1024;
 /**
