@@ -13,8 +13,8 @@ import { aCursor, type JobHost, scanQueue } from "./job-table.js";
 interface BulkProgress {
   /** The type's sequence at the start. Jobs that were enqueued or retried later are skipped. */
   readonly endSequence: number;
-  /** The log time at the start. */
-  readonly startedAt: number;
+  /** Random. It marks the promoted jobs, which may be delayed again before the scan ends. */
+  readonly id: number;
   /** The index of the state whose queue is being scanned, and the position in that queue. */
   queue: number;
   cursor: string | undefined;
@@ -48,8 +48,8 @@ const maxPageJobs = 128;
 
 const anAction = oneOf(...Object.keys(actionStates));
 const aProgress = rule("the progress of a bulk change", (value) => {
-  const { endSequence, startedAt, queue, cursor } = Object(value);
-  const numbers: unknown[] = [endSequence, startedAt, queue];
+  const { endSequence, id, queue, cursor } = Object(value);
+  const numbers: unknown[] = [endSequence, id, queue];
   return numbers.every((one) => integer(0).accepts(one)) && optional(aCursor).accepts(cursor);
 });
 
@@ -88,14 +88,14 @@ export function runBulkStep(tx: Transaction, host: JobHost, request: BulkRequest
     scanned += page.length;
     if (page.length === 0)
       Object.assign(progress, { queue: progress.queue + 1, cursor: undefined });
-    // Wake no poll: `isSelected` needs the jobs to start at a later log time than this step.
-    JobWriter.run(tx, { policies: host.policies }, (writer) => {
+    JobWriter.run(tx, host, (writer) => {
       for (const [position, id] of page) {
         if (writer.bytes >= endBytes) return;
         progress.cursor = position;
         // Read the job again, because the change of an earlier one may have unblocked it.
         const job = writer.get(id) as JobRow;
         if (job.state !== state || !isSelected(action, job, progress)) continue;
+        if (action === "promote") job.promotedBy = progress.id;
         if (!jobChanges[action](writer, id, job, host)) continue;
         progress.hasChanged = true;
         count++;
@@ -109,7 +109,7 @@ function startProgress(tx: Transaction, host: JobHost, name: string): BulkProgre
   const { sequence } = new JobReader(tx).getType(name);
   if (sequence === 0 && !host.policies.has(name)) throw createUnknownJobError(name);
   const position = { queue: 0, cursor: undefined, hasChanged: false };
-  return { endSequence: sequence, startedAt: tx.now, ...position };
+  return { endSequence: sequence, id: host.random.uint32(), ...position };
 }
 
 function readPage(
@@ -128,5 +128,5 @@ function readPage(
 function isSelected(action: JobAction, job: JobRow, progress: BulkProgress): boolean {
   if (job.sequence >= progress.endSequence) return false;
   if (action === "cancel") return !job.isCancelled;
-  return action !== "promote" || (job.startedAt ?? 0) <= progress.startedAt;
+  return action !== "promote" || job.promotedBy !== progress.id;
 }

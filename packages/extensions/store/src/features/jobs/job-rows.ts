@@ -68,6 +68,8 @@ export interface JobRow {
   postponedAt?: number;
   /** When a dead letter that has never run was due, so that a retry does not run it early. */
   dueAt?: number;
+  /** The ID of the last bulk change that promoted it. */
+  promotedBy?: number;
   /** The span that enqueued the job. It is dropped once the job cannot run again. */
   traceContext?: string;
   progress?: Uint8Array;
@@ -78,7 +80,7 @@ export interface JobRow {
 /** The members that most jobs lack. They come last, and are left out of the row. */
 const rareFields = [
   ...["priority", "group", "key", "result", "progress", "error", "interruptions", "isCancelled"],
-  ...["postponedAt", "dueAt", "traceContext"],
+  ...["postponedAt", "dueAt", "traceContext", "promotedBy"],
 ] as readonly (keyof JobRow)[];
 
 function encodeJob(job: JobRow): Uint8Array {
