@@ -153,7 +153,7 @@ describe("appends between members with QUIC and TCP", () => {
     ["a node of another cluster", { ...asNode(9), cluster: "other" }, false],
   ])("are acknowledged only to a node of the cluster: %s", async (_, identity, isAcknowledged) => {
     const { world, to, run } = await start();
-    const { transport } = world.process("stranger", { identity });
+    const { transport } = world.process("dialer", { identity });
     const stream = (await run(transport.connect(`${to}:7000`))).openStream("octopii/bulk/1");
     stream.write(Uint8Array.of(0, 0, 0, 0));
     await world.runFor(500);
