@@ -14,7 +14,7 @@ const failed = (message: string) => ({
 describe("restoreIfEmpty", () => {
   const startSingle = () => start({ restoreIfEmpty: true }, { size: 1 });
 
-  it("brings a node back on a new disk, each time from the newest history", async () => {
+  it("brings a node back on a new disk, each time from the current history", async () => {
     const cluster = await startSingle();
     for (const _ of [1, 2]) {
       await cluster.write(2);
