@@ -3,9 +3,11 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/inte
 
 /**
  * The codes of {@link CertificatesError}:
- * - `OCTOPII_CERTIFICATES_UNREADABLE`: a certificate or key cannot be read or parsed.
- * - `OCTOPII_CERTIFICATES_INVALID`: a private key does not match its certificate, or the authority
- *   is not an Octopii authority, belongs to another cluster or is outside its validity period.
+ * - `OCTOPII_CERTIFICATES_UNREADABLE`: A certificate or key cannot be read or parsed. Remedy: Check
+ *   the path, and use unencrypted PEM.
+ * - `OCTOPII_CERTIFICATES_INVALID`: A key does not match its certificate, or the authority is not
+ *   this cluster's or is outside its validity period. Remedy: Use the matching files, check the
+ *   clock, or replace an expired authority.
  */
 export type CertificatesErrorCode =
   | "OCTOPII_CERTIFICATES_UNREADABLE"

@@ -6,7 +6,10 @@ export type Outcome = "failed" | "unknown";
 
 /**
  * The shape of every expected error that an Octopii package throws. Check `code` instead of using
- * `instanceof`: two copies of a package in one process have different classes but the same codes.
+ * `instanceof`: two copies of a package in one process have different classes but the same codes. A
+ * bug in the caller has the same code in every package:
+ * - `OCTOPII_INVALID_ARGUMENT`: An argument is invalid, or an option is unknown. Remedy: Correct
+ *   the call that the message names.
  */
 export interface CodedError extends Error {
   /** Stable across releases: `OCTOPII_<PACKAGE>_<CONDITION>`. */

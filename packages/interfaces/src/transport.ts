@@ -65,17 +65,23 @@ export interface TlsCredentials {
 }
 
 /**
- * The error codes of every {@link Transport}, each prefixed with `OCTOPII_TRANSPORT_`:
- * - `INVALID_CONFIGURATION`: the address or the credentials are unusable, or the transport does not
- *   run on this platform. Retrying does not help.
- * - `ADDRESS_IN_USE`: another socket is bound to the address. `cause.code` is `EADDRINUSE`.
- * - `CONNECT_REFUSED`: the network reported that the port is closed or the host has no route.
- *   `cause.code` is `ECONNREFUSED` for a closed port.
- * - `UNREACHABLE`: the host name did not resolve, or the peer did not respond in time.
- * - `HANDSHAKE_FAILED`: the peer responded, but is incompatible or closed the connection.
- * - `PEER_REJECTED`: one side rejected the other's identity. See `details.rejection`.
- * - `CLOSED`: the transport, the connection or the stream's sending side is closed.
- * - `LIMIT_EXCEEDED`: there are too many connections, waiting streams or unsent bytes.
+ * The error codes of every {@link Transport}:
+ * - `OCTOPII_TRANSPORT_INVALID_CONFIGURATION`: The address or credentials are unusable, or the
+ *   platform is unsupported. Remedy: Correct them, or use TCP.
+ * - `OCTOPII_TRANSPORT_ADDRESS_IN_USE`: Another socket is bound to the address (`cause.code` is
+ *   `EADDRINUSE`). Remedy: Close it, or change the port.
+ * - `OCTOPII_TRANSPORT_CONNECT_REFUSED`: The port is closed (`cause.code` is `ECONNREFUSED`), or
+ *   the host has no route. Remedy: Check that the peer listens.
+ * - `OCTOPII_TRANSPORT_UNREACHABLE`: The name did not resolve, or the peer did not respond in time.
+ *   Remedy: Check DNS, firewalls and the peer.
+ * - `OCTOPII_TRANSPORT_HANDSHAKE_FAILED`: The peer is incompatible or closed the connection.
+ *   Remedy: Check its port, release and log.
+ * - `OCTOPII_TRANSPORT_PEER_REJECTED`: One side rejected the other's identity. Remedy: Correct the
+ *   certificate; `details.rejection` has `by` and `reason`.
+ * - `OCTOPII_TRANSPORT_CLOSED`: The transport, connection or stream's sending side is closed.
+ *   Remedy: Open a new one.
+ * - `OCTOPII_TRANSPORT_LIMIT_EXCEEDED`: There are too many connections, waiting streams or unsent
+ *   bytes. Remedy: Close some, or wait for `onDrain`.
  */
 export type TransportErrorCode =
   | "OCTOPII_TRANSPORT_INVALID_CONFIGURATION"

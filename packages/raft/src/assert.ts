@@ -1,5 +1,7 @@
 /**
  * Thrown when the core's state is inconsistent. The node stops, because continuing could lose data.
+ * - `OCTOPII_RAFT_INVARIANT`: A bug in Raft stopped the node. Remedy: Keep its data, and report the
+ *   bug.
  */
 class InvariantError extends Error {
   readonly code = "OCTOPII_RAFT_INVARIANT" as const;

@@ -8,26 +8,26 @@ import type {
 } from "@octopii/interfaces";
 
 /**
- * The codes of {@link RaftError}, each with its outcome.
- *
- * - `NOT_LEADER`: this node is not the leader, or is transferring leadership. `details.leaderId` is
- *   the current leader, or 0 if unknown. Failed.
- * - `NOT_MEMBER`: this node was removed from the group. Failed.
- * - `BUSY`: a queue is full or `maxUncommittedBytes` is reached; retry later. Failed.
- * - `ENTRY_TOO_LARGE`: the command exceeds `maxEntryBytes`. Failed.
- * - `CHANGE_REJECTED`: the membership change is invalid or not possible now. `details.rejection` is
- *   the reason; after `catchUpFailed` the node remains a learner. Failed.
- * - `TRANSFER_FAILED`: the target cannot lead or was not elected in time. Unknown if it was sent
- *   TimeoutNow, since it may still win.
- * - `SNAPSHOT_FAILED`: taking a snapshot failed; see `cause`. The log is unchanged. Failed.
- * - `LEADERSHIP_LOST`: another leader's entry or snapshot replaced the proposal, or a membership
- *   change was applied but not confirmed by a quorum. Failed if another entry was committed
- *   instead, otherwise unknown.
- * - `TIMEOUT`: the deadline passed. Unknown if the proposal was appended.
- * - `STORAGE_INCONSISTENT`: the log and the snapshots do not match, so acknowledged entries are
- *   missing. The node must not start.
- * - `STOPPED`: the node was closed, or stopped after the error in `cause`. Unknown if the proposal
- *   was appended.
+ * The codes of {@link RaftError}. The outcome of a proposal is `unknown` once it was appended,
+ * unless another entry was committed in its place.
+ * - `OCTOPII_RAFT_NOT_LEADER`: This node is not the leader, or is transferring the leadership.
+ *   Remedy: Retry on `details.leaderId`. If that is 0, call `waitForLeader`.
+ * - `OCTOPII_RAFT_NOT_MEMBER`: This node was removed. Remedy: Use a member, or add the node again.
+ * - `OCTOPII_RAFT_BUSY`: A queue is full, or `maxUncommittedBytes` is reached. Remedy: Retry later.
+ * - `OCTOPII_RAFT_ENTRY_TOO_LARGE`: The command exceeds `maxEntryBytes`. Remedy: Split it.
+ * - `OCTOPII_RAFT_CHANGE_REJECTED`: The membership change is invalid or not possible now. After
+ *   `catchUpFailed`, the node remains a learner. Remedy: Resolve `details.rejection`, and retry.
+ * - `OCTOPII_RAFT_TRANSFER_FAILED`: The target cannot lead or was not elected in time. It may still
+ *   win if the outcome is `unknown`. Remedy: Check the leader, then retry.
+ * - `OCTOPII_RAFT_SNAPSHOT_FAILED`: A snapshot failed, so the log keeps growing. Remedy: Fix
+ *   `cause`.
+ * - `OCTOPII_RAFT_LEADERSHIP_LOST`: Another leader replaced the proposal, or no quorum confirmed a
+ *   membership change. Remedy: Retry if the outcome is `failed`.
+ * - `OCTOPII_RAFT_TIMEOUT`: The deadline passed. Remedy: Check `outcome` before a retry.
+ * - `OCTOPII_RAFT_STORAGE_INCONSISTENT`: Acknowledged entries are missing at startup. Remedy:
+ *   Replace the node.
+ * - `OCTOPII_RAFT_STOPPED`: The node was closed, or stopped by the error in `cause`. Remedy: Fix
+ *   any cause, and reopen it.
  */
 export type RaftErrorCode =
   | "OCTOPII_RAFT_NOT_LEADER"

@@ -8,25 +8,31 @@ import type {
 } from "@octopii/interfaces";
 
 /**
- * The code of a {@link LaneError}, after the prefix `OCTOPII_LANE_`:
- *
- * - `SOURCE_FAILED`: the source is missing, unreadable or not a regular file. On the sender,
- *   `cause` is the system error.
- * - `SOURCE_CHANGED`: the file was modified or replaced during the transfer. Nothing was published.
- * - `NAME_INVALID`: the name or metadata is invalid or too long, or the name could escape its
- *   directory.
- * - `REJECTED`: the receiver rejected the offer. The message contains its reason.
- * - `TOO_LARGE`: the size exceeds the receiver's limit. Nothing was allocated.
- * - `EXISTS`: the destination file exists, is being received, or is not a regular file.
- * - `BUSY`: either side has too many queued transfers.
- * - `CORRUPT`: a checksum did not match. Nothing was published.
- * - `STORAGE_FAILED`: the receiver could not write, fsync or rename the file, or its sink failed.
- *   On the receiver, `cause` is the underlying error.
- * - `INTERRUPTED`: the stream or its connection was lost, or the transfer made no progress for
- *   `noProgressTimeoutMs`. Send again to resume.
- * - `CANCELLED`: the peer canceled the transfer. The side that cancels gets its signal's reason.
- * - `PROTOCOL`: the peer violated the protocol, or requires an unsupported feature or hash.
- * - `CLOSED`: the shipping lane on either side was closed.
+ * The codes of {@link LaneError}. The side that cancels a transfer gets its signal's reason
+ * instead.
+ * - `OCTOPII_LANE_SOURCE_FAILED`: The source is unreadable or not a regular file, or its stream
+ *   threw. Remedy: Fix the sender's `cause`.
+ * - `OCTOPII_LANE_SOURCE_CHANGED`: The file changed during the transfer. Remedy: Send it again, or
+ *   send a copy.
+ * - `OCTOPII_LANE_NAME_INVALID`: The name is unsafe, or it or the metadata is invalid or too long.
+ *   Remedy: Change or shorten it.
+ * - `OCTOPII_LANE_REJECTED`: The receiver rejected the offer. Remedy: Resolve its reason, which is
+ *   in the message.
+ * - `OCTOPII_LANE_TOO_LARGE`: The size exceeds the receiver's limit. Remedy: Raise its `maxBytes`.
+ * - `OCTOPII_LANE_EXISTS`: The destination exists, is being received, or is not a regular file.
+ *   Remedy: Use another path, or `replace` for a regular file.
+ * - `OCTOPII_LANE_BUSY`: Too many transfers are queued. Remedy: Retry later.
+ * - `OCTOPII_LANE_CORRUPT`: A checksum did not match, and nothing was published. Remedy: Send
+ *   again.
+ * - `OCTOPII_LANE_STORAGE_FAILED`: The receiver's disk or sink failed. Remedy: Fix the receiver's
+ *   `cause`, and check `outcome`.
+ * - `OCTOPII_LANE_INTERRUPTED`: The stream was lost, or `noProgressTimeoutMs` passed. Remedy: Send
+ *   again to resume.
+ * - `OCTOPII_LANE_CANCELLED`: The peer canceled the transfer. Remedy: Send again if it is still
+ *   needed.
+ * - `OCTOPII_LANE_PROTOCOL`: The peer violated the protocol, or requires an unsupported feature.
+ *   Remedy: Run compatible releases.
+ * - `OCTOPII_LANE_CLOSED`: Either lane was closed. Remedy: Send again between open lanes.
  */
 export type LaneErrorCode =
   | "OCTOPII_LANE_SOURCE_FAILED"

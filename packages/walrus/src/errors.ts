@@ -1,48 +1,47 @@
 import { defineError, defineErrorGuard, getErrorCode, getErrorMessage } from "@octopii/common";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
-/** The error codes of this package. */
+/**
+ * The codes of {@link WalrusError}: `OCTOPII_INVALID_ARGUMENT` for invalid options or a back
+ * truncation below the topic's first index, and
+ * - `OCTOPII_WALRUS_CORRUPT`: Durable data is corrupt or missing. `details` has the `file`,
+ *   `offset` and `problem`. Remedy: Restore a backup, or run `octopii wal repair`.
+ * - `OCTOPII_WALRUS_UNSUPPORTED_VERSION`: This release cannot read the format. Remedy: Run the
+ *   release that wrote the log, or a newer one.
+ * - `OCTOPII_WALRUS_WRONG_LOG`: `details.found` is not `expectedLogId`. `details.lostData` says
+ *   whether a repair lost data. Remedy: Check the path and the mount, or restore the log.
+ * - `OCTOPII_WALRUS_REPAIR_INTERRUPTED`: A repair did not finish. Remedy: Run it again.
+ * - `OCTOPII_WALRUS_DATA_LOSS`: A repair may have lost entries of `details.topic`. Remedy: Restore
+ *   a backup. Unless it is a Raft log, you can instead run `octopii wal repair --accept-loss`.
+ * - `OCTOPII_WALRUS_LOCKED`: Another open log owns the directory. Remedy: Close the owner that the
+ *   message names.
+ * - `OCTOPII_WALRUS_IO_FAILED`: A file operation failed with `cause`. Remedy: Check `outcome` and
+ *   the disk, then reopen the log.
+ * - `OCTOPII_WALRUS_POISONED`: An earlier write or fsync failed. Remedy: Fix `cause`, then close
+ *   and reopen the log.
+ * - `OCTOPII_WALRUS_CLOSED`: The log is closed, or the cursor was dropped. Remedy: Open it again.
+ * - `OCTOPII_WALRUS_BUSY`: `maxQueuedBytes` is reached. Remedy: Retry after some appends have
+ *   resolved.
+ * - `OCTOPII_WALRUS_FULL`: The log is at `maxDiskBytes`. Remedy: Call `truncateFront()` or raise
+ *   the limit. First fix any `cause`, which prevented reclaiming.
+ * - `OCTOPII_WALRUS_LIMIT_EXCEEDED`: A size or count exceeds the limit in the message. Remedy:
+ *   Split the data, or use fewer topics or cursors.
+ * - `OCTOPII_WALRUS_TRUNCATED`: The entry was dropped. Remedy: Read from `details.first`.
+ */
 export type WalrusErrorCode =
-  /**
-   * Data that was once durable is corrupt or missing. Nothing was changed. `details`: `file`,
-   * `offset`, `problem`.
-   */
   | "OCTOPII_WALRUS_CORRUPT"
-  /** The files use a format that this release cannot read. Nothing was changed. */
   | "OCTOPII_WALRUS_UNSUPPORTED_VERSION"
-  /**
-   * The directory does not hold the log named by `expectedLogId`. Nothing was changed. `details`:
-   * `directory`, `expected`, `found`, `lostData`.
-   */
   | "OCTOPII_WALRUS_WRONG_LOG"
-  /** A repair was interrupted while it replaced the files. Run it again. Nothing was changed. */
   | "OCTOPII_WALRUS_REPAIR_INTERRUPTED"
-  /** A repair may have lost entries of `details.topic`, and the loss has not been accepted. */
   | "OCTOPII_WALRUS_DATA_LOSS"
-  /** The directory is locked by another process, or by another open log in this one. */
   | "OCTOPII_WALRUS_LOCKED"
-  /**
-   * A file operation failed. `cause` is the system error, and `outcome` says whether the records
-   * may still be on disk.
-   */
   | "OCTOPII_WALRUS_IO_FAILED"
-  /** An earlier write or fsync failed. The log rejects all calls until it is reopened. */
   | "OCTOPII_WALRUS_POISONED"
-  /** The log is closed or closing, or the cursor was dropped. */
   | "OCTOPII_WALRUS_CLOSED"
-  /** The call would exceed `maxQueuedBytes`. Retry after some appends have resolved. */
   | "OCTOPII_WALRUS_BUSY"
-  /**
-   * The log is at `maxDiskBytes` and no space is being reclaimed. Call `truncateFront()`.
-   * `details`: `usedBytes`. If reclaiming failed, `cause` is the error, and the next append retries
-   * it.
-   */
   | "OCTOPII_WALRUS_FULL"
-  /** A payload, batch or name is too large, or there are too many topics, cursors or indexes. */
   | "OCTOPII_WALRUS_LIMIT_EXCEEDED"
-  /** The entry was removed by front truncation. `details.first` is the lowest remaining index. */
   | "OCTOPII_WALRUS_TRUNCATED"
-  /** The options are invalid, or a back truncation is below the topic's first index. */
   | "OCTOPII_INVALID_ARGUMENT";
 
 /** The error of this package. Test it with {@link isWalrusError}, not with `instanceof`. */

@@ -3,13 +3,15 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
 
 /**
  * The codes of {@link RuntimeError}:
- * - `INVALID_CONFIGURATION`: an option is invalid, or `run()` has no workers or no piscina.
- * - `CLOSED`: the runtime or group is closing or closed. `outcome` is `unknown` for work that may
- *   have started, and for a task that did not stop before the close deadline and may still run.
- * - `TASK_CANCELLED`: the task was canceled and has stopped. `cause` is the reason.
- * - `BUSY`: `maxTasks` tasks are running, or `maxQueuedRuns` calls are waiting for a worker.
- * - `WORKER_LOST`: the thread exited before returning a result, because the function called
- *   `process.exit` or ran out of memory.
+ * - `OCTOPII_RUNTIME_INVALID_CONFIGURATION`: An option is invalid, or `run()` has no workers or no
+ *   piscina. Remedy: Correct the option, or install piscina.
+ * - `OCTOPII_RUNTIME_CLOSED`: The runtime or group is closing or closed. With the outcome
+ *   `unknown`, the work may have started and may still run. Remedy: Await the work before closing.
+ * - `OCTOPII_RUNTIME_TASK_CANCELLED`: The task was canceled and has stopped. Remedy: Check `cause`
+ *   before restarting it.
+ * - `OCTOPII_RUNTIME_BUSY`: `maxTasks` or `maxQueuedRuns` is reached. Remedy: Retry later.
+ * - `OCTOPII_RUNTIME_WORKER_LOST`: The thread exited without a result. Remedy: Check the function
+ *   for `process.exit` and for its memory use.
  */
 export type RuntimeErrorCode =
   | "OCTOPII_RUNTIME_INVALID_CONFIGURATION"

@@ -3,28 +3,31 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
 
 /**
  * The codes that any call to a cluster can fail with. `@octopii/store` and its modules share them.
- * - `UNAVAILABLE`: no leader or quorum could be reached. Check `outcome`.
- * - `TIMEOUT`: the deadline passed. Check `outcome`. From `close()`, it usually means that the disk
- *   does not respond; the data directory stays locked until it does, or until the process ends.
- * - `BUSY`: a queue, a session or the node's memory budget is full. Retry later. If `outcome` is
- *   `unknown`, the command may have been applied and its response discarded.
- * - `TOO_LARGE`: a request, a value or a response exceeds its limit, usually `maxEntryBytes`.
- * - `NO_SPACE`: the command may grow the data, but the data has reached `maxDataBytes` or a voter
- *   is low on disk space. Retrying does not help until data is deleted or space is added.
- * - `CLOSED`: the node or client is closed, is not started yet, or has stopped on the error in
- *   `cause`.
- * - `NOT_MEMBER`: this node was removed from the cluster. Use a member, or add the node again.
- * - `HALTED`: the state machine halted at entry `details.index`. Fix the cause and restart the
- *   node, or skip the entry with `skipEntry` if every replica has halted there.
- * - `IDENTITY_REJECTED`: authentication between the client and the members failed
- *   (`details.rejections` lists each failure). Retrying does not help.
- * - `PERMISSION_DENIED`: the caller's role (`details.role`) or the member's `authorize` does not
- *   permit `details.operation`. Retrying does not help.
- * - `TOO_MANY_CLIENTS`: the members have reached `maxClients` and refused the connection.
- * - `STATE_MACHINE_MISMATCH`: the call, the data directory or the cluster is meant for a state
- *   machine or store with another name than the node's. Nothing was changed.
- * - `INTERNAL`: the member failed unexpectedly, for example in the state machine's `query` or in a
- *   storage engine. See `cause` or its log. Retrying does not help.
+ * - `OCTOPII_UNAVAILABLE`: No leader or quorum could be reached. Remedy: Check `octopii status`,
+ *   and `outcome` before a retry.
+ * - `OCTOPII_TIMEOUT`: The deadline passed. Remedy: Check `outcome` before a retry. From `close()`,
+ *   check the disk: the directory stays locked until it responds or the process ends.
+ * - `OCTOPII_BUSY`: A queue, a session or the node's memory budget is full. Remedy: Check
+ *   `outcome`, and retry later.
+ * - `OCTOPII_TOO_LARGE`: A key, value, request, response or transaction exceeds its limit. Remedy:
+ *   Split the work, or read in pages.
+ * - `OCTOPII_NO_SPACE`: The data has reached `maxDataBytes`, or a voter's disk is nearly full.
+ *   Remedy: Delete data or add space.
+ * - `OCTOPII_CLOSED`: The node or client is closed, not started, or stopped by the error in
+ *   `cause`. Remedy: Fix any cause, and start a new one.
+ * - `OCTOPII_NOT_MEMBER`: This node was removed. Remedy: Use a member, or add the node again.
+ * - `OCTOPII_HALTED`: The state machine halted at entry `details.index`. Remedy: See the alarm
+ *   `halted`.
+ * - `OCTOPII_IDENTITY_REJECTED`: Authentication between the client and the members failed. Remedy:
+ *   Correct the certificates; `details.rejections` has the reasons.
+ * - `OCTOPII_PERMISSION_DENIED`: `details.role` or the member's `authorize` does not permit
+ *   `details.operation`. Remedy: Use an identity with that permission.
+ * - `OCTOPII_TOO_MANY_CLIENTS`: The members refused the connection. Remedy: Share clients, or raise
+ *   `maxClients`.
+ * - `OCTOPII_STATE_MACHINE_MISMATCH`: The call, directory or cluster belongs to a state machine or
+ *   store with another name. Remedy: Check the name, addresses and directory.
+ * - `OCTOPII_INTERNAL`: The member failed unexpectedly, for example in `query`. Remedy: Fix the
+ *   error in `cause` or in its log.
  */
 export type CallErrorCode =
   | "OCTOPII_UNAVAILABLE"
@@ -43,22 +46,28 @@ export type CallErrorCode =
 
 /**
  * The codes of {@link CoreError}: those of {@link CallErrorCode}, and
- * - `CONFIGURATION_INVALID`: an option or the credentials are invalid. `details.problems` lists
- *   every problem.
- * - `DATA_DIRECTORY_MISMATCH`: the data directory belongs to another node or cluster. A start
- *   that fails with it modifies nothing. A wiped node that created a second cluster stops with it.
- * - `DIRECTORY_UNUSABLE`: the data directory cannot be created, read or written. `cause` is the
- *   system error.
- * - `LOG_MISSING`: cluster recovery found that the node's log is missing, was replaced or is
- *   quarantined. The directory was not modified.
- * - `ADDRESS_IN_USE`: another program listens on the node's address.
- * - `CHANGE_REJECTED`: the membership change is invalid or not possible now. Nothing was changed.
- * - `TRANSFER_FAILED`: the target did not become the leader.
- * - `SESSION_EXPIRED`: the cluster has evicted the session, or the result of the command that was
- *   retried. Open a new session. If `outcome` is `unknown`, the command may have been applied.
- * - `SNAPSHOT_FAILED`: a snapshot could not be taken. No data is lost.
- * - `BACKUP_FAILED`: a backup could not be produced or written. `cause` has the reason.
- * - `BACKUP_INVALID`: the backup at `details.path` is unreadable, truncated or corrupt.
+ * - `OCTOPII_CORE_CONFIGURATION_INVALID`: Options or credentials are invalid. Remedy: Correct each
+ *   of `details.problems`.
+ * - `OCTOPII_CORE_DATA_DIRECTORY_MISMATCH`: The directory does not match the node, its cluster or
+ *   its backup. Remedy: Check the path, the mount and the ID, then follow the message.
+ * - `OCTOPII_CORE_DIRECTORY_UNUSABLE`: The data directory cannot be created, read or written.
+ *   Remedy: Fix the system error in `cause`.
+ * - `OCTOPII_CORE_LOG_MISSING`: Recovery found the log missing, replaced or quarantined, and
+ *   changed nothing. Remedy: Follow the message, or use another survivor or a backup.
+ * - `OCTOPII_CORE_ADDRESS_IN_USE`: Another program listens on the address. Remedy: Stop it, or
+ *   change the port.
+ * - `OCTOPII_CORE_CHANGE_REJECTED`: The membership change is invalid or not possible now. Remedy:
+ *   Resolve the reason in the message, and retry.
+ * - `OCTOPII_CORE_TRANSFER_FAILED`: The target did not become the leader. Remedy: Retry with an
+ *   up-to-date voter.
+ * - `OCTOPII_CORE_SESSION_EXPIRED`: The session or the retried command's result was evicted.
+ *   Remedy: Check `outcome`, and open a new session.
+ * - `OCTOPII_CORE_SNAPSHOT_FAILED`: A snapshot failed. No data is lost. Remedy: Check the disk
+ *   space and `snapshot()`.
+ * - `OCTOPII_CORE_BACKUP_FAILED`: A backup could not be produced or written. Remedy: Fix `cause`,
+ *   and retry.
+ * - `OCTOPII_CORE_BACKUP_INVALID`: The backup at `details.path` is unreadable, truncated or
+ *   corrupt. Remedy: Check the path and key, or use another backup.
  */
 export type CoreErrorCode =
   | CallErrorCode

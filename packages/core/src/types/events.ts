@@ -38,7 +38,11 @@ export type Alarm =
   | StoreAlarm
   | TimeAlarm;
 
-/** This node's committed log contradicts the leader's. */
+/**
+ * Two different entries were committed at one index.
+ * - `logDiverged`: The node's committed log contradicts the leader's. Remedy: Stop and replace the
+ *   node. Keep its directory, which may hold acknowledged writes.
+ */
 export interface LogDivergedAlarm {
   readonly type: "logDiverged";
   /** The cause and the remedy. */
@@ -48,8 +52,10 @@ export interface LogDivergedAlarm {
 }
 
 /**
- * This node's state is damaged or differs from the majority's, so the node serves no calls. Clears
- * when the node has rebuilt the state. Only a state machine with `integrity` raises it.
+ * Only a state machine with `integrity` raises this alarm.
+ * - `stateDamaged`: The node's state is damaged or differs from the majority's. It serves no calls
+ *   until it has rebuilt the state. Remedy: Check its disk and memory. Replace it if the alarm
+ *   remains.
  */
 export interface StateDamagedAlarm {
   readonly type: "stateDamaged";
@@ -57,7 +63,12 @@ export interface StateDamagedAlarm {
   readonly message: string;
 }
 
-/** Replicas applied the same commands, but their results or digests differ. */
+/**
+ * The comparison of the replicas found a difference.
+ * - `stateDiverged`: Replicas applied the same commands, but their results or digests differ.
+ *   Remedy: Make the state machine deterministic, and restart all nodes on one version. Replace
+ *   those that still differ.
+ */
 export interface StateDivergedAlarm {
   readonly type: "stateDiverged";
   /** The cause and the remedy. */
@@ -77,10 +88,13 @@ export interface StateDivergedAlarm {
 
 /**
  * This node cannot do all of a leader's work, and hands the leadership to a voter that can.
- * - `halted`: see `status().halted`. Clears when the state machine resumes.
- * - `snapshotSlow`: commands have waited a second for a capture. Clears when it ends.
- * - `snapshotFailed`, `logUnreadable`: taking a snapshot, or reading entries for a follower,
- *   failed. The node retries every 30 seconds, and a success clears the alarm.
+ * - `halted`: `apply` threw; see `status().halted`. Remedy: Restart with a fixed `apply`, or run
+ *   `octopii skip INDEX` if no replica has applied the entry.
+ * - `snapshotSlow`: Commands have waited a second for `snapshot()`. Remedy: Make it return a view.
+ * - `snapshotFailed`: A snapshot failed. The node retries every 30 seconds. Remedy: Free disk
+ *   space, or fix `snapshot()`.
+ * - `logUnreadable`: The leader could not read entries for a follower. It retries every 30 seconds.
+ *   Remedy: Check the disk. Replace the node if the alarm returns.
  */
 export interface ReplicaAlarm {
   readonly type: "halted" | "snapshotSlow" | "snapshotFailed" | "logUnreadable";
@@ -88,7 +102,11 @@ export interface ReplicaAlarm {
   readonly message: string;
 }
 
-/** The state machine's `digest()` threw or returned an invalid value. Clears when it succeeds. */
+/**
+ * Clears when the state machine's `digest()` succeeds.
+ * - `digestFailed`: `digest()` threw or returned an invalid value, so divergence can go unnoticed.
+ *   Remedy: Deploy a fixed `digest()`.
+ */
 export interface DigestFailedAlarm {
   readonly type: "digestFailed";
   /** The cause and the remedy. */
@@ -96,10 +114,11 @@ export interface DigestFailedAlarm {
 }
 
 /**
- * Commands that grow the data fail with `NO_SPACE`. `quotaExceeded`: the data has reached
- * `maxDataBytes`. `diskLow`: this node's file system has less than `minFreeBytes` left, or few
- * inodes. Both clear within about a second after the cause has ended. `status().disk` has the
- * figures.
+ * Commands that grow the data fail with `NO_SPACE`. Both alarms clear within about a second after
+ * the cause has ended. `status().disk` has the figures.
+ * - `quotaExceeded`: The data has reached `maxDataBytes`. Remedy: Delete data, or raise the quota.
+ * - `diskLow`: The file system has less than `minFreeBytes` left, or few inodes. Remedy: Enlarge
+ *   the volume, or delete data. Never remove files from `log` or `snapshots`.
  */
 export interface SpaceAlarm {
   readonly type: "quotaExceeded" | "diskLow";
@@ -108,9 +127,10 @@ export interface SpaceAlarm {
 }
 
 /**
- * The data is held in memory, and the process uses over 75% of its heap limit or of its container's
- * or machine's memory. No command is rejected. Clears after a minute below that. Only a state
- * machine with `getDataBytes()` and without `persistence` raises it.
+ * Only a state machine with `getDataBytes()` and without `persistence` raises this alarm. No
+ * command is rejected. Clears after a minute below the threshold.
+ * - `memoryLow`: The process uses over 75% of its heap limit, or of its container's or machine's
+ *   memory. Remedy: Move the data to LMDB, raise the limit, or delete data.
  */
 export interface MemoryAlarm {
   readonly type: "memoryLow";
@@ -119,8 +139,9 @@ export interface MemoryAlarm {
 }
 
 /**
- * Calls have been queuing up on this node for a second, and it refuses the excess with `BUSY`.
- * Clears two to three seconds after the last late call. Only a store raises it.
+ * Only a store raises this alarm. Clears two to three seconds after the last late call.
+ * - `overloaded`: Calls have been queuing up for a second, and the excess fails with `BUSY`.
+ *   Remedy: Speed up the work that the message names, or send fewer calls.
  */
 export interface OverloadAlarm {
   readonly type: "overloaded";
@@ -129,9 +150,11 @@ export interface OverloadAlarm {
 }
 
 /**
- * `clockSkew`: this node's wall clock differs from `Node.clusterTime` by more than 5 seconds.
- * `timeAhead`: a store's time is that far ahead of it; see `resetTime`. Both clear within about a
- * second after the difference has fallen to half of that.
+ * Both alarms clear within about a second after the difference has fallen to 2.5 seconds.
+ * - `clockSkew`: The node's clock differs from `clusterTime` by over 5 seconds. Remedy: Repair its
+ *   time synchronization.
+ * - `timeAhead`: The store's time is over 5 seconds ahead of `clusterTime`. Remedy: Correct the
+ *   clocks, then run `octopii reset-time`.
  */
 export interface TimeAlarm {
   readonly type: "clockSkew" | "timeAhead";
@@ -140,8 +163,10 @@ export interface TimeAlarm {
 }
 
 /**
- * The continuous backup fails, is more than 10 seconds and twice `maxLagMs` behind, or has a
- * destination that this cluster does not own. Writes continue. Clears when it has caught up.
+ * Writes continue during this alarm. Clears when the backup has caught up.
+ * - `backupLate`: The continuous backup fails, is over 10 seconds and twice `maxLagMs` behind, or
+ *   does not own its destination. Remedy: Fix the cause in the leader's alarm, and back up by hand
+ *   meanwhile.
  */
 export interface BackupAlarm {
   readonly type: "backupLate";
@@ -149,7 +174,18 @@ export interface BackupAlarm {
   readonly message: string;
 }
 
-/** A store's jobs, indexes or deploy need an operator. Clears 10 seconds after the cause ends. */
+/**
+ * A store's jobs, indexes or deploy need an operator. Clears 10 seconds after the cause ends.
+ * - `jobsFailing`: A job type has a dead letter, or fails repeatedly. Remedy: Fix the errors in
+ *   `octopii jobs list`, then retry or delete the dead letters.
+ * - `jobsOverdue`: No worker has claimed waiting jobs for a minute, or one has been due for 15
+ *   minutes. Remedy: Start a worker, or raise `concurrency`.
+ * - `indexFailed`: A new index found duplicates or values that it cannot hold. Remedy: Fix the rows
+ *   that `octopii data` lists, or remove the index.
+ * - `deployStuck`: A migration failed, no reachable voter has code for the stored version, or
+ *   releases have stayed mixed for 15 minutes. Remedy: Deploy working code for that version to
+ *   every member.
+ */
 export interface StoreAlarm {
   readonly type: "jobsFailing" | "jobsOverdue" | "indexFailed" | "deployStuck";
   /** The cause and the remedy. */

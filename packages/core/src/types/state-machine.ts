@@ -208,6 +208,8 @@ export type Restorable = StateMachine & {
 /**
  * Thrown by `apply` to reject a command. The caller of `propose` receives it, on any node or
  * client.
+ * - `OCTOPII_CORE_REJECTED`: The state machine refused the command. Remedy: Handle it as a result,
+ *   with `isRejection`.
  */
 export class Rejection extends Error implements CodedError {
   readonly code = "OCTOPII_CORE_REJECTED" as const;

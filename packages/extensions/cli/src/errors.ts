@@ -2,12 +2,13 @@ import { defineError, defineErrorGuard, describeCause, getMessageWithCause } fro
 import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/interfaces";
 
 /**
- * The codes of {@link CliError}, each prefixed with `OCTOPII_CLI_`:
- *
- * - `INVALID_INPUT`: the command line, a configuration file, a directory or a port cannot be used.
- * - `UNAVAILABLE`: the cluster or the receiver of a file did not respond in time.
- * - `FAILED`: the command failed for another reason, such as a missing key, a lost lock or a
- *   signal.
+ * The codes of {@link CliError}:
+ * - `OCTOPII_CLI_INVALID_INPUT`: An argument, file, directory or port is unusable. Remedy: Correct
+ *   it; see `--help`.
+ * - `OCTOPII_CLI_UNAVAILABLE`: The cluster or a file's receiver did not respond in time. Remedy:
+ *   Check the addresses and the processes.
+ * - `OCTOPII_CLI_FAILED`: Something else failed, such as a lookup or a lock. Remedy: Resolve the
+ *   cause in the message.
  */
 export type CliErrorCode =
   | "OCTOPII_CLI_INVALID_INPUT"

@@ -2,12 +2,13 @@ import { defineError, defineErrorGuard } from "@octopii/common";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
 /**
- * The codes of {@link CoordinationError}:
- * - `NOT_HELD`: a lease, lock or leadership was released or may be lost. `details.reason` is
- *   `released`, `expired`, `revoked` or `failed`, in which case `cause` is the store's error.
- * - `LOCK_MISMATCH`: the name is in use as another kind of lock.
- * - `OCTOPII_TIMEOUT`: a lock or a leadership was not acquired within `timeoutMs`.
- * - `OCTOPII_CLOSED`: the coordinator is closed.
+ * The codes of {@link CoordinationError}: `OCTOPII_TIMEOUT` if a lock or a leadership was not
+ * acquired within `timeoutMs`, `OCTOPII_CLOSED` if the coordinator is closed, and
+ * - `OCTOPII_COORDINATION_NOT_HELD`: A lease, lock or leadership has ended or may be lost.
+ *   `details.reason` is `released`, `expired`, `revoked`, or `failed` with a `cause`. Remedy: Stop
+ *   the protected work, and acquire it again.
+ * - `OCTOPII_COORDINATION_LOCK_MISMATCH`: The name is in use as another kind of lock. Remedy: Use
+ *   another name.
  */
 export type CoordinationErrorCode =
   | "OCTOPII_COORDINATION_NOT_HELD"

@@ -1,7 +1,11 @@
 import { defineError, defineErrorGuard } from "@octopii/common";
 import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/interfaces";
 
-/** An error from this package. `LISTEN_FAILED`: the server could not bind to its address. */
+/**
+ * An error from this package.
+ * - `OCTOPII_HTTP_LISTEN_FAILED`: The server could not bind. Remedy: Use a free port on a local
+ *   address.
+ */
 export interface HttpError extends CodedError {
   readonly code: "OCTOPII_HTTP_LISTEN_FAILED";
 }

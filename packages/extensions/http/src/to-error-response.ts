@@ -26,6 +26,10 @@ const errorStatuses: ReadonlyMap<unknown, number> = new Map([
  * - An error with its own `getResponse()`, such as Hono's `HTTPException`, has that response.
  * - Any other error has 500, and is printed to stderr.
  *
+ * Two codes occur only in these responses:
+ * - `INVALID_JSON`: The route threw a `SyntaxError`. Remedy: Send valid JSON.
+ * - `INTERNAL_ERROR`: The route failed unexpectedly. Remedy: Fix the error on the server's stderr.
+ *
  * @param rejectionStatuses - Other statuses than 409, by the code of a rejection.
  */
 export function toErrorResponse(

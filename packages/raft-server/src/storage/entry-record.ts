@@ -16,7 +16,11 @@ export const baseBytes = 17;
 /** The array index is the value stored on disk, so only append to this list. */
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
-/** A WAL record that cannot be decoded. It was written by a newer release, or not by Raft. */
+/**
+ * A WAL record that cannot be decoded.
+ * - `OCTOPII_RAFT_UNREADABLE_RECORD`: A newer release or another program wrote the record. Remedy:
+ *   Run the release that wrote the directory.
+ */
 class UnreadableRecordError extends Error {
   readonly code = "OCTOPII_RAFT_UNREADABLE_RECORD" as const;
 

@@ -191,10 +191,12 @@ export function decodeFooter(footer: Uint8Array, checksum: Uint8Array): Snapshot
 
 /**
  * The codes of {@link SnapshotError}:
- * - `SNAPSHOT_CORRUPT`: the file at `details.path` is corrupt at `details.offset`. It was not
- *   modified.
- * - `SNAPSHOT_VERSION_UNKNOWN`: the file at `details.path` was written by another release.
- * - `SNAPSHOT_MISSING`: the snapshot does not exist.
+ * - `OCTOPII_RAFT_SNAPSHOT_CORRUPT`: The file `details.path` is corrupt at `details.offset`.
+ *   Remedy: Keep the directory, and replace the node or recover the cluster.
+ * - `OCTOPII_RAFT_SNAPSHOT_VERSION_UNKNOWN`: Another release wrote `details.path`. Remedy: Run that
+ *   release or a newer one.
+ * - `OCTOPII_RAFT_SNAPSHOT_MISSING`: The snapshot does not exist. Remedy: Check the mount, or
+ *   replace the node.
  */
 export type SnapshotErrorCode =
   | "OCTOPII_RAFT_SNAPSHOT_CORRUPT"

@@ -1,18 +1,19 @@
 import { defineError, defineErrorGuard } from "@octopii/common";
 import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@octopii/interfaces";
 
-/** The error codes of the simulation. */
+/**
+ * The codes of {@link TestingError}: `OCTOPII_INVALID_ARGUMENT` for invalid options, and
+ * - `OCTOPII_TESTING_EVENT_THREW`: A callback threw `cause`. Remedy: Replay the seed in the
+ *   message.
+ * - `OCTOPII_TESTING_STALLED`: A run has no events left, exceeded a limit, or does not advance in
+ *   time. Remedy: Look for a deadlock or a loop, or raise `maxEvents` or `withinMs`.
+ * - `OCTOPII_TESTING_STATE`: The call is invalid now, such as a second concurrent run. Remedy:
+ *   Correct the order of the calls.
+ */
 export type TestingErrorCode =
-  /** Options are invalid. The message lists all problems. */
   | "OCTOPII_INVALID_ARGUMENT"
-  /** A callback threw during a run. `cause` is its error, and the message includes the seed. */
   | "OCTOPII_TESTING_EVENT_THREW"
-  /**
-   * A run did not reach its goal: no events remain, it exceeded its event limit or virtual time
-   * limit, or a callback keeps rescheduling itself with no delay.
-   */
   | "OCTOPII_TESTING_STALLED"
-  /** The call is invalid in the current state, for example a second concurrent run. */
   | "OCTOPII_TESTING_STATE";
 
 /** The error of this package. Recognise it with {@link isTestingError}. */

@@ -5,27 +5,34 @@ import type { Key } from "./table.js";
 
 /**
  * The codes of {@link StoreError}: those of `CallErrorCode`, such as `OCTOPII_TIMEOUT`, and
- * - `INVALID_DEFINITION`: the argument of `defineStore` or `defineModule` is invalid, or a handler
- *   or a schema returned a promise.
- * - `INVALID_INPUT`: the input does not match the handler's schema, or has a field that the
- *   schema does not know. See `details.issues`.
- * - `INVALID_VALUE`: a key is not a string, a number or a tuple of those; a value, an input or a
- *   result cannot be encoded as CBOR; or a row does not fit its table's schema or an index.
- * - `INDEX_NOT_READY`: a handler read an index whose `details.state` is `building`, `failed` or
- *   `missing`. `details` also has the `table`, the `index` and the rest of its `IndexStatus`.
- * - `UNKNOWN_NAME`: the node's code has no command, query, job or table with that name.
- * - `HANDLER_FAILED`: a handler threw the error in `cause`, and its writes were rolled back; or its
- *   context was used after it had returned.
- * - `LEASE_LOST`: a job's attempt is no longer the current one, or the job was cancelled.
- * - `JOB_FAILED`: the job that `jobs.wait()` waited for has no result. `details.state` is its
- *   state, or undefined if it does not exist, and `details.error` its last failure.
- * - `IDEMPOTENCY_KEY_REUSED`: the key was used with another command or input.
- * - `REVISION_UNAVAILABLE`: a watch's revision has left the history, precedes a migration, or does
- *   not exist.
- * - `SCHEMA_MISMATCH`: no reachable voter has code that can use the stored schema version, or
- *   the data has been migrated past the caller's version.
- * - `MIGRATION_FAILED`: a migration threw the error in `cause`, and no node can serve.
- * - `UNSUPPORTED_RUNTIME`: the process is not a supported version of Node.js or Bun.
+ * - `OCTOPII_STORE_INVALID_DEFINITION`: A store or module is invalid, or a handler or schema
+ *   returned a promise. Remedy: Correct the definition. Move asynchronous work to a job.
+ * - `OCTOPII_STORE_INVALID_INPUT`: The input fails its schema, or has a field that the schema
+ *   strips. Remedy: Correct each of `details.issues`.
+ * - `OCTOPII_STORE_INVALID_VALUE`: A key or value cannot be encoded, or a row does not fit its
+ *   schema or an index. Remedy: Use plain data that fits, with strings, numbers or tuples of them
+ *   as keys.
+ * - `OCTOPII_STORE_INDEX_NOT_READY`: A handler read `details.index` of `details.table`, whose
+ *   `details.state` is `building`, `failed` or `missing`. Remedy: Wait for the build, or see the
+ *   alarm `indexFailed`.
+ * - `OCTOPII_STORE_UNKNOWN_NAME`: The node has no such command, query, job or table. Remedy:
+ *   Correct the name, or deploy its code.
+ * - `OCTOPII_STORE_HANDLER_FAILED`: A handler threw `cause` and was rolled back, or its context was
+ *   used after it returned. Remedy: Fix the handler. The node that ran it logs the stack.
+ * - `OCTOPII_STORE_LEASE_LOST`: The job's attempt was superseded or canceled. Remedy: End the
+ *   attempt.
+ * - `OCTOPII_STORE_JOB_FAILED`: The job of `jobs.wait()` has no result. `details.state` is
+ *   undefined if it does not exist. Remedy: Fix `details.error`, and retry the job.
+ * - `OCTOPII_STORE_IDEMPOTENCY_KEY_REUSED`: The key was used with another command or input. Remedy:
+ *   Give each operation its own key.
+ * - `OCTOPII_STORE_REVISION_UNAVAILABLE`: A watch's revision has left the history, precedes a
+ *   migration, or does not exist. Remedy: Read the rows again, and watch from there.
+ * - `OCTOPII_STORE_SCHEMA_MISMATCH`: No reachable voter can use the stored schema version, or the
+ *   data is newer than the caller. Remedy: Deploy code for the stored version.
+ * - `OCTOPII_STORE_MIGRATION_FAILED`: A migration threw `cause`, and no node can serve. Remedy:
+ *   Deploy a corrected migration.
+ * - `OCTOPII_STORE_UNSUPPORTED_RUNTIME`: The runtime is not supported. Remedy: Use a supported
+ *   version of Node.js or Bun.
  */
 export type StoreErrorCode =
   | CallErrorCode
@@ -97,7 +104,11 @@ export function toStoreError(cause: unknown, outcome: Outcome): StoreError {
   );
 }
 
-/** The data of the rejection `UNIQUE_VIOLATION`. */
+/**
+ * The data of a rejection by a unique index.
+ * - `UNIQUE_VIOLATION`: The row `data.key` already has these values in a unique index. Remedy:
+ *   Handle the rejection, or use other values.
+ */
 export interface UniqueViolation<Table = string, Index = string> {
   readonly table: Table;
   readonly index: Index;

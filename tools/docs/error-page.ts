@@ -1,0 +1,96 @@
+/**
+ * Renders the page of error codes and alarms from the docstrings of their declarations. An entry is
+ * a list item of the form "- `NAME`: Meaning. Remedy: What to do."
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { formatMarkdown } from "../lint/markdown.js";
+import { isTypeScript, listFiles } from "../shared/files.js";
+import { repositoryRoot } from "../shared/root.js";
+
+export const errorPagePath = "docs/reference/errors.md";
+export const alarmsPath = "packages/core/src/types/events.ts";
+
+/** The title of each section, and the file or folder that declares its entries. */
+const sections = {
+  "All packages": "packages/interfaces/src/errors.ts",
+  Core: "packages/core/",
+  Runtime: "packages/core/src/runtime/",
+  Store: "packages/extensions/store/",
+  Coordination: "packages/extensions/coordination/",
+  HTTP: "packages/extensions/http/",
+  CLI: "packages/extensions/cli/",
+  Raft: "packages/raft/",
+  "Raft server": "packages/raft-server/",
+  Walrus: "packages/walrus/",
+  RPC: "packages/rpc/",
+  "Shipping lane": "packages/shipping-lane/",
+  Transports: "packages/interfaces/src/transport.ts",
+  Certificates: "packages/certificates/",
+  Testing: "packages/testkit/testing/",
+  Alarms: alarmsPath,
+};
+
+const introduction = `# Errors and alarms
+
+<!-- Generated from docstrings by "pnpm docs:errors". Do not edit. -->
+
+Test an error's stable \`code\` with its package's guard, such as \`isStoreError(error, code)\`, and
+not with \`instanceof\`. An aborted call rejects with its signal's reason instead. The store and its
+modules also use the codes of [core](#core), and their handlers reject with codes of their own.
+
+An error's \`outcome\` says whether a retry is safe. After \`failed\`, the call had no effect. After
+\`unknown\`, it may have had one, so retry it only if it is idempotent.
+
+An [alarm](#alarms) stays in \`octopii status\` until its cause is gone. The
+[runbooks](../operations.md#alerts) have the longer procedures.`;
+
+/** An error code or an alarm, and the file that documents it. */
+interface Entry {
+  readonly path: string;
+  readonly name: string;
+  readonly meaning: string;
+  readonly remedy: string;
+}
+
+/** Returns the text of every source file of the packages, by path. */
+export function readSources(): Map<string, string> {
+  const isSource = (path: string) => path.includes("/src/") && isTypeScript(path);
+  const paths = listFiles(repositoryRoot, "packages", isSource);
+  return new Map(paths.map((path) => [path, readFileSync(join(repositoryRoot, path), "utf8")]));
+}
+
+/** Returns the list items that have both a meaning and a remedy. */
+export function parseEntries(sources: ReadonlyMap<string, string>): Entry[] {
+  return [...sources].flatMap(([path, text]) => {
+    const unwrapped = text.replaceAll("\n *   ", " ");
+    const items = [...unwrapped.matchAll(/^ \* - `(\w+)`: (.+) Remedy: (.+)$/gm)];
+    return items.map(([, name = "", meaning = "", remedy = ""]) => ({
+      path,
+      name,
+      meaning,
+      remedy,
+    }));
+  });
+}
+
+/** Returns the title of the section with the longest path that contains the entry. */
+function findSection({ path, name }: Entry): string {
+  const [section] = Object.entries(sections)
+    .filter(([, prefix]) => path.startsWith(prefix))
+    .sort(([, a], [, b]) => b.length - a.length);
+  if (section === undefined)
+    throw new Error(`${name} in ${path} has no section. Add one to tools/docs/error-page.ts.`);
+  return section[0];
+}
+
+/** Gives each entry a heading, so that links and the search lead to it. */
+export function renderErrorPage(entries: readonly Entry[]): Promise<string> {
+  const blocks = Object.keys(sections).flatMap((title) => [
+    `## ${title}`,
+    ...entries
+      .filter((entry) => findSection(entry) === title)
+      .map(({ name, meaning, remedy }) => `### \`${name}\`\n\n${meaning} **Remedy:** ${remedy}`),
+  ]);
+  return formatMarkdown([introduction, ...blocks].join("\n\n"));
+}

@@ -1,0 +1,9 @@
+/** `pnpm docs:errors`: writes the page of error codes and alarms. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { repositoryRoot } from "../shared/root.js";
+import { errorPagePath, parseEntries, readSources, renderErrorPage } from "./error-page.js";
+
+const entries = parseEntries(readSources());
+writeFileSync(join(repositoryRoot, errorPagePath), await renderErrorPage(entries));
+console.log(`Wrote ${entries.length} entries to ${errorPagePath}`);
