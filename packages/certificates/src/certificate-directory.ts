@@ -59,6 +59,9 @@ export async function readCertificateDirectory(
 
 /**
  * Returns the paths that {@link readCertificateDirectory} reads. Performs no I/O.
+ *
+ * Replicas that share a directory still have one certificate each. A shared certificate would not
+ * prove a node ID, and one node could not be revoked alone.
  * @param names - The entries of `directory`.
  * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if no layout matches.
  */

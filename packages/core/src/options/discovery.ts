@@ -45,7 +45,12 @@ export function getReplica({ prefix, name }: DiscoveryConfig, id: NodeId): Membe
   return { id, address: `${prefix}${id - 1}.${name}` };
 }
 
-/** Returns the options that `discovery` stands for. */
+/**
+ * Returns the options that `discovery` stands for.
+ *
+ * The members follow from the ordinals and not from DNS records. Those arrive late and differ
+ * between replicas, so counting them could form two clusters.
+ */
 export function deriveMembers(
   discovery: DiscoveryConfig,
 ): Pick<NodeConfig, "id" | "members" | "join"> {

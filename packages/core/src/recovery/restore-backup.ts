@@ -74,6 +74,9 @@ export async function* readBackupState(
  *
  * `BACKUP_INVALID` and a directory that is not empty are reported before anything is written. After
  * any other failure or a crash, empty the directory and call this function again.
+ *
+ * The cluster ID is random. One derived from the backup would repeat in a second restore, and the
+ * two logs could then be mixed.
  * @param options - The options that the node will start with.
  * @throws {CoreError} `BACKUP_INVALID`, `CONFIGURATION_INVALID` or `DIRECTORY_UNUSABLE`.
  */

@@ -7,6 +7,9 @@ import { parseSerialNumber } from "../protocol/serial-number.js";
  * The serial numbers of the revoked certificates. This is replicated state, so a revocation
  * survives restarts and log compaction, and is known to members that join later. It only grows, so
  * installing a snapshot never readmits a certificate.
+ *
+ * A fingerprint would not work, because the holder can alter an ECDSA signature. A CRL file would
+ * have to reach every node, and the QUIC engine cannot check one.
  */
 export class RevokedCertificates {
   /** Called when certificates may have been revoked. */

@@ -88,6 +88,9 @@ export interface ReplayInfo extends BackupInfo {
 /**
  * Rebuilds one moment of a continuous backup from a snapshot and the log, and writes it to `path`
  * as a backup file, which `restoreBackup` accepts.
+ *
+ * The replay is a separate step because a restore skips log indexes, whereas each entry must be
+ * applied at its own.
  * @throws {CoreError} `BACKUP_INVALID` if the backup does not cover the moment, or an object is
  *   missing or damaged. `details.lastGood` is then the last {@link BackupMoment} before the
  *   problem, if there is one. `BACKUP_FAILED` if a request fails or the file cannot be written,

@@ -53,6 +53,9 @@ export function findOptionsError(
  * Checks that `options` is undefined or an object, and that each value in it satisfies the rule of
  * its key. A missing or undefined value is accepted: check required ones with
  * {@link checkArgument}.
+ *
+ * An unknown key is rejected, because ignoring `{ dryRun }` or a misspelled timeout would do
+ * something other than what the caller requested.
  * @throws {TypeError} `OCTOPII_INVALID_ARGUMENT`
  */
 export function checkOptions<Options>(

@@ -65,6 +65,8 @@ interface Backoff {
 /**
  * A channel's connections, at most one per address, and the address to use next. Concurrent calls
  * share a connection, its dial and its backoff.
+ *
+ * With a backoff only per call, a busy client would dial a restarting server continuously.
  */
 export class ConnectionPool {
   preferred: string;

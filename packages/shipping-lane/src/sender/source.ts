@@ -29,7 +29,12 @@ export interface Source {
   close(): Promise<void>;
 }
 
-/** Returns the SHA-256, in hexadecimal, of a source of known size. It can then be read again. */
+/**
+ * Returns the SHA-256, in hexadecimal, of a source of known size. It can then be read again.
+ *
+ * The lane uses SHA-256 so that users can compare it with `sha256sum`, although it costs over a
+ * third of the speed on a processor without SHA instructions.
+ */
 export async function computeChecksum(source: Source): Promise<string> {
   const chunkBytes = 262_144;
   const hash = createHash("sha256");

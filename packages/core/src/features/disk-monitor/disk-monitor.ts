@@ -27,6 +27,10 @@ type Parts = Pick<Components, "rpc" | "memberCalls" | "group" | "wal">;
 /**
  * Measures the disk once per round until Raft stops, and decides whether the data may grow. It
  * keeps its own timer, so that a disk that hangs delays no other feature.
+ *
+ * Space is checked before a proposal, because replicas must apply every committed entry alike. A
+ * low disk is reported outside the log, which it may be unable to write. The quota counts only the
+ * state machine's data, because the files do not shrink when data is deleted.
  */
 export class DiskMonitor {
   usage: DiskUsage | null = null;

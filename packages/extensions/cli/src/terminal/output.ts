@@ -43,6 +43,8 @@ const unescapedStreams = new WeakMap<object, NodeJS.WriteStream>();
 /**
  * Returns a view of a stream that escapes all control and invisible characters except line feeds
  * and tabs. JSON keeps its meaning. Only a sequence that starts with `csi` controls the terminal.
+ *
+ * Commands receive only such views, so a new command cannot forget to escape its output.
  */
 export function escapeOutput(stream: NodeJS.WriteStream): NodeJS.WriteStream {
   const decoder = new StringDecoder();

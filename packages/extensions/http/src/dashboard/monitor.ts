@@ -12,7 +12,11 @@ const minIntervalMs = 900;
 const maxIntervalMs = 5_000;
 const maxSamples = 330;
 
-/** Polls a cluster on demand and keeps about five minutes of history. */
+/**
+ * Polls a cluster on demand and keeps about five minutes of history.
+ *
+ * The server polls the members, so that the browser needs one address and no certificate.
+ */
 export class Monitor {
   readonly log: EventLog;
   readonly #poll: PollMembers;

@@ -93,6 +93,9 @@ export class Salvage {
 
   /**
    * Gives each topic the entries after its last gap, and each earlier range a new topic.
+   *
+   * Both sides of a gap are kept: a queue needs the later one, and Raft the one that follows its
+   * snapshot.
    * @param earlier - the unaccepted loss of an earlier repair.
    * @param separates - whether a place where entries may be lost or replaced counts as a gap.
    */

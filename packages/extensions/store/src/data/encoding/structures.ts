@@ -52,7 +52,11 @@ export class Structures {
   #savedChars = 0;
   #unknown: Fields | undefined;
 
-  /** @param isTrusted - Whether the rows are a running node's own, so that they need no check. */
+  /**
+   * A node validates the CBOR of a row when it arrives in a call or a snapshot, because reads are
+   * far more frequent.
+   * @param isTrusted - Whether the rows are a running node's own, so that they need no check.
+   */
   constructor(table: string, isTrusted: boolean, list: readonly Fields[] = []) {
     this.nextKey = encodeKey(structuresTable, [table, list.length]);
     this.#table = table;

@@ -41,6 +41,9 @@ export type DefaultTtl = Pick<StoredTable, "ttlMs" | "ttlSince">;
 
 /**
  * Lists the indexes of each table, and which tables use TTLs. It is stored as one replicated row.
+ *
+ * Indexes are data, and their entries are ordinary rows. Any release can therefore maintain them,
+ * and followers, snapshots and engines need no code for them.
  */
 export interface Catalog {
   /** Lacks the tables that have never had an index or a TTL. */

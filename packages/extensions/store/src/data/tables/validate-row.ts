@@ -27,6 +27,9 @@ const repairRemedy =
  * Returns the value to store in a table with a schema. The whole value must be valid, and nothing
  * is taken from the stored row. A field that the schema strips is an error, unless another release
  * has stored a field of that name in the replaced row, or in a row that the command has read.
+ *
+ * No issue is tolerated, because a schema skips its refinements after one. Tolerating an issue
+ * would therefore turn off other rules.
  * @throws {StoreError} `INVALID_VALUE`.
  */
 export function validateRow(access: RowAccess, target: Target, value: unknown): unknown {

@@ -80,6 +80,8 @@ const optionRules = {
 /**
  * Runs jobs on a node or a client. One call at a time reports the attempts that have ended, and
  * claims jobs of the types that have a backlog. A long poll claims those of the other types.
+ *
+ * Two overlapping calls were measured to be no faster than one.
  */
 export class JobWorker implements Worker {
   readonly #connection: JobConnection;

@@ -241,6 +241,9 @@ export class Caller {
 
   /**
    * Makes a stale read, and repeats it as a linearizable one if the node was behind the session.
+   *
+   * It does not wait for the session's position, because a token comes from a browser and no node
+   * may ever reach it. A linearizable read includes every real token.
    */
   async #queryIfCurrent(
     call: Call,

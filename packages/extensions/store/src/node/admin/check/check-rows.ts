@@ -59,6 +59,9 @@ const maxFieldFindings = 200;
 /**
  * Reports every difference between a row before the deploy, the row after it, and the new schema's
  * output for that row. Rows with the same effect on the same top-level field share a finding.
+ *
+ * The check cannot distinguish an intended change from a mistake, so each difference counts as harm
+ * until the user accepts it by name.
  */
 export async function checkRows(
   earlier: EarlierState,
