@@ -25,6 +25,15 @@ function adaptMarkdown(markdown: MarkdownRenderer): void {
   });
 }
 
+/**
+ * Weights a search result by its URL: guides are preferred, and generated API pages come last.
+ * VitePress sends this function to the browser as text, so it cannot use other declarations.
+ */
+function boostDocument(url: string): number {
+  if (url.includes("/api/")) return 0.001;
+  return /\/(guides|tutorial)\//.test(url) ? 2 : 1;
+}
+
 export default defineConfig({
   title: "Octopii",
   description: "Replicated, fault-tolerant services on Node.js",
@@ -42,11 +51,16 @@ export default defineConfig({
   themeConfig: {
     nav: [
       { text: "Tutorial", link: "/tutorial/first-store" },
+      { text: "Guides", link: "/#guides" },
+      { text: "Errors", link: "/reference/errors" },
       { text: "API", link: "/api/" },
     ],
     sidebar,
     outline: [2, 3],
-    search: { provider: "local", options: { detailedView: true } },
+    search: {
+      provider: "local",
+      options: { detailedView: true, miniSearch: { searchOptions: { boostDocument } } },
+    },
   },
   buildEnd({ outDir, site }) {
     const problems = inspectSite(outDir, site.base);

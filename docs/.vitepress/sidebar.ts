@@ -20,40 +20,46 @@ function linkTo(...pages: string[]): DefaultTheme.SidebarItem[] {
 }
 
 const tutorial = listFolder("tutorial", "first-store", "http-api", "test-under-faults", "deploy");
-const guides = listFolder(
-  "guides",
-  "modeling-data",
-  "live-queries",
-  "consistency",
-  "frameworks",
-  "locks",
-  "cron",
-  "topics",
-  "rate-limits",
-  "jobs",
-  "testing",
-  "replace-redis",
-  "tracing",
-  "etcd",
-  "schema-changes",
-  "large-data",
-  "backups",
-  "import-data",
-);
+const linkToGuides = (...names: string[]) => linkTo(...names.map((name) => `guides/${name}`));
 
 export const sidebar: DefaultTheme.SidebarItem[] = [
   { text: "Start", items: linkTo("index", "install", ...tutorial) },
-  { text: "Guides", items: linkTo(...guides) },
-  { text: "Operate", items: linkTo("operations", "security") },
+  { text: "Use one part", items: linkToGuides("raft", "wal", "rpc", "shipping-lane", "quic") },
+  { text: "Build your own node", items: linkToGuides("custom-state-machine", "custom-transport") },
+  {
+    text: "Build on the store",
+    items: linkToGuides("modeling-data", "live-queries", "consistency", "frameworks", "testing"),
+  },
+  {
+    text: "Coordinate work",
+    items: linkToGuides("jobs", "cron", "locks", "topics", "rate-limits"),
+  },
+  {
+    text: "Move to Octopii",
+    items: [
+      ...linkToGuides("import-data", "replace-redis", "etcd"),
+      ...linkTo("migrate-from-rust"),
+    ],
+  },
+  {
+    text: "Run in production",
+    items: [
+      ...linkTo("operations", "security"),
+      ...linkToGuides("backups", "schema-changes", "large-data", "tracing"),
+    ],
+  },
   {
     text: "Concepts",
     items: [
       { text: "Guarantees", collapsed: true, items: linkTo(...listFolder("guarantees", "index")) },
       ...linkTo("comparison", "scaling", "benchmarks", "compatibility", "bundling"),
-      ...linkTo("migrate-from-rust"),
     ],
   },
-  { text: "Reference", collapsed: true, items: linkTo(...listFolder("reference", "store")) },
+  {
+    text: "Reference",
+    collapsed: true,
+    items: linkTo(...listFolder("reference", "errors", "store")),
+  },
   { text: "API", collapsed: true, items: linkTo(...listFolder("api", "index")) },
   {
     text: "Internals",
