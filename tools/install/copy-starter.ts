@@ -13,8 +13,8 @@ export const templates = {
     descriptions: { dev: "runs three nodes", test: "simulates them under faults" },
   },
   nextjs: {
-    files: ["app", "lib", "instrumentation.ts", "next.config.ts"],
-    installScripts: [],
+    files: ["app", "lib", "scripts", "instrumentation.ts", "next.config.ts"],
+    installScripts: ["esbuild"],
     descriptions: { dev: "serves the application", test: "tests its store" },
   },
 };

@@ -8,7 +8,6 @@ export default function Layout({ children }: { children: ReactNode }) {
   return (
     <html lang="en">
       <body>
-        <h1>Notebook</h1>
         <Providers>{children}</Providers>
       </body>
     </html>

@@ -5,9 +5,12 @@ import { Notes } from "./notes";
 import { SignIn } from "./sign-in";
 
 export default async function Page() {
-  const notes = await store.queries.notes(await getSession()).catch((error: unknown) => {
-    if (isStoreRejection(error) && error.code === "SIGNED_OUT") return null;
+  const session = await getSession();
+  try {
+    const user = await store.queries.user(session);
+    return <Notes user={user} initial={await store.queries.notes(session)} />;
+  } catch (error) {
+    if (isStoreRejection(error) && error.code === "SIGNED_OUT") return <SignIn />;
     throw error;
-  });
-  return notes === null ? <SignIn /> : <Notes initial={notes} />;
+  }
 }

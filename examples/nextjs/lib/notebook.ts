@@ -54,10 +54,22 @@ export const notebook = defineStore({
     markMailed({ db }, key: NoteKey) {
       db.notes.update(key, { isMailed: true });
     },
+
+    /** Creates an account with notes, and mails none. Returns false if the name is taken. */
+    seedUser({ db, now }, input: { user: string; password: Password; texts: string[] }) {
+      const { user, password, texts } = input;
+      if (db.users.get(user) !== undefined) return false;
+      db.users.set(user, password);
+      // Negative IDs cannot collide with those of addNote.
+      for (const [index, text] of texts.entries())
+        db.notes.set([user, -1 - index], { text, createdAt: new Date(now), isMailed: true });
+      return true;
+    },
   },
 
   // Any query can be live.
   queries: {
+    user: ({ db }, session: string) => authenticate(db, session),
     notes({ db }, session: string) {
       const rows = db.notes.range({
         prefix: [authenticate(db, session)],

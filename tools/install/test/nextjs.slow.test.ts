@@ -32,7 +32,7 @@ const nginx = findProgram("nginx");
 const skipReason = await findSkipReason();
 if (skipReason !== null) console.warn(`Skipped the browser test of Next.js: ${skipReason}`);
 
-const [proxyPort, serverPort, devPort] = await reservePorts(3);
+const [proxyPort, serverPort, devPort, dashboardPort] = await reservePorts(4);
 const url = `http://127.0.0.1:${proxyPort}`;
 const root = mkdtempSync(join(tmpdir(), "octopii-nextjs-"));
 const project = join(root, "project");
@@ -51,10 +51,11 @@ async function findSkipReason(): Promise<string | null> {
   return code === 0 ? null : "The npm registry is unreachable, so Next.js cannot be installed.";
 }
 
-async function runToEnd(command: string, args: string[], cwd: string, added = {}): Promise<void> {
+async function runToEnd(command: string, args: string[], cwd: string, added = {}) {
   const options = { cwd, env: { ...env, ...added }, timeoutMs: 600_000 };
   const result = await run(command, args, { ...options, output: "capture" });
   expect(describeFailure(result), result.output).toBeNull();
+  return result.output;
 }
 
 /** Starts a process group, and waits for `address`. Vitest prints the output if a test fails. */
@@ -162,8 +163,8 @@ async function stopDuringWrites(page: Page, signal: NodeJS.Signals): Promise<num
   return count;
 }
 
-async function signIn(page: Page, password: string): Promise<void> {
-  await page.getByLabel("Name").fill("ada");
+async function signIn(page: Page, password: string, user = "ada"): Promise<void> {
+  await page.getByLabel("Name").fill(user);
   await page.getByLabel("Password").fill(password);
   await page.getByRole("button", { name: "Sign in" }).click();
 }
@@ -200,11 +201,11 @@ describe("the Next.js template", { timeout: 2 * timeout }, () => {
     const profile = await openProfile(test);
     const page = await openTab(profile, "/");
     await signIn(page, "correct horse");
-    await page.getByLabel("New note").waitFor();
+    await page.getByText("No notes yet").waitFor();
     const other = await openTab(profile, "/");
     await page.getByLabel("New note").fill("Buy tea");
     await page.getByRole("button", { name: "Add" }).click();
-    for (const tab of [page, other]) await tab.getByText(/GMT, mailed$/).waitFor();
+    for (const tab of [page, other]) await tab.getByText("Mailed").waitFor();
     await page.screenshot({ path: join(repositoryRoot, ".cache/screenshots/nextjs.png") });
 
     // The browser keeps its cookie and its stream, so only the query can end the subscription.
@@ -212,15 +213,39 @@ describe("the Next.js template", { timeout: 2 * timeout }, () => {
     const headers = { cookie, "content-type": "application/json" };
     expect((await fetch(`${url}/api/trpc/signOut`, { method: "POST", headers })).status).toBe(200);
     for (const tab of [page, other]) await tab.getByText("You are signed out").waitFor();
-    expect(await other.content()).not.toContain("<li>");
+    expect(await other.getByRole("listitem").count()).toBe(0);
 
     await page.getByRole("link", { name: "Sign in again" }).click();
     await signIn(page, "wrong horse");
     await page.getByText("This name has another password.").waitFor();
+    expect(await page.getByLabel("Name").inputValue()).toBe("ada");
     await signIn(page, "correct horse");
     await page.getByText("Buy tea").waitFor();
     await page.getByRole("button", { name: "Sign out" }).click();
     await page.getByText("You are signed out").waitFor();
+  });
+
+  it("seeds production once, only through its server, and shows it in the CLI", async (test) => {
+    await startServer();
+    const production = { OCTOPII_DIRECTORY: data };
+    const npm = (...args: string[]) => runToEnd("npm", args, project, production);
+    const [, password = ""] = /password (\S+)/.exec(await npm("run", "seed")) ?? [];
+    expect(await npm("run", "seed")).toContain("Nothing was changed");
+    const page = await openTab(await openProfile(test), "/");
+    await signIn(page, password, "demo");
+    await page.getByText("Open a second window").waitFor();
+    expect(await page.getByRole("listitem").count()).toBe(3);
+
+    expect(await npm("exec", "--no", "octopii", "data")).toMatch(/^notes +\d/m);
+    await npm("run", "check:deploy");
+    const args = ["run", "dashboard", "--", `--http=${dashboardPort}`];
+    await stop(
+      await start(`http://127.0.0.1:${dashboardPort}`, "npm", args, production),
+      "SIGTERM",
+    );
+
+    await stop(server, "SIGTERM");
+    await expect(npm("run", "seed")).rejects.toThrow("No server responds");
   });
 
   it("delivers values with their types, and renders a page for each request", async (test) => {
@@ -279,6 +304,7 @@ describe("the Next.js template", { timeout: 2 * timeout }, () => {
   it.concurrent("applies an edit under next dev, and keeps the data", async (test) => {
     const address = `http://127.0.0.1:${devPort}`;
     const args = ["run", "dev", "--", "--hostname=127.0.0.1", `--port=${devPort}`];
+    expect(await runToEnd("npm", ["run", "seed"], project)).toContain("Added 3 notes");
     const dev = await start(`${address}/probe`, "npm", args);
     test.onTestFinished(() => stop(dev, "SIGKILL"));
     const page = await openTab(await openProfile(test, address), "/probe");
