@@ -1,12 +1,14 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { createStoreNode, defineStore, StoreError } from "@octopii/store";
 import { Server, type Socket as ServerSocket } from "socket.io";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createRealCluster } from "../../../../tools/suite/real-cluster.js";
 import { events } from "../src/events.js";
 import { type AdapterBackend, adapters } from "../src/index.js";
+import { Namespace } from "../src/namespace.js";
 import { createAdapter } from "../src/socket-io/index.js";
 import type { AdapterOptions } from "../src/types.js";
 import { connectClient, type TestClient } from "./connect-client.js";
@@ -21,16 +23,18 @@ async function start(options?: AdapterOptions) {
     createStoreNode(store, { ...own, tickMs: 20 }),
   );
   const errors: unknown[] = [];
-  const serve = async (backend: AdapterBackend = node) => {
+  const serve = async (backend: AdapterBackend = node, canRecover = true) => {
     const http = createServer().listen(0, "127.0.0.1");
     const io = new Server(http, {
       adapter: createAdapter(backend, { onError: (error) => errors.push(error) }),
-      connectionStateRecovery: { skipMiddlewares: false },
+      ...(canRecover && { connectionStateRecovery: { skipMiddlewares: false } }),
     });
     onTestFinished(() => io.close());
     await once(http, "listening");
     const { port } = http.address() as AddressInfo;
     const client = await connectClient(port);
+    // Let the first probe finish, so that a test starts with an idle topic.
+    await io.sockets.adapter.serverCount();
     const socket = io.sockets.sockets.get(client.socket.id as string) as ServerSocket;
     return { io, port, client, socket };
   };
@@ -50,6 +54,53 @@ async function cut({ client, socket }: { client: TestClient; socket: ServerSocke
   client.socket.io.engine.close();
   await closed;
 }
+
+/** Emits until the topic has trimmed its current messages and the next ten. */
+async function overflowTopic(node: AdapterBackend, via: { io: Server; client: TestClient }) {
+  const { end } = await events.getOffsets(node);
+  while ((await events.getOffsets(node)).first < end + 10) await settle(via.io, via.client);
+}
+
+/** Wraps a node, so that a test can delay or fail its appends to the topic. */
+function gateAppends(node: AdapterBackend) {
+  let opened: Promise<void> | undefined;
+  const commands = new Proxy(node.commands, {
+    get: (all, name) => async (input: unknown) => {
+      if (String(name).startsWith("topic.")) await opened;
+      return Reflect.get(all, name)(input);
+    },
+  });
+  const gate = {
+    backend: { ...node, commands },
+    open: (_error?: Error): void => undefined,
+    close() {
+      opened = new Promise((resolve, reject) => {
+        gate.open = (error) => (error ? reject(error) : resolve());
+      });
+      opened.catch(() => undefined);
+    },
+  };
+  return gate;
+}
+
+/** Changes a socket's rooms between events. It must receive exactly 0, 1 and 2. */
+function emitAndMove(io: Server, join: () => unknown, leave: () => unknown): void {
+  io.to("tea").emit("value", "before joining");
+  io.except("tea").emit("value", 0);
+  join();
+  io.to("tea").emit("value", 1);
+  io.except("tea").emit("value", "excluded");
+  leave();
+  io.to("tea").emit("value", "after leaving");
+  io.emit("value", 2);
+}
+
+const emitAndMoveSocket = ({ io, socket }: { io: Server; socket: ServerSocket }) =>
+  emitAndMove(
+    io,
+    () => socket.join("tea"),
+    () => socket.leave("tea"),
+  );
 
 it("broadcasts to rooms and namespaces on every server", async () => {
   const { a, b, errors } = await start();
@@ -144,7 +195,7 @@ it("starts a new session if the missed events were trimmed", async () => {
   const { a, b, node, errors } = await start({ maxEventBytes: 1_000 });
   await settle(a.io, a.client);
   await cut(a);
-  while ((await events.getOffsets(node)).first < 2) await settle(b.io, b.client);
+  await overflowTopic(node, b);
   await a.client.reconnect(a.port);
   expect(a.client.socket.recovered).toBe(false);
   expect(errors).toEqual([]);
@@ -158,9 +209,7 @@ it("disconnects the clients of a server that has missed events, and continues", 
       Promise.resolve(paused).then(() => Reflect.get(all, name)(input)),
   });
   const slow = await serve({ commands: node.commands, queries, live: node.live });
-  paused = (async () => {
-    while ((await events.getOffsets(node)).first < 2) await settle(a.io, a.client);
-  })();
+  paused = overflowTopic(node, a);
   await until(() => expect(slow.client.socket.connected).toBe(false));
   expect(errors).toMatchObject([{ code: "OCTOPII_STORE_REVISION_UNAVAILABLE" }]);
   await slow.client.reconnect(slow.port);
@@ -234,7 +283,7 @@ it("replays no event that excluded a room that the client has since left", async
   Reflect.set(a.client.socket, "_lastOffset", early);
   await a.client.reconnect(a.port);
   await settle(a.io, a.client);
-  expect([a.client.socket.recovered, a.client.values]).toEqual([false, ["missed"]]);
+  expect(a.client.values).toEqual(["missed", "missed"]);
 });
 
 it.each<[string, boolean, (io: Server) => void]>([
@@ -253,3 +302,150 @@ it.each<[string, boolean, (io: Server) => void]>([
   await a.client.reconnect(b.port);
   expect(a.client.socket.recovered).toBe(recovered);
 });
+
+it("sends an event to the sockets that were in the room when it was emitted", async () => {
+  const { a, b } = await start();
+  await a.socket.leave(a.socket.id);
+  emitAndMoveSocket(a);
+  await settle(a.io, a.client, b.client);
+  expect(a.client.values.splice(0)).toEqual(count(3));
+  b.client.values.length = 0;
+  emitAndMove(
+    a.io,
+    () => a.io.socketsJoin("tea"),
+    () => a.io.socketsLeave("tea"),
+  );
+  await a.socket.join("tea");
+  await settle(a.io, a.client, b.client);
+  expect([a.client.values, b.client.values]).toEqual([count(3), count(3)]);
+  expect([...a.socket.rooms]).toEqual(["tea"]);
+});
+
+it("collects the acknowledgement of a socket that left the room after the emit", async () => {
+  const { a } = await start();
+  a.client.socket.on("ask", (reply) => reply("yes"));
+  await a.socket.join("tea");
+  const replies = a.io.to("tea").timeout(60_000).emitWithAck("ask");
+  await a.socket.leave("tea");
+  expect(await replies).toEqual(["yes"]);
+});
+
+it.each<[string, boolean, (server: { io: Server; socket: ServerSocket }) => unknown]>([
+  ["disconnect()", true, ({ socket }) => socket.disconnect()],
+  ["disconnect(true)", true, ({ socket }) => socket.disconnect(true)],
+  ["disconnectSockets()", true, ({ io }) => io.disconnectSockets()],
+  ["disconnect() without recovery", false, ({ socket }) => socket.disconnect()],
+  ["io.close() without recovery", false, ({ io }) => io.close()],
+])("sends earlier events once before %s", async (_, canRecover, disconnect) => {
+  const { node, serve, b } = await start();
+  const c = await serve(node, canRecover);
+  c.socket.emit("value", 0);
+  c.io.emit("value", 1);
+  c.io.timeout(1).emit("value", 2, () => undefined);
+  c.socket.broadcast.emit("value", 3);
+  await disconnect(c);
+  await until(() => expect(c.client.socket.connected).toBe(false));
+  expect(c.client.values).toEqual(count(3));
+  await until(() => expect(b.client.values).toEqual([1, 2, 3]));
+});
+
+it("keeps the recipients of events that fail in an outage", async () => {
+  const { node, serve } = await start();
+  const gate = gateAppends(node);
+  const c = await serve(gate.backend);
+  gate.close();
+  emitAndMoveSocket(c);
+  const settled = settle(c.io, c.client);
+  gate.open(new Error("No quorum"));
+  await settled;
+  expect(c.client.values).toEqual(count(3));
+});
+
+it.each(["before", "after"])("recovers events that commit %s the reconnect", async (when) => {
+  const { node, serve, b } = await start();
+  const gate = gateAppends(node);
+  const c = await serve(gate.backend);
+  await settle(c.io, c.client);
+  gate.close();
+  emitAndMoveSocket(c);
+  await cut(c);
+  c.io.emit("value", 3);
+  if (when === "before") {
+    gate.open();
+    await until(() => expect(b.client.values).toContain(3));
+  }
+  await c.client.reconnect(when === "before" ? b.port : c.port);
+  gate.open();
+  await settle(c.io, c.client);
+  expect([c.client.socket.recovered, c.client.values]).toEqual([true, count(4)]);
+});
+
+it("starts a new session after 100 changes of rooms since a missed event", async () => {
+  const { a, b } = await start();
+  await settle(a.io, a.client, b.client);
+  a.io.to("0").emit("value", "before joining");
+  await a.socket.join(count(101).map(String));
+  await cut(a);
+  await settle(a.io, b.client);
+  await a.client.reconnect(b.port);
+  expect([a.client.socket.recovered, a.client.values]).toEqual([false, []]);
+});
+
+it.each(["pending", "committed"])("ends a recovery at a %s revocation", async (state) => {
+  const { a, b } = await start();
+  await a.socket.join("tea");
+  await settle(a.io, a.client, b.client);
+  await cut(a);
+  b.io.use((_socket, next) => {
+    b.io.socketsLeave("tea");
+    b.io.to("tea").emit("value", "secret");
+    if (state === "pending") next();
+    else void settle(b.io, b.client).then(() => next());
+  });
+  await a.client.reconnect(b.port);
+  await until(() => expect(a.client.socket.connected).toBe(false));
+  await a.client.reconnect(a.port);
+  expect([a.client.socket.recovered, a.client.values]).toEqual([false, []]);
+});
+
+it("writes nothing for idle namespaces, and counts only the servers that have one", async () => {
+  const { node, serve, b } = await start();
+  const getCommand = vi.fn(Reflect.get);
+  const commands = new Proxy(node.commands, { get: (all, name) => getCommand(all, name) });
+  const a = await serve({ ...node, commands });
+  getCommand.mockClear();
+  for (const n of count(300)) a.io.of(`/team-${n}`);
+  b.io.of("/team-0");
+  await sleep(6_000);
+  expect(getCommand).not.toHaveBeenCalled();
+  expect(await a.io.of("/team-0").adapter.serverCount()).toBe(2);
+  expect(await a.io.of("/team-1").adapter.serverCount()).toBe(1);
+}, 60_000);
+
+it("counts a server that started during an outage", async () => {
+  const { node, a } = await start();
+  let isDown = true;
+  const commands = new Proxy(node.commands, {
+    get: (all, name) => (input: unknown) =>
+      isDown ? Promise.reject(new Error("No quorum")) : Reflect.get(all, name)(input),
+  });
+  const onError = vi.fn();
+  const io = new Server({ adapter: createAdapter({ ...node, commands }, { onError }) });
+  onTestFinished(() => io.sockets.adapter.close());
+  await until(() => expect(onError.mock.calls.length).toBeGreaterThan(1));
+  isDown = false;
+  const rows = new Namespace(node, "socket.io-servers");
+  await until(async () => expect(await rows.count()).toBe(3));
+  expect(await a.io.sockets.adapter.serverCount()).toBe(3);
+});
+
+it("omits a server that does not respond, and counts it again when it does", async () => {
+  const { node, serve, a } = await start();
+  const gate = gateAppends(node);
+  const c = await serve(gate.backend);
+  gate.close();
+  expect(await a.io.fetchSockets()).toHaveLength(2);
+  gate.open();
+  await settle(a.io, c.client);
+  await until(async () => expect(await a.io.fetchSockets()).toHaveLength(3));
+}, 60_000);

@@ -5,9 +5,10 @@ import { isStoreError, isStoreRejection, StoreError } from "@octopii/store";
 import { type Batch, type Envelope, events } from "../events.js";
 import type { AdapterBackend } from "../types.js";
 
-/** The adapter of one namespace. */
+/** Receives the messages of the namespace `name`. */
 export interface Subscriber {
-  receive(envelope: Envelope, position: string): void;
+  readonly name: string;
+  receive(envelope: Envelope, position: Position): void;
   /** Called when messages were trimmed or lost before this server read them. */
   onGap(): void;
 }
@@ -15,7 +16,7 @@ export interface Subscriber {
 interface Outgoing {
   readonly envelope: Envelope;
   readonly bytes: number;
-  readonly resolve: (position: string) => void;
+  readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -69,11 +70,8 @@ export class EventLog {
     return this.#starting;
   }
 
-  /**
-   * Resolves with the message's position when this server reads it back. A caller that awaits the
-   * promise directly continues before the next message is delivered.
-   */
-  publish(envelope: Envelope): Promise<string> {
+  /** Resolves when this server has read the message back. */
+  publish(envelope: Envelope): Promise<void> {
     const [namespace, , json, , attachments = []] = envelope;
     let bytes = envelopeOverheadBytes + Buffer.byteLength(namespace) + Buffer.byteLength(json);
     for (const { length } of attachments) bytes += length + 8;
@@ -102,14 +100,14 @@ export class EventLog {
    * Yields the messages after a position that were delivered before the iteration began.
    * @throws {StoreRejection} if the topic no longer has that position.
    */
-  async *replay(after: Position): AsyncGenerator<[Envelope, string], void> {
+  async *replay(after: Position): AsyncGenerator<[Envelope, Position], void> {
     const end = this.#next;
     for (let [from] = after; isBefore([from, 0], end); ) {
       const { messages, next } = await events.read(this.#backend, { from, limit: 1_000 });
       for (const { offset, value } of messages)
         for (const [index, envelope] of value[1].entries())
           if (isBefore(after, [offset, index]) && isBefore([offset, index], end))
-            yield [envelope, `${offset}-${index}`];
+            yield [envelope, [offset, index]];
       from = messages.length === 0 ? Infinity : next;
     }
   }
@@ -214,11 +212,10 @@ export class EventLog {
   async #deliver(offset: number, [id, envelopes]: Batch): Promise<void> {
     const own = this.#takeSent(id);
     for (const [index, envelope] of envelopes.entries()) {
-      const position = `${offset}-${index}`;
       this.#next = [offset, index + 1];
       for (const subscriber of this.subscribers) {
         try {
-          subscriber.receive(envelope, position);
+          if (subscriber.name === envelope[0]) subscriber.receive(envelope, [offset, index]);
         } catch (error) {
           this.#onError(error);
         }
@@ -226,9 +223,7 @@ export class EventLog {
       const outgoing = own[index];
       if (outgoing === undefined) continue;
       this.#pendingBytes -= outgoing.bytes;
-      outgoing.resolve(position);
-      // Let the publisher send the message to its own clients first.
-      await Promise.resolve();
+      outgoing.resolve();
     }
   }
 }

@@ -10,7 +10,8 @@ import type { Adapter } from "socket.io-adapter";
 import { validateBackend } from "../namespace.js";
 import type { AdapterBackend } from "../types.js";
 import { EventLog } from "./event-log.js";
-import { StoreAdapter } from "./store-adapter.js";
+import { Roster } from "./roster.js";
+import { type AdapterOwner, StoreAdapter } from "./store-adapter.js";
 
 /** Options of {@link createAdapter}. */
 export interface SocketIoOptions {
@@ -36,15 +37,21 @@ export function createAdapter(
   validateBackend("createAdapter()", backend);
   checkOptions("createAdapter()", options, { onError: aFunction });
   const { onError = warn } = options;
-  let log: EventLog | undefined;
-  const onClosed = (): void => {
-    if (log?.subscribers.size !== 0) return;
-    log.close();
-    log = undefined;
+  let owner: AdapterOwner | undefined;
+  const createOwner = (): AdapterOwner => {
+    const log = new EventLog(backend, onError);
+    const roster = new Roster(backend, log, onError);
+    const onClosed = async (): Promise<void> => {
+      // The roster is the last subscriber.
+      if (log.subscribers.size > 1) return;
+      owner = undefined;
+      await roster.close();
+    };
+    return { backend, log, roster, onError, onClosed };
   };
   // Socket.IO calls this with `new`, which an arrow function does not allow.
   return function createNamespaceAdapter(namespace) {
-    log ??= new EventLog(backend, onError);
-    return new StoreAdapter(namespace, { backend, log, onError, onClosed });
+    owner ??= createOwner();
+    return new StoreAdapter(namespace, owner);
   };
 }

@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { runDetached } from "@octopii/common";
 import { isStoreError, isStoreRejection } from "@octopii/store";
-import type { Namespace as SocketNamespace } from "socket.io";
+import type { Socket, Namespace as SocketNamespace } from "socket.io";
 import {
+  Adapter,
   type BroadcastOptions,
   ClusterAdapter,
   type ClusterMessage,
@@ -22,37 +22,32 @@ import {
   type Subscriber,
 } from "./event-log.js";
 import { decodeJson, encodeJson } from "./json.js";
+import {
+  eventPacket,
+  getReplayable,
+  type Message,
+  maxRoomChanges,
+  Recovery,
+  type RoomChange,
+  type StoredSession,
+} from "./recovery.js";
+import type { Roster } from "./roster.js";
 
 /** What the adapters of all namespaces share. */
 export interface AdapterOwner {
   readonly backend: AdapterBackend;
   readonly log: EventLog;
+  readonly roster: Roster;
   readonly onError: (error: unknown) => void;
-  readonly onClosed: () => void;
+  readonly onClosed: () => Promise<void>;
 }
 
-/**
- * The position at which a socket joined each of its rooms. The client chooses where a replay
- * begins, and must not obtain events from before it was a member.
- */
-type Joins = Map<string, Position>;
+type Broadcast = Extract<Message, { type: MessageType.BROADCAST }>["data"];
 
-type ClosedSession = Omit<Session, "missedPackets">;
-
-interface StoredSession extends ClosedSession {
-  readonly joins: [string, Position][];
-  /** The position at which the socket last left a room. */
-  readonly leftAt: Position | undefined;
-  /** The position of the first message that could not reach the socket. */
-  readonly closedAt: Position;
-}
-
-/** A session that is being restored, and the events that have arrived for it meanwhile. */
-interface Recovery {
-  readonly session: StoredSession;
-  readonly joins: Joins;
-  readonly packets: unknown[][];
-  isRefused: boolean;
+/** An own message that has not been read back. Only a broadcast has recipients. */
+interface Pending {
+  readonly message: Message;
+  readonly recipients: Socket[];
 }
 
 interface AckListeners {
@@ -60,74 +55,69 @@ interface AckListeners {
   readonly onAck: (response: unknown) => void;
 }
 
-/** A server that has crashed is counted for this long. */
-const serverTtlMs = 10_000;
-const renewalIntervalMs = 3_000;
 /** A client may reconnect before its previous server has stored the session. */
 const sessionRetryDelaysMs = [100, 400];
-/** `PacketType.EVENT` of socket.io-parser. */
-const eventPacket = 2;
 
 /**
- * The adapter of one namespace. Every server, including the sender, acts on a message when it reads
- * it from the topic. All clients thus see one order, in which a position identifies what they
- * missed.
+ * The adapter of one namespace. The sender selects its own recipients at the emit, but every server
+ * sends an event only when it reads it from the topic. All clients thus see one order, in which a
+ * position identifies what they missed.
  */
 export class StoreAdapter extends ClusterAdapter implements Subscriber {
+  readonly name: string;
   readonly #owner: AdapterOwner;
   readonly #namespace: SocketNamespace;
-  readonly #servers: Namespace;
   readonly #sessions: Namespace;
   readonly #recoveries = new Map<string, Recovery>();
-  readonly #joins = new Map<string, Joins>();
-  readonly #leftAt = new Map<string, Position>();
+  readonly #changes = new Map<string, RoomChange[]>();
+  readonly #pending = new Map<number, Pending>();
+  readonly #closing = new WeakSet<Socket>();
   readonly #acks = new Map<string, AckListeners>();
   readonly #writes = new Set<Promise<void>>();
-  readonly #registered: Promise<void>;
-  readonly #renewal: NodeJS.Timeout;
+  readonly #canRecover = Boolean(this.nsp.server.opts.connectionStateRecovery);
+  #sequence = 0;
 
   constructor(namespace: SocketNamespace, owner: AdapterOwner) {
     super(namespace);
     this.#owner = owner;
     this.#namespace = namespace;
-    this.#servers = new Namespace(owner.backend, `socket.io-servers${namespace.name}`);
+    this.name = namespace.name;
     this.#sessions = new Namespace(owner.backend, `socket.io-sessions${namespace.name}`);
     owner.log.subscribers.add(this);
-    const register = () =>
-      this.#track(owner.log.start().then(() => this.#servers.set(this.uid, null, serverTtlMs)));
-    this.#registered = register();
-    this.#renewal = runDetached(() =>
-      setInterval(() => void register(), renewalIntervalMs).unref(),
-    );
     // Hold the first clients until this server receives messages and the others count it.
-    namespace.use((_socket, next) => void this.#registered.then(() => next()));
-    namespace.prependListener("connect", ({ id }) => this.#finishRecovery(id));
+    namespace.use((_socket, next) => void owner.roster.registered.then(() => next()));
+    namespace.prependListener("connect", (socket: Socket) => {
+      // A client ignores events after the DISCONNECT packet, and no hook runs before that is sent.
+      const disconnect = socket.disconnect.bind(socket);
+      socket.disconnect = (close) => {
+        this.#sendPending(socket);
+        return disconnect(close);
+      };
+      if (!this.#canRecover) socket.on("disconnecting", () => this.#sendPending(socket));
+      this.#finishRecovery(socket);
+    });
   }
 
   override async close(): Promise<void> {
     const { log, onClosed } = this.#owner;
-    clearInterval(this.#renewal);
     await Promise.all([...this.#writes, log.flush()]);
-    await this.#track(this.#servers.delete(this.uid));
-    if (log.subscribers.delete(this)) onClosed();
+    if (log.subscribers.delete(this)) await onClosed();
   }
 
-  /**
-   * Never rejects, because Socket.IO does not handle that. With `Infinity`, a request times out.
-   */
-  override async serverCount(): Promise<number> {
-    await this.#registered;
-    try {
-      return Math.max(1, await this.#servers.count());
-    } catch (error) {
-      this.#owner.onError(error);
-      return Infinity;
-    }
+  override serverCount(): Promise<number> {
+    return this.#owner.roster.count(this.name);
+  }
+
+  /** The base class would probe the other servers for a local request too. */
+  override fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
+    if (options.flags?.local) return Adapter.prototype.fetchSockets.call(this, options);
+    return super.fetchSockets(options);
   }
 
   /** Copies the packet, because the caller may change its objects before they are sent. */
   override broadcast(packet: object, options: BroadcastOptions): Promise<void> {
-    return super.broadcast(options.flags?.local ? packet : copy(packet), options);
+    if (options.flags?.local) return super.broadcast(packet, options);
+    return this.#submit(MessageType.BROADCAST, options, { packet: copy(packet) });
   }
 
   /** The base class would send the packet to this server's clients ahead of earlier broadcasts. */
@@ -137,19 +127,29 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     onCount: AckListeners["onCount"],
     onAck: AckListeners["onAck"],
   ): void {
-    const { rooms, except = [], flags = {} } = options;
-    const local = { ...options, flags: { ...flags, local: true } };
-    const sendHere = () => super.broadcastWithAck(packet, local, onCount, onAck);
-    if (flags.local) return sendHere();
+    if (options.flags?.local) return super.broadcastWithAck(packet, options, onCount, onAck);
     // Keep the packet's identity, because Socket.IO reads its ID after a timeout.
     Object.assign(packet, copy(packet));
     const requestId = randomUUID();
     this.#acks.set(requestId, { onCount, onAck });
-    setTimeout(() => this.#acks.delete(requestId), flags.timeout).unref();
-    const data = { packet, requestId, opts: { rooms: [...rooms], except: [...except], flags } };
-    this.publishAndReturnOffset({ type: MessageType.BROADCAST, data })
-      .then(sendHere, sendHere)
-      .catch(this.#owner.onError);
+    setTimeout(() => this.#acks.delete(requestId), options.flags?.timeout).unref();
+    void this.#submit(MessageType.BROADCAST, options, { packet, requestId });
+  }
+
+  // These three act on this server's sockets at once, so that the next emit sees the change.
+  override addSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
+    void this.#submit(MessageType.SOCKETS_JOIN, options, { rooms });
+    return super.addSockets(toLocal(options), rooms);
+  }
+
+  override delSockets(options: BroadcastOptions, rooms: string[]): Promise<void> {
+    void this.#submit(MessageType.SOCKETS_LEAVE, options, { rooms });
+    return super.delSockets(toLocal(options), rooms);
+  }
+
+  override disconnectSockets(options: BroadcastOptions, close: boolean): Promise<void> {
+    void this.#submit(MessageType.DISCONNECT_SOCKETS, options, { close });
+    return super.disconnectSockets(toLocal(options), close);
   }
 
   protected override onResponse(response: ClusterResponse): void {
@@ -159,8 +159,10 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     else listeners?.onCount(response.data.clientCount);
   }
 
-  protected override doPublish(message: ClusterMessage): Promise<string> {
-    return this.#owner.log.publish([message.nsp, null, ...encodeJson(message)]);
+  /** The base class needs the offset only in `broadcast()`, which this class replaces. */
+  protected override async doPublish(message: ClusterMessage): Promise<string> {
+    await this.#owner.log.publish([message.nsp, null, ...encodeJson(message)]);
+    return "";
   }
 
   protected override async doPublishResponse(to: string, response: ClusterResponse): Promise<void> {
@@ -174,30 +176,32 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     await this.#owner.log.publish(envelope);
   }
 
-  receive(envelope: Envelope, position: string): void {
+  receive(envelope: Envelope, position: Position): void {
     const message = this.#open(envelope);
     if (message === undefined) return;
-    for (const recovery of this.#recoveries.values()) {
-      recovery.packets.push(...selectMissed(message, position, recovery.joins));
-      recovery.isRefused ||= isRevocation(message, recovery.joins);
-    }
-    this.onMessage(message, position);
+    for (const recovery of this.#recoveries.values())
+      recovery.packets.push(...recovery.select(message, position));
+    if (message.uid === this.uid) this.#settle(message.sequence, position);
+    else this.onMessage(message, position.join("-"));
   }
 
   onGap(): void {
     for (const socket of this.#namespace.sockets.values()) socket.conn.close();
   }
 
-  override persistSession(closed: ClosedSession): void {
+  override persistSession(closed: Omit<Session, "missedPackets">): void {
+    if (this.#recoveries.get(closed.sid)?.isRefused) return;
     const session: StoredSession = {
       ...closed,
-      joins: [...(this.#joins.get(closed.sid) ?? [])],
-      leftAt: this.#leftAt.get(closed.sid),
+      changes: this.#changes.get(closed.sid) ?? [],
       closedAt: this.#owner.log.position,
     };
     const ttlMs = this.nsp.server.opts.connectionStateRecovery.maxDisconnectionDuration;
     const store = async () => this.#sessions.set(session.pid, encodeJson(session), ttlMs);
-    void this.#track(store());
+    const write: Promise<void> = store()
+      .catch((error) => isStoreError(error, "OCTOPII_CLOSED") || this.#owner.onError(error))
+      .then(() => void this.#writes.delete(write));
+    this.#writes.add(write);
   }
 
   /** Both arguments come from the client. Null makes Socket.IO start a new session. */
@@ -212,26 +216,76 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   }
 
   override addAll(id: string, rooms: Set<string>): void {
-    const recovery = this.#recoveries.get(id);
-    const leftAt = this.#leftAt.get(id) ?? recovery?.session.leftAt;
-    if (leftAt) this.#leftAt.set(id, leftAt);
-    const joins: Joins = this.#joins.get(id) ?? new Map(recovery?.joins);
-    this.#joins.set(id, joins);
-    for (const room of rooms) if (!joins.has(room)) joins.set(room, this.#owner.log.position);
+    const restored = this.#recoveries.get(id)?.session.rooms;
+    for (const room of rooms) if (!restored?.includes(room)) this.#recordChange(id, room, true);
     void super.addAll(id, rooms);
   }
 
   override del(id: string, room: string): void {
-    if (this.#joins.get(id)?.delete(room)) this.#leftAt.set(id, this.#owner.log.position);
+    this.#recordChange(id, room, false);
     void super.del(id, room);
   }
 
   /** Socket.IO also calls this if a middleware refuses a restored session. */
   override delAll(id: string): void {
     this.#recoveries.delete(id);
-    this.#joins.delete(id);
-    this.#leftAt.delete(id);
+    this.#changes.delete(id);
     super.delAll(id);
+  }
+
+  #recordChange(id: string, room: string, isJoin: boolean): void {
+    if (!this.#canRecover || isJoin === Boolean(this.sids.get(id)?.has(room))) return;
+    const { position } = this.#owner.log;
+    const change = { room, isJoin, position, uid: this.uid, sequence: this.#sequence };
+    this.#changes.set(id, [...(this.#changes.get(id) ?? []), change].slice(-maxRoomChanges));
+  }
+
+  async #submit(type: MessageType, options: BroadcastOptions, fields: object): Promise<void> {
+    const { rooms, except = [], flags } = options;
+    if (flags?.local) return;
+    const data = { ...fields, opts: { rooms: [...rooms], except: [...except], flags } };
+    const message = { type, data, sequence: this.#sequence++ } as Message;
+    const recipients: Socket[] = [];
+    if (type === MessageType.BROADCAST)
+      // biome-ignore lint/complexity/useLiteralKeys: the only synchronous selection is private.
+      this["apply"](options, (socket: Socket) => recipients.push(socket));
+    this.#pending.set(message.sequence, { message, recipients });
+    await this.publishAndReturnOffset(message)
+      .catch(() => this.#settle(message.sequence))
+      .catch(this.#owner.onError);
+  }
+
+  /** Sends an own broadcast to its recipients. It has no position if the append failed. */
+  #settle(sequence: number, position?: Position): void {
+    const { message, recipients = [] } = this.#pending.get(sequence) ?? {};
+    this.#pending.delete(sequence);
+    if (message?.type !== MessageType.BROADCAST) return;
+    if (position && this.#canRecover) getReplayable(message)?.push(position.join("-"));
+    this.#send(message.data, recipients);
+    this.#acks.get(message.data.requestId ?? "")?.onCount(recipients.length);
+  }
+
+  /** Sends a socket its events before their commit, because it is closing and cannot recover. */
+  #sendPending(socket: Socket): void {
+    if (this.#closing.has(socket)) return;
+    this.#closing.add(socket);
+    for (const { message, recipients } of this.#pending.values())
+      if (message.type === MessageType.BROADCAST && recipients.includes(socket))
+        this.#send(message.data, [socket]);
+  }
+
+  #send({ packet, opts, requestId }: Broadcast, sockets: Socket[]): void {
+    // The base class sends only to rooms. With `except`, it reads them under uWebSockets.js too.
+    const room = randomUUID();
+    this.rooms.set(room, new Set(sockets.filter((one) => one.connected).map(({ id }) => id)));
+    const options = { ...opts, rooms: new Set([room]), except: new Set([this.uid]) };
+    const onAck = (response: unknown) => this.#acks.get(requestId ?? "")?.onAck(response);
+    try {
+      if (requestId === undefined) Adapter.prototype.broadcast.call(this, packet, options);
+      else super.broadcastWithAck(packet, toLocal(options), () => undefined, onAck);
+    } finally {
+      this.rooms.delete(room);
+    }
   }
 
   async #restore(pid: string, position: string): Promise<Session | null> {
@@ -245,38 +299,26 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     if (!log.hasDelivered(after))
       await this.publishAndReturnOffset({ type: MessageType.HEARTBEAT });
     if (!log.hasDelivered(after)) return null;
-    const { sid } = session;
-    const recovery = { session, joins: new Map(session.joins), packets: [], isRefused: false };
+    const { sid, closedAt } = session;
+    const recovery = new Recovery(session);
     this.#recoveries.set(sid, recovery);
-    try {
-      const missedPackets = await this.#readMissed(recovery, after);
-      if (missedPackets && !recovery.isRefused) return { ...session, missedPackets };
-      this.#recoveries.delete(sid);
-      return null;
-    } catch (error) {
-      this.#recoveries.delete(sid);
-      throw error;
-    }
-  }
-
-  /** Returns the events after a position, or null if the session must not be restored. */
-  async #readMissed({ session, joins }: Recovery, after: Position): Promise<unknown[][] | null> {
-    const { closedAt, leftAt } = session;
+    this.#changes.set(sid, session.changes);
     // The client's position must not skip a revocation.
     const start: Position = isBefore(after, closedAt) ? after : [closedAt[0], closedAt[1] - 1];
-    const missed: unknown[][] = [];
-    for await (const [envelope, position] of this.#owner.log.replay(start)) {
-      const message = this.#open(envelope);
-      if (message === undefined) continue;
-      const at = parsePosition(position) as Position;
-      if (!isBefore(at, closedAt) && isRevocation(message, joins)) return null;
-      const packets = isBefore(after, at) ? selectMissed(message, position, joins) : [];
-      // The event may have excluded a room that the socket has left since.
-      if (packets.length > 0 && leftAt && isBefore(at, leftAt) && hasExclusion(message))
-        return null;
-      missed.push(...packets);
+    const missedPackets: unknown[][] = [];
+    try {
+      for await (const [envelope, at] of log.replay(start)) {
+        const message = this.#open(envelope);
+        const packets = message ? recovery.select(message, at) : [];
+        if (isBefore(after, at)) missedPackets.push(...packets);
+      }
+    } catch (error) {
+      this.delAll(sid);
+      throw error;
     }
-    return missed;
+    if (!recovery.isRefused) return { ...session, missedPackets };
+    this.delAll(sid);
+    return null;
   }
 
   /** Deletes the session, so that only one connection restores it. */
@@ -289,60 +331,30 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   }
 
   /** Sends the events that arrived while the topic was read and the middleware ran. */
-  #finishRecovery(id: string): void {
-    const options = { rooms: new Set([id]), flags: { local: true } };
-    for (const data of this.#recoveries.get(id)?.packets ?? [])
-      void this.broadcast({ type: eventPacket, data }, options);
+  #finishRecovery(socket: Socket): void {
+    const { id } = socket;
+    const recovery = this.#recoveries.get(id);
+    if (recovery === undefined) return;
+    for (const { message, recipients } of this.#pending.values())
+      if (recovery.select(message, [Infinity, 0]).length > 0 && !recovery.isRefused)
+        recipients.push(socket);
+    // The client reconnects with a new session. The application first adds its listeners.
+    if (recovery.isRefused) return queueMicrotask(() => socket.conn.close());
+    const options = toLocal({ rooms: new Set([id]) });
+    for (const data of recovery.packets) void this.broadcast({ type: eventPacket, data }, options);
     this.#recoveries.delete(id);
   }
 
   /** Returns the message, unless it is for another namespace or server. */
-  #open([namespace, recipient, ...encoded]: Envelope): ClusterMessage | undefined {
-    if (namespace !== this.#namespace.name || (recipient ?? this.uid) !== this.uid)
-      return undefined;
+  #open([namespace, recipient, ...encoded]: Envelope): Message | undefined {
+    if (namespace !== this.name || (recipient ?? this.uid) !== this.uid) return undefined;
     return decodeJson(...encoded);
-  }
-
-  /** Reports the failure of a background write, and makes `close()` wait for it. */
-  #track(write: Promise<unknown>): Promise<void> {
-    const settled: Promise<void> = write
-      .catch((error) => isStoreError(error, "OCTOPII_CLOSED") || this.#owner.onError(error))
-      .then(() => void this.#writes.delete(settled));
-    this.#writes.add(settled);
-    return settled;
   }
 }
 
 const copy = (packet: object): object => decodeJson(...encodeJson(packet));
 
-const hasExclusion = (message: ClusterMessage): boolean =>
-  message.type === MessageType.BROADCAST && message.data.opts.except.length > 0;
-
-/** Whether the message disconnects a socket with these rooms, or removes it from one. */
-function isRevocation(message: ClusterMessage, joins: Joins): boolean {
-  const isLeave = message.type === MessageType.SOCKETS_LEAVE;
-  if (!isLeave && message.type !== MessageType.DISCONNECT_SOCKETS) return false;
-  const isMember = (room: string): boolean => joins.has(room);
-  if (isLeave && !message.data.rooms.some(isMember)) return false;
-  const { rooms, except } = message.data.opts;
-  return (rooms.length === 0 || rooms.some(isMember)) && !except.some(isMember);
-}
-
-/** Returns the message's event, if Socket.IO replays its kind and the socket was a recipient. */
-function selectMissed(message: ClusterMessage, position: string, joins: Joins): unknown[][] {
-  if (message.type !== MessageType.BROADCAST) return [];
-  const { opts, requestId } = message.data;
-  const packet = message.data.packet as { type: number; id?: number; data: unknown[] };
-  const wantsAck = packet.id !== undefined || requestId !== undefined;
-  if (packet.type !== eventPacket || wantsAck || opts.flags?.volatile) return [];
-  const at = parsePosition(position) as Position;
-  const wasMember = (room: string): boolean => {
-    const joinedAt = joins.get(room);
-    return joinedAt !== undefined && !isBefore(at, joinedAt);
-  };
-  // A socket joins the room of its own ID when it connects.
-  const isIncluded = (opts.rooms.length === 0 ? [...joins.keys()] : opts.rooms).some(wasMember);
-  return isIncluded && !opts.except.some((room) => joins.has(room))
-    ? [[...packet.data, position]]
-    : [];
-}
+const toLocal = (options: BroadcastOptions): BroadcastOptions => ({
+  ...options,
+  flags: { ...options.flags, local: true },
+});
