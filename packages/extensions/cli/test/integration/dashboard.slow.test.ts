@@ -120,4 +120,39 @@ describe("the dashboard in Chromium", () => {
     server = await listen(port);
     await waitFor(page, "#health", "Degraded");
   });
+
+  it("labels the bar of each member with the share that it shows", async ({ skip }) => {
+    skip(executablePath === undefined, "chromium is not on PATH");
+    const disks = [
+      { freeBytes: 300, totalBytes: 1_000, dataBytes: 10, maxDataBytes: 100 },
+      { freeBytes: 300, totalBytes: 1_000, dataBytes: 90, maxDataBytes: 100 },
+      { freeBytes: null, totalBytes: null, dataBytes: 120, maxDataBytes: 100 },
+      { freeBytes: null, totalBytes: null, dataBytes: null, maxDataBytes: null },
+    ];
+    const members = disks.map((disk, index) => {
+      const id = index + 1;
+      const status = {
+        ...{ id, cluster: "bars", role: id === 1 ? "leader" : "follower", term: 1, leaderId: 1 },
+        ...{ commitIndex: 9, appliedIndex: 9, halted: null, waitingFor: [], alarms: [] },
+        commitLatency: { count: 0, totalMs: 0 },
+        disk: { ...disk, directoryBytes: 200, freeInodes: null },
+        members: [1, 2, 3, 4].map((id) => ({ id })),
+      };
+      return { id, address: `db-${id}.example:7001`, status: status as never };
+    });
+    const server = await serveHttp(
+      createDashboardHandler(() => members),
+      await reservePort(),
+    );
+    onTestFinished(() => server.close());
+    const page = await open(server.url);
+    await waitFor(page, "#members", "200 B");
+    expect(await page.locator("td:has(.bar)").allTextContents()).toEqual([
+      "70% of disk · 300 B free",
+      "90% of quota · 10 B free",
+      "100% of quota · 0 B free",
+    ]);
+    const widths = "[...document.querySelectorAll('.bar div')].map((bar) => bar.style.width)";
+    expect(await page.evaluate(widths)).toEqual(["70%", "90%", "100%"]);
+  });
 });

@@ -3,7 +3,17 @@ import { Chart } from "../shared/chart.js";
 import { formatBytes, formatCount, formatTime } from "../shared/format.js";
 import { Bar, Grid } from "../shared/grid.js";
 
-const headings = ["Node", "Role", "Address", "#Term", "#Applied", "#Lag", "Disk", "State"];
+const headings = [
+  "Node",
+  "Role",
+  "Address",
+  "#Term",
+  "#Applied",
+  "#Lag",
+  "#Size",
+  "Space used",
+  "State",
+];
 const eventTones = { election: "accent", alarm: "bad", down: "bad", cleared: "good", up: "good" };
 const roleTones: Record<string, string> = {
   leader: "accent",
@@ -67,6 +77,7 @@ function renderMember(member: MemberRow, index: number) {
       <td class="number">{formatCount(member.term)}</td>
       <td class="number">{formatCount(member.appliedIndex)}</td>
       <td class="number">{formatCount(member.lag)}</td>
+      <td class="number">{member.disk === null ? "–" : formatBytes(member.disk.directoryBytes)}</td>
       <td>{member.disk === null ? "–" : <Disk {...member.disk} />}</td>
       <td class={`state ${role === "down" ? "bad" : notes.length > 0 ? "warn" : "good"}`}>
         <div>{[...new Set(notes)].join(" ") || "OK"}</div>
@@ -76,18 +87,20 @@ function renderMember(member: MemberRow, index: number) {
   );
 }
 
-function Disk(disk: NonNullable<MemberRow["disk"]>) {
-  const { directoryBytes, freeBytes, totalBytes, dataBytes, maxDataBytes } = disk;
-  const diskShare = totalBytes ? 1 - (freeBytes ?? 0) / totalBytes : 0;
-  const quotaShare = maxDataBytes ? (dataBytes ?? 0) / maxDataBytes : 0;
-  const share = Math.min(1, Math.max(diskShare, quotaShare));
+/** Shows the limit that is closer to being reached: the file system or the quota. */
+function Disk({ freeBytes, totalBytes, dataBytes, maxDataBytes }: NonNullable<MemberRow["disk"]>) {
+  const limits: { name: string; free: number; share: number }[] = [];
+  if (totalBytes && freeBytes !== null)
+    limits.push({ name: "disk", free: freeBytes, share: 1 - freeBytes / totalBytes });
+  if (maxDataBytes && dataBytes !== null)
+    limits.push({ name: "quota", free: maxDataBytes - dataBytes, share: dataBytes / maxDataBytes });
+  const [limit] = limits.sort((a, b) => b.share - a.share);
+  if (limit === undefined) return "–";
+  const share = Math.min(1, limit.share);
   return (
     <>
-      {formatBytes(directoryBytes)}
-      <small>
-        {freeBytes !== null && ` · ${formatBytes(freeBytes)} free`}
-        {quotaShare > 0 && ` · ${Math.round(quotaShare * 100)}% of quota`}
-      </small>
+      {Math.round(share * 100)}% of {limit.name}
+      <small> · {formatBytes(Math.max(0, limit.free))} free</small>
       <Bar share={share} tone={share >= 0.95 ? "bad" : share >= 0.8 ? "warn" : "accent"} />
     </>
   );
