@@ -31,13 +31,18 @@ const sections = {
   Alarms: alarmsPath,
 };
 
-const introduction = `# Errors and alarms
+const introduction = `---
+outline: 2
+---
+
+# Errors and alarms
 
 <!-- Generated from docstrings by "pnpm docs:errors". Do not edit. -->
 
 Test an error's stable \`code\` with its package's guard, such as \`isStoreError(error, code)\`, and
 not with \`instanceof\`. An aborted call rejects with its signal's reason instead. The store and its
 modules also use the codes of [core](#core), and their handlers reject with codes of their own.
+A browser receives [the errors of live queries](live.md#errors).
 
 An error's \`outcome\` says whether a retry is safe. After \`failed\`, the call had no effect. After
 \`unknown\`, it may have had one, so retry it only if it is idempotent.
