@@ -46,7 +46,7 @@ export default defineConfig({
   vite: {
     publicDir,
     // The search index is one large chunk, which loads when the search opens.
-    build: { chunkSizeWarningLimit: 4_000 },
+    build: { chunkSizeWarningLimit: 5_000 },
   },
   themeConfig: {
     nav: [
