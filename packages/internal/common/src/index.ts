@@ -49,6 +49,13 @@ export { freeBytes, markFreeable } from "./free-bytes.js";
 export { HappyEyeballs } from "./happy-eyeballs.js";
 export { createFastHashBytes, hashBytes, hashFnv1a, hashText, hashWord } from "./hash.js";
 export { JsonScanner } from "./json-scanner.js";
+export {
+  type LiveBudget,
+  type LiveOutcome,
+  type LiveQueryHandle,
+  type LiveQuerySource,
+  liveQueryHandleKey,
+} from "./live-query-handle.js";
 export { adaptLogger, createDefaultLogger, formatLogLine, noopLogger } from "./logger.js";
 export { mergeOptions } from "./merge-options.js";
 export {

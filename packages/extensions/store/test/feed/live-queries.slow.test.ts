@@ -1,17 +1,12 @@
 import { RangeIndex } from "@octopii/common";
-import { systemRandom } from "@octopii/system";
 import { describe, expect, it, vi } from "vitest";
 import { asClient, startCluster } from "../../../../../tools/suite/simulated-cluster.js";
 import { encodeKey } from "../../src/data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../src/data/encoding/values.js";
 import { encodeEntry } from "../../src/data/machine/entry.js";
-import { LiveQueryRunner, type LiveSubscription } from "../../src/features/feed/live-queries.js";
+import type { LiveSubscription } from "../../src/features/feed/shared-query.js";
 import { defineStore, table } from "../../src/index.js";
-import { createHandlers } from "../../src/node/create-handlers.js";
-import { createManifest } from "../../src/schema/manifest.js";
-import { ReleaseGate } from "../../src/schema/release-gate.js";
 import { startCounter } from "../remote/support.js";
-import { createManualLog } from "../support/manual-log.js";
 import {
   byCity,
   createPeople,
@@ -19,6 +14,7 @@ import {
   plain,
   startDirectory,
 } from "../tables/directory.js";
+import { createRunner } from "./create-runner.js";
 
 /** Consumes an iterable in the background. */
 function collect<Item>(items: AsyncIterable<Item>) {
@@ -68,54 +64,6 @@ async function startBoard() {
     await cluster.world.runFor(50);
   };
   return { ...cluster, runs, set, live: cluster.follower().live };
-}
-
-/** Creates a runner whose turns and timers a test takes from `rests`. */
-function createRunner(maxTotalBytes = Infinity) {
-  const log = createManualLog();
-  const rests: [delayMs: number, resume: () => void][] = [];
-  const clock = { now: () => log.time.now, wallTime: () => 0 };
-  const guard = { clock, runContained: (run: () => unknown) => run() };
-  const module = defineStore({
-    name: "runner",
-    tables: { people: byCity },
-    queries: {
-      slow() {
-        log.time.now += 3;
-      },
-      zeros: (_context, bytes: number) => new Uint8Array(bytes),
-      count: ({ db }) => db.people.count(),
-      byCity: ({ db }) => db.people.by.city.count(),
-    },
-  });
-  const releaseGate = new ReleaseGate(createManifest(module), log.machine.rows);
-  const host = { random: systemRandom, releaseGate, maxEntryBytes: 2 ** 20 };
-  const { handlers } = createHandlers(module, host, guard);
-  const runner = new LiveQueryRunner({
-    ...log,
-    handlers,
-    clock,
-    releaseGate,
-    scheduler: {
-      nextTurn: (resume) => void rests.push([0, resume]),
-      setTimer(delayMs, resume) {
-        rests.push([delayMs, resume]);
-        return { cancel: () => undefined };
-      },
-    },
-    maxResultBytes: 100_000,
-    maxTotalBytes,
-    logFailure: (error) => error,
-  });
-  /** Subscribes, and runs the next turn. */
-  const add = (name: string, input?: unknown) => {
-    const subscription = runner.add({ name, input: encodeValue(input) }, () => null);
-    const turn = rests.findIndex(([delayMs]) => delayMs === 0);
-    if (turn >= 0) rests.splice(turn, 1)[0]?.[1]();
-    return subscription;
-  };
-  const countRuns = () => handlers.readTotals().reduce((sum, { calls }) => sum + calls, 0);
-  return { ...log, runner, rests, countRuns, add };
 }
 
 describe("a live query", () => {

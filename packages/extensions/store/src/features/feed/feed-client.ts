@@ -1,8 +1,17 @@
-import { getErrorMessage, onAbort, sleep } from "@octopii/common";
+import {
+  getErrorMessage,
+  type LiveBudget,
+  type LiveOutcome,
+  type LiveQuerySource,
+  onAbort,
+  sleep,
+} from "@octopii/common";
 import { isRetryable } from "@octopii/core/client";
 import type { Clock, Scheduler } from "@octopii/interfaces";
+import { decodeValue } from "../../data/encoding/values.js";
 import { StoreError, toStoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
+import { decodeError } from "../../execution/requests/wire-error.js";
 import type { CallerRelease } from "../../schema/release.js";
 import type { Position, RawChange } from "./history.js";
 import {
@@ -10,6 +19,7 @@ import {
   type FeedCommand,
   type FeedMessage,
   type FeedRequest,
+  type GroupMessage,
   type Heartbeat,
   heartbeatMs,
   type LiveRequest,
@@ -31,10 +41,20 @@ export interface FeedClientDependencies {
   readonly release: CallerRelease;
 }
 
+interface OpenGroup {
+  readonly queries: readonly LiveRequest[];
+  /** The outcomes of a revision whose last message has not arrived. */
+  readonly partial: GroupMessage[];
+  /** The newest outcomes by the index of their query, until the consumer takes them. */
+  readonly unread: Map<number, GroupMessage>;
+}
+
 interface OpenWatch {
   readonly id: number;
   readonly request: FeedRequest | LiveRequest;
   readonly reportsProgress: boolean;
+  /** If it is set, `request` describes the first query. */
+  readonly group: OpenGroup | undefined;
   /** The position after `pages`, at which the next session resumes. */
   after: Position | undefined;
   /** The pages that the consumer has not finished. */
@@ -57,7 +77,7 @@ const maxPages = 4;
  * Runs the watches or the live queries of a node or client over one session, which exists while any
  * of them does. After a transient failure, it opens each of them again at its position.
  */
-export class FeedClient {
+export class FeedClient implements LiveQuerySource {
   readonly #dependencies: FeedClientDependencies;
   readonly #closed = new AbortController();
   readonly #watches = new Map<number, OpenWatch>();
@@ -142,7 +162,33 @@ export class FeedClient {
     }
   }
 
-  #add(request: OpenWatch["request"], reportsProgress: boolean): OpenWatch {
+  async *followGroup(
+    queries: readonly LiveRequest[],
+    budget: LiveBudget,
+    signal: AbortSignal,
+  ): AsyncGenerator<LiveOutcome[]> {
+    const signals = [signal, this.closed];
+    for (const one of signals) one.throwIfAborted();
+    const { name, input } = queries[0] as LiveRequest;
+    const request = { name, input, group: { ...budget, size: queries.length } };
+    const unread = new Map<number, GroupMessage>();
+    const watch = this.#add(request, false, { queries, partial: [], unread });
+    const listeners = signals.map((one) => onAbort(one, (reason) => this.#end(watch, reason)));
+    try {
+      for (;;) {
+        if (watch.failure !== null) throw watch.failure.error;
+        const outcomes = [...unread.values()].map(toOutcome);
+        unread.clear();
+        if (outcomes.length > 0) yield outcomes;
+        else await waitForMessage(watch);
+      }
+    } finally {
+      for (const remove of listeners) remove();
+      this.#end(watch, undefined);
+    }
+  }
+
+  #add(request: OpenWatch["request"], reportsProgress: boolean, group?: OpenGroup): OpenWatch {
     if (this.#watches.size >= maxSessionWatches) {
       const message = `${maxSessionWatches} watches or live queries are open. End some, or let one serve several consumers.`;
       throw new StoreError("OCTOPII_BUSY", message);
@@ -151,6 +197,7 @@ export class FeedClient {
       id: this.#sequence++,
       request: { ...request, release: this.#dependencies.release },
       reportsProgress,
+      group,
       after: request.after,
       pages: [],
       result: null,
@@ -159,7 +206,7 @@ export class FeedClient {
       wake: undefined,
     };
     this.#watches.set(watch.id, watch);
-    this.#commands?.push(toOpenCommand(watch));
+    for (const command of toOpenCommands(watch)) this.#commands?.push(command);
     if (this.#running === null) {
       this.#running = new AbortController();
       void this.#run(this.#running.signal);
@@ -193,7 +240,8 @@ export class FeedClient {
     const { open, scheduler } = this.#dependencies;
     const attempt = new AbortController();
     const stopListening = onAbort(signal, (reason) => attempt.abort(reason));
-    this.#commands = new CommandQueue([...this.#watches.values()].map(toOpenCommand));
+    for (const { group } of this.#watches.values()) group?.partial.splice(0);
+    this.#commands = new CommandQueue([...this.#watches.values()].flatMap(toOpenCommands));
     const commands = this.#commands.read(attempt.signal);
     const messages = open(commands, attempt.signal)[Symbol.asyncIterator]();
     try {
@@ -222,6 +270,13 @@ export class FeedClient {
     if (message.type === "result") {
       watch.after = { revision: message.revision };
       watch.result = message;
+      watch.failingSince = undefined;
+    } else if (message.type === "outcome") {
+      const { partial, unread } = watch.group as OpenGroup;
+      partial.push(message);
+      if (!message.isLast) return;
+      for (const outcome of partial.splice(0)) unread.set(outcome.index, outcome);
+      watch.after = { revision: message.revision };
       watch.failingSince = undefined;
     } else {
       const { changes, revision, rowKey } = message;
@@ -267,10 +322,24 @@ export class FeedClient {
 const isEndOfRevision = (position: Position | undefined): position is Position =>
   position !== undefined && position.rowKey === undefined;
 
-const toOpenCommand = ({ id, request, after, pages }: OpenWatch): FeedCommand =>
-  "name" in request
-    ? { type: "subscribe", id, ...request, after }
-    : { type: "open", id, credit: maxPages - pages.length, ...request, after };
+function toOpenCommands({ id, request, group, after, pages }: OpenWatch): FeedCommand[] {
+  if (!("name" in request))
+    return [{ type: "open", id, credit: maxPages - pages.length, ...request, after }];
+  const queries = group?.queries ?? [request];
+  return queries.map(({ name, input }) => ({
+    type: "subscribe",
+    id,
+    ...request,
+    name,
+    input,
+    after,
+  }));
+}
+
+const toOutcome = ({ index, encoded, isError }: GroupMessage): LiveOutcome =>
+  isError
+    ? { index, error: decodeError(encoded) }
+    : { index, encoded, decode: () => decodeValue(encoded) };
 
 async function waitForMessage(watch: OpenWatch): Promise<void> {
   await new Promise<void>((resolve) => {

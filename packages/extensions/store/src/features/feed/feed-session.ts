@@ -1,8 +1,8 @@
-import { getErrorCode, onAbort } from "@octopii/common";
+import { getErrorCode, type LiveBudget, onAbort } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { isStoreError, StoreError } from "../../definition/errors.js";
 import { isStoreRejection } from "../../definition/store.js";
-import { copyError } from "../../execution/requests/wire-error.js";
+import { copyError, encodeError } from "../../execution/requests/wire-error.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import type { Feed } from "./feed.js";
 import type { LiveQueryRunner } from "./live-queries.js";
@@ -46,6 +46,8 @@ export class FeedSession {
   /** The watches that have a message to send, in the order of their turns. */
   readonly #ready = new Set<ServedWatch>();
   readonly #memory = { bytes: 0 };
+  /** The queries of the group whose commands are arriving. */
+  readonly #group: LiveRequest[] = [];
   #lastId = -1;
   #isHeartbeatDue = false;
   #isEnded = false;
@@ -128,6 +130,7 @@ export class FeedSession {
       throw new StoreError("OCTOPII_STORE_INVALID_INPUT", message);
     }
     const isLive = request.type === "subscribe";
+    if (isLive && request.group && this.#group.push(request) < request.group.size) return;
     // A result needs no credit, because the caller keeps only the newest.
     const watch: ServedWatch = { id, isLive, credit: isLive ? 1 : request.credit, source: null };
     this.#lastId = id;
@@ -160,13 +163,39 @@ export class FeedSession {
 
   async #subscribe(watch: ServedWatch, request: LiveRequest, wake: () => void): Promise<void> {
     const live = this.#live;
+    const grouped = this.#group.splice(0);
     await this.#feed.catchUp();
     if (!this.#watches.has(watch.id)) return;
+    if (request.group) return this.#addGroup(watch, grouped, request.group, wake);
     const subscription = live.add(request, wake);
     watch.source = {
       isBehind: () => subscription.state === "unread",
       read: () => ({ type: "result", id: watch.id, ...live.read(subscription) }),
       close: () => live.remove(subscription),
+    };
+  }
+
+  #addGroup(
+    watch: ServedWatch,
+    requests: LiveRequest[],
+    budget: LiveBudget,
+    wake: () => void,
+  ): void {
+    const group = this.#live.addGroup(requests, budget, wake);
+    let unsent: ReturnType<typeof group.read> = { revision: 0, outcomes: [] };
+    watch.source = {
+      isBehind: () => unsent.outcomes.length > 0 || group.hasUnread(),
+      read() {
+        if (unsent.outcomes.length === 0) unsent = group.read();
+        const { revision, outcomes } = unsent;
+        const [index, outcome] = outcomes.shift() as (typeof outcomes)[number];
+        const isError = "error" in outcome;
+        if (isError && !endsOnlyWatch(watch, outcome.error)) throw outcome.error;
+        const encoded = isError ? encodeError(outcome.error) : outcome.result;
+        const isLast = outcomes.length === 0;
+        return { type: "outcome", id: watch.id, index, revision, encoded, isError, isLast };
+      },
+      close: () => group.close(),
     };
   }
 

@@ -5,6 +5,8 @@ import {
   checkArgument,
   checkOptions,
   integer,
+  type LiveQueryHandle,
+  liveQueryHandleKey,
   onAbort,
   type Rules,
   text,
@@ -76,10 +78,12 @@ export function subscribe(
     const message = `The input of the live query ${name} is ${input.length} bytes, which exceeds ${maxLiveInputBytes}. Store it in a row, and pass that row's key.`;
     throw new StoreError("OCTOPII_TOO_LARGE", message);
   }
-  return createIterator(client, options.signal, async function* (signal) {
+  const results = createIterator(client, options.signal, async function* (signal) {
     for await (const { revision, result } of client.follow({ name, input }, signal))
       yield { result: decodeValue(result), revision };
   });
+  const handle: LiveQueryHandle = { source: client, name, input, signal: options.signal };
+  return Object.assign(results, { [liveQueryHandleKey]: handle });
 }
 
 const returned = Symbol("returned");

@@ -1,16 +1,26 @@
 import { isDeepStrictEqual } from "node:util";
-import { describeCause, RangeIndex } from "@octopii/common";
+import { describeCause, type LiveBudget, RangeIndex } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import { asBuffer } from "../../data/encoding/rows.js";
 import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { type Catalog, catalogKey } from "../../data/machine/catalog.js";
 import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
-import { isExpiryBacklog, isIndexBuilding, StoreError } from "../../definition/errors.js";
+import { isExpiryBacklog, mustWait, StoreError } from "../../definition/errors.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
+import { GroupCaller } from "./group-caller.js";
+import { LiveGroup } from "./live-group.js";
 import type { LiveRequest, RawResult } from "./messages.js";
 import { createEmptyReads, type ReadDependencies, ReadSet } from "./read-set.js";
+import {
+  createSharedQuery,
+  type LiveSubscription,
+  measureReads,
+  measureRequest,
+  type Outcome,
+  type SharedQuery,
+} from "./shared-query.js";
 
 /** The dependencies of {@link LiveQueryRunner}. */
 interface LiveQueryDependencies
@@ -23,52 +33,34 @@ interface LiveQueryDependencies
   readonly maxTotalBytes: number;
 }
 
-/** One caller's interest in a query. */
-export interface LiveSubscription {
-  readonly query: SharedQuery;
-  readonly request: LiveRequest;
-  /** Called when {@link LiveQueryRunner.read} has something to return. */
-  readonly wake: () => void;
-  /** `new` until a run that started after the subscription has ended. */
-  state: "new" | "unread" | "read";
-}
-
-/** The subscriptions that have the same name and input. */
-interface SharedQuery {
-  readonly id: string;
-  readonly name: string;
-  readonly input: Uint8Array;
-  readonly subscriptions: Set<LiveSubscription>;
-  /** For each range that the last run read, the function that removes it from the index. */
-  ranges: Map<string, () => void>;
-  /** The single keys that the last run read. Each is in the index. */
-  keys: Set<string>;
-  /** The tables that the last run looked up in the catalog. Null while it waits for an index. */
-  tables: Set<string> | null;
-  revision: number;
-  outcome: { readonly result: Uint8Array } | { readonly error: unknown } | null;
-  /** The memory of the last result and its ranges. */
-  bytes: number;
-}
-
 /** The result of one run of a query, and what would change it. */
 interface Run extends RawResult {
   readonly recorded: ReadDependencies;
   readonly validUntil: number;
 }
 
+type Caller = GroupCaller<LiveGroup>;
+
+/** A group's outcomes, for the session that sends them. */
+interface GroupSubscription {
+  hasUnread(): boolean;
+  /** @throws `UNAVAILABLE` if the caller needs another node. */
+  read(): { readonly revision: number; readonly outcomes: [index: number, Outcome][] };
+  close(): void;
+}
+
 /** After running queries for this long, the node rests as long, so they take half of its time. */
 const maxBusyMs = 5;
 /** How often results that depend on the time are checked. */
 const tickMs = 1_000;
-/** Roughly the memory of the objects for one subscription or one range. */
-const overheadBytes = 256;
-/** Roughly the memory for one key, besides its bytes. */
-const keyOverheadBytes = 128;
+/** The limit on the memory of the idle queries. */
+const maxIdleBytes = 32 * 1024 * 1024;
 /** These rows affect a query without being read by it. */
 const globalKeys = [schemaKey];
 
 const isBuiltIn = ({ name }: SharedQuery): boolean => name[0] === "$";
+const isUnused = (query: SharedQuery): boolean =>
+  query.subscriptions.size + query.members.size === 0;
 
 /** Runs each distinct live query of a node again when a row that it has read changes. */
 export class LiveQueryRunner {
@@ -77,8 +69,15 @@ export class LiveQueryRunner {
   readonly #index = new RangeIndex<SharedQuery | [query: SharedQuery, rangeId: string]>();
   /** The catalog of the last run, or of a later entry. */
   #catalog: Catalog | undefined;
-  /** The queries that must run, in the order of their turns. */
-  readonly #stale = new Set<SharedQuery>();
+  /** The stale queries with subscriptions and the callers with stale groups, in turns. */
+  readonly #due = new Set<SharedQuery | Caller>();
+  readonly #callers = new Map<string, Caller>();
+  /**
+   * The current results that no group uses any more, with the time since when. A browser replaces
+   * its group to add a query, which must not rerun the others.
+   */
+  readonly #idle = new Map<SharedQuery, number>();
+  #idleBytes = 0;
   /** The queries without subscriptions whose ranges are still in the index. */
   readonly #ended: SharedQuery[] = [];
   /** The log time at which a result ends without any write, for the queries that have one. */
@@ -102,24 +101,10 @@ export class LiveQueryRunner {
    * @throws `BUSY` at the limit of the memory, or as {@link read}.
    */
   add(request: LiveRequest, wake: () => void): LiveSubscription {
-    const { name, input } = request;
     this.#checkCaller(request);
     this.#reserve(measureRequest(request));
-    const id = `${name}\u0100${asBuffer(input).toString("latin1")}`;
-    const query: SharedQuery = this.#queries.get(id) ?? {
-      id,
-      name,
-      input,
-      subscriptions: new Set(),
-      ranges: new Map(),
-      keys: new Set(),
-      tables: null,
-      revision: 0,
-      outcome: null,
-      bytes: 0,
-    };
+    const query = this.#acquire(request);
     const subscription: LiveSubscription = { query, request, wake, state: "new" };
-    this.#queries.set(id, query);
     query.subscriptions.add(subscription);
     this.#markStale(query);
     return subscription;
@@ -129,15 +114,43 @@ export class LiveQueryRunner {
     const { query } = subscription;
     if (!query.subscriptions.delete(subscription)) return;
     this.#bytes -= measureRequest(subscription.request);
-    if (query.subscriptions.size > 0) return;
-    this.#bytes -= query.bytes;
-    this.#queries.delete(query.id);
-    this.#stale.delete(query);
-    this.#deadlines.delete(query);
-    this.#updateTicker();
-    // Remove the ranges in later turns, because a disconnect can end thousands of queries at once.
-    this.#ended.push(query);
-    this.#schedule();
+    if (isUnused(query)) this.#end(query);
+  }
+
+  /** Like {@link add}, for queries that advance together. They share a `release` and an `after`. */
+  addGroup(
+    requests: readonly LiveRequest[],
+    budget: LiveBudget,
+    wake: () => void,
+  ): GroupSubscription {
+    const { clock, machine } = this.#dependencies;
+    const first = requests[0] as LiveRequest;
+    const requestBytes = requests.reduce((sum, request) => sum + measureRequest(request), 0);
+    this.#checkCaller(first);
+    this.#reserve(requestBytes);
+    const group = new LiveGroup(this.#getCaller(budget), machine.head.revision, {
+      clock,
+      wake,
+      release: (query) => this.#release(query),
+    });
+    const queries = requests.map((request) => this.#acquire(request));
+    for (const query of queries) if (!this.#isReusable(query)) this.#markStale(query);
+    group.start(queries);
+    return {
+      hasUnread: () => group.unread.size > 0,
+      read: () => {
+        const { revision, unread } = group;
+        this.#checkCaller(first);
+        if (revision < (first.after?.revision ?? 0)) throw createBehindError();
+        const outcomes = [...unread];
+        unread.clear();
+        return { revision, outcomes };
+      },
+      close: () => {
+        group.close();
+        this.#bytes -= requestBytes;
+      },
+    };
   }
 
   /**
@@ -152,6 +165,58 @@ export class LiveQueryRunner {
     if (outcome === null || "error" in outcome) throw outcome?.error;
     if (revision < (request.after?.revision ?? 0)) throw createBehindError();
     return { revision, result: outcome.result };
+  }
+
+  #getCaller({ caller: id, maxBytes }: LiveBudget): Caller {
+    const caller: Caller =
+      this.#callers.get(id) ??
+      new GroupCaller(maxBytes, {
+        scheduler: this.#dependencies.scheduler,
+        enqueue: () => this.#enqueue(caller),
+        forget: () => this.#callers.delete(id),
+      });
+    this.#callers.set(id, caller);
+    return caller;
+  }
+
+  #acquire({ name, input }: LiveRequest): SharedQuery {
+    const id = `${name}\u0100${asBuffer(input).toString("latin1")}`;
+    const query = this.#queries.get(id) ?? createSharedQuery(id, name, input);
+    this.#queries.set(id, query);
+    this.#endIdle(query);
+    return query;
+  }
+
+  /** Whether a new run would repeat the query's result. */
+  #isReusable(query: SharedQuery): boolean {
+    const { isStale, outcome, tables } = query;
+    if (isStale || tables === null || outcome === null || "error" in outcome) return false;
+    return (this.#deadlines.get(query) ?? Infinity) > this.#readTime();
+  }
+
+  #release(query: SharedQuery): void {
+    if (!isUnused(query)) return;
+    const idleBytes = this.#idleBytes + measureRequest(query) + query.bytes;
+    if (query.isStale || idleBytes > maxIdleBytes) return this.#end(query);
+    this.#idleBytes = idleBytes;
+    this.#idle.set(query, this.#dependencies.clock.now());
+    this.#updateTicker();
+  }
+
+  #endIdle(query: SharedQuery): void {
+    if (this.#idle.delete(query)) this.#idleBytes -= measureRequest(query) + query.bytes;
+  }
+
+  #end(query: SharedQuery): void {
+    this.#endIdle(query);
+    this.#bytes -= query.bytes;
+    this.#queries.delete(query.id);
+    this.#due.delete(query);
+    this.#deadlines.delete(query);
+    this.#updateTicker();
+    // Remove the ranges in later turns, because a disconnect can end thousands of queries at once.
+    this.#ended.push(query);
+    this.#schedule();
   }
 
   #reserve(bytes: number): void {
@@ -184,13 +249,13 @@ export class LiveQueryRunner {
    * reruns, so that further writes to the range cost nothing.
    */
   #onRangeWrite(query: SharedQuery, rangeId: string): void {
-    if (!this.#stale.has(query)) return this.#markStale(query);
+    if (!query.isStale) return this.#markStale(query);
     query.ranges.get(rangeId)?.();
     query.ranges.delete(rangeId);
   }
 
   #onKeyWrite(query: SharedQuery, key: string): void {
-    if (!this.#stale.has(query)) return this.#markStale(query);
+    if (!query.isStale) return this.#markStale(query);
     this.#index.deleteKey(key, query);
     query.keys.delete(key);
   }
@@ -214,13 +279,19 @@ export class LiveQueryRunner {
   #onGlobalChange(): void {
     for (const query of this.#queries.values()) {
       for (const subscription of query.subscriptions) subscription.state = "new";
+      query.mustResend = true;
       this.#markStale(query);
     }
   }
 
   #markStale(query: SharedQuery): void {
-    if (query.subscriptions.size === 0) return;
-    this.#stale.add(query);
+    if (!query.isStale) for (const member of query.members) member.onStale();
+    query.isStale = true;
+    if (query.subscriptions.size > 0) this.#enqueue(query);
+  }
+
+  #enqueue(due: SharedQuery | Caller): void {
+    this.#due.add(due);
     this.#schedule();
   }
 
@@ -236,33 +307,48 @@ export class LiveQueryRunner {
     const isOver = (): boolean => clock.now() - startedAt >= maxBusyMs;
     while (this.#ended.length > 0 && !isOver())
       this.#track(this.#ended.pop() as SharedQuery, null, Infinity);
-    if (this.#stale.size > 0) this.#runStale(isOver);
+    if (this.#due.size > 0) this.#runStale(isOver);
     const now = clock.now();
     // Carry the owed rest over to the next turn, because every write can cause a short turn.
     this.#restedAt = Math.max(this.#restedAt, startedAt) + 2 * (now - startedAt);
     const restMs = this.#restedAt - now;
-    this.#isScheduled = restMs >= maxBusyMs || this.#stale.size + this.#ended.length > 0;
+    this.#isScheduled = restMs >= maxBusyMs || this.#due.size + this.#ended.length > 0;
     if (this.#isScheduled) scheduler.setTimer(restMs, () => this.#runTurn());
   }
 
   #runStale(isOver: () => boolean): void {
     // Run built-in queries without the guard. They cannot loop, and a pause of the process could
     // exceed the guard's time limit and fail them.
-    for (const query of this.#stale) {
-      if (!isBuiltIn(query)) break;
-      this.#finish(query, this.#execute(query));
-      if (this.#stale.size === 0 || isOver()) return;
+    for (const due of this.#due) {
+      if ("waiting" in due || !isBuiltIn(due)) break;
+      this.#finish(due, this.#execute(due));
+      if (this.#due.size === 0 || isOver()) return;
     }
     const runs = new Map<SharedQuery, Run | { readonly error: unknown } | null>();
+    const runOnce = (query: SharedQuery): void => {
+      if (runs.has(query)) return;
+      runs.set(query, null);
+      runs.set(query, this.#execute(query));
+    };
+    const isTurnOver = (): boolean => runs.size > 0 && isOver();
+    const callers: Caller[] = [];
+    const groups: LiveGroup[] = [];
+    const runGroups = (caller: Caller): void => {
+      callers.push(caller);
+      for (const group of caller.waiting) {
+        groups.push(group);
+        group.runStale(runOnce, isTurnOver);
+        if (isTurnOver()) break;
+      }
+    };
     let timeout: StoreError | undefined;
     try {
       // One write reruns a query on several nodes, so a handler that loops would stop them all.
       this.#dependencies.handlers.guardQueries(() => {
-        for (const query of this.#stale) {
-          if (isBuiltIn(query)) continue;
-          runs.set(query, null);
-          runs.set(query, this.#execute(query));
-          if (isOver()) break;
+        for (const due of this.#due) {
+          if ("waiting" in due) runGroups(due);
+          else if (!isBuiltIn(due)) runOnce(due);
+          if (isTurnOver()) break;
         }
       });
     } catch (cause) {
@@ -270,12 +356,18 @@ export class LiveQueryRunner {
       timeout = new StoreError("OCTOPII_STORE_HANDLER_FAILED", message, { cause });
     }
     for (const [query, run] of runs) this.#finish(query, run ?? { error: timeout });
+    for (const group of groups) group.endTurn();
+    for (const caller of callers) {
+      this.#due.delete(caller);
+      caller.requestTurn();
+    }
   }
 
   #finish(query: SharedQuery, run: Run | { readonly error: unknown }): void {
     const previous = query.outcome;
-    this.#stale.delete(query);
-    let outcome: SharedQuery["outcome"];
+    this.#due.delete(query);
+    query.isStale = false;
+    let outcome: Outcome;
     try {
       if ("error" in run) throw run.error;
       const { result, recorded } = run;
@@ -286,17 +378,24 @@ export class LiveQueryRunner {
       query.bytes = bytes;
       query.revision = run.revision;
     } catch (error) {
-      // Wait for the build. Its end changes the catalog, which reruns the query.
-      if (isIndexBuilding(error)) return this.#track(query, null, Infinity);
-      if (isExpiryBacklog(error)) return this.#track(query, null, 0);
+      if (mustWait(error)) {
+        // Subscriptions wait. The end of an index's build changes the catalog, which reruns the
+        // query. A group must not hold back its other queries, so its caller retries instead.
+        this.#track(query, null, isExpiryBacklog(error) ? 0 : Infinity);
+        for (const member of query.members) member.onRun({ error }, false);
+        return;
+      }
       outcome = { error: this.#dependencies.logFailure(error, `queries.${query.name}`) };
     }
     query.outcome = outcome;
     const isSame =
+      !query.mustResend &&
       previous !== null &&
       "result" in previous &&
       "result" in outcome &&
       Buffer.compare(previous.result, outcome.result) === 0;
+    query.mustResend = false;
+    for (const member of query.members) member.onRun(outcome, isSame);
     for (const subscription of query.subscriptions) {
       if (isSame && subscription.state !== "new") continue;
       subscription.state = "unread";
@@ -357,7 +456,7 @@ export class LiveQueryRunner {
   }
 
   #updateTicker(): void {
-    if (this.#deadlines.size === 0) {
+    if (this.#deadlines.size + this.#idle.size === 0) {
       this.#ticker?.cancel();
       this.#ticker = null;
     } else this.#ticker ??= this.#dependencies.scheduler.setTimer(tickMs, () => this.#tick());
@@ -368,22 +467,17 @@ export class LiveQueryRunner {
    * sooner, but the leader may be behind with its deletions.
    */
   #tick(): void {
-    const now = this.#dependencies.reads.readIfIntact((view) => view.now) ?? Infinity;
+    const idleBefore = this.#dependencies.clock.now() - tickMs;
+    for (const [query, since] of this.#idle) if (since <= idleBefore) this.#end(query);
+    const now = this.#readTime();
     for (const [query, deadline] of this.#deadlines) if (deadline <= now) this.#markStale(query);
     this.#ticker = null;
     this.#updateTicker();
   }
-}
 
-// The lengths count twice, because each input, key and range also has a copy in a map.
-const measureRequest = ({ name, input }: LiveRequest): number =>
-  overheadBytes + 2 * (name.length + input.length);
-
-function measureReads({ keys, ranges }: ReadDependencies): number {
-  let bytes = 0;
-  for (const key of keys) bytes += keyOverheadBytes + 2 * key.length;
-  for (const [from, to] of ranges) bytes += overheadBytes + 2 * (from.length + to.length);
-  return bytes;
+  #readTime(): number {
+    return this.#dependencies.reads.readIfIntact((view) => view.now) ?? Infinity;
+  }
 }
 
 const createBehindError = (): StoreError =>

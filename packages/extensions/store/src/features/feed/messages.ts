@@ -1,3 +1,4 @@
+import type { LiveBudget } from "@octopii/common";
 import type { CallerRelease } from "../../schema/release.js";
 import type { ChangePage, Position } from "./history.js";
 
@@ -25,6 +26,24 @@ export interface LiveRequest extends Pick<FeedRequest, "release"> {
   readonly input: Uint8Array;
   /** The revision of the caller's last result. The node sends no older one. */
   readonly after?: Position | undefined;
+  /**
+   * Set for queries that advance together. A group would not fit in one RPC message, so it is sent
+   * as `size` consecutive commands with one ID.
+   */
+  readonly group?: LiveBudget & { readonly size: number };
+}
+
+/** The outcome of the query at `index` in a group. */
+export interface GroupMessage {
+  readonly type: "outcome";
+  readonly id: number;
+  readonly index: number;
+  readonly revision: number;
+  /** The result as CBOR, or the encoded error. */
+  readonly encoded: Uint8Array;
+  readonly isError: boolean;
+  /** Whether all of the group's changes up to `revision` have now been sent. */
+  readonly isLast: boolean;
 }
 
 /** A result of a live query, as CBOR. */
@@ -57,6 +76,7 @@ export type FeedMessage =
   | ({ readonly type: "page"; readonly id: number } & ChangePage)
   | ({ readonly type: "result"; readonly id: number } & RawResult)
   | { readonly type: "error"; readonly id: number; readonly error: unknown }
+  | GroupMessage
   | Heartbeat;
 
 /**

@@ -9,6 +9,7 @@ import {
   type FeedCommand,
   type FeedMessage,
   maxLiveInputBytes,
+  maxSessionWatches,
   type OpenSession,
 } from "../../features/feed/messages.js";
 import { isCallerRelease } from "../../schema/release.js";
@@ -105,8 +106,14 @@ export function serveFeed(
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
 const isKey = (text: unknown): boolean => typeof text === "string" && text.length <= maxKeyBytes;
 
+function isGroup(value: unknown): boolean {
+  const { caller, maxBytes, size } = Object(value);
+  return isKey(caller) && isCount(maxBytes) && isCount(size) && size <= maxSessionWatches;
+}
+
 function checkRequest(value: unknown): WatchRequest {
-  const { type, id, credit, table, prefix, name, input, after, store, release } = Object(value);
+  const { type, id, credit, table, prefix, name, input, group, after, store, release } =
+    Object(value);
   const isOpen =
     type === "open" &&
     isCount(credit) &&
@@ -117,6 +124,7 @@ function checkRequest(value: unknown): WatchRequest {
   const isSubscribe =
     type === "subscribe" &&
     isKey(name) &&
+    (group === undefined || isGroup(group)) &&
     input instanceof Uint8Array &&
     input.length <= maxLiveInputBytes;
   const isValid =

@@ -1,0 +1,160 @@
+// A group is the live queries of one browser, which must advance together. A query that is not
+// stale has the result of the current revision, whenever it ran. So a group publishes its changes
+// at the moments at which none of its queries is stale.
+import type { Clock } from "@octopii/interfaces";
+import { StoreError } from "../../definition/errors.js";
+import type { GroupCaller } from "./group-caller.js";
+import { measureRequest, type Outcome, type SharedQuery } from "./shared-query.js";
+
+/** What a group needs from the runner. */
+interface LiveGroupOwner {
+  readonly clock: Clock;
+  /** Called when a member has left `query`. */
+  readonly release: (query: SharedQuery) => void;
+  /** Called when {@link LiveGroup.unread} has grown. */
+  readonly wake: () => void;
+}
+
+interface Member {
+  readonly index: number;
+  readonly query: SharedQuery;
+  readonly leave: () => void;
+  /** The part of the caller's budget that it uses. */
+  bytes: number;
+}
+
+/** How long a group may block the node in order to reach one revision. */
+const maxUninterruptedMs = 250;
+/** Its caller then waits this many times as long, so that other callers keep most of the time. */
+const restFactor = 4;
+
+/** Live queries whose results are published together. An error ends only its own query. */
+export class LiveGroup {
+  /** The published outcomes that the session has yet to take, by the index of their query. */
+  readonly unread: Map<number, Outcome> = new Map();
+  /** A revision at which all published outcomes were current. */
+  revision = 0;
+  readonly #caller: GroupCaller<LiveGroup>;
+  readonly #owner: LiveGroupOwner;
+  readonly #members = new Set<Member>();
+  /** In the order in which they became stale. */
+  readonly #stale = new Set<Member>();
+  /** The members that have run since the last publication, with their outcomes if these changed. */
+  readonly #unpublished = new Map<Member, Outcome | undefined>();
+  #newestRevision: number;
+  /** How long the last turn ran without yielding. */
+  #uninterruptedMs = 0;
+
+  /** @param revision - The revision that the node has applied. */
+  constructor(caller: GroupCaller<LiveGroup>, revision: number, owner: LiveGroupOwner) {
+    this.#caller = caller;
+    this.#newestRevision = revision;
+    this.#owner = owner;
+    caller.retain();
+  }
+
+  /** Joins the queries, and uses the results of those that are not stale. */
+  start(queries: readonly SharedQuery[]): void {
+    for (const [index, query] of queries.entries()) {
+      const listener = {
+        onStale: () => this.#markStale(member),
+        // A member uses none of the budget until its first outcome.
+        onRun: (outcome: Outcome, isSame: boolean) =>
+          this.#record(member, outcome, isSame && member.bytes > 0),
+      };
+      const member = { index, query, bytes: 0, leave: () => query.members.delete(listener) };
+      query.members.add(listener);
+      this.#members.add(member);
+      this.#markStale(member);
+    }
+    for (const member of this.#members) {
+      const { isStale, outcome } = member.query;
+      if (!isStale && outcome !== null) this.#record(member, outcome, false);
+    }
+  }
+
+  close(): void {
+    for (const member of this.#members) this.#remove(member);
+    this.#caller.waiting.delete(this);
+    this.#caller.release();
+  }
+
+  /**
+   * Runs stale queries until the turn is over. Constant writes could keep one of them stale for
+   * ever, so once a query needs a second run, the group continues past the end of its turn.
+   */
+  runStale(run: (query: SharedQuery) => void, isTurnOver: () => boolean): void {
+    const { clock } = this.#owner;
+    let since: number | undefined;
+    for (const member of this.#stale) {
+      if (this.#unpublished.has(member)) since ??= clock.now();
+      if (since === undefined ? isTurnOver() : this.#uninterruptedMs > maxUninterruptedMs) return;
+      run(member.query);
+      if (since !== undefined) this.#uninterruptedMs = clock.now() - since;
+    }
+  }
+
+  /** Fails the queries for which {@link runStale} had no time, and goes to the back of the queue. */
+  endTurn(): void {
+    if (this.#uninterruptedMs > maxUninterruptedMs) {
+      const message = `The live queries of this page take more than ${maxUninterruptedMs} ms, and their rows keep changing. Use fewer queries, or read fewer rows.`;
+      for (const member of this.#stale) this.#record(member, exceedBudget(message), false);
+    }
+    if (this.#uninterruptedMs > 1) this.#caller.rest(restFactor * this.#uninterruptedMs);
+    this.#uninterruptedMs = 0;
+    if (this.#caller.waiting.delete(this)) this.#caller.waiting.add(this);
+  }
+
+  #markStale(member: Member): void {
+    this.#stale.add(member);
+    this.#caller.waiting.add(this);
+    this.#caller.requestTurn();
+  }
+
+  #record(member: Member, ran: Outcome, isSame: boolean): void {
+    const outcome = "error" in ran ? ran : (this.#charge(member) ?? ran);
+    const hasFailed = "error" in outcome;
+    if (hasFailed) this.#remove(member);
+    this.#stale.delete(member);
+    this.#newestRevision = Math.max(this.#newestRevision, member.query.revision);
+    this.#unpublished.set(member, isSame && !hasFailed ? this.#unpublished.get(member) : outcome);
+    if (this.#stale.size === 0) this.#publish();
+  }
+
+  /** Counts a member's memory toward its caller's budget, or returns an error if it does not fit. */
+  #charge(member: Member): Outcome | undefined {
+    const caller = this.#caller;
+    const growth = measureRequest(member.query) + member.query.bytes - member.bytes;
+    if (member.bytes + growth > caller.maxBytes) {
+      const message = `The result and the read keys of ${member.query.name} exceed maxBytes (${caller.maxBytes}). Read fewer rows.`;
+      return { error: new StoreError("OCTOPII_TOO_LARGE", message) };
+    }
+    if (caller.bytes + growth > caller.maxBytes)
+      return exceedBudget(
+        `The live queries of this caller would exceed maxBytes (${caller.maxBytes}). Close some, or read fewer rows.`,
+      );
+    caller.bytes += growth;
+    member.bytes += growth;
+    return undefined;
+  }
+
+  #publish(): void {
+    for (const [{ index }, outcome] of this.#unpublished)
+      if (outcome !== undefined) this.unread.set(index, outcome);
+    this.revision = this.#newestRevision;
+    this.#unpublished.clear();
+    this.#caller.waiting.delete(this);
+    this.#owner.wake();
+  }
+
+  #remove(member: Member): void {
+    this.#members.delete(member);
+    this.#caller.bytes -= member.bytes;
+    member.leave();
+    this.#owner.release(member.query);
+  }
+}
+
+const exceedBudget = (message: string): Outcome => ({
+  error: new StoreError("OCTOPII_BUSY", message, { details: { reason: "budget" } }),
+});

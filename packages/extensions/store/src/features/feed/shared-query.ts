@@ -1,0 +1,76 @@
+import type { LiveRequest } from "./messages.js";
+import type { ReadDependencies } from "./read-set.js";
+
+/** The result of a run as CBOR, or its error. */
+export type Outcome = { readonly result: Uint8Array } | { readonly error: unknown };
+
+/** A group's interest in a query. */
+interface QueryListener {
+  onStale(): void;
+  onRun(outcome: Outcome, isSame: boolean): void;
+}
+
+/** One caller's interest in a query. */
+export interface LiveSubscription {
+  readonly query: SharedQuery;
+  readonly request: LiveRequest;
+  /** Called when `LiveQueryRunner.read` has something to return. */
+  readonly wake: () => void;
+  /** `new` until a run that started after the subscription has ended. */
+  state: "new" | "unread" | "read";
+}
+
+/** The subscriptions that have the same name and input. */
+export interface SharedQuery {
+  readonly id: string;
+  readonly name: string;
+  readonly input: Uint8Array;
+  readonly subscriptions: Set<LiveSubscription>;
+  readonly members: Set<QueryListener>;
+  /** Whether `outcome` may differ from that of a new run. */
+  isStale: boolean;
+  /** Whether the next outcome counts as changed even if it is equal. */
+  mustResend: boolean;
+  /** For each range that the last run read, the function that removes it from the index. */
+  ranges: Map<string, () => void>;
+  /** The single keys that the last run read. Each is in the index. */
+  keys: Set<string>;
+  /** The tables that the last run looked up in the catalog. Null while it waits for an index. */
+  tables: Set<string> | null;
+  revision: number;
+  outcome: Outcome | null;
+  /** The memory of the last result and its ranges. */
+  bytes: number;
+}
+
+export const createSharedQuery = (id: string, name: string, input: Uint8Array): SharedQuery => ({
+  id,
+  name,
+  input,
+  subscriptions: new Set(),
+  members: new Set(),
+  isStale: true,
+  mustResend: false,
+  ranges: new Map(),
+  keys: new Set(),
+  tables: null,
+  revision: 0,
+  outcome: null,
+  bytes: 0,
+});
+
+/** Roughly the memory of the objects for one subscription or one range. */
+const overheadBytes = 256;
+/** Roughly the memory for one key, besides its bytes. */
+const keyOverheadBytes = 128;
+
+// The lengths count twice, because each input, key and range also has a copy in a map.
+export const measureRequest = ({ name, input }: LiveRequest): number =>
+  overheadBytes + 2 * (name.length + input.length);
+
+export function measureReads({ keys, ranges }: ReadDependencies): number {
+  let bytes = 0;
+  for (const key of keys) bytes += keyOverheadBytes + 2 * key.length;
+  for (const [from, to] of ranges) bytes += overheadBytes + 2 * (from.length + to.length);
+  return bytes;
+}
