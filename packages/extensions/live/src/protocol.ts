@@ -1,6 +1,8 @@
 /**
- * A browser posts a JSON array of queries. The response is a stream of server-sent events, each a
- * `LiveEvent` as JSON. The server keeps no state between requests, so any server can take the next.
+ * A browser posts a JSON array: the ID of its connection, and then each `Query` with the hash of
+ * the result that it has. The response is a stream of server-sent events. An event has the changes
+ * of one revision, each a `Line` as JSON. To add a query, the browser replaces the stream. A request
+ * is complete in itself, so any server can take the next.
  */
 import { parse, stringify } from "devalue";
 
@@ -17,13 +19,19 @@ export interface Failure {
   readonly isFinal: boolean;
 }
 
-/** An encoded result, or a failure. */
-export type Update =
-  | { readonly result: string; readonly revision: number }
-  | { readonly failure: Failure };
+/**
+ * What has happened to the query at `index` in the request: the browser's result is current, there
+ * is another, or the query has failed. A failure with `from` applies to all queries from that index.
+ */
+export type Line =
+  | { readonly index: number }
+  | { readonly index: number; readonly hash: string; readonly result: string }
+  | { readonly index: number; readonly failure: Failure }
+  | { readonly from: number; readonly failure: Failure };
 
-/** An update of the query at `index` in the request. */
-export type LiveEvent = Update & { readonly index: number };
+/** Whether a browser retries after an HTTP status, or after a `TRPCError` with that status. */
+export const isTemporaryStatus = (status: number): boolean =>
+  status === 408 || status === 429 || (status >= 500 && status !== 501 && status !== 505);
 
 /** How often the server sends a comment, so that proxies and browsers see a working stream. */
 export const keepAliveMs = 5_000;

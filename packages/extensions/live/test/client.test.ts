@@ -1,10 +1,7 @@
 import { StoreError, StoreRejection } from "@octopii/store";
 import { TRPCError } from "@trpc/server";
 import { describe, expect, it, vi } from "vitest";
-import { advance, crashOldestTab, createServer } from "./support.js";
-
-const toResponse = (...events: object[]) =>
-  new Response(events.map((event) => `data: ${JSON.stringify(event)}\n\n`).join(""));
+import { advance, crashOldestTab, createServer, toResponse } from "./support.js";
 
 describe("tabs", () => {
   it("share one stream for 50 queries in each of 10 tabs, and release it", async () => {
@@ -42,6 +39,31 @@ describe("tabs", () => {
     for (const token of "ab") server.watch(0, server.openTab({ headers: { token } }));
     await advance();
     expect(server.countStreams()).toBe(2);
+  });
+
+  it("do not share a stream if functions return their headers", async () => {
+    const server = createServer();
+    for (const token of "ab") server.watch(0, server.openTab({ headers: () => ({ token }) }));
+    await advance();
+    expect(server.countStreams()).toBe(2);
+  });
+
+  it("ignore the late events of a former leader", async () => {
+    const server = createServer();
+    const oldest = server.watch();
+    await advance();
+    const post = vi.spyOn(BroadcastChannel.prototype, "postMessage");
+    const { seen } = server.watch();
+    await advance();
+    const at = post.mock.calls.findIndex(([message]) => "updates" in Object(message));
+    const [message, channel] = [post.mock.calls[at]?.[0], post.mock.contexts[at]];
+    post.mockRestore();
+    oldest.stop();
+    server.set("second");
+    await advance();
+    new BroadcastChannel(Object(channel).name).postMessage(message);
+    await advance();
+    expect(seen).toEqual(["first", "second"]);
   });
 
   it("do not share a stream if a relative url leads to different handlers", async () => {
@@ -83,7 +105,8 @@ describe("a subscription", () => {
   it.each([
     ["an error status", async () => new Response("Bad Gateway", { status: 502 })],
     ["a network error", () => Promise.reject(new TypeError("fetch failed"))],
-    ["a page of HTML", async () => new Response("<html>")],
+    ["a rate limit", async () => new Response("", { status: 429 })],
+    ["an empty stream", async () => toResponse()],
   ])("recovers from a closed node and a minute of %s", async (_, respond) => {
     const server = createServer();
     const { seen } = server.watch();
@@ -115,24 +138,39 @@ describe("a subscription", () => {
     expect([seen, server.fetch.mock.calls.length]).toEqual([["first"], 3]);
   });
 
-  it("drops an older result", async () => {
-    const server = createServer();
-    const event = (revision: number) => ({ index: 0, revision, result: `[${revision}]` });
-    server.fetch.mockResolvedValueOnce(toResponse(event(5), event(4), event(3)));
-    server.set(6, 6);
-    const { seen } = server.watch();
-    await advance(1_000);
-    expect(seen).toEqual([5, 6]);
-  });
+  it.each([200, 204, 302, 400, 404, 405, 413, 501])(
+    "ends at a status of %i without a stream",
+    async (status) => {
+      const server = createServer();
+      const { seen } = server.watch();
+      await advance();
+      server.fetch.mockImplementation(async () => new Response(null, { status }));
+      await advance(120_000);
+      expect([seen, server.fetch.mock.calls.length]).toEqual([["first", "ENDED"], 2]);
+    },
+  );
 
-  it("follows a store whose data was replaced by lower revisions", async () => {
+  it("ignores an event that was cut off", async () => {
     const server = createServer();
-    server.set("old store", 100);
+    const whole = toResponse(1, 2);
+    server.fetch.mockResolvedValueOnce(new Response((await whole.text()).slice(0, -1), whole));
     const { seen } = server.watch();
     await advance();
-    server.set("new store", 1);
-    await advance(1_000);
-    expect(seen).toEqual(["old store", "new store"]);
+    expect(seen).toEqual([1, "first"]);
+  });
+
+  it("sends the current token, and retries if getting it fails or hangs", async () => {
+    const server = createServer();
+    let tokens = 0;
+    const headers = vi.fn(async () => ({ token: `${++tokens}` }));
+    headers.mockRejectedValueOnce(new Error("offline")).mockReturnValueOnce(new Promise(() => {}));
+    const { seen } = server.watch(0, server.openTab({ headers }));
+    await advance(80_000);
+    const sent = server.fetch.mock.calls.map(([, init]) => new Headers(init.headers).get("token"));
+    expect([seen, sent]).toEqual([
+      ["DISCONNECTED", "first"],
+      ["1", "2"],
+    ]);
   });
 
   it("ends at a rejection", async () => {
@@ -190,5 +228,86 @@ describe("a subscription", () => {
     const server = createServer();
     expect(() => server.watch("x".repeat(20_000))).toThrow("exceeds 16384 characters");
     expect(() => server.watch(JSON.parse('{"__proto__":1}'))).toThrow("__proto__");
+  });
+});
+
+describe("a page", () => {
+  async function openPage() {
+    const server = createServer();
+    const tab = server.openTab();
+    const [one, other] = [server.watch("one", tab), server.watch("other", tab)];
+    await advance();
+    return { server, tab, one, other };
+  }
+
+  it("waits for a slow procedure of a query that it shows", async () => {
+    const { server, tab, one, other } = await openPage();
+    server.authorize.mockImplementation(
+      (input) => input === "other" && new Promise((resolve) => setTimeout(resolve, 2_000)),
+    );
+    server.watch("new", tab);
+    await advance();
+    server.set("second");
+    await advance();
+    expect(one.seen).toEqual(["first"]);
+    await advance(2_000);
+    for (const { seen } of [one, other]) expect(seen).toEqual(["first", "second"]);
+  });
+
+  it("keeps its revision while a query that it shows is retried, unlike another tab", async () => {
+    const { server, one, other } = await openPage();
+    server.authorize.mockImplementation((input) => {
+      if (input === "other") throw new TRPCError({ code: "TOO_MANY_REQUESTS" });
+    });
+    const elsewhere = server.watch("one");
+    await advance();
+    server.set("second");
+    await advance();
+    expect([one.seen, elsewhere.seen]).toEqual([
+      ["first", "TOO_MANY_REQUESTS"],
+      ["first", "second"],
+    ]);
+    other.stop();
+    await advance();
+    expect(one.seen.at(-1)).toBe("second");
+  });
+
+  it("does not wait for a new query that is slow or fails", async () => {
+    const { server, tab, one } = await openPage();
+    for (const input of [new Set(), { delayMs: 8_000 }]) server.watch(input, tab);
+    await advance();
+    server.set("second");
+    await advance();
+    expect(one.seen).toEqual(["first", "second"]);
+  });
+
+  it("opens each of a chain of queries with one request and no delay", async () => {
+    const { server, tab } = await openPage();
+    for (const input of [1, 2, 3]) {
+      const { seen } = server.watch(input, tab);
+      await advance(5);
+      expect([seen, server.fetch.mock.calls.length]).toEqual([["first"], 1 + input]);
+    }
+  });
+
+  it("advances while it opens queries faster than the server answers", async () => {
+    const { server, tab, one } = await openPage();
+    server.authorize.mockImplementation(() => new Promise((resolve) => setTimeout(resolve, 400)));
+    for (let key = 0; key < 10; key++) {
+      server.watch(key, tab);
+      await advance(100);
+      server.set("second");
+    }
+    expect(one.seen).toEqual(["first", "second"]);
+  });
+
+  it("closes a query on the server when its result next changes", async () => {
+    const { server, other } = await openPage();
+    other.stop();
+    await advance();
+    expect(server.fetch).toHaveBeenCalledOnce();
+    server.set("second");
+    await advance();
+    expect(server.countSubscriptions()).toBe(1);
   });
 });

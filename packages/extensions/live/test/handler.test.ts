@@ -10,7 +10,7 @@ it.each([
   ["a form", new Request(url, { method: "POST", body: "[]" })],
   ["an object", post({})],
   ["a query without input", post([["value"]])],
-  ["too many queries", post(Array(1_001).fill(["value", "[0]"]))],
+  ["a long path", post([["x".repeat(1_000), "[0]"]])],
   ["a large body", post([["x".repeat(2 ** 20), "[0]"]])],
   ["a large input", post([["value", `["${"x".repeat(20_000)}"]`]])],
   ["an input that expands", post([["value", doubling]])],
@@ -24,10 +24,10 @@ it.each([
 });
 
 it.each(["missing", "constructor", "__proto__"])(
-  "lets a browser retry the path %s",
+  "ends a subscription to the path %s",
   async (path) => {
     const response = await createServer().handler(post([[path, "[0]"]]));
-    expect(await response.text()).toMatch(/"NOT_FOUND".*"isFinal":false/);
+    expect(await response.text()).toMatch(/"NOT_FOUND".*"isFinal":true/);
   },
 );
 
@@ -51,13 +51,14 @@ it.each([
   const server = createServer();
   const error = Object.assign(new Error("a secret key"), { code });
   server.set(error);
-  const text = await (await server.handler(post([["value", "[0]"]]))).text();
+  const response = await server.handler(post([["value", "[0]"]]));
+  const [text] = await Promise.all([response.text(), advance()]);
   expect(text).not.toContain("secret");
   expect(text).toContain(`"isFinal":${isFinal}`);
   expect(server.onError).toHaveBeenCalledExactlyOnceWith(error);
 });
 
-it("queues one result for a browser that does not read, and ends at its time limit", async () => {
+it("queues nothing for a browser that does not read, and ends at its time limit", async () => {
   const server = createServer();
   const response = await server.handler(post([["value", "[0]"]]));
   expect(response.headers.get("x-accel-buffering")).toBe("no");
@@ -66,7 +67,7 @@ it("queues one result for a browser that does not read, and ends at its time lim
     server.set(count);
   }
   expect(server.countSubscriptions()).toBe(0);
-  expect((await response.text()).match(/data:/g)).toHaveLength(1);
+  expect(await response.text()).toBe(":\n");
 });
 
 it("ends its subscriptions when the response is cancelled", async () => {

@@ -1,7 +1,13 @@
 import { StoreError, StoreRejection } from "@octopii/store";
-import { QueryClient, QueryObserver } from "@tanstack/query-core";
-import { expect, it } from "vitest";
-import { advance, createServer } from "./support.js";
+import {
+  dehydrate,
+  hydrate,
+  notifyManager,
+  QueryClient,
+  QueryObserver,
+} from "@tanstack/query-core";
+import { describe, expect, it, vi } from "vitest";
+import { advance, createServer, toResponse } from "./support.js";
 
 function setUp() {
   const server = createServer();
@@ -19,7 +25,7 @@ function setUp() {
     const render = () => observer.setOptions({ ...observer.options });
     return { shown, unmount, render, read: () => observer.getCurrentResult() };
   }
-  return { server, client, mount };
+  return { server, client, live, mount };
 }
 
 it("keeps the data during an outage, and clears it when access is revoked", async () => {
@@ -56,9 +62,7 @@ it("does not show the server's initial data again after access is revoked", asyn
 
 it("shows the newer of two results that arrive together", async () => {
   const { server, mount } = setUp();
-  const toEvent = (revision: number) =>
-    `data: ${JSON.stringify({ index: 0, revision, result: `[${revision}]` })}\n\n`;
-  server.fetch.mockResolvedValueOnce(new Response(toEvent(1) + toEvent(2)));
+  server.fetch.mockResolvedValueOnce(toResponse(1, 2));
   const { shown } = mount();
   await advance(100);
   expect(shown).toEqual([1, 2]);
@@ -89,4 +93,90 @@ it("stops retrying when a component unmounts before its first result", async () 
   unmount();
   await advance(10_000);
   expect(server.countStreams()).toBe(0);
+});
+
+it("notifies every component of a revision before a timer or a paint can run", async () => {
+  const { server, client, live } = setUp();
+  const rendered: unknown[] = [];
+  // React's hooks subscribe through `batchCalls`.
+  for (const at of [0, 1])
+    new QueryObserver(client, live.value.queryOptions(at)).subscribe(
+      notifyManager.batchCalls(({ data }) => void rendered.splice(at, 1, data)),
+    );
+  await advance();
+  const { setTimeout } = globalThis;
+  server.set("second");
+  await new Promise(setImmediate); // The fake timers do not advance.
+  expect([rendered, globalThis.setTimeout]).toEqual([["second", "second"], setTimeout]);
+});
+
+it("sends no request for another component of a running query", async () => {
+  const { server, mount } = setUp();
+  mount();
+  await advance();
+  mount();
+  await advance();
+  expect(server.fetch).toHaveBeenCalledOnce();
+});
+
+it("empties the entry of an ended query, so that useSuspenseQuery throws its error", async () => {
+  const { server, client, mount } = setUp();
+  mount();
+  await advance();
+  server.set(new StoreRejection("REVOKED", undefined));
+  await advance();
+  expect(client.getQueryCache().getAll()[0]?.state).toMatchObject({
+    data: undefined,
+    status: "error",
+  });
+});
+
+describe("server rendering", () => {
+  it("fetches one result for each user, and leaves nothing running", async () => {
+    const { server, live } = setUp();
+    const fetches = [1, 2].map(() => new QueryClient().fetchQuery(live.value.queryOptions(0)));
+    await advance();
+    expect(await Promise.all(fetches)).toEqual([{ result: "first" }, { result: "first" }]);
+    expect([server.fetch.mock.calls.length, server.countStreams()]).toEqual([2, 0]);
+  });
+
+  it.each([
+    ["/api/live", "from the relative URL /api/live. Prefetch"],
+    ["http://127.0.0.1/live", "ECONNREFUSED"],
+  ])("fails at once with the cause if it cannot reach %s", async (url, cause) => {
+    const { server, client } = setUp();
+    server.fetch.mockRejectedValue(
+      new TypeError("fetch failed", { cause: new Error("ECONNREFUSED") }),
+    );
+    const fetched = client.fetchQuery(server.openTab({ url }).value.queryOptions(0));
+    await Promise.all([expect(fetched).rejects.toThrow(cause), advance(1)]);
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  it.each(["finished", "streamed"])("makes a %s prefetch live until the unmount", async (kind) => {
+    const { server, client, live, mount } = setUp();
+    const { queryKey } = live.nested.value.queryOptions(0);
+    async function sendFromServer() {
+      const rendering = new QueryClient();
+      const queryFn = () => new Promise((resolve) => setTimeout(resolve, 100, { result: "old" }));
+      void rendering.prefetchQuery({ queryKey, queryFn });
+      if (kind === "finished") await advance();
+      hydrate(client, dehydrate(rendering, { shouldDehydrateQuery: () => true }));
+    }
+    vi.stubGlobal("window", {});
+    await sendFromServer();
+    // `useSuspenseQuery` raises `staleTime` to a second.
+    const { staleTime } = Object(live.nested.value.queryOptions(0));
+    const { read, unmount } = mount({
+      staleTime: (query: unknown) => Math.max(staleTime(query), 1_000),
+    });
+    await advance();
+    expect(read().data).toBe("first");
+    await sendFromServer();
+    await advance();
+    expect(read().data).toBe("first");
+    unmount();
+    await advance();
+    expect(server.countStreams()).toBe(0);
+  });
 });

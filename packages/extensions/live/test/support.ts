@@ -1,4 +1,5 @@
 import { EventEmitter, once } from "node:events";
+import { type LiveQuerySource, liveQueryHandleKey } from "@octopii/common";
 import { initTRPC } from "@trpc/server";
 import { onTestFinished, vi } from "vitest";
 import { z } from "zod";
@@ -44,26 +45,42 @@ export const post = (body: unknown) =>
     body: JSON.stringify(body),
   });
 
+/** A response whose events each have one result of the first query. */
+export const toResponse = (...results: number[]) =>
+  new Response(
+    results.map((n) => `data: {"index":0,"hash":"${n}","result":"[${n}]"}\n\n`).join(""),
+    { headers: { "content-type": "text/event-stream" } },
+  );
+
 /** A server in fake time, whose every query has one value. An error in its place is thrown. */
 export function createServer() {
   vi.useFakeTimers({
     toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "Date", "performance"],
   });
   const changes = new EventEmitter().setMaxListeners(0);
-  let current = { result: "first" as unknown, revision: 1 };
+  let current: unknown = "first";
   const signals: AbortSignal[] = [];
+  const source: LiveQuerySource = {
+    async *followGroup(queries, _budget, signal) {
+      for (;;) {
+        const sent = current;
+        if (sent instanceof Error) throw sent;
+        const encoded = Buffer.from(String(sent));
+        yield queries.map((_, index) => ({ index, encoded, decode: () => sent }));
+        if (sent === current) await once(changes, "change", { signal });
+      }
+    },
+  };
+  const authorize = vi.fn((_input: unknown): unknown => undefined);
   const t = initTRPC.create();
-  const value = t.procedure.input(z.unknown()).subscription(async function* ({ input, signal }) {
+  const value = t.procedure.input(z.unknown()).subscription(async ({ input, signal }) => {
     signals.push(signal as AbortSignal);
     const { delayMs } = Object(input);
     if (delayMs) await new Promise((resolve) => setTimeout(resolve, delayMs));
-    for (;;) {
-      const sent = current;
-      if (input instanceof Set) throw new Error("a secret path");
-      if (sent.result instanceof Error) throw sent.result;
-      yield sent;
-      if (sent === current) await once(changes, "change", { signal });
-    }
+    if (input instanceof Set) throw new Error("a secret path");
+    await authorize(input);
+    const query: unknown = { [liveQueryHandleKey]: { source } };
+    return query as AsyncIterable<{ result: unknown; revision: number }>;
   });
   const router = t.router({ value, nested: { value }, write: t.procedure.mutation(() => 1) });
   const [createContext, onError] = [vi.fn(() => ({})), vi.fn()];
@@ -80,12 +97,13 @@ export function createServer() {
     handler,
     fetch,
     createContext,
+    authorize,
     onError,
     openTab,
     countSubscriptions: () => signals.filter(({ aborted }) => !aborted).length,
     countStreams: () => fetch.mock.calls.filter(([, { signal }]) => !signal?.aborted).length,
-    set(result: unknown, revision = current.revision + 1) {
-      current = { result, revision };
+    set(result: unknown) {
+      current = result;
       changes.emit("change");
     },
     /** Subscribes, and collects each result and the code of each error. */

@@ -6,6 +6,7 @@ import type {
   inferSubscriptionOutput,
 } from "@trpc/server";
 import { encodeInput, type Query } from "../protocol.js";
+import type { Endpoint } from "./io/read-events.js";
 import { resolveUrl } from "./io/resolve-url.js";
 import type { LiveState } from "./live-state.js";
 import { createQueryOptions, type LiveQueryOptions } from "./query-options.js";
@@ -15,8 +16,11 @@ import { Subscriptions } from "./subscriptions.js";
 export interface LiveClientOptions {
   /** The address of the route of `createLiveHandler`, such as `/api/live`. */
   readonly url: string;
-  /** Sent with each request, besides the cookies. Only tabs with equal headers share a stream. */
-  readonly headers?: Readonly<Record<string, string>>;
+  /**
+   * Sent with each request, besides the cookies. A function is called before each request, so it
+   * can return the current token. Tabs share a stream only if they have equal, fixed headers.
+   */
+  readonly headers?: Endpoint["headers"];
 }
 
 /** A subscription of the server's router. */
@@ -27,7 +31,7 @@ export interface LiveProcedure<Input, Result> {
    */
   queryOptions(input: Input): LiveQueryOptions<Result>;
   /**
-   * Calls `listener` with each new result or error.
+   * Calls `listener` with each new result or error. The listeners of one revision run in one task.
    * @returns A function that ends the subscription.
    * @throws {RangeError} if the encoded input exceeds 16,384 characters.
    */
@@ -65,9 +69,7 @@ export function createLiveClient<Router extends AnyTRPCRouter>(
     if (names.at(-1) === "subscribe") return subscriptions.add(query, listener);
     if (names.at(-1) !== "queryOptions")
       throw new TypeError(`${names.join(".")} is not a function. Use queryOptions or subscribe.`);
-    return createQueryOptions(["live", url, scope, ...query], (next) =>
-      subscriptions.add(query, next),
-    );
+    return createQueryOptions(["live", url, scope, ...query], query, subscriptions);
   }
   const createProxy = (names: string[]): unknown =>
     new Proxy(() => undefined, {

@@ -1,3 +1,6 @@
+import { decodeValue } from "../protocol.js";
+import type { Update } from "./io/connection.js";
+
 /** Why a live query has no current result. */
 export class LiveError extends Error {
   override readonly name = "LiveError" as const;
@@ -20,3 +23,10 @@ export class LiveError extends Error {
 export type LiveState<Result = unknown> =
   | { readonly result: Result; readonly error?: undefined }
   | { readonly result?: undefined; readonly error: LiveError };
+
+export function toLiveState(update: Update): LiveState {
+  const { failure } = update;
+  if (!failure) return { result: decodeValue(update.result) };
+  const data = failure.data === undefined ? undefined : decodeValue(failure.data);
+  return { error: new LiveError({ ...failure, data }) };
+}

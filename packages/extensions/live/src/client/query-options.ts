@@ -1,4 +1,7 @@
+import type { Query } from "../protocol.js";
+import { type BatchingClient, notifyBeforePaint } from "./io/notify-before-paint.js";
 import type { LiveState } from "./live-state.js";
+import type { Subscriptions } from "./subscriptions.js";
 
 /**
  * The parts of TanStack Query 5 that a live query uses, so that this package need not import it.
@@ -6,22 +9,38 @@ import type { LiveState } from "./live-state.js";
 interface QueryContext {
   readonly queryKey: readonly unknown[];
   readonly signal: AbortSignal;
-  readonly client: {
+  readonly client: BatchingClient & {
     setQueryData(queryKey: readonly unknown[], data: unknown): unknown;
     getQueryCache(): {
       find(filters: { queryKey: readonly unknown[] }): CachedQuery | undefined;
-      subscribe(listener: (event: { type: string; query: unknown }) => void): () => void;
+      remove(query: unknown): void;
+      subscribe(listener: (event: CacheEvent) => void): () => void;
     };
   };
 }
 
+interface CacheEvent {
+  readonly type: string;
+  readonly query: unknown;
+  readonly action?: { readonly type: string; readonly manual?: boolean | undefined };
+}
+
 interface CachedQuery {
-  readonly state: { readonly fetchStatus: string };
+  readonly options: { readonly initialData?: unknown };
+  readonly state: {
+    readonly status: string;
+    readonly fetchStatus: string;
+    readonly dataUpdatedAt: number;
+  };
+  getObserversCount(): number;
+  isActive(): boolean;
+  fetch(options: unknown): Promise<unknown>;
   setState(state: object): void;
 }
 
 /**
- * Options for `useQuery` of TanStack Query. The cache holds `{ result }`, which may be undefined.
+ * Options for `useQuery` and `useSuspenseQuery` of TanStack Query. The cache holds `{ result }`,
+ * which may be undefined.
  */
 export interface LiveQueryOptions<Result> {
   readonly queryKey: readonly unknown[];
@@ -29,13 +48,8 @@ export interface LiveQueryOptions<Result> {
   readonly select: (data: { result: Result }) => Result;
 }
 
-type Subscribe = (listener: (state: LiveState) => void) => () => void;
-
 const settings = {
   select: ({ result }: { result: unknown }) => result,
-  // The subscription lasts as long as the cache entry. A stale entry subscribes when it is used.
-  gcTime: 0,
-  staleTime: 0,
   // The client reconnects, and drops equal results, by itself.
   networkMode: "always",
   retry: false,
@@ -44,51 +58,89 @@ const settings = {
   structuralSharing: false,
 };
 
+/** How long a browser keeps a prefetched query live while no component uses it. */
+const maxUnusedMs = 5_000;
+
 /** The function that ends the subscription of each cache entry. */
 const running = new WeakMap<CachedQuery, () => void>();
 
 /** Creates options whose fetch starts a subscription, which then updates the cache entry. */
 export function createQueryOptions(
   queryKey: readonly unknown[],
-  subscribe: Subscribe,
+  request: Query,
+  subscriptions: Subscriptions,
 ): LiveQueryOptions<unknown> {
-  return { ...settings, queryKey, queryFn: (context) => follow(context, subscribe) };
+  const isServer = !("window" in globalThis);
+  async function queryFn(context: QueryContext): Promise<{ result: unknown }> {
+    // Reading the signal makes TanStack Query cancel the fetch when its last observer leaves.
+    context.signal.throwIfAborted();
+    const query = context.client
+      .getQueryCache()
+      .find({ queryKey: context.queryKey }) as CachedQuery;
+    // A server renders once, so nothing would end a subscription or its retries.
+    if (isServer && query.getObserversCount() === 0) return subscriptions.fetchOnce(request);
+    return follow(context, query, request, subscriptions);
+  }
+  function staleTime(query: CachedQuery): number {
+    if (running.has(query)) return query.state.status === "error" ? 0 : Infinity;
+    // TanStack Query does not fetch data that a server has just sent, which would never be live.
+    queueMicrotask(() => {
+      const { status, fetchStatus } = query.state;
+      if (status === "success" && fetchStatus === "idle" && query.isActive() && !running.has(query))
+        query.fetch({ ...query.options, queryFn }).catch(() => undefined); // The entry has the error.
+    });
+    return 0;
+  }
+  const lifetime = { staleTime, gcTime: isServer ? Infinity : maxUnusedMs };
+  return { ...settings, ...lifetime, queryKey, queryFn };
 }
 
-function follow(context: QueryContext, subscribe: Subscribe): Promise<{ result: unknown }> {
-  // Reading the signal makes TanStack Query cancel the fetch when its last observer leaves.
-  const { client, queryKey, signal } = context;
-  signal.throwIfAborted();
+function follow(
+  { client, queryKey }: QueryContext,
+  query: CachedQuery,
+  request: Query,
+  subscriptions: Subscriptions,
+): Promise<{ result: unknown }> {
   const cache = client.getQueryCache();
-  const query = cache.find({ queryKey }) as CachedQuery;
   running.get(query)?.();
   return new Promise((resolve, reject) => {
-    let pending: LiveState | undefined;
-    /** Waits for the end of the fetch, whose result would otherwise overwrite a newer one. */
-    function flush(): void {
-      if (pending === undefined || query.state.fetchStatus !== "idle") return;
-      const { result, error } = pending;
-      pending = undefined;
-      // TanStack Query refills an entry without data from `initialData`, and clears its error.
-      if (error) return query.setState({ status: "error", error, data: { result: undefined } });
+    let latest: LiveState | undefined;
+    let writtenAt = 0;
+    function write({ result, error }: LiveState): void {
+      if (error) {
+        // TanStack Query refills an entry without data from `initialData`, and clears its error.
+        const data = query.options.initialData === undefined ? undefined : { result };
+        return query.setState({ status: "error", error, data });
+      }
       client.setQueryData(queryKey, { result });
       query.setState({ fetchFailureCount: 0, fetchFailureReason: null });
     }
-    const unsubscribe = subscribe((state) => {
+    function onState(state: LiveState): void {
       const { result, error } = state;
       if (error?.isFinal === false)
         return query.setState({ fetchFailureCount: 1, fetchFailureReason: error });
       if (error) reject(error);
       else resolve({ result });
-      pending = state;
-      flush();
-    });
-    const stopListening = cache.subscribe((event) => {
-      if (event.query !== query) return;
-      if (event.type === "removed") stop();
-      else flush();
+      latest = state;
+      notifyBeforePaint(client, query, () => write(state));
+    }
+    const unsubscribe = subscriptions.add(request, onState, query.state.status === "success");
+    const stopListening = cache.subscribe(({ type, query: changed, action }) => {
+      if (changed !== query) return;
+      if (type === "removed") return stop();
+      // A later component must not show this result beside newer ones. React's strict mode
+      // subscribes again before the microtask.
+      if (type === "observerRemoved")
+        queueMicrotask(() => query.getObserversCount() === 0 && cache.remove(query));
+      if (!action) return;
+      // The end of the fetch and a server's hydration both write a result that may be older.
+      const hasFetched = action.type === "success" && !action.manual;
+      const isHydrated = action.type === "setState" && query.state.dataUpdatedAt > writtenAt;
+      writtenAt = query.state.dataUpdatedAt;
+      if (latest && (hasFetched || isHydrated)) write(latest);
     });
     function stop(): void {
+      running.delete(query);
       unsubscribe();
       stopListening();
     }

@@ -1,26 +1,28 @@
-import { decodeValue, maxInputLength, type Query, type Update } from "../protocol.js";
-import type { Endpoint } from "./io/connection.js";
+import { maxInputLength, type Query } from "../protocol.js";
+import { Connection, type LiveEvent, type Update } from "./io/connection.js";
+import type { Endpoint } from "./io/read-events.js";
 import { Tab } from "./io/tab.js";
 import { watchVisibility } from "./io/visibility.js";
-import { LiveError, type LiveState } from "./live-state.js";
+import { type LiveState, toLiveState } from "./live-state.js";
 
 interface Subscription {
   readonly query: Query;
   readonly listener: (state: LiveState) => void;
-  /** Null until the tab has announced the subscription. */
-  id: string | null;
-  revision: number;
+  /** Whether the page shows a result of it, so that the others must not advance without it. */
+  isShown: boolean;
   /** The encoded result or the error code that the listener received last. */
   last?: string;
 }
 
-/** The subscriptions of one client. They pause while the page is hidden. */
+/** The subscriptions of one client. They advance together, and pause while the page is hidden. */
 export class Subscriptions {
   readonly #endpoint: Endpoint;
-  readonly #all = new Set<Subscription>();
-  #byId = new Map<string, Subscription>();
+  readonly #all = new Map<string, Subscription>();
+  /** The latest update of each subscription in the stream `#streamId`. */
+  readonly #updates = new Map<string, Update>();
+  #streamId = "";
   #nextId = 0;
-  #tab: Tab | undefined;
+  #source: Tab | Connection | undefined;
   #stopWatching: (() => void) | undefined;
   #isScheduled = false;
 
@@ -29,21 +31,45 @@ export class Subscriptions {
   }
 
   /** Returns a function that ends the subscription. Never calls `listener` synchronously. */
-  add(query: Query, listener: Subscription["listener"]): () => void {
+  add(query: Query, listener: Subscription["listener"], isShown = false): () => void {
     const [path, input] = query;
     // The server would refuse the request of all tabs.
     if (input.length > maxInputLength)
       throw new RangeError(
         `The input of ${path} exceeds ${maxInputLength} characters. Store it in a row, and pass that row's key.`,
       );
-    const subscription = { query, listener, id: null, revision: 0 };
-    this.#all.add(subscription);
+    const id = String(this.#nextId++);
+    this.#all.set(id, { query, listener, isShown });
     this.#scheduleUpdate();
-    return () => this.#remove(subscription);
+    return () => this.#remove(id);
   }
 
-  #remove(subscription: Subscription): void {
-    if (this.#all.delete(subscription)) this.#scheduleUpdate();
+  /**
+   * Returns the first result, and does not retry. It shares no stream, because a server may use one
+   * client for the requests of different users.
+   */
+  async fetchOnce(query: Query): Promise<{ result: unknown }> {
+    const { url } = this.#endpoint;
+    if (!URL.canParse(url))
+      throw new TypeError(
+        `A server cannot fetch the live query ${query[0]} from the relative URL ${url}. Prefetch its result, or give createLiveClient() an absolute URL.`,
+      );
+    const update = await new Promise<Update>((resolve) => {
+      const connection = new Connection(this.#endpoint, ({ updates: [first] }) => {
+        if (!first) return;
+        connection.close();
+        resolve(first[1]);
+      });
+      connection.setQueries(new Map([["", query]]));
+    });
+    const { result, error } = toLiveState(update);
+    if (error) throw error;
+    return { result };
+  }
+
+  #remove(id: string): void {
+    this.#updates.delete(id);
+    if (this.#all.delete(id)) this.#scheduleUpdate();
   }
 
   #scheduleUpdate(): void {
@@ -57,57 +83,52 @@ export class Subscriptions {
         this.#setActive(false);
       } else if (this.#stopWatching) this.#announce();
       else this.#stopWatching = watchVisibility((isVisible) => this.#setActive(isVisible));
+      // A removed subscription may have held the others back.
+      this.#deliver();
     });
   }
 
   /** A browser throttles or freezes a hidden tab, so such a tab must not hold the stream. */
   #setActive(isActive: boolean): void {
     if (isActive) {
-      this.#tab ??= new Tab(this.#endpoint, (ids, update) => {
-        for (const id of ids) this.#deliver(id, update);
-      });
+      // A function may return other credentials in each tab.
+      const Source = typeof this.#endpoint.headers === "function" ? Connection : Tab;
+      this.#source ??= new Source(this.#endpoint, (event) => this.#receive(event));
       return this.#announce();
     }
-    this.#tab?.close();
-    this.#tab = undefined;
-    this.#byId.clear();
-    for (const subscription of this.#all) subscription.id = null;
+    this.#source?.close();
+    this.#source = undefined;
   }
 
   #announce(): void {
-    if (!this.#tab) return;
-    this.#byId = new Map();
-    for (const subscription of this.#all) {
-      if (subscription.id === null) {
-        subscription.id = `${this.#tab.id}/${this.#nextId++}`;
-        subscription.revision = 0;
-      }
-      this.#byId.set(subscription.id, subscription);
-    }
-    this.#tab.setQueries(new Map([...this.#byId].map(([id, { query }]) => [id, query])));
+    this.#source?.setQueries(new Map([...this.#all].map(([id, { query }]) => [id, query])));
   }
 
-  #deliver(id: string, update: Update): void {
-    const subscription = this.#byId.get(id);
-    if (subscription?.id !== id || !this.#all.has(subscription)) return;
-    if ("failure" in update) {
-      const { failure } = update;
-      if (failure.isFinal) this.#remove(subscription);
-      else if (subscription.last === failure.code) return;
-      subscription.last = failure.code;
-      const data = failure.data === undefined ? undefined : decodeValue(failure.data);
-      return notify(subscription, { error: new LiveError({ ...failure, data }) });
+  #receive({ streamId, updates }: LiveEvent): void {
+    if (streamId !== this.#streamId) this.#updates.clear();
+    this.#streamId = streamId;
+    for (const [id, update] of updates) if (this.#all.has(id)) this.#updates.set(id, update);
+    this.#deliver();
+  }
+
+  /** Delivers results only if the stream has one, or a final failure, for all that the page shows. */
+  #deliver(): void {
+    const shown = [...this.#all].flatMap(([id, one]) =>
+      one.isShown ? [this.#updates.get(id)] : [],
+    );
+    const outage = shown.find((update) => update?.failure?.isFinal === false);
+    const isPaused = outage !== undefined || shown.includes(undefined);
+    for (const [id, subscription] of [...this.#all]) {
+      const own = this.#updates.get(id);
+      const update = isPaused && !own?.failure ? outage : own;
+      if (update === undefined || !this.#all.has(id)) continue;
+      const text = update.failure ? update.failure.code : update.result;
+      if (update.failure?.isFinal) this.#remove(id);
+      else if (subscription.last === text) continue;
+      subscription.last = text;
+      subscription.isShown ||= !update.failure;
+      notify(subscription, toLiveState(update));
     }
-    if (update.revision < subscription.revision) {
-      // Either two streams overlap, or the store's data was replaced. The first result under a new
-      // ID is linearizable, so it is correct in both cases, whatever its revision.
-      subscription.id = null;
-      return this.#scheduleUpdate();
-    }
-    subscription.revision = update.revision;
-    if (subscription.last === update.result) return;
-    subscription.last = update.result;
-    notify(subscription, { result: decodeValue(update.result) });
   }
 }
 

@@ -5,15 +5,20 @@ import {
   checkOptions,
   getErrorMessage,
   integer,
+  type LiveQueryHandle,
+  type LiveQuerySource,
+  liveQueryHandleKey,
   maxTimerMs,
+  rule,
   withMethods,
 } from "@octopii/common";
 import { type AnyTRPCRouter, callTRPCProcedure, type inferRouterContext } from "@trpc/server";
-import { encodeValue, type Failure } from "../protocol.js";
+import { Callers } from "./io/callers.js";
 import { EventStream } from "./io/event-stream.js";
-import { printError } from "./io/print-error.js";
-import { type Call, readQueries } from "./read-queries.js";
-import { toFailure } from "./to-failure.js";
+import { isProduction, printError } from "./io/process.js";
+import { type GroupContext, QueryGroup } from "./io/query-group.js";
+import { type Call, type RequestedQueries, readQueries } from "./read-queries.js";
+import { toBudgetFailure, toFailure } from "./to-failure.js";
 
 /** Options of {@link createLiveHandler}. */
 export interface LiveHandlerOptions<Router extends AnyTRPCRouter> {
@@ -23,13 +28,29 @@ export interface LiveHandlerOptions<Router extends AnyTRPCRouter> {
   readonly createContext: (
     request: Request,
   ) => inferRouterContext<Router> | Promise<inferRouterContext<Router>>;
-  /** The limit on the distinct queries of one browser's visible tabs. Default: 1,000. */
+  /**
+   * Names the caller whose budget a request uses, such as the ID of the signed-in user. A browser
+   * must not be able to invent names. Required if `NODE_ENV` is `production`. Default: all requests
+   * have one caller.
+   */
+  readonly identify?: (
+    context: inferRouterContext<Router>,
+  ) => string | number | Promise<string | number>;
+  /** The limit on the queries in all streams of one caller. Default: 1,000. */
   readonly maxQueries?: number;
+  /** The limit on their inputs, results and read keys. Default: 16 MiB. */
+  readonly maxBytes?: number;
   /** A stream ends after this time, and the browser authenticates again. Default: 60,000. */
   readonly maxDurationMs?: number;
   /** Receives unexpected errors, which browsers do not see. Default: prints them to stderr. */
   readonly onError?: (error: unknown) => void;
 }
+
+const anIdentifier = rule(
+  "a function in production, such as (context) => context.userId",
+  (value) => typeof value === "function",
+);
+const aName = rule("a string or a number", (value) => ["string", "number"].includes(typeof value));
 
 /**
  * Creates the handler of the POST route that `createLiveClient` calls. It sends all of a browser's
@@ -42,37 +63,33 @@ export function createLiveHandler<Router extends AnyTRPCRouter>(
   checkOptions(caller, options, {
     router: anything,
     createContext: anything,
-    maxQueries: integer(1),
+    identify: aFunction,
+    maxQueries: integer(1, 65_536),
+    maxBytes: integer(1),
     maxDurationMs: integer(1_000, maxTimerMs),
     onError: aFunction,
   });
-  const { router, createContext, onError = printError } = options;
-  const { maxQueries = 1_000, maxDurationMs = 60_000 } = options;
+  const { router, createContext, identify = () => "", onError = printError } = options;
+  const { maxQueries = 1_000, maxBytes = 16 * 1024 * 1024, maxDurationMs = 60_000 } = options;
   checkArgument(caller, "options.router", router, withMethods("a tRPC router", "createCaller"));
   checkArgument(caller, "options.createContext", createContext, aFunction);
+  if (isProduction()) checkArgument(caller, "options.identify", options.identify, anIdentifier);
+  const callers = new Callers(maxQueries, maxBytes);
+  const tooMany = toBudgetFailure(
+    `The live queries of this caller would exceed maxQueries (${maxQueries}). Close some.`,
+  );
 
-  async function serve(request: Request, calls: Call[], stream: EventStream): Promise<void> {
+  async function serve(request: Request, body: RequestedQueries, stream: EventStream) {
     if (stream.hasEnded) return;
-    let ctx: unknown;
-    try {
-      ctx = await createContext(request);
-    } catch (error) {
-      const failure = toFailure(error, onError);
-      for (const index of calls.keys()) await stream.send({ index, failure });
-      return;
-    }
-    await Promise.all(
-      calls.map(async (call, index) => {
-        const failure = await forward(router, ctx, call, index, stream).catch((error) => {
-          if (stream.hasEnded) return ended;
-          const described = toFailure(error, onError);
-          // During a deploy, the next server may have a procedure that this one lacks.
-          const isKnown = Object.hasOwn(router._def.procedures, call.path);
-          return isKnown ? described : { ...described, isFinal: false };
-        });
-        await stream.send({ index, failure });
-      }),
-    );
+    const { calls, connectionId } = body;
+    const ctx = await createContext(request);
+    const name = await identify(ctx);
+    checkArgument(caller, "the result of identify()", name, aName);
+    if (stream.hasEnded) return;
+    const { count, budget } = callers.admit(name, stream, calls.length, connectionId);
+    const [refused] = calls.splice(count);
+    if (refused) void stream.send([{ from: refused.index, failure: tooMany }]);
+    await forward(router, ctx, calls, { stream, budget, onError });
   }
 
   return async (request) => {
@@ -80,16 +97,17 @@ export function createLiveHandler<Router extends AnyTRPCRouter>(
     const type = request.headers.get("content-type");
     if (request.method !== "POST" || !type?.startsWith("application/json"))
       return refuse("it is not a POST of application/json");
-    let calls: Call[];
+    let body: RequestedQueries;
     try {
-      calls = await readQueries(request, maxQueries);
+      body = await readQueries(request, maxQueries);
     } catch (error) {
       return refuse(getErrorMessage(error));
     }
     const stream = new EventStream(request, maxDurationMs);
-    void serve(request, calls, stream)
+    void serve(request, body, stream)
+      .catch((error) => stream.send([{ from: 0, failure: toFailure(error, onError) }]))
       .catch(printError)
-      .finally(() => stream.end());
+      .finally(() => stream.finish());
     return stream.response;
   };
 }
@@ -97,43 +115,40 @@ export function createLiveHandler<Router extends AnyTRPCRouter>(
 const refuse = (reason: string): Response =>
   new Response(`Invalid request for live queries: ${reason}.`, { status: 400 });
 
-const ended: Failure = { code: "ENDED", message: "The subscription has ended.", isFinal: true };
-
-/** Sends the results of one subscription until it or the stream ends. */
+/** Calls the procedures, and sends the results of their queries until all of those have failed. */
 async function forward(
   router: AnyTRPCRouter,
   ctx: unknown,
-  { path, input }: Call,
-  index: number,
-  stream: EventStream,
-): Promise<Failure> {
-  if (stream.hasEnded) return ended;
-  const stop = new AbortController();
-  stream.onEnd(() => stop.abort());
-  const results = await callTRPCProcedure({
-    router,
-    ctx,
-    path,
-    type: "subscription",
-    getRawInput: async () => input,
-    signal: stop.signal,
-    batchIndex: index,
-  });
-  const iterator: AsyncIterator<unknown> = Object(results)[Symbol.asyncIterator]();
-  // A live query ends on `return()` even while it waits, so a resolver need not pass the signal.
-  const close = (): void => void iterator.return?.().catch(() => undefined);
-  stream.onEnd(close);
-  try {
-    while (!stream.hasEnded) {
-      const { done, value } = await iterator.next();
-      if (done) break;
-      const { result, revision } = Object(value);
-      if (typeof revision !== "number")
-        throw new TypeError(`${path} must yield { result, revision }. Return live.NAME(input).`);
-      await stream.send({ index, result: encodeValue(result), revision });
+  calls: Call[],
+  context: GroupContext,
+): Promise<void> {
+  const { stream, onError } = context;
+  const groups = new Map<LiveQuerySource, QueryGroup>();
+  async function forwardOne(call: Call): Promise<void> {
+    const { index, path, input } = call;
+    let returned: unknown;
+    try {
+      returned = await callTRPCProcedure({
+        router,
+        ctx,
+        path,
+        type: "subscription",
+        getRawInput: async () => input,
+        signal: stream.signal,
+        batchIndex: index,
+      });
+    } catch (error) {
+      if (stream.hasEnded) return;
+      return stream.send([{ index, failure: toFailure(error, onError) }]);
     }
-    return ended;
-  } finally {
-    close();
+    const handle: LiveQueryHandle | undefined = Object(returned)[liveQueryHandleKey];
+    if (handle === undefined) {
+      const message = `The subscription ${path} must return live.NAME(input) itself, so that it can advance with a page's other queries. Replace a generator with an async function, and shape the result in the query.`;
+      return stream.send([{ index, failure: toFailure(new TypeError(message), onError, "final") }]);
+    }
+    const group = groups.get(handle.source) ?? new QueryGroup(handle.source, context);
+    groups.set(handle.source, group);
+    await group.add(call, handle);
   }
+  await Promise.all(calls.map(forwardOne));
 }

@@ -2,19 +2,35 @@ import { decodeInput, maxInputLength } from "../protocol.js";
 
 /** A query of a request, with its decoded input. */
 export interface Call {
+  /** Its position in the request. */
+  readonly index: number;
   readonly path: string;
   readonly input: unknown;
+  /** The hash of the result that the browser has. */
+  readonly hash: string | undefined;
+}
+
+/** The body of a request. */
+export interface RequestedQueries {
+  readonly connectionId: string | undefined;
+  /** Of equal queries, only the first. */
+  readonly calls: Call[];
 }
 
 /** Limits the body, and also the size of the decoded inputs. */
 const maxRequestBytes = 1024 * 1024;
 const maxExpansion = 16;
+const maxNameLength = 256;
+
+const isName = (value: unknown): value is string =>
+  typeof value === "string" && value.length <= maxNameLength;
 
 /**
  * Reads the queries of an untrusted request.
+ * @param maxQueries - It returns one more at most, which is the first to be refused.
  * @throws if the request is malformed or exceeds a limit.
  */
-export async function readQueries(request: Request, maxQueries: number): Promise<Call[]> {
+export async function readQueries(request: Request, maxQueries: number): Promise<RequestedQueries> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of request.body ?? []) {
@@ -24,22 +40,26 @@ export async function readQueries(request: Request, maxQueries: number): Promise
   }
   const queries: unknown = JSON.parse(Buffer.concat(chunks).toString());
   if (!Array.isArray(queries)) throw new Error("the body is not an array");
-  if (queries.length > maxQueries)
-    throw new Error(`${queries.length} queries exceed maxQueries (${maxQueries})`);
-  const calls = queries.map(([path, input]) => {
-    if (typeof path !== "string" || typeof input !== "string")
-      throw new Error("a query is not a pair of strings");
+  const connectionId = isName(queries[0]) ? queries.shift() : undefined;
+  const distinct = new Map<string, Call>();
+  for (const [index, query] of queries.entries()) {
+    const [path, input, hash] = Array.isArray(query) ? query : [];
+    if (!isName(path) || typeof input !== "string" || !(hash === undefined || isName(hash)))
+      throw new Error(`query ${index} is not a path, an input and an optional hash`);
     if (input.length > maxInputLength)
       throw new Error(`an input exceeds ${maxInputLength} characters`);
-    return { path, input: decodeInput(input) };
-  });
+    const key = JSON.stringify([path, input]);
+    if (!distinct.has(key)) distinct.set(key, { index, path, input: decodeInput(input), hash });
+    if (distinct.size > maxQueries) break;
+  }
+  const calls = [...distinct.values()];
   // The cost of refusing a request stays proportional to its size.
   const maxSize = Math.min(maxInputLength + maxExpansion * bytes, maxRequestBytes);
   checkExpandedSize(
     calls.map(({ input }) => input),
     maxSize,
   );
-  return calls;
+  return { connectionId, calls };
 }
 
 /**

@@ -1,5 +1,5 @@
 import { getHTTPStatusCodeFromError } from "@trpc/server/http";
-import { encodeValue, type Failure } from "../protocol.js";
+import { encodeValue, type Failure, isTemporaryStatus } from "../protocol.js";
 
 const outageCodes: ReadonlySet<unknown> = new Set([
   "OCTOPII_BUSY",
@@ -18,24 +18,39 @@ const valueCodes: ReadonlySet<unknown> = new Set([
 /**
  * Converts an error to what a browser may see. The message of a server's error can name hosts and
  * paths, so an unexpected error goes only to `onError`.
+ * @param unexpected - How to treat an unexpected error. A procedure may do I/O, which a retry can
+ *   fix, whereas a query is a function of the data.
  */
-export function toFailure(thrown: unknown, onError: (error: unknown) => void): Failure {
+export function toFailure(
+  thrown: unknown,
+  onError: (error: unknown) => void,
+  unexpected: "temporary" | "final" = "temporary",
+): Failure {
   const outer = Object(thrown);
   // tRPC wraps what a resolver or a middleware throws.
   const isWrapped = outer.name === "TRPCError" && outer.code === "INTERNAL_SERVER_ERROR";
   const error = isWrapped ? (outer.cause ?? thrown) : thrown;
-  const { name, code, message, data } = Object(error);
+  const { name, code, message, data, details } = Object(error);
   if (name === "StoreRejection") {
     // The store adds the key of the other row, which may belong to another user.
     const shown = code === "UNIQUE_VIOLATION" ? undefined : data;
     return { code, message, data: encodeValue(shown), isFinal: data?.retryAfterMs === undefined };
   }
   if (code === "OCTOPII_STORE_INVALID_INPUT") return { code, message, isFinal: true };
+  if (code === "OCTOPII_BUSY" && details?.reason === "budget") return toBudgetFailure(message);
   if (outageCodes.has(code)) return { code, message: "The store is unavailable.", isFinal: false };
   const status = name === "TRPCError" ? getHTTPStatusCodeFromError(error) : 500;
-  if (status < 500) return { code, message, isFinal: status !== 408 && status !== 429 };
+  const isFinal = unexpected === "final" || !isTemporaryStatus(status);
+  if (status < 500) return { code, message, isFinal };
   onError(error);
   const advice = "The live query failed. See the server's log.";
   if (valueCodes.has(code)) return { code, message: advice, isFinal: true };
-  return { code: "INTERNAL_SERVER_ERROR", message: advice, isFinal: false };
+  return { code: "INTERNAL_SERVER_ERROR", message: advice, isFinal };
 }
+
+/** It is temporary, because the caller may close other queries. */
+export const toBudgetFailure = (message: string): Failure => ({
+  code: "TOO_MANY_REQUESTS",
+  message,
+  isFinal: false,
+});

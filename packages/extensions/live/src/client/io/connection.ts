@@ -1,153 +1,146 @@
-import { keepAliveMs, type LiveEvent, type Query, type Update } from "../../protocol.js";
-
-/** The address of the handler, and the headers of each request. */
-export interface Endpoint {
-  readonly url: string;
-  readonly headers: Readonly<Record<string, string>>;
-}
+import type { Failure, Line, Query } from "../../protocol.js";
+import { type Endpoint, readEvents } from "./read-events.js";
 
 /** Queries by the ID of their subscription. */
 export type Queries = ReadonlyMap<string, Query>;
 
-/** Also the time that a stream has for its first results before new queries replace it. */
+/** An encoded result, or a failure. */
+export type Update =
+  | { readonly result: string; readonly failure?: undefined }
+  | { readonly failure: Failure };
+
+/** The updates of one event. The latest results of one stream belong to one revision. */
+export interface LiveEvent {
+  readonly streamId: string;
+  readonly updates: readonly (readonly [subscriptionId: string, Update])[];
+}
+
+/** The subscriptions that have the same path and input. */
+interface MergedQuery {
+  readonly query: Query;
+  readonly ids: string[];
+  /** The last result, which the server does not send again. */
+  known: { readonly hash: string; readonly result: string } | undefined;
+}
+
 const minRetryMs = 250;
 const maxRetryMs = 5_000;
+/** New queries wait this long for a stream's first event, so that they cannot starve the others. */
+const maxFirstEventMs = 1_000;
 /** A retry replaces the stream, so it waits this long for the first results of other queries. */
 const maxFirstResultMs = 15_000;
-const maxSilenceMs = 3 * keepAliveMs;
 
 /**
  * Keeps one stream open for a changing set of subscriptions. An update reaches only those that
- * existed before its request was sent, so the first result of each is linearizable.
+ * existed before its request was sent, so the first result of each is linearizable. Streams never
+ * overlap, so results never go back.
  */
 export class Connection {
+  readonly #id = Math.random().toString(36);
   readonly #endpoint: Endpoint;
-  readonly #deliver: (ids: string[], update: Update) => void;
+  readonly #deliver: (event: LiveEvent) => void;
   #wanted: Queries = new Map();
   #requested: Queries = new Map();
+  #merged = new Map<string, MergedQuery>();
   #stream: AbortController | undefined;
-  #openedAt = -Infinity;
+  #streams = 0;
+  /** The time from which new queries may replace the stream. */
+  #replaceableAt = 0;
   #failures = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #timerAt = Infinity;
 
-  constructor(endpoint: Endpoint, deliver: (ids: string[], update: Update) => void) {
+  constructor(endpoint: Endpoint, deliver: (event: LiveEvent) => void) {
     this.#endpoint = endpoint;
     this.#deliver = deliver;
   }
 
-  /** Replaces the subscriptions. The server drops removed ones with the next request. */
+  /** Replaces the subscriptions. A removed one stays in the stream until its result changes. */
   setQueries(wanted: Queries): void {
     this.#wanted = wanted;
-    if (wanted.size === 0) this.#close();
-    else if ([...wanted.keys()].some((id) => !this.#requested.has(id))) this.#openAfter(0);
+    if (wanted.size === 0) this.close();
+    else if ([...wanted.keys()].some((id) => !this.#requested.has(id)))
+      this.#openAfter(this.#replaceableAt - performance.now());
   }
 
-  #close(): void {
+  close(): void {
     clearTimeout(this.#timer);
     this.#timerAt = Infinity;
     this.#stream?.abort();
     this.#stream = undefined;
     this.#requested = new Map();
+    this.#replaceableAt = 0;
   }
 
   #openAfter(delayMs: number): void {
-    const now = performance.now();
-    const at = Math.max(now + delayMs, this.#openedAt + minRetryMs);
+    const at = performance.now() + Math.max(delayMs, 0);
     if (at >= this.#timerAt) return;
     clearTimeout(this.#timer);
     this.#timerAt = at;
-    this.#timer = setTimeout(() => void this.#open(), at - now);
+    this.#timer = setTimeout(() => void this.#open(), Math.max(delayMs, 0));
   }
 
   async #open(): Promise<void> {
-    this.#close();
+    this.close();
     const stream = new AbortController();
+    const streamId = `${this.#id}/${this.#streams++}`;
     this.#stream = stream;
-    this.#openedAt = performance.now();
+    this.#replaceableAt = performance.now() + maxFirstEventMs;
     this.#requested = this.#wanted;
-    const groups = groupByQuery(this.#requested);
-    const queries = groups.map(({ query }) => query);
-    const unanswered = new Set(queries.keys());
-    let [hasResult, hasFailed, isRetrying] = [false, false, false];
+    this.#merged = mergeQueries(this.#requested, this.#merged);
+    const queries = [...this.#merged.values()];
+    const listed = queries.map(({ query, known }) => (known ? [...query, known.hash] : query));
+    const unanswered = new Set(queries);
+    const changes = new Map<MergedQuery, Update>();
+    let [hasFailed, isRetrying] = [false, false];
     const retry = (): void => {
       if (isRetrying) return;
       isRetrying = true;
       const delayMs = Math.min(minRetryMs * 2 ** this.#failures++, maxRetryMs);
       this.#openAfter(delayMs * (0.5 + Math.random() / 2));
     };
-    try {
-      for await (const event of readEvents(this.#endpoint, queries, stream)) {
-        if (this.#stream !== stream) return;
-        unanswered.delete(event.index);
-        if ("result" in event) hasResult = true;
-        else if (!event.failure.isFinal) hasFailed = true;
-        if (hasFailed && unanswered.size === 0) retry();
-        else if (hasFailed) this.#openAfter(maxFirstResultMs);
-        this.#deliver(groups[event.index]?.ids ?? [], event);
-      }
-      if (!hasResult && !hasFailed) throw new Error("the stream ended without a result");
-      if (this.#stream === stream && !hasFailed) this.#failures = 0;
-    } catch (error) {
+    for await (const line of readEvents(this.#endpoint, [this.#id, ...listed], stream)) {
       if (this.#stream !== stream) return;
-      if (hasResult && !hasFailed) this.#failures = 0;
-      this.#deliver([...this.#requested.keys()], toDisconnect(this.#endpoint, error));
+      if (line !== null) {
+        recordLine(line, queries, changes);
+        continue;
+      }
+      for (const [query, { failure }] of changes) {
+        const isFirst = unanswered.delete(query);
+        if (failure) hasFailed ||= !failure.isFinal;
+        else if (!isFirst && !query.ids.some((id) => this.#wanted.has(id))) this.#openAfter(0);
+      }
+      if (hasFailed && unanswered.size === 0) retry();
+      else if (hasFailed) this.#openAfter(maxFirstResultMs);
+      else if (unanswered.size === 0) this.#failures = 0;
+      this.#replaceableAt = 0;
+      this.setQueries(this.#wanted);
+      const updates = [...changes].flatMap(([{ ids }, one]) => ids.map((id) => [id, one] as const));
+      changes.clear();
+      this.#deliver({ streamId, updates });
     }
     if (this.#stream === stream) retry();
   }
 }
 
-function groupByQuery(queries: Queries): { query: Query; ids: string[] }[] {
-  const groups = new Map<string, { query: Query; ids: string[] }>();
+function mergeQueries(queries: Queries, previous: Map<string, MergedQuery>): typeof previous {
+  const merged = new Map<string, MergedQuery>();
   for (const [id, query] of queries) {
     const key = JSON.stringify(query);
-    const group = groups.get(key) ?? { query, ids: [] };
-    groups.set(key, group);
-    group.ids.push(id);
+    const one = merged.get(key) ?? { query, ids: [], known: previous.get(key)?.known };
+    merged.set(key, one);
+    one.ids.push(id);
   }
-  return [...groups.values()];
+  // The server refuses the last queries of a caller at its limit, so list the new ones last.
+  return new Map([...merged].sort(([, a], [, b]) => Number(!a.known) - Number(!b.known)));
 }
 
-function toDisconnect({ url }: Endpoint, error: unknown): Update {
-  const { message: reason, cause: status } = Object(error);
-  const message = `The request to ${url} failed: ${reason}`;
-  // A middleware in front of the handler can refuse access too.
-  if (status === 401 || status === 403)
-    return {
-      failure: { code: status === 401 ? "UNAUTHORIZED" : "FORBIDDEN", message, isFinal: true },
-    };
-  return { failure: { code: "DISCONNECTED", message, isFinal: false } };
-}
-
-/** Sends a request and yields its events. Aborts `stream` if the server stays silent. */
-async function* readEvents(
-  { url, headers }: Endpoint,
-  queries: Query[],
-  stream: AbortController,
-): AsyncGenerator<LiveEvent> {
-  const watch = () => setTimeout(() => stream.abort(new Error("it timed out")), maxSilenceMs);
-  let watchdog = watch();
-  try {
-    const response = await fetch(url, {
-      method: "POST",
-      headers: { ...headers, "content-type": "application/json" },
-      body: JSON.stringify(queries),
-      signal: stream.signal,
-    });
-    const { ok, status, body } = response;
-    if (!ok || !body)
-      throw new Error(`${status} ${(await response.text()).slice(0, 200)}`, { cause: status });
-    const reader = body.pipeThrough(new TextDecoderStream()).getReader();
-    let unfinished = "";
-    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
-      clearTimeout(watchdog);
-      watchdog = watch();
-      const lines = chunk.value.split("\n");
-      lines[0] = unfinished + lines[0];
-      unfinished = lines.pop() ?? "";
-      for (const line of lines) if (line.startsWith("data: ")) yield JSON.parse(line.slice(6));
-    }
-  } finally {
-    clearTimeout(watchdog);
+function recordLine(line: Line, queries: MergedQuery[], changes: Map<MergedQuery, Update>): void {
+  const affected =
+    "from" in line ? queries.slice(line.from) : queries.slice(line.index, line.index + 1);
+  for (const query of affected) {
+    if ("result" in line) query.known = line;
+    const update = "failure" in line ? line : query.known;
+    if (update) changes.set(query, update);
   }
 }

@@ -1,7 +1,10 @@
-import { keepAliveMs, type LiveEvent } from "../../protocol.js";
+import { onAbort, orAborted } from "@octopii/common";
+import { keepAliveMs, type Line } from "../../protocol.js";
 import { onShutdown } from "./shutdown.js";
 
 const encoder = new TextEncoder();
+/** Bounds what an ended stream still holds for a browser that does not read. */
+const maxChunkBytes = 32 * 1024;
 const headers = {
   "content-type": "text/event-stream",
   // `no-transform` disables compression middleware, and the next header the buffering of nginx.
@@ -15,8 +18,9 @@ const headers = {
 export class EventStream {
   readonly response: Response;
   readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
-  readonly #cleanups: (() => void)[] = [];
-  #hasEnded = false;
+  readonly #ended = new AbortController();
+  /** Each write waits for the previous one, so that events do not interleave. */
+  #written: Promise<void> = Promise.resolve();
 
   constructor(request: Request, maxDurationMs: number) {
     const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
@@ -33,34 +37,65 @@ export class EventStream {
     if (request.signal.aborted) end();
   }
 
+  get signal(): AbortSignal {
+    return this.#ended.signal;
+  }
+
   get hasEnded(): boolean {
-    return this.#hasEnded;
+    return this.signal.aborted;
   }
 
   /** Calls `cleanup` when the stream ends, or at once if it has ended. */
   onEnd(cleanup: () => void): void {
-    if (this.#hasEnded) cleanup();
-    else this.#cleanups.push(cleanup);
+    if (this.hasEnded) cleanup();
+    else onAbort(this.signal, cleanup);
   }
 
-  /** Resolves when the event has been read, so that a slow browser skips results. */
-  send(event: LiveEvent): Promise<void> {
-    return this.#write(`data: ${JSON.stringify(event)}\n\n`);
+  /** Sends one event. Resolves when it has been read, so that a slow browser skips revisions. */
+  send(lines: Iterable<Line>): Promise<void> {
+    return this.#enqueue(formatEvent(lines));
   }
 
+  /** Ends the stream after the events that have been sent. */
+  async finish(): Promise<void> {
+    await this.#written;
+    this.end();
+  }
+
+  /** Ends the stream, even within an event. A browser ignores an incomplete event. */
   end(): void {
-    if (this.#hasEnded) return;
-    this.#hasEnded = true;
-    for (const cleanup of this.#cleanups) cleanup();
+    this.#ended.abort();
     this.#writer.close().catch(() => undefined);
   }
 
-  async #write(text: string): Promise<void> {
-    if (!this.#hasEnded) await this.#writer.write(encoder.encode(text)).catch(() => this.end());
+  #enqueue(texts: Iterable<string>): Promise<void> {
+    this.#written = this.#written.then(() => this.#write(texts)).catch(() => this.end());
+    return this.#written;
+  }
+
+  async #write(texts: Iterable<string>): Promise<void> {
+    this.signal.throwIfAborted();
+    for (const text of texts) {
+      const bytes = encoder.encode(text);
+      for (let at = 0; at < bytes.length; at += maxChunkBytes)
+        await orAborted(this.#writer.write(bytes.slice(at, at + maxChunkBytes)), this.signal);
+    }
   }
 
   async #keepAlive(): Promise<void> {
-    await this.#write(":\n\n");
-    if (!this.#hasEnded) setTimeout(() => void this.#keepAlive(), keepAliveMs).unref();
+    await this.#enqueue([":\n"]);
+    if (!this.hasEnded) setTimeout(() => void this.#keepAlive(), keepAliveMs).unref();
   }
+}
+
+/** Joins short lines, so that a small event is one write. */
+function* formatEvent(lines: Iterable<Line>): Generator<string> {
+  let text = "";
+  for (const line of lines) {
+    text += `data: ${JSON.stringify(line)}\n`;
+    if (text.length < maxChunkBytes) continue;
+    yield text;
+    text = "";
+  }
+  yield `${text}\n`;
 }
