@@ -41,7 +41,7 @@ async function openSession(c: Context, save: (session: string) => Promise<unknow
 }
 
 /** Exposes the page's live queries. Each checks the session, and ends when the session does. */
-function serveLive(live: Store<typeof shop>["live"]) {
+function serveLive({ live, queries }: Store<typeof shop>) {
   const t = initTRPC.context<{ session: string }>().create();
   const router = t.router({
     orders: t.procedure
@@ -50,6 +50,8 @@ function serveLive(live: Store<typeof shop>["live"]) {
   });
   return createLiveHandler({
     router,
+    // Each user has one budget, for all of their sessions.
+    identify: async ({ session }) => (await queries.account(session)).email,
     maxQueries: 20,
     createContext: ({ headers }) => ({
       session: hashToken(parseCookies(headers.get("cookie") ?? "").session ?? ""),
@@ -57,7 +59,8 @@ function serveLive(live: Store<typeof shop>["live"]) {
   });
 }
 
-export function createApi({ commands, queries, live }: Store<typeof shop>) {
+export function createApi(store: Store<typeof shop>) {
+  const { commands, queries } = store;
   const api = new Hono<{ Variables: { session: string; tenant: number } }>();
   api.use(csrf(), bodyLimit({ maxSize: 16 * 1024 }));
   api.onError((error) => toErrorResponse(error, statuses));
@@ -112,7 +115,7 @@ export function createApi({ commands, queries, live }: Store<typeof shop>) {
   api.get("/orders", async (c) =>
     c.json(await queries.orders({ session: c.var.session, filter: c.req.query() })),
   );
-  const liveHandler = serveLive(live);
+  const liveHandler = serveLive(store);
   api.post("/live", (c) => liveHandler(c.req.raw));
   return api;
 }

@@ -163,7 +163,9 @@ describe("a subscription", () => {
     const server = createServer();
     let tokens = 0;
     const headers = vi.fn(async () => ({ token: `${++tokens}` }));
-    headers.mockRejectedValueOnce(new Error("offline")).mockReturnValueOnce(new Promise(() => {}));
+    headers
+      .mockRejectedValueOnce(new Error("offline"))
+      .mockReturnValueOnce(new Promise(() => undefined));
     const { seen } = server.watch(0, server.openTab({ headers }));
     await advance(80_000);
     const sent = server.fetch.mock.calls.map(([, init]) => new Headers(init.headers).get("token"));

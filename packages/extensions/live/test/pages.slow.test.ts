@@ -103,9 +103,9 @@ it("ends only the query that throws, is aborted or comes from a generator", asyn
   const { open, onError } = await serveBoard();
   const live = open();
   const errors: unknown[] = [];
-  for (const [at, procedure] of [live.wrapped, live.aborted].entries())
-    procedure.subscribe(undefined, ({ error }) => void (errors[at] = error));
-  live.text.subscribe(-1, ({ error }) => void (errors[2] = error));
+  for (const procedure of [live.wrapped, live.aborted])
+    procedure.subscribe(undefined, ({ error }) => errors.push(error));
+  live.text.subscribe(-1, ({ error }) => errors.push(error));
   expect(await show(live.text, 1)).toBe("result");
   expect(errors).toMatchObject(Array(3).fill({ isFinal: true }));
   expect(onError.mock.calls[0]?.[0].message).toContain("wrapped must return live.NAME(input)");

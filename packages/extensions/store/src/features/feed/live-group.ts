@@ -85,12 +85,13 @@ export class LiveGroup {
    */
   runStale(run: (query: SharedQuery) => void, isTurnOver: () => boolean): void {
     const { clock } = this.#owner;
-    let since: number | undefined;
+    const startedAt = clock.now();
+    let mustFinish = false;
     for (const member of this.#stale) {
-      if (this.#unpublished.has(member)) since ??= clock.now();
-      if (since === undefined ? isTurnOver() : this.#uninterruptedMs > maxUninterruptedMs) return;
+      mustFinish ||= this.#unpublished.has(member);
+      if (mustFinish ? this.#uninterruptedMs > maxUninterruptedMs : isTurnOver()) return;
       run(member.query);
-      if (since !== undefined) this.#uninterruptedMs = clock.now() - since;
+      if (mustFinish) this.#uninterruptedMs = clock.now() - startedAt;
     }
   }
 
