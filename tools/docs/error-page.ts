@@ -18,6 +18,7 @@ const sections = {
   Runtime: "packages/core/src/runtime/",
   Store: "packages/extensions/store/",
   Coordination: "packages/extensions/coordination/",
+  "Live queries": "packages/extensions/live/",
   HTTP: "packages/extensions/http/",
   CLI: "packages/extensions/cli/",
   Raft: "packages/raft/",

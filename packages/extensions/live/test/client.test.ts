@@ -274,6 +274,15 @@ describe("a page", () => {
     expect(one.seen.at(-1)).toBe("second");
   });
 
+  it("reports a procedure that hangs", async () => {
+    const { server, one } = await openPage();
+    server.authorize.mockImplementation(
+      (input) => input === "other" && new Promise(() => undefined),
+    );
+    await advance(71_000);
+    expect(one.seen).toEqual(["first", "TIMEOUT"]);
+  });
+
   it("does not wait for a new query that is slow or fails", async () => {
     const { server, tab, one } = await openPage();
     for (const input of [new Set(), { delayMs: 8_000 }]) server.watch(input, tab);
@@ -292,9 +301,11 @@ describe("a page", () => {
     }
   });
 
-  it("advances while it opens queries faster than the server answers", async () => {
+  it("advances while it opens queries faster than one procedure answers", async () => {
     const { server, tab, one } = await openPage();
-    server.authorize.mockImplementation(() => new Promise((resolve) => setTimeout(resolve, 400)));
+    server.authorize.mockImplementation(
+      (input) => input === "other" && new Promise((resolve) => setTimeout(resolve, 400)),
+    );
     for (let key = 0; key < 10; key++) {
       server.watch(key, tab);
       await advance(100);

@@ -70,6 +70,18 @@ it("queues nothing for a browser that does not read, and ends at its time limit"
   expect(await response.text()).toBe(":\n");
 });
 
+it("limits the results that wait for a caller that does not read", async () => {
+  const server = createServer({ maxBytes: 10_000 });
+  server.set("x".repeat(9_000));
+  const stalled = await Promise.all([1, 2, 3].map(() => server.handler(post([["value", "[0]"]]))));
+  await advance();
+  const { seen } = server.watch();
+  await advance();
+  for (const { body } of stalled) await body?.cancel();
+  await advance(2_000);
+  expect(seen).toEqual(["TOO_MANY_REQUESTS", "x".repeat(9_000)]);
+});
+
 it("ends its subscriptions when the response is cancelled", async () => {
   const server = createServer();
   const response = await server.handler(post([["value", "[0]"]]));

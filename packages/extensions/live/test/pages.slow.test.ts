@@ -63,7 +63,7 @@ async function serveBoard(limits: { maxQueries?: number; maxBytes?: number } = {
 }
 
 /** Subscribes, and resolves with "result" or the code of the first error. */
-function show<Input>(procedure: LiveProcedure<Input, unknown>, input: Input): Promise<string> {
+function show<Input>(procedure: LiveProcedure<Input, string>, input: Input): Promise<string> {
   return new Promise((resolve) => {
     onTestFinished(procedure.subscribe(input, ({ error }) => resolve(error?.code ?? "result")));
   });

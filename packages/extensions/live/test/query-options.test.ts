@@ -131,7 +131,48 @@ it("empties the entry of an ended query, so that useSuspenseQuery throws its err
   });
 });
 
+it("does not refill a disabled query from the former user's stream after a reset", async () => {
+  const { server, client, mount } = setUp();
+  const [enabled, disabled] = [mount(), mount({ enabled: false })];
+  await advance();
+  enabled.unmount();
+  await client.resetQueries();
+  server.set("second");
+  await advance();
+  expect([disabled.read().data, server.countStreams()]).toEqual([undefined, 0]);
+});
+
+it("clears a query that keeps failing alone, advances the others, and recovers", async () => {
+  const { server, live, mount } = setUp();
+  const { read } = mount();
+  await advance();
+  server.authorize.mockImplementation((input) => input === 0 && Promise.reject(new Error("bug")));
+  const other = mount(live.value.queryOptions(1));
+  await advance();
+  expect([read().data, other.read().data]).toEqual(["first", undefined]);
+  await advance(5_000);
+  expect([read().data, other.read().data]).toEqual([undefined, "first"]);
+  server.authorize.mockReset();
+  await advance(5_000);
+  expect(read()).toMatchObject({ data: "first", error: null });
+});
+
+it("stops retrying for a suspended component, which may have left", async () => {
+  const { server, client, live } = setUp();
+  vi.stubGlobal("window", {});
+  server.fetch.mockRejectedValue(new TypeError("offline"));
+  const fetched = client.fetchQuery(live.value.queryOptions(0));
+  await Promise.all([expect(fetched).rejects.toThrow("offline"), advance(40_000)]);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
 describe("server rendering", () => {
+  it("uses the same keys for each page that gets its token from a function", () => {
+    const { server } = setUp();
+    const getKey = () => server.openTab({ headers: () => ({}) }).value.queryOptions(0).queryKey;
+    expect(getKey()).toEqual(getKey());
+  });
+
   it("fetches one result for each user, and leaves nothing running", async () => {
     const { server, live } = setUp();
     const fetches = [1, 2].map(() => new QueryClient().fetchQuery(live.value.queryOptions(0)));

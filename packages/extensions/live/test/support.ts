@@ -53,7 +53,7 @@ export const toResponse = (...results: number[]) =>
   );
 
 /** A server in fake time, whose every query has one value. An error in its place is thrown. */
-export function createServer() {
+export function createServer(limits: { maxBytes?: number } = {}) {
   vi.useFakeTimers({
     toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "Date", "performance"],
   });
@@ -84,7 +84,7 @@ export function createServer() {
   });
   const router = t.router({ value, nested: { value }, write: t.procedure.mutation(() => 1) });
   const [createContext, onError] = [vi.fn(() => ({})), vi.fn()];
-  const handler = createLiveHandler({ router, createContext, onError });
+  const handler = createLiveHandler({ router, createContext, onError, ...limits });
   const fetch = vi.fn((address: string, init: RequestInit) => handler(new Request(address, init)));
   vi.stubGlobal("fetch", fetch).stubGlobal("BroadcastChannel", FakeChannel);
   onTestFinished(() => {

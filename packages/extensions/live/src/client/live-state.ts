@@ -1,21 +1,32 @@
 import { decodeValue } from "../protocol.js";
 import type { Update } from "./io/connection.js";
 
-/** Why a live query has no current result. */
+/**
+ * Why a live query has no current result. Besides the codes of rejections, tRPC and the store:
+ * - `DISCONNECTED`: The request failed, and the client retries it. Remedy: Check the network and
+ *   the server.
+ * - `ENDED`: The answer was not a stream, or the query's signal aborted. Remedy: Check the `url`
+ *   and the login, then subscribe again.
+ * - `TOO_MANY_REQUESTS`: The caller's budget is full, and the client retries. Remedy: Close
+ *   queries, read fewer rows, or raise the limit that the message names.
+ */
 export class LiveError extends Error {
   override readonly name = "LiveError" as const;
-  /** The code of a rejection, a `TRPCError` or a `StoreError`, or `ENDED` or `DISCONNECTED`. */
+  /** One of the codes above, or that of a rejection, a `TRPCError` or a `StoreError`. */
   readonly code: string;
   /** The data of a rejection. */
   readonly data: unknown;
   /** Whether the subscription has ended. Otherwise the client retries it. */
   readonly isFinal: boolean;
+  /** Whether the other queries advance without this one, so that its last result must be hidden. */
+  readonly isOutdated: boolean;
 
-  constructor(details: Pick<LiveError, "code" | "message" | "data" | "isFinal">) {
+  constructor(details: Pick<LiveError, "code" | "message" | "data" | "isFinal" | "isOutdated">) {
     super(details.message);
     this.code = details.code;
     this.data = details.data;
     this.isFinal = details.isFinal;
+    this.isOutdated = details.isOutdated;
   }
 }
 
@@ -24,9 +35,11 @@ export type LiveState<Result = unknown> =
   | { readonly result: Result; readonly error?: undefined }
   | { readonly result?: undefined; readonly error: LiveError };
 
-export function toLiveState(update: Update): LiveState {
+export function toLiveState(update: Update, isLeftBehind = false): LiveState {
   const { failure } = update;
   if (!failure) return { result: decodeValue(update.result) };
   const data = failure.data === undefined ? undefined : decodeValue(failure.data);
-  return { error: new LiveError({ ...failure, data }) };
+  return {
+    error: new LiveError({ ...failure, data, isOutdated: failure.isFinal || isLeftBehind }),
+  };
 }

@@ -10,9 +10,14 @@ interface Subscription {
   readonly listener: (state: LiveState) => void;
   /** Whether the page shows a result of it, so that the others must not advance without it. */
   isShown: boolean;
+  /** The consecutive streams in which it failed while other queries had results. */
+  failures: number;
   /** The encoded result or the error code that the listener received last. */
   last?: string;
 }
+
+/** A page waits for this many attempts of a query that fails alone. They take a few seconds. */
+const maxFailures = 4;
 
 /** The subscriptions of one client. They advance together, and pause while the page is hidden. */
 export class Subscriptions {
@@ -39,7 +44,7 @@ export class Subscriptions {
         `The input of ${path} exceeds ${maxInputLength} characters. Store it in a row, and pass that row's key.`,
       );
     const id = String(this.#nextId++);
-    this.#all.set(id, { query, listener, isShown });
+    this.#all.set(id, { query, listener, isShown, failures: 0 });
     this.#scheduleUpdate();
     return () => this.#remove(id);
   }
@@ -105,10 +110,23 @@ export class Subscriptions {
   }
 
   #receive({ streamId, updates }: LiveEvent): void {
-    if (streamId !== this.#streamId) this.#updates.clear();
+    if (streamId !== this.#streamId) this.#endStream();
     this.#streamId = streamId;
     for (const [id, update] of updates) if (this.#all.has(id)) this.#updates.set(id, update);
     this.#deliver();
+  }
+
+  /** Forgets the updates of a replaced stream, and stops waiting for queries that keep failing. */
+  #endStream(): void {
+    const hadResult = [...this.#updates.values()].some(({ failure }) => !failure);
+    for (const [id, update] of hadResult ? this.#updates : []) {
+      const subscription = this.#all.get(id) as Subscription;
+      subscription.failures = update.failure ? subscription.failures + 1 : 0;
+      if (!subscription.isShown || subscription.failures < maxFailures) continue;
+      subscription.isShown = false;
+      notify(subscription, toLiveState(update, true));
+    }
+    this.#updates.clear();
   }
 
   /** Delivers results only if the stream has one, or a final failure, for all that the page shows. */

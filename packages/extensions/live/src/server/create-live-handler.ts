@@ -9,10 +9,17 @@ import {
   type LiveQuerySource,
   liveQueryHandleKey,
   maxTimerMs,
+  orAborted,
   rule,
   withMethods,
 } from "@octopii/common";
-import { type AnyTRPCRouter, callTRPCProcedure, type inferRouterContext } from "@trpc/server";
+import {
+  type AnyTRPCRouter,
+  callTRPCProcedure,
+  type inferRouterContext,
+  TRPCError,
+} from "@trpc/server";
+import { decodeInput } from "../protocol.js";
 import { Callers } from "./io/callers.js";
 import { EventStream } from "./io/event-stream.js";
 import { isProduction, printError } from "./io/process.js";
@@ -45,6 +52,9 @@ export interface LiveHandlerOptions<Router extends AnyTRPCRouter> {
   /** Receives unexpected errors, which browsers do not see. Default: prints them to stderr. */
   readonly onError?: (error: unknown) => void;
 }
+
+/** A page waits for the procedures of the queries that it shows. */
+const maxProcedureMs = 10_000;
 
 const anIdentifier = rule(
   "a function in production, such as (context) => context.userId",
@@ -86,10 +96,10 @@ export function createLiveHandler<Router extends AnyTRPCRouter>(
     const name = await identify(ctx);
     checkArgument(caller, "the result of identify()", name, aName);
     if (stream.hasEnded) return;
-    const { count, budget } = callers.admit(name, stream, calls.length, connectionId);
+    const { count, memory } = callers.admit(name, stream, calls.length, connectionId);
     const [refused] = calls.splice(count);
     if (refused) void stream.send([{ from: refused.index, failure: tooMany }]);
-    await forward(router, ctx, calls, { stream, budget, onError });
+    await forward(router, ctx, calls, { stream, memory, onError });
   }
 
   return async (request) => {
@@ -124,19 +134,25 @@ async function forward(
 ): Promise<void> {
   const { stream, onError } = context;
   const groups = new Map<LiveQuerySource, QueryGroup>();
+  const tooSlow = `The procedure did not return within ${maxProcedureMs} ms.`;
+  const timeout = stream.createTimeout(
+    maxProcedureMs,
+    new TRPCError({ code: "TIMEOUT", message: tooSlow }),
+  );
   async function forwardOne(call: Call): Promise<void> {
     const { index, path, input } = call;
     let returned: unknown;
     try {
-      returned = await callTRPCProcedure({
+      const called = callTRPCProcedure({
         router,
         ctx,
         path,
         type: "subscription",
-        getRawInput: async () => input,
+        getRawInput: async () => decodeInput(input),
         signal: stream.signal,
         batchIndex: index,
       });
+      returned = await orAborted(called, timeout);
     } catch (error) {
       if (stream.hasEnded) return;
       return stream.send([{ index, failure: toFailure(error, onError) }]);

@@ -1,11 +1,12 @@
 import { decodeInput, maxInputLength } from "../protocol.js";
 
-/** A query of a request, with its decoded input. */
+/** A query of a request. */
 export interface Call {
   /** Its position in the request. */
   readonly index: number;
   readonly path: string;
-  readonly input: unknown;
+  /** It stays encoded while the stream lasts, because its value can be far larger. */
+  readonly input: string;
   /** The hash of the result that the browser has. */
   readonly hash: string | undefined;
 }
@@ -49,14 +50,14 @@ export async function readQueries(request: Request, maxQueries: number): Promise
     if (input.length > maxInputLength)
       throw new Error(`an input exceeds ${maxInputLength} characters`);
     const key = JSON.stringify([path, input]);
-    if (!distinct.has(key)) distinct.set(key, { index, path, input: decodeInput(input), hash });
+    if (!distinct.has(key)) distinct.set(key, { index, path, input, hash });
     if (distinct.size > maxQueries) break;
   }
   const calls = [...distinct.values()];
   // The cost of refusing a request stays proportional to its size.
   const maxSize = Math.min(maxInputLength + maxExpansion * bytes, maxRequestBytes);
   checkExpandedSize(
-    calls.map(({ input }) => input),
+    calls.map(({ input }) => decodeInput(input)),
     maxSize,
   );
   return { connectionId, calls };

@@ -40,7 +40,7 @@ export function toFailure(
   if (code === "OCTOPII_BUSY" && details?.reason === "budget") return toBudgetFailure(message);
   if (outageCodes.has(code)) return { code, message: "The store is unavailable.", isFinal: false };
   const status = name === "TRPCError" ? getHTTPStatusCodeFromError(error) : 500;
-  const isFinal = unexpected === "final" || !isTemporaryStatus(status);
+  const isFinal = status === 500 ? unexpected === "final" : !isTemporaryStatus(status);
   if (status < 500) return { code, message, isFinal };
   onError(error);
   const advice = "The live query failed. See the server's log.";

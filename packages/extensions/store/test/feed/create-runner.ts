@@ -25,6 +25,7 @@ export function createRunner(maxTotalBytes = Infinity) {
         log.time.now += costMs;
         return db.people.count();
       },
+      refuse: ({ reject }, bytes: number) => reject("REFUSED", new Uint8Array(bytes)),
       zeros: (_context, bytes: number) => new Uint8Array(bytes),
       count: ({ db }) => db.people.count(),
       byCity: ({ db }) => db.people.by.city.count(),

@@ -129,6 +129,11 @@ describe("a group of live queries", () => {
     }
   });
 
+  it("holds no large rejection", () => {
+    const page = createGroups().open([100, 20_000].map((bytes) => ["refuse", bytes]));
+    expect(page.next()).toEqual(["REFUSED", "OCTOPII_TOO_LARGE"]);
+  });
+
   it("reports an index that is not ready, and continues with its other queries", () => {
     const page = createGroups().open([["byCity"], ["count"]]);
     expect(page.next()).toEqual(["OCTOPII_STORE_INDEX_NOT_READY", 0]);

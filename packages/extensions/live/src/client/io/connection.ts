@@ -25,10 +25,12 @@ interface MergedQuery {
 
 const minRetryMs = 250;
 const maxRetryMs = 5_000;
-/** New queries wait this long for a stream's first event, so that they cannot starve the others. */
+/**
+ * New queries wait until a stream has answered those that the page shows, so that they cannot
+ * starve them. These limit that wait, with and without such queries.
+ */
+const maxCatchUpMs = 10_000;
 const maxFirstEventMs = 1_000;
-/** A retry replaces the stream, so it waits this long for the first results of other queries. */
-const maxFirstResultMs = 15_000;
 
 /**
  * Keeps one stream open for a changing set of subscriptions. An update reaches only those that
@@ -59,8 +61,7 @@ export class Connection {
   setQueries(wanted: Queries): void {
     this.#wanted = wanted;
     if (wanted.size === 0) this.close();
-    else if ([...wanted.keys()].some((id) => !this.#requested.has(id)))
-      this.#openAfter(this.#replaceableAt - performance.now());
+    else if ([...wanted.keys()].some((id) => !this.#requested.has(id))) this.#replace();
   }
 
   close(): void {
@@ -70,6 +71,10 @@ export class Connection {
     this.#stream = undefined;
     this.#requested = new Map();
     this.#replaceableAt = 0;
+  }
+
+  #replace(): void {
+    this.#openAfter(this.#replaceableAt - performance.now());
   }
 
   #openAfter(delayMs: number): void {
@@ -85,12 +90,13 @@ export class Connection {
     const stream = new AbortController();
     const streamId = `${this.#id}/${this.#streams++}`;
     this.#stream = stream;
-    this.#replaceableAt = performance.now() + maxFirstEventMs;
     this.#requested = this.#wanted;
     this.#merged = mergeQueries(this.#requested, this.#merged);
     const queries = [...this.#merged.values()];
     const listed = queries.map(({ query, known }) => (known ? [...query, known.hash] : query));
     const unanswered = new Set(queries);
+    const isCatchingUp = (): boolean => [...unanswered].some(({ known }) => known);
+    this.#replaceableAt = performance.now() + (isCatchingUp() ? maxCatchUpMs : maxFirstEventMs);
     const changes = new Map<MergedQuery, Update>();
     let [hasFailed, isRetrying] = [false, false];
     const retry = (): void => {
@@ -108,12 +114,12 @@ export class Connection {
       for (const [query, { failure }] of changes) {
         const isFirst = unanswered.delete(query);
         if (failure) hasFailed ||= !failure.isFinal;
-        else if (!isFirst && !query.ids.some((id) => this.#wanted.has(id))) this.#openAfter(0);
+        else if (!isFirst && !query.ids.some((id) => this.#wanted.has(id))) this.#replace();
       }
+      // A retry replaces the stream, so it waits for the first results of the other queries.
       if (hasFailed && unanswered.size === 0) retry();
-      else if (hasFailed) this.#openAfter(maxFirstResultMs);
       else if (unanswered.size === 0) this.#failures = 0;
-      this.#replaceableAt = 0;
+      if (!isCatchingUp()) this.#replaceableAt = 0;
       this.setQueries(this.#wanted);
       const updates = [...changes].flatMap(([{ ids }, one]) => ids.map((id) => [id, one] as const));
       changes.clear();

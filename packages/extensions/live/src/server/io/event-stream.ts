@@ -51,6 +51,14 @@ export class EventStream {
     else onAbort(this.signal, cleanup);
   }
 
+  /** Returns a signal that aborts with `reason` after `delayMs`, unless the stream has ended. */
+  createTimeout(delayMs: number, reason: Error): AbortSignal {
+    const timeout = new AbortController();
+    const timer = setTimeout(() => timeout.abort(reason), delayMs).unref();
+    this.onEnd(() => clearTimeout(timer));
+    return timeout.signal;
+  }
+
   /** Sends one event. Resolves when it has been read, so that a slow browser skips revisions. */
   send(lines: Iterable<Line>): Promise<void> {
     return this.#enqueue(formatEvent(lines));

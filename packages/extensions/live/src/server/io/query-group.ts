@@ -1,20 +1,21 @@
 import { createHash } from "node:crypto";
 import {
-  type LiveBudget,
   type LiveOutcome,
   type LiveQueryHandle,
   type LiveQuerySource,
   onAbort,
 } from "@octopii/common";
+import { TRPCError } from "@trpc/server";
 import { encodeValue, type Failure, type Line } from "../../protocol.js";
 import type { Call } from "../read-queries.js";
 import { toFailure } from "../to-failure.js";
+import type { CallerMemory } from "./callers.js";
 import type { EventStream } from "./event-stream.js";
 
 /** What the queries of one request share. */
 export interface GroupContext {
   readonly stream: EventStream;
-  readonly budget: LiveBudget;
+  readonly memory: CallerMemory;
   readonly onError: (error: unknown) => void;
 }
 
@@ -72,12 +73,22 @@ export class QueryGroup {
   }
 
   async #follow(members: Member[]): Promise<void> {
-    const { stream, budget, onError } = this.#context;
+    const { stream, memory, onError } = this.#context;
     this.#stop = new AbortController();
     try {
-      for await (const outcomes of this.#source.followGroup(members, budget, this.#stop.signal)) {
+      for await (const outcomes of this.#source.followGroup(
+        members,
+        memory.budget,
+        this.#stop.signal,
+      )) {
         this.#state = "busy";
+        const bytes = outcomes.reduce(
+          (sum, one) => sum + ("encoded" in one ? one.encoded.length : 0),
+          0,
+        );
+        const release = this.#reserve(bytes);
         await stream.send(this.#toLines(members, outcomes));
+        release();
         if (this.#mustRestart) return;
         this.#state = "idle";
       }
@@ -93,16 +104,36 @@ export class QueryGroup {
     for (const outcome of outcomes) {
       const member = members[outcome.index] as Member;
       if (!this.#members.has(member)) continue;
+      let release: (() => void) | undefined;
       try {
         if ("error" in outcome) throw outcome.error;
         const { index, hash: known } = member;
         const hash = createHash("sha256").update(outcome.encoded).digest("base64url").slice(0, 22);
         member.hash = hash;
-        yield hash === known ? { index } : { index, hash, result: encodeValue(outcome.decode()) };
+        const result = hash === known ? "" : encodeValue(outcome.decode());
+        release = this.#reserve(result.length);
+        yield hash === known ? { index } : { index, hash, result };
       } catch (error) {
         yield this.#fail(member, toFailure(error, this.#context.onError, "final"));
+      } finally {
+        release?.();
       }
     }
+  }
+
+  /** Counts unsent bytes until the returned function is called. */
+  #reserve(bytes: number): () => void {
+    const { memory } = this.#context;
+    const { maxBytes } = memory.budget;
+    // A result is held both as CBOR and as text, which is longer.
+    if (memory.unsentBytes + bytes > 3 * maxBytes) {
+      const message = `The unsent results of this caller would exceed three times maxBytes (${maxBytes}). Close other pages, or read fewer rows.`;
+      throw new TRPCError({ code: "TOO_MANY_REQUESTS", message });
+    }
+    memory.unsentBytes += bytes;
+    return () => {
+      memory.unsentBytes -= bytes;
+    };
   }
 
   #fail(member: Member, failure: Failure): Line {

@@ -2,17 +2,22 @@ import { isDeepStrictEqual } from "node:util";
 import { describeCause, type LiveBudget, RangeIndex } from "@octopii/common";
 import type { Timer } from "@octopii/interfaces";
 import { asBuffer } from "../../data/encoding/rows.js";
-import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import { type Catalog, catalogKey } from "../../data/machine/catalog.js";
 import { type StoreEntry, writesAny } from "../../data/machine/entry.js";
 import { isExpiryBacklog, mustWait, StoreError } from "../../definition/errors.js";
-import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
 import { GroupCaller } from "./group-caller.js";
 import { LiveGroup } from "./live-group.js";
 import type { LiveRequest, RawResult } from "./messages.js";
-import { createEmptyReads, type ReadDependencies, ReadSet } from "./read-set.js";
+import { createEmptyReads, type ReadDependencies } from "./read-set.js";
+import {
+  checkRelease,
+  createBehindError,
+  type Run,
+  type RunDependencies,
+  runLiveQuery,
+} from "./run-live-query.js";
 import {
   createSharedQuery,
   type LiveSubscription,
@@ -24,19 +29,10 @@ import {
 
 /** The dependencies of {@link LiveQueryRunner}. */
 interface LiveQueryDependencies
-  extends Pick<
-    StoreParts,
-    "machine" | "reads" | "handlers" | "releaseGate" | "clock" | "scheduler" | "logFailure"
-  > {
-  readonly maxResultBytes: number;
+  extends RunDependencies,
+    Pick<StoreParts, "clock" | "scheduler" | "logFailure"> {
   /** The limit of the memory that all subscriptions of the node hold. */
   readonly maxTotalBytes: number;
-}
-
-/** The result of one run of a query, and what would change it. */
-interface Run extends RawResult {
-  readonly recorded: ReadDependencies;
-  readonly validUntil: number;
 }
 
 type Caller = GroupCaller<LiveGroup>;
@@ -101,7 +97,7 @@ export class LiveQueryRunner {
    * @throws `BUSY` at the limit of the memory, or as {@link read}.
    */
   add(request: LiveRequest, wake: () => void): LiveSubscription {
-    this.#checkCaller(request);
+    checkRelease(this.#dependencies, request);
     this.#reserve(measureRequest(request));
     const query = this.#acquire(request);
     const subscription: LiveSubscription = { query, request, wake, state: "new" };
@@ -126,7 +122,7 @@ export class LiveQueryRunner {
     const { clock, machine } = this.#dependencies;
     const first = requests[0] as LiveRequest;
     const requestBytes = requests.reduce((sum, request) => sum + measureRequest(request), 0);
-    this.#checkCaller(first);
+    checkRelease(this.#dependencies, first);
     this.#reserve(requestBytes);
     const group = new LiveGroup(this.#getCaller(budget), machine.head.revision, {
       clock,
@@ -140,7 +136,7 @@ export class LiveQueryRunner {
       hasUnread: () => group.unread.size > 0,
       read: () => {
         const { revision, unread } = group;
-        this.#checkCaller(first);
+        checkRelease(this.#dependencies, first);
         if (revision < (first.after?.revision ?? 0)) throw createBehindError();
         const outcomes = [...unread];
         unread.clear();
@@ -160,7 +156,7 @@ export class LiveQueryRunner {
   read(subscription: LiveSubscription): RawResult {
     const { request, query } = subscription;
     const { revision, outcome } = query;
-    this.#checkCaller(request);
+    checkRelease(this.#dependencies, request);
     subscription.state = "read";
     if (outcome === null || "error" in outcome) throw outcome?.error;
     if (revision < (request.after?.revision ?? 0)) throw createBehindError();
@@ -226,12 +222,6 @@ export class LiveQueryRunner {
       throw new StoreError("OCTOPII_BUSY", message);
     }
     this.#bytes += bytes;
-  }
-
-  #checkCaller({ release = {} }: Pick<LiveRequest, "release">): void {
-    if (this.#dependencies.releaseGate.canQuery(release)) return;
-    const message = "This node's code cannot run the live query. Finish the deploy.";
-    throw new StoreError("OCTOPII_UNAVAILABLE", message);
   }
 
   #onApplied(entry: StoreEntry): void {
@@ -403,35 +393,10 @@ export class LiveQueryRunner {
     }
   }
 
-  #execute({ name, input, revision }: SharedQuery): Run | { readonly error: unknown } {
-    const { machine, reads, handlers, releaseGate, maxResultBytes } = this.#dependencies;
-    const rows = new ReadSet(machine.rows);
-    const run = (view: ReadTransaction): Run => {
-      // A node that rebuilds its rows passes through old revisions.
-      if (view.revision < revision) throw createBehindError();
-      const value = handlers.runQuery(view, name, decodeValue(input), () => {
-        view.validUntil = 0;
-      });
-      // A view would keep the encoder's whole buffer alive.
-      const result = encodeValue(value, "The result").slice();
-      if (result.length <= maxResultBytes)
-        return {
-          result,
-          revision: view.revision,
-          recorded: rows.recorded,
-          validUntil: view.validUntil,
-        };
-      const message = `The result of ${name} is ${result.length} bytes, which exceeds maxEntryBytes (${maxResultBytes}). Read it in pages.`;
-      throw new StoreError("OCTOPII_TOO_LARGE", message);
-    };
-    try {
-      this.#checkCaller(releaseGate);
-      this.#catalog = machine.catalog;
-      const getStructures = (table: string) => machine.getStructures(table);
-      return reads.read(run, { rows, catalog: rows.observe(this.#catalog), getStructures });
-    } catch (error) {
-      return { error };
-    }
+  #execute(query: SharedQuery): Run | { readonly error: unknown } {
+    return runLiveQuery(this.#dependencies, query, (catalog) => {
+      this.#catalog = catalog;
+    });
   }
 
   /** Replaces what makes a query stale: a write to what it read, or the log time `deadline`. */
@@ -479,6 +444,3 @@ export class LiveQueryRunner {
     return this.#dependencies.reads.readIfIntact((view) => view.now) ?? Infinity;
   }
 }
-
-const createBehindError = (): StoreError =>
-  new StoreError("OCTOPII_UNAVAILABLE", "This node is behind the live query's last result.");

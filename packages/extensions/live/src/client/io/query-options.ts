@@ -1,7 +1,7 @@
-import type { Query } from "../protocol.js";
-import { type BatchingClient, notifyBeforePaint } from "./io/notify-before-paint.js";
-import type { LiveState } from "./live-state.js";
-import type { Subscriptions } from "./subscriptions.js";
+import type { Query } from "../../protocol.js";
+import type { LiveState } from "../live-state.js";
+import type { Subscriptions } from "../subscriptions.js";
+import { type BatchingClient, notifyBeforePaint } from "./notify-before-paint.js";
 
 /**
  * The parts of TanStack Query 5 that a live query uses, so that this package need not import it.
@@ -11,8 +11,9 @@ interface QueryContext {
   readonly signal: AbortSignal;
   readonly client: BatchingClient & {
     setQueryData(queryKey: readonly unknown[], data: unknown): unknown;
+    defaultQueryOptions(options: { queryKey: readonly unknown[] }): { queryHash: string };
     getQueryCache(): {
-      find(filters: { queryKey: readonly unknown[] }): CachedQuery | undefined;
+      get(queryHash: string): CachedQuery | undefined;
       remove(query: unknown): void;
       subscribe(listener: (event: CacheEvent) => void): () => void;
     };
@@ -22,7 +23,11 @@ interface QueryContext {
 interface CacheEvent {
   readonly type: string;
   readonly query: unknown;
-  readonly action?: { readonly type: string; readonly manual?: boolean | undefined };
+  readonly action?: {
+    readonly type: string;
+    readonly manual?: boolean | undefined;
+    readonly state?: { readonly dataUpdateCount?: number };
+  };
 }
 
 interface CachedQuery {
@@ -60,6 +65,10 @@ const settings = {
 
 /** How long a browser keeps a prefetched query live while no component uses it. */
 const maxUnusedMs = 5_000;
+/** A suspended component is no observer, and may have left. Its query stops retrying after this. */
+const maxSuspendedMs = 30_000;
+
+export const isServer = (): boolean => !("window" in globalThis);
 
 /** The function that ends the subscription of each cache entry. */
 const running = new WeakMap<CachedQuery, () => void>();
@@ -70,28 +79,25 @@ export function createQueryOptions(
   request: Query,
   subscriptions: Subscriptions,
 ): LiveQueryOptions<unknown> {
-  const isServer = !("window" in globalThis);
   async function queryFn(context: QueryContext): Promise<{ result: unknown }> {
     // Reading the signal makes TanStack Query cancel the fetch when its last observer leaves.
     context.signal.throwIfAborted();
-    const query = context.client
-      .getQueryCache()
-      .find({ queryKey: context.queryKey }) as CachedQuery;
+    const { queryHash } = context.client.defaultQueryOptions({ queryKey: context.queryKey });
+    const query = context.client.getQueryCache().get(queryHash) as CachedQuery;
     // A server renders once, so nothing would end a subscription or its retries.
-    if (isServer && query.getObserversCount() === 0) return subscriptions.fetchOnce(request);
+    if (isServer() && query.getObserversCount() === 0) return subscriptions.fetchOnce(request);
     return follow(context, query, request, subscriptions);
   }
   function staleTime(query: CachedQuery): number {
-    if (running.has(query)) return query.state.status === "error" ? 0 : Infinity;
     // TanStack Query does not fetch data that a server has just sent, which would never be live.
     queueMicrotask(() => {
       const { status, fetchStatus } = query.state;
       if (status === "success" && fetchStatus === "idle" && query.isActive() && !running.has(query))
         query.fetch({ ...query.options, queryFn }).catch(() => undefined); // The entry has the error.
     });
-    return 0;
+    return running.has(query) && query.state.status !== "error" ? Infinity : 0;
   }
-  const lifetime = { staleTime, gcTime: isServer ? Infinity : maxUnusedMs };
+  const lifetime = { staleTime, gcTime: isServer() ? Infinity : maxUnusedMs };
   return { ...settings, ...lifetime, queryKey, queryFn };
 }
 
@@ -106,6 +112,7 @@ function follow(
   return new Promise((resolve, reject) => {
     let latest: LiveState | undefined;
     let writtenAt = 0;
+    let timer: ReturnType<typeof setTimeout> | undefined;
     function write({ result, error }: LiveState): void {
       if (error) {
         // TanStack Query refills an entry without data from `initialData`, and clears its error.
@@ -117,8 +124,13 @@ function follow(
     }
     function onState(state: LiveState): void {
       const { result, error } = state;
-      if (error?.isFinal === false)
+      if (error && !error.isOutdated) {
+        timer ??= setTimeout(
+          () => query.getObserversCount() === 0 && reject(error),
+          maxSuspendedMs,
+        );
         return query.setState({ fetchFailureCount: 1, fetchFailureReason: error });
+      }
       if (error) reject(error);
       else resolve({ result });
       latest = state;
@@ -133,6 +145,8 @@ function follow(
       if (type === "observerRemoved")
         queueMicrotask(() => query.getObserversCount() === 0 && cache.remove(query));
       if (!action) return;
+      // A reset follows a logout, and the stream may still have the former user's credentials.
+      if (action.state?.dataUpdateCount === 0) return stop();
       // The end of the fetch and a server's hydration both write a result that may be older.
       const hasFetched = action.type === "success" && !action.manual;
       const isHydrated = action.type === "setState" && query.state.dataUpdatedAt > writtenAt;
@@ -140,6 +154,7 @@ function follow(
       if (latest && (hasFetched || isHydrated)) write(latest);
     });
     function stop(): void {
+      clearTimeout(timer);
       running.delete(query);
       unsubscribe();
       stopListening();
