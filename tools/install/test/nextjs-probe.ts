@@ -103,6 +103,8 @@ export function addProbe(project: string): void {
     `count: t.procedure.input(z.string()).subscription(({ input }) => store.live.count(input)),
     sample: t.procedure.subscription(() => store.live.sample()),`,
   );
+  // The probe's page is public.
+  append("app/api/live/route.ts", "store.queries.user(session)", '.catch(() => "guest")');
   // A stream that ended by itself would hide a missed revocation or a delayed shutdown.
   append("app/api/live/route.ts", "router: liveRouter,", "maxDurationMs: 3_600_000,");
 }

@@ -1,8 +1,8 @@
 /**
  * A browser posts a JSON array: the ID of its connection, and then each `Query` with the hash of
  * the result that it has. The response is a stream of server-sent events. An event has the changes
- * of one revision, each a `Line` as JSON. To add a query, the browser replaces the stream. A request
- * is complete in itself, so any server can take the next.
+ * of one revision, each a `Line` as JSON. To add a query, the browser replaces the stream. A
+ * request is complete in itself, so any server can take the next.
  */
 import { parse, stringify } from "devalue";
 
@@ -21,7 +21,7 @@ export interface Failure {
 
 /**
  * What has happened to the query at `index` in the request: the browser's result is current, there
- * is another, or the query has failed. A failure with `from` applies to all queries from that index.
+ * is another, or the query has failed. A failure with `from` also applies to all later queries.
  */
 export type Line =
   | { readonly index: number }

@@ -129,7 +129,7 @@ export class Subscriptions {
     this.#updates.clear();
   }
 
-  /** Delivers results only if the stream has one, or a final failure, for all that the page shows. */
+  /** Delivers results only if each shown query has one in this stream, or a final failure. */
   #deliver(): void {
     const shown = [...this.#all].flatMap(([id, one]) =>
       one.isShown ? [this.#updates.get(id)] : [],

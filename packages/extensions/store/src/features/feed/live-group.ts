@@ -95,7 +95,7 @@ export class LiveGroup {
     }
   }
 
-  /** Fails the queries for which {@link runStale} had no time, and goes to the back of the queue. */
+  /** Fails the queries for which {@link runStale} had no time, and ends the turn. */
   endTurn(): void {
     if (this.#uninterruptedMs > maxUninterruptedMs) {
       const message = `The live queries of this page take more than ${maxUninterruptedMs} ms, and their rows keep changing. Use fewer queries, or read fewer rows.`;
@@ -122,7 +122,7 @@ export class LiveGroup {
     if (this.#stale.size === 0) this.#publish();
   }
 
-  /** Counts a member's memory toward its caller's budget, or returns an error if it does not fit. */
+  /** Counts a member's memory toward its caller's budget, or returns an error. */
   #charge(member: Member): Outcome | undefined {
     const caller = this.#caller;
     const growth = measureRequest(member.query) + member.query.bytes - member.bytes;
