@@ -9,6 +9,16 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  *   the protected work, and acquire it again.
  * - `OCTOPII_COORDINATION_LOCK_MISMATCH`: The name is in use as another kind of lock. Remedy: Use
  *   another name.
+ *
+ * The modules also have rejections. The data of those of a topic includes its name as `topic`.
+ * - `LEASE_NOT_FOUND`: The lease of a write has ended. Remedy: Grant a new one.
+ * - `OFFSET_TRIMMED`: The message to read has been trimmed. Remedy: Continue at `data.first`.
+ * - `OFFSET_AHEAD`: The offset is beyond that of the next append. Remedy: Use at most `data.end`.
+ * - `OFFSET_LOST`: A restore or a forced recovery has lost the message at or before `data.offset`.
+ *   Remedy: Continue at the consumer's stored position.
+ * - `OFFSET_CONFLICT`: The commit is not for the consumer's next message. Remedy: Continue at
+ *   `data.position`. After a restore, a consumer without one must start at the first message, or
+ *   `seek`.
  */
 export type CoordinationErrorCode =
   | "OCTOPII_COORDINATION_NOT_HELD"

@@ -53,10 +53,13 @@ export interface ImportResult {
 /**
  * Why an import rejects a row:
  *
- * - `ROW_EXISTS`: the stored row differs, and `ifExists` is `fail`.
- * - `VALUE_REJECTED`: the schema does not accept the value.
- * - `VALUE_CHANGED`: the schema would change the value, and `validation` is `strict`.
- * - `KEY_TYPE`: the key is new, and its type differs from that of the table's keys.
+ * - `ROW_EXISTS`: An imported row differs from the stored one, and `ifExists` is `fail`. Remedy:
+ *   Choose another `ifExists`.
+ * - `VALUE_REJECTED`: The schema does not accept an imported value. Remedy: Correct the value.
+ * - `VALUE_CHANGED`: The schema would change an imported value, and `validation` is `strict`.
+ *   Remedy: Correct the value, or choose another `validation`.
+ * - `KEY_TYPE`: An imported key is new, and its type differs from that of the table's keys. Remedy:
+ *   Convert the key.
  */
 export type ImportRejectionCode = "ROW_EXISTS" | "VALUE_REJECTED" | "VALUE_CHANGED" | "KEY_TYPE";
 
