@@ -380,6 +380,17 @@ it.each(["before", "after"])("recovers events that commit %s the reconnect", asy
   expect([c.client.socket.recovered, c.client.values]).toEqual([true, count(4)]);
 });
 
+it("recovers the events that were pending when the server closed", async () => {
+  const { a, b } = await start();
+  await settle(a.io, a.client);
+  emitAndMoveSocket(a);
+  await a.io.close();
+  await until(() => expect(a.client.socket.connected).toBe(false));
+  await a.client.reconnect(b.port);
+  await settle(b.io, a.client);
+  expect(a.client.values).toEqual(count(3));
+});
+
 it("starts a new session after 100 changes of rooms since a missed event", async () => {
   const { a, b } = await start();
   await settle(a.io, a.client, b.client);
