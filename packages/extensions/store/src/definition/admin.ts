@@ -89,7 +89,11 @@ export interface BackupReader extends DataReader {
   rows(tables?: readonly string[]): AsyncIterableIterator<Row & { readonly table: string }>;
 }
 
-/** Sets or deletes one row. */
+/**
+ * Sets or deletes one row.
+ * - `CONDITION_FAILED`: A row differs from the `expected` value of an operator's edit. Remedy:
+ *   Review its current value in `data.value`, and edit it again.
+ */
 export interface RowEdit {
   readonly table: string;
   readonly key: Key;
