@@ -16,19 +16,13 @@ import type { EntryKind, Role } from "../types.js";
  */
 export type Values<Value extends string> = Readonly<Record<Value, true>>;
 
-export type TransferPhase = (TraceEvent & { type: "transfer" })["phase"];
+type TransferPhase = (TraceEvent & { type: "transfer" })["phase"];
 /** `failed`: taking a local snapshot failed. */
-export type SnapshotPhase = (TraceEvent & { type: "snapshot" })["phase"] | "failed";
+type SnapshotPhase = (TraceEvent & { type: "snapshot" })["phase"] | "failed";
 /** The stage that a membership change reached. */
-export type ChangeStep =
-  | "proposed"
-  | "rejected"
-  | "ignored"
-  | "applied"
-  | "leftJoint"
-  | "confirmed";
+type ChangeStep = "proposed" | "rejected" | "ignored" | "applied" | "leftJoint" | "confirmed";
 /** The member lists of a configuration. */
-export type MemberPart = "voter" | "outgoingVoter" | "learner" | "nextLearner";
+type MemberPart = "voter" | "outgoingVoter" | "learner" | "nextLearner";
 
 export const roles: Values<Role> = {
   follower: true,

@@ -6,8 +6,7 @@ import type { MessageType } from "../messages.js";
 import type { RaftNodeEvent } from "../node/node-dependencies.js";
 import type { TraceEvent } from "../trace.js";
 import type { Entry, Index, Role, SnapshotMetadata } from "../types.js";
-import { Instruments } from "./instruments.js";
-import { messageTypes } from "./label-values.js";
+import * as values from "./label-values.js";
 
 /** Turns a node's events into metrics. */
 export interface RaftMetrics {
@@ -37,11 +36,100 @@ export function createRaftMetrics(metrics: Metrics, labels: MetricLabels = {}): 
     withMethods("a registry", "counter", "gauge", "histogram"),
   );
   checkArgument("createRaftMetrics()", "labels", labels, anObject);
-  const recorder = new Recorder(new Instruments(metrics, labels));
+  const recorder = new Recorder(createInstruments(metrics, labels));
   return {
     observe: (event) => recorder.observe(event),
     sample: (status) => recorder.sample(status),
   };
+}
+
+type Instruments = ReturnType<typeof createInstruments>;
+
+/**
+ * Creates all metrics of one node up front, so that recording allocates nothing and unused ones are
+ * scraped as 0.
+ */
+function createInstruments(metrics: Metrics, labels: MetricLabels) {
+  const { gauge, counter, histogram, gauges, counters, byBallot } = createFactories(
+    metrics,
+    labels,
+  );
+  return {
+    role: gauges("role", "role", values.roles),
+    members: gauges("members", "part", values.memberParts),
+    followers: gauges("followers", "state", values.replicationStates),
+    term: gauge("term"),
+    leaderId: gauge("leader_id"),
+    lastIndex: gauge("last_index"),
+    durableIndex: gauge("durable_index"),
+    commitIndex: gauge("commit_index"),
+    appliedIndex: gauge("applied_index"),
+    compactedIndex: gauge("compacted_index"),
+    snapshotIndex: gauge("snapshot_index"),
+    configurationIndex: gauge("configuration_index"),
+    followerLag: gauge("follower_lag_entries_max"),
+    stopped: gauge("stopped"),
+
+    campaigns: byBallot("campaigns_total", "kind", values.campaignKinds),
+    campaignsSkipped: counters("campaigns_skipped_total", "obstacle", values.obstacles),
+    electionsWon: counter("elections_won_total"),
+    leaderChanges: counter("leader_changes_total"),
+    higherTerms: counter("higher_terms_total"),
+    votes: byBallot("votes_total", "verdict", values.verdicts),
+    votesCounted: byBallot("votes_counted_total", "verdict", values.verdicts),
+    votesIgnoredInLease: counters("votes_ignored_in_lease_total", "ballot", values.ballots),
+    quorumsLost: counter("quorums_lost_total"),
+    entriesLost: counter("entries_lost_total"),
+    stalls: counters("stalls_total", "part", values.stallingParts),
+    transfers: counters("transfers_total", "phase", values.transferPhases),
+
+    entriesAppended: counters("entries_appended_total", "kind", values.entryKinds),
+    bytesAppended: counter("appended_bytes_total"),
+    entriesTruncated: counter("entries_truncated_total"),
+    entriesCommitted: counter("entries_committed_total"),
+    entriesApplied: counter("entries_applied_total"),
+    appendMismatches: counter("append_mismatches_total"),
+    appendsRejected: counter("appends_rejected_total"),
+    progress: counters("progress_total", "cause", values.progressCauses),
+    proposalsDropped: counters("proposals_dropped_total", "reason", values.proposalRejections),
+    appendBatch: histogram("append_batch_entries"),
+    commitBatch: histogram("commit_batch_entries"),
+
+    changes: counters("changes_total", "step", values.changeSteps),
+    changesRejected: counters("changes_rejected_total", "reason", values.changeRejections),
+    snapshots: counters("snapshots_total", "phase", values.snapshotPhases),
+    compactions: counter("compactions_total"),
+    drops: counters("drops_total", "reason", values.dropReasons),
+    droppedMessages: counters("dropped_messages_total", "type", values.messageTypes),
+  };
+}
+
+/** Returns functions that create metrics with the `octopii_raft_` prefix and `labels`. */
+function createFactories(metrics: Metrics, labels: MetricLabels) {
+  const full = (name: string): string => `octopii_raft_${name}`;
+  const gauge = (name: string) => metrics.gauge(full(name), labels);
+  const counter = (name: string) => metrics.counter(full(name), labels);
+  const gauges = <Value extends string>(name: string, label: string, all: values.Values<Value>) =>
+    mapValues(all, (value) => metrics.gauge(full(name), { ...labels, [label]: value }));
+  const counters = <Value extends string>(
+    name: string,
+    label: string,
+    all: values.Values<Value>,
+    more: MetricLabels = {},
+  ) =>
+    mapValues(all, (value) => metrics.counter(full(name), { ...labels, ...more, [label]: value }));
+  const byBallot = <Value extends string>(name: string, label: string, all: values.Values<Value>) =>
+    mapValues(values.ballots, (ballot) => counters(name, label, all, { ballot }));
+  const histogram = (name: string) => metrics.histogram(full(name), labels);
+  return { gauge, counter, histogram, gauges, counters, byBallot };
+}
+
+function mapValues<Value extends string, Result>(
+  all: values.Values<Value>,
+  make: (value: Value) => Result,
+): Readonly<Record<Value, Result>> {
+  const names = Object.keys(all) as Value[];
+  return Object.fromEntries(names.map((name) => [name, make(name)])) as Record<Value, Result>;
 }
 
 class Recorder {
@@ -292,5 +380,5 @@ type ElectionLike = Extract<
 
 /** A dropped message may have an arbitrary type. */
 function toTypeLabel(type: MessageType): MessageType | "unknown" {
-  return typeof type === "string" && Object.hasOwn(messageTypes, type) ? type : "unknown";
+  return typeof type === "string" && Object.hasOwn(values.messageTypes, type) ? type : "unknown";
 }
