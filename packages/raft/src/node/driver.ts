@@ -242,9 +242,12 @@ export class Driver<Result> {
     this.#commitDelay.stop();
   }
 
-  /** Writes the pending commit index and waits for all storage operations. */
+  /**
+   * Writes the pending commit index, so that a restart need not relearn it from the leader, and
+   * waits for all storage operations.
+   */
   async drain(): Promise<void> {
-    await Promise.all([this.#writes.drain(), this.#compacted]);
+    await Promise.all([this.#writes.sync(), this.#compacted]);
   }
 
   /** Waits for running storage operations without starting new ones. */

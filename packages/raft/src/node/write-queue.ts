@@ -61,14 +61,6 @@ export class WriteQueue {
     this.#track(write.sequence - 1, write.snapshot, this.#store(write, hardState));
   }
 
-  /**
-   * Persists everything, including the deferred commit index, so that a restart need not relearn it
-   * from the leader.
-   */
-  async drain(): Promise<void> {
-    await this.sync();
-  }
-
   /** Waits for the writes in flight to settle. */
   async idle(): Promise<void> {
     await Promise.allSettled(this.#inFlight.map(({ stored }) => stored ?? Promise.resolve()));

@@ -137,11 +137,11 @@ describe("WriteQueue", () => {
     held[0]?.resolve();
     await drain();
     expect(reported).toEqual([1, 4]);
-    const drained = queue.drain();
+    const drained = queue.sync();
     expect(held[1]?.hardState?.commitIndex).toBe(4);
     held[1]?.resolve();
     await drained;
-    await queue.drain();
+    await queue.sync();
     expect(held).toHaveLength(2);
   });
 

@@ -1,4 +1,4 @@
-import { orAborted } from "@octopii/common";
+import { orAborted, settlesWithin, sleep } from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import type {
   PeerNetwork,
@@ -92,15 +92,9 @@ export class SnapshotContext {
    * Waits for work that cannot be aborted, for at most `snapshotStallMs`, so that a hang does not
    * block other work or closing.
    */
-  waitWithTimeout(work: Promise<unknown>): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.dependencies.scheduler.setTimer(this.config.snapshotStallMs, resolve);
-      const over = (): void => {
-        timer.cancel();
-        resolve();
-      };
-      work.then(over, over);
-    });
+  async waitWithTimeout(work: Promise<unknown>): Promise<void> {
+    const ended = work.catch(() => undefined);
+    await settlesWithin(ended, this.config.snapshotStallMs, this.dependencies.scheduler);
   }
 
   /** Aborts all operations and waits for them to end. */
@@ -159,21 +153,9 @@ export class Throttle {
     if (this.#bytesPerSecond === 0) return;
     const now = this.#clock.now();
     this.#paidAt = Math.max(this.#paidAt, now - burstMs) + (bytes / this.#bytesPerSecond) * 1_000;
-    if (this.#paidAt > now) await this.#wait(this.#paidAt - now, signal);
-  }
-
-  #wait(delayMs: number, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const aborted = (): void => {
-        timer.cancel();
-        reject(signal.reason);
-      };
-      const timer = this.#scheduler.setTimer(delayMs, () => {
-        signal.removeEventListener("abort", aborted);
-        resolve();
-      });
-      signal.addEventListener("abort", aborted, { once: true });
-    });
+    if (this.#paidAt <= now) return;
+    await sleep(this.#scheduler, this.#paidAt - now, signal);
+    signal.throwIfAborted();
   }
 }
 
