@@ -23,12 +23,11 @@ import {
 } from "./recovery/directory.js";
 import { recoverTail, restoreMissingBits } from "./recovery/recover-tail.js";
 import { recover } from "./recovery/recovery.js";
-import { readLoss, type UnacceptedLoss } from "./recovery/unaccepted-loss.js";
+import { readLoss } from "./recovery/unaccepted-loss.js";
 import { LogState } from "./state/log-state.js";
 import { Replayer } from "./tools/replay.js";
-import type { Corruption, Walrus, WalrusDependencies, WalrusStatus } from "./types.js";
-import { WalrusLog } from "./walrus-log.js";
-import type { ActiveSegment } from "./write/active-segment.js";
+import type { Corruption, Walrus, WalrusDependencies } from "./types.js";
+import { WalrusLog, type WalrusLogDependencies } from "./walrus-log.js";
 import {
   type DirectoryDependencies,
   DirectorySyncer,
@@ -113,15 +112,10 @@ async function takeLock({
   });
 }
 
-interface Opened {
-  readonly state: LogState;
-  readonly logId: Uint8Array;
-  readonly id: string;
-  readonly segments: SegmentWriter;
-  readonly active: ActiveSegment;
-  readonly loss: UnacceptedLoss | null;
-  readonly recovery: WalrusStatus["recovery"];
-}
+type Opened = Pick<
+  WalrusLogDependencies,
+  "state" | "logId" | "segments" | "active" | "loss" | "recovery"
+>;
 
 /**
  * Validates the log before modifying anything. The lock is provisional until then, so that a failed
@@ -149,7 +143,6 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
     return {
       state,
       logId,
-      id: toHex(logId),
       segments,
       active,
       loss,
@@ -175,7 +168,6 @@ async function openLocked(context: OpenDependencies, lock: FileLock): Promise<Op
   return {
     state,
     logId,
-    id: toHex(logId),
     segments,
     active,
     loss,

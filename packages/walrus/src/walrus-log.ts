@@ -1,4 +1,11 @@
-import { anArray, aString, checkArgument, checkOptions, describeCause } from "@octopii/common";
+import {
+  anArray,
+  aString,
+  checkArgument,
+  checkOptions,
+  describeCause,
+  toHex,
+} from "@octopii/common";
 import type { Clock, FileLock, Logger, Scheduler } from "@octopii/interfaces";
 import { CursorRegistry } from "./cursors/cursor-registry.js";
 import { ioError, WalrusError } from "./errors.js";
@@ -47,8 +54,6 @@ export interface WalrusLogDependencies extends DirectoryDependencies {
   readonly state: LogState;
   /** The ID in the segment headers. */
   readonly logId: Uint8Array;
-  /** The public ID. */
-  readonly id: string;
   readonly segments: SegmentWriter;
   readonly active: ActiveSegment;
   readonly loss: UnacceptedLoss | null;
@@ -80,7 +85,8 @@ export class WalrusLog implements Walrus {
     this.#context = context;
     this.#files = new SegmentFiles(fileSystem, config.directory);
     const index = new IndexCache(this.#files, hasher, seed, indexCacheBytes);
-    this.#policy = new SyncPolicy(config, scheduler, () => this.#syncLater());
+    // If the sync of an interval fails, the next call reports it.
+    this.#policy = new SyncPolicy(config, scheduler, () => void this.#syncAll());
     const checkOpen = (): void => this.#checkOpen();
     // Named properties precede the spread, here and below. V8 is 20 times slower the other way
     // round.
@@ -314,12 +320,12 @@ export class WalrusLog implements Walrus {
   }
 
   status(): WalrusStatus {
-    const { config, id, recovery, state } = this.#context;
+    const { config, logId, recovery, state } = this.#context;
     const { segments } = state;
     return {
       state: this.#state(),
       directory: config.directory,
-      logId: id,
+      logId: toHex(logId),
       topics: this.#admission.names().length,
       segments: segments.count,
       firstSegment: segments.first,
@@ -346,11 +352,6 @@ export class WalrusLog implements Walrus {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  /** Runs when the sync interval expires. The next call reports any failure. */
-  #syncLater(): void {
-    this.#admission.barrier(true).catch(() => undefined);
   }
 
   #state(): WalrusStatus["state"] {

@@ -100,7 +100,7 @@ export class CursorRegistry {
         this.#context.state.unwatch(topic, location);
     this.#open.delete(key);
     this.#keys.delete(key);
-    const dropped = this.#context.admission.dropCursor(topic, name, true);
+    const dropped = this.#context.admission.dropCursor(topic, name);
     this.#dropping.set(key, dropped);
     this.#context.wakeWriter();
     try {
@@ -185,7 +185,7 @@ export class CursorRegistry {
       await this.#waitForApplied();
       this.#checkNotDropped(cursor);
     }
-    const stored = admission.cursor(topic, name, getPosition(), false);
+    const stored = admission.cursor(topic, name, getPosition());
     wakeWriter();
     await stored;
     this.#dropConsumed(topic);

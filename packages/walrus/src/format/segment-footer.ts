@@ -71,23 +71,16 @@ const isLittleEndian = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1;
  * may share memory with `locations`.
  */
 export function encodeLocations(locations: Uint32Array): Uint8Array {
-  if (isLittleEndian)
-    return new Uint8Array(locations.buffer, locations.byteOffset, locations.byteLength);
-  const payload = new Uint8Array(locations.length * 4);
-  const view = toDataView(payload);
-  for (let at = 0; at < locations.length; at++) view.setUint32(at * 4, locations[at] ?? 0, true);
-  return payload;
+  const bytes = new Uint8Array(locations.buffer, locations.byteOffset, locations.byteLength);
+  return isLittleEndian ? bytes : Buffer.from(bytes).swap32();
 }
 
 /** Decodes the payload of a run record. */
 export function decodeLocations(payload: Uint8Array): Uint32Array {
   const locations = new Uint32Array(payload.length >>> 2);
-  if (isLittleEndian)
-    new Uint8Array(locations.buffer).set(payload.subarray(0, locations.byteLength));
-  else {
-    const view = toDataView(payload);
-    for (let at = 0; at < locations.length; at++) locations[at] = view.getUint32(at * 4, true);
-  }
+  const bytes = Buffer.from(locations.buffer);
+  bytes.set(payload.subarray(0, bytes.length));
+  if (!isLittleEndian) bytes.swap32();
   return locations;
 }
 

@@ -2,7 +2,8 @@ import { frameHeaderBytes, recordHeaderBytes } from "../format/format.js";
 import type { LogReader } from "../read/log-reader.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
-import type { AppendAdmission, MovedEntry } from "../write/append-admission.js";
+import type { WalrusEntry } from "../types.js";
+import type { AppendAdmission } from "../write/append-admission.js";
 
 /** How much one step reads and writes, over all topics. Small enough not to delay appends. */
 export const stepBytes: number = 1024 * 1024;
@@ -107,7 +108,7 @@ class Step {
   bytes = 0;
   readonly waits: Promise<void>[] = [];
 
-  add(done: Promise<void>, entries: readonly MovedEntry[]): void {
+  add(done: Promise<void>, entries: readonly WalrusEntry[]): void {
     // Another write may poison the log before this promise is awaited.
     done.catch(() => undefined);
     this.waits.push(done);

@@ -3,7 +3,7 @@ import { maxTopicRecordBytes, RecordType, recordHeaderBytes } from "../format/fo
 import { encodeCursorName } from "../format/record-codec.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogState } from "../state/log-state.js";
-import type { BatchOperation, IndexRange, Payload } from "../types.js";
+import type { BatchOperation, IndexRange, Payload, WalrusEntry } from "../types.js";
 import { checkIndexesLeft, checkName, checkPayload, planBatch } from "./batch-plan.js";
 import type { CommitQueue } from "./commit-queue.js";
 import type { DiskBudget } from "./disk-budget.js";
@@ -15,12 +15,6 @@ interface AdmittedTopic {
   readonly id: number;
   first: number;
   next: number;
-}
-
-/** An entry to be copied to the end of the log. */
-export interface MovedEntry {
-  readonly index: number;
-  readonly payload: Uint8Array;
 }
 
 /**
@@ -165,27 +159,24 @@ export class AppendAdmission {
     );
   }
 
-  /**
-   * Stores a cursor position durably.
-   * @param isLast - bypasses the limits, because the log is closing and the caller cannot retry.
-   */
-  cursor(name: string, cursor: string, position: number, isLast: boolean): Promise<void> {
+  /** Stores a cursor position durably. */
+  cursor(name: string, cursor: string, position: number): Promise<void> {
     const known = this.#topics.get(name);
     if (known === undefined) checkName("topic", name);
     const bytes =
       recordHeaderBytes +
       encodeCursorName(cursor).length +
       (known === undefined ? maxTopicRecordBytes : 0);
-    if (!isLast) this.#checkLimits(bytes, known === undefined ? 1 : 0);
+    this.#checkLimits(bytes, known === undefined ? 1 : 0);
     const group = this.#queue.gather(bytes, true);
     group.frame.addCursor((known ?? this.#declare(name, group)).id, cursor, position);
     return group.wait(undefined);
   }
 
-  dropCursor(name: string, cursor: string, durable: boolean): Promise<void> {
+  dropCursor(name: string, cursor: string): Promise<void> {
     const known = this.#topics.get(name);
     if (known === undefined) return Promise.resolve();
-    const group = this.#queue.gather(recordHeaderBytes + encodeCursorName(cursor).length, durable);
+    const group = this.#queue.gather(recordHeaderBytes + encodeCursorName(cursor).length, true);
     group.frame.add(RecordType.dropCursor, known.id, 1, encodeCursorName(cursor));
     return group.wait(undefined);
   }
@@ -194,7 +185,7 @@ export class AppendAdmission {
    * Rewrites those of `entries` that still exist. Returns null if there are none to write. No entry
    * may have been back-truncated since it was read.
    */
-  move(name: string, entries: readonly MovedEntry[]): Promise<void> | null {
+  move(name: string, entries: readonly WalrusEntry[]): Promise<void> | null {
     const topic = this.#topics.get(name);
     if (topic === undefined || entries.length === 0) return null;
     let bytes = 0;
