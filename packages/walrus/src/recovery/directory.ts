@@ -1,4 +1,4 @@
-import { getErrorCode, getParentDirectory } from "@octopii/common";
+import { getErrorCode, getParentDirectory, ifMissing } from "@octopii/common";
 import type { FileLock, FileSystem } from "@octopii/interfaces";
 import { ioError, isWalrusError, WalrusError } from "../errors.js";
 import {
@@ -87,15 +87,11 @@ async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {
 
 /** Whether the directory has a log or any part of one. False if it does not exist. */
 export async function hasLogFiles(fileSystem: FileSystem, directory: string): Promise<boolean> {
-  try {
-    return (await fileSystem.readDirectory(directory)).some(
-      (name) =>
-        segmentNumber(name) !== null || name === shutdownMarkerName || name === pendingRepairName,
-    );
-  } catch (error) {
-    if (getErrorCode(error) === "ENOENT") return false;
-    throw error;
-  }
+  const names = await fileSystem.readDirectory(directory).catch(ifMissing([]));
+  return names.some(
+    (name) =>
+      segmentNumber(name) !== null || name === shutdownMarkerName || name === pendingRepairName,
+  );
 }
 
 /**

@@ -16,7 +16,7 @@ import { FrameRecords } from "../write/frame-records.js";
 import type { LogDirectory } from "./directory.js";
 import { FrameScanner } from "./frame-scanner.js";
 import { type BytePatch, ScanWindow, windowBytes } from "./scan-window.js";
-import { readHeader, readSegmentMetadata, type SegmentMetadata } from "./segment-metadata.js";
+import { loadSegmentMetadata, readHeader, type SegmentMetadata } from "./segment-metadata.js";
 import { type LogEnd, SegmentScan } from "./segment-scan.js";
 
 /** How many sealed segments have their metadata read concurrently. */
@@ -41,8 +41,17 @@ export interface RecoveredLog {
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`,
  *   `OCTOPII_WALRUS_IO_FAILED`
  */
-export function recover(log: LogDirectory): Promise<RecoveredLog | null> {
-  return new Recovery(log).run();
+export async function recover(log: LogDirectory): Promise<RecoveredLog | null> {
+  const { segments: numbers, hasShutdownMarker } = log.contents;
+  const marker = hasShutdownMarker ? await readShutdownMarker(log) : null;
+  checkNumbers(log.directory, numbers, marker);
+  const last = numbers.at(-1);
+  if (last === undefined) return null;
+  const sealedSegments = await readAllMetadata(log, numbers.slice(0, -1));
+  const found = await scanLast(log, last, sealedSegments, marker !== null);
+  checkComplete(log.directory, numbers[0] ?? 0, found.state);
+  if (marker !== null) checkShutdownMarker(log.path(last), marker, found.logId, found.end);
+  return found;
 }
 
 /** Reads the clean shutdown marker. */
@@ -128,97 +137,75 @@ export function checkComplete(directory: string, oldest: number, state: LogState
   );
 }
 
-class Recovery {
-  readonly #log: LogDirectory;
-  readonly #state = new LogState();
-
-  constructor(log: LogDirectory) {
-    this.#log = log;
+async function readAllMetadata(
+  log: LogDirectory,
+  numbers: readonly number[],
+): Promise<SegmentMetadata[]> {
+  const sealedSegments: SegmentMetadata[] = [];
+  for (let at = 0; at < numbers.length; at += metadataConcurrency) {
+    const reads = numbers
+      .slice(at, at + metadataConcurrency)
+      .map((number) => loadSegmentMetadata(log, number));
+    await Promise.allSettled(reads);
+    sealedSegments.push(...(await Promise.all(reads)));
   }
-
-  async run(): Promise<RecoveredLog | null> {
-    const { segments: numbers, hasShutdownMarker } = this.#log.contents;
-    const marker = hasShutdownMarker ? await readShutdownMarker(this.#log) : null;
-    checkNumbers(this.#log.directory, numbers, marker);
-    const last = numbers.at(-1);
-    if (last === undefined) return null;
-    const sealedSegments = await this.#readAllMetadata(numbers.slice(0, -1));
-    const found = await this.#scanLast(last, sealedSegments, marker !== null);
-    checkComplete(this.#log.directory, numbers[0] ?? 0, this.#state);
-    if (marker !== null) checkShutdownMarker(this.#log.path(last), marker, found.logId, found.end);
-    return { state: this.#state, ...found, clean: marker !== null };
+  for (const [at, { number, header }] of sealedSegments.entries()) {
+    const before = sealedSegments[at - 1];
+    checkFollows(
+      log.path(number),
+      header,
+      before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal },
+    );
   }
+  return sealedSegments;
+}
 
-  async #readAllMetadata(numbers: readonly number[]): Promise<SegmentMetadata[]> {
-    const sealedSegments: SegmentMetadata[] = [];
-    for (let at = 0; at < numbers.length; at += metadataConcurrency) {
-      const reads = numbers.slice(at, at + metadataConcurrency).map((number) => {
-        const path = this.#log.path(number);
-        return withFile(this.#log.fileSystem, path, (file, size) =>
-          readSegmentMetadata(path, file, size, number, this.#log.hasher),
-        );
-      });
-      await Promise.allSettled(reads);
-      sealedSegments.push(...(await Promise.all(reads)));
+async function scanLast(
+  log: LogDirectory,
+  number: number,
+  sealedSegments: readonly SegmentMetadata[],
+  clean: boolean,
+): Promise<RecoveredLog> {
+  const path = log.path(number);
+  const state = new LogState();
+  return withFile(log.fileSystem, path, async (file, size) => {
+    const header = await readHeader(path, file, size, number, log.hasher);
+    const before = sealedSegments.at(-1);
+    checkFollows(
+      path,
+      header,
+      before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal },
+    );
+    addSealed(state, sealedSegments);
+    state.segments.add(number, size, 0);
+    const spare = size > windowBytes ? new Uint8Array(windowBytes) : null;
+    const window = new ScanWindow(file, size, undefined, null, spare);
+    const scanner = new FrameScanner(
+      window,
+      segmentSeed(header.logId, number, log.hasher),
+      log.hasher,
+    );
+    const scan = new SegmentScan(
+      { path, number, headerChecksum: header.checksum, isLast: true, clean },
+      window,
+      scanner,
+      new FrameRecords(),
+      {
+        checkpoint: (records) =>
+          state.loadCheckpoint(records) ?? indexSealed(state, sealedSegments, number, log.path),
+        commit: (records) => state.applyCommit(records, number),
+        seal: () => null,
+      },
+    );
+    try {
+      const end = await scan.run();
+      state.segments.lengthen(end.end - size);
+      const tornBytes = clean ? 0 : await scan.tornBytes(end.end);
+      return { state, clean, logId: header.logId, end, tornBytes, patch: scan.patch };
+    } finally {
+      await window.settled();
     }
-    for (const [at, { number, header }] of sealedSegments.entries()) {
-      const before = sealedSegments[at - 1];
-      checkFollows(
-        this.#log.path(number),
-        header,
-        before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal },
-      );
-    }
-    return sealedSegments;
-  }
-
-  async #scanLast(
-    number: number,
-    sealedSegments: readonly SegmentMetadata[],
-    clean: boolean,
-  ): Promise<Omit<RecoveredLog, "state" | "clean">> {
-    const path = this.#log.path(number);
-    const state = this.#state;
-    return withFile(this.#log.fileSystem, path, async (file, size) => {
-      const header = await readHeader(path, file, size, number, this.#log.hasher);
-      const before = sealedSegments.at(-1);
-      checkFollows(
-        path,
-        header,
-        before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal },
-      );
-      addSealed(state, sealedSegments);
-      state.segments.add(number, size, 0);
-      const spare = size > windowBytes ? new Uint8Array(windowBytes) : null;
-      const window = new ScanWindow(file, size, undefined, null, spare);
-      const scanner = new FrameScanner(
-        window,
-        segmentSeed(header.logId, number, this.#log.hasher),
-        this.#log.hasher,
-      );
-      const scan = new SegmentScan(
-        { path, number, headerChecksum: header.checksum, isLast: true, clean },
-        window,
-        scanner,
-        new FrameRecords(),
-        {
-          checkpoint: (records) =>
-            state.loadCheckpoint(records) ??
-            indexSealed(state, sealedSegments, number, this.#log.path),
-          commit: (records) => state.applyCommit(records, number),
-          seal: () => null,
-        },
-      );
-      try {
-        const end = await scan.run();
-        state.segments.lengthen(end.end - size);
-        const tornBytes = clean ? 0 : await scan.tornBytes(end.end);
-        return { logId: header.logId, end, tornBytes, patch: scan.patch };
-      } finally {
-        await window.settled();
-      }
-    });
-  }
+  });
 }
 
 /** Registers sealed segments. Call it before adding any later segment. */

@@ -1,7 +1,7 @@
 import { toDataView } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 import { corruptionError } from "../errors.js";
-import { readBytes } from "../files.js";
+import { readBytes, withFile } from "../files.js";
 import {
   maxSegmentBytes,
   RecordType,
@@ -18,6 +18,7 @@ import {
   type Trailer,
 } from "../format/segment-footer.js";
 import { decodeSegmentHeader, type SegmentHeader, segmentSeed } from "../format/segment-header.js";
+import type { LogDirectory } from "./directory.js";
 
 /** How much of a segment's end is read at once. Enough for a directory of a few hundred runs. */
 const tailBytes = 16 * 1024;
@@ -101,6 +102,14 @@ export async function readSegmentMetadata(
     trailer,
     runs: parseDirectory(path, record, directoryAt, seed, hasher),
   };
+}
+
+/** Opens a sealed segment of `log`, and reads its metadata. */
+export function loadSegmentMetadata(log: LogDirectory, number: number): Promise<SegmentMetadata> {
+  const path = log.path(number);
+  return withFile(log.fileSystem, path, (file, size) =>
+    readSegmentMetadata(path, file, size, number, log.hasher),
+  );
 }
 
 function parseDirectory(

@@ -22,8 +22,8 @@ import {
 } from "../recovery/recovery.js";
 import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import {
+  loadSegmentMetadata,
   readHeader,
-  readSegmentMetadata,
   type SegmentMetadata,
 } from "../recovery/segment-metadata.js";
 import { type LogEnd, SegmentScan } from "../recovery/segment-scan.js";
@@ -158,7 +158,7 @@ export class Replayer {
    */
   async #skipSegment(number: number, error: unknown): Promise<boolean> {
     if (!this.#isCorrupt || !isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return false;
-    const metadata = await this.#readMetadata(number).catch(nullIfCorrupt);
+    const metadata = await loadSegmentMetadata(this.#log, number).catch(nullIfCorrupt);
     if (metadata === null) return false;
     if (this.#end?.segment === number && this.#end.end === metadata.trailer.sealAt) return false;
     const { offset, problem } = error.details ?? {};
@@ -172,13 +172,6 @@ export class Replayer {
     this.#bytes += metadata.size;
     this.#resumes = true;
     return true;
-  }
-
-  #readMetadata(number: number): Promise<SegmentMetadata> {
-    const path = this.#log.path(number);
-    return withFile(this.#log.fileSystem, path, (file, size) =>
-      readSegmentMetadata(path, file, size, number, this.#log.hasher),
-    );
   }
 
   /** Throws if a skipped segment has a corrupt live entry. */
@@ -254,18 +247,21 @@ export class Replayer {
           },
         },
       );
-      const end = await thenSettled(window, scan.run());
-      this.#bytes += size;
-      if (isLast)
-        this.#tornBytes =
-          this.#marker === null ? await thenSettled(window, scan.tornBytes(end.end)) : 0;
-      else await this.#checkTrailer(path, number, end);
-      this.#before = { logId: header.logId, seal: end.previous };
+      try {
+        const end = await scan.run();
+        this.#bytes += size;
+        if (isLast) this.#tornBytes = this.#marker === null ? await scan.tornBytes(end.end) : 0;
+        else await this.#checkTrailer(path, number, end);
+        this.#before = { logId: header.logId, seal: end.previous };
+      } finally {
+        // A read-ahead must end before the file is closed.
+        await window.settled();
+      }
     });
   }
 
   async #checkTrailer(path: string, number: number, end: LogEnd): Promise<void> {
-    const metadata = await this.#readMetadata(number);
+    const metadata = await loadSegmentMetadata(this.#log, number);
     const { trailer } = metadata;
     if (trailer.sealAt !== end.lastFrame || trailer.seal !== end.previous)
       throw corruptionError(path, end.end, "its trailer does not match its seal");
@@ -303,17 +299,5 @@ export class Replayer {
     this.#frames++;
     this.#count += records.count;
     this.#watcher.onFrame?.(kind, segment, records);
-  }
-}
-
-/** Awaits a scan and then any read-ahead, so that the file can be closed. */
-async function thenSettled<Value>(
-  window: { settled(): Promise<unknown> },
-  scan: Promise<Value>,
-): Promise<Value> {
-  try {
-    return await scan;
-  } finally {
-    await window.settled();
   }
 }

@@ -9,7 +9,7 @@ import { LogReader } from "../../read/log-reader.js";
 import type { SegmentFiles } from "../../read/segment-files.js";
 import type { LogDirectory } from "../../recovery/directory.js";
 import { readShutdownMarker } from "../../recovery/recovery.js";
-import { readHeader, readSegmentMetadata } from "../../recovery/segment-metadata.js";
+import { loadSegmentMetadata, readHeader } from "../../recovery/segment-metadata.js";
 import { readLoss, type UnacceptedLoss } from "../../recovery/unaccepted-loss.js";
 import { EntryTable } from "../../state/entry-table.js";
 import { findLogId } from "./find-log-id.js";
@@ -191,10 +191,7 @@ class DamageScan {
 
   /** Reads the entry locations in a segment's seal. Rejects with `CORRUPT` if it is invalid. */
   async #readIndex(number: number) {
-    const { fileSystem, path, hasher } = this.#log;
-    const { runs } = await withFile(fileSystem, path(number), (file, size) =>
-      readSegmentMetadata(path(number), file, size, number, hasher),
-    );
+    const { runs } = await loadSegmentMetadata(this.#log, number);
     const located = [];
     this.#files.hold(number);
     try {
