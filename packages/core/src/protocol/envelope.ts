@@ -1,4 +1,4 @@
-import { toDataView } from "@octopii/common";
+import { readU64, writeU64 } from "@octopii/common";
 import { parseSerialNumber } from "./serial-number.js";
 
 /**
@@ -87,7 +87,7 @@ export function encodeRevoke(serialNumber: string): Uint8Array {
 export function encodeNonce({ nonce, headNonce, ownerId }: NonceEntry): Uint8Array {
   const bytes = envelope("backup", headerBytes + 24);
   for (const [at, value] of [nonce, headNonce, ownerId].entries())
-    setSafe(toDataView(bytes), headerBytes + 8 * at, value);
+    writeU64(bytes, headerBytes + 8 * at, value);
   return bytes;
 }
 
@@ -98,10 +98,9 @@ export function encodeSessionCommand({
   command,
 }: Omit<SessionCommand, "kind">): Uint8Array {
   const bytes = envelope("command", commandHeaderBytes + command.length);
-  const view = toDataView(bytes);
-  setSafe(view, headerBytes, session);
-  setSafe(view, headerBytes + 8, sequence);
-  setSafe(view, headerBytes + 16, lowestPendingSequence);
+  writeU64(bytes, headerBytes, session);
+  writeU64(bytes, headerBytes + 8, sequence);
+  writeU64(bytes, headerBytes + 16, lowestPendingSequence);
   bytes.set(command, commandHeaderBytes);
   return bytes;
 }
@@ -117,22 +116,22 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
     return malformed(
       `it has format ${String(bytes[4])}, but this release reads format ${formatVersion}`,
     );
-  const view = toDataView(bytes);
+  // A number beyond the safe integers loses precision, but then matches no session or sequence.
   switch (bytes[5]) {
     case kinds.plain:
       return { kind: "plain", command: bytes.subarray(headerBytes) };
     case kinds.open:
       if (bytes.length === headerBytes) return { kind: "open", base: 0 };
       return bytes.length === headerBytes + 8
-        ? { kind: "open", base: getSafe(view, headerBytes) }
+        ? { kind: "open", base: readU64(bytes, headerBytes) }
         : malformed("its length is wrong");
     case kinds.close:
       return bytes.length === headerBytes + 8
-        ? { kind: "close", session: getSafe(view, headerBytes) }
+        ? { kind: "close", session: readU64(bytes, headerBytes) }
         : malformed("its length is wrong");
     case kinds.skip:
       return bytes.length === headerBytes + 8
-        ? { kind: "skip", index: getSafe(view, headerBytes) }
+        ? { kind: "skip", index: readU64(bytes, headerBytes) }
         : malformed("its length is wrong");
     case kinds.revoke: {
       const serialNumber = parseSerialNumber(new TextDecoder().decode(bytes.subarray(headerBytes)));
@@ -144,17 +143,17 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
       if (bytes.length !== headerBytes + 24) return malformed("its length is wrong");
       return {
         kind: "backup",
-        nonce: getSafe(view, headerBytes),
-        headNonce: getSafe(view, headerBytes + 8),
-        ownerId: getSafe(view, headerBytes + 16),
+        nonce: readU64(bytes, headerBytes),
+        headNonce: readU64(bytes, headerBytes + 8),
+        ownerId: readU64(bytes, headerBytes + 16),
       };
     case kinds.command:
       if (bytes.length < commandHeaderBytes) return malformed("the header is truncated");
       return {
         kind: "command",
-        session: getSafe(view, headerBytes),
-        sequence: getSafe(view, headerBytes + 8),
-        lowestPendingSequence: getSafe(view, headerBytes + 16),
+        session: readU64(bytes, headerBytes),
+        sequence: readU64(bytes, headerBytes + 8),
+        lowestPendingSequence: readU64(bytes, headerBytes + 16),
         command: bytes.subarray(commandHeaderBytes),
       };
     default:
@@ -180,18 +179,6 @@ function envelope(kind: keyof typeof kinds, length: number): Uint8Array {
 
 function encodeNumber(kind: "open" | "close" | "skip", value: number): Uint8Array {
   const bytes = envelope(kind, headerBytes + 8);
-  setSafe(toDataView(bytes), headerBytes, value);
+  writeU64(bytes, headerBytes, value);
   return bytes;
-}
-
-const twoTo32 = 2 ** 32;
-
-function setSafe(view: DataView, at: number, value: number): void {
-  view.setUint32(at, value % twoTo32, true);
-  view.setUint32(at + 4, value / twoTo32, true);
-}
-
-/** A value beyond the safe integers loses precision, but then matches no session or sequence. */
-function getSafe(view: DataView, at: number): number {
-  return view.getUint32(at + 4, true) * twoTo32 + view.getUint32(at, true);
 }

@@ -1,6 +1,7 @@
 import type { PendingWork } from "@octopii/common";
 import type { Logger, Random } from "@octopii/interfaces";
 import {
+  emptyConfiguration,
   type GroupId,
   type LogStorage,
   openRaftNode,
@@ -262,7 +263,7 @@ function checkDivergence(raft: RaftNode<ApplyResult> | null, alarms: Alarms): vo
 
 function createInitialConfiguration({ members, join }: RaftGroupConfig) {
   const voters = join ? [] : members.map((member) => member.id);
-  return { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  return { ...emptyConfiguration, voters };
 }
 
 function forwardEvents(

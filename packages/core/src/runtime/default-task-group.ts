@@ -7,8 +7,10 @@ import {
   checkOptions,
   findOptionsError,
   oneOf,
+  PendingWork,
   type Rules,
   rule,
+  settlesWithin,
 } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 import type { BaseDependencies } from "../types/base-dependencies.js";
@@ -64,12 +66,11 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   readonly #deps: TaskGroupDependencies;
   readonly #tasks = new Set<FunctionTask<unknown>>();
   readonly #endOfRuns = new AbortController();
-  #runs = 0;
+  /** Counts the tasks and the calls of worker threads. */
+  readonly #work = new PendingWork();
   #closing: Promise<CloseSummary> | null = null;
   #isClosed = false;
   #isOwnerClosing = false;
-  /** Called when the last task or worker call has finished. */
-  #onIdle: (() => void) | null = null;
 
   constructor(name: string, deps: TaskGroupDependencies) {
     this.name = name;
@@ -104,6 +105,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
       this,
     );
     this.#tasks.add(task);
+    this.#work.begin();
     task.start(run);
     return task;
   }
@@ -116,13 +118,12 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     checkArgument("run()", "task", task, aWorkerTask);
     checkOptions("run()", options, runRules);
     if (this.#closing !== null) throw this.#closedError("failed", task.name);
-    this.#runs += 1;
+    this.#work.begin();
     try {
       const given = task as WorkerTask<unknown, unknown>;
       return (await this.#deps.runs.run(given, input, options, this.#endOfRuns.signal)) as Output;
     } finally {
-      this.#runs -= 1;
-      this.#checkIdle();
+      this.#work.end();
     }
   }
 
@@ -158,7 +159,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
 
   settled(task: FunctionTask<unknown>): void {
     this.#tasks.delete(task);
-    this.#checkIdle();
+    this.#work.end();
   }
 
   failed({ name, policy }: FunctionTask<unknown>, error: unknown): void {
@@ -206,29 +207,13 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     this.#deps.emit({ type: "taskAbandoned", task: task.name, group: this.name });
   }
 
-  get #isIdle(): boolean {
-    return this.#tasks.size === 0 && this.#runs === 0;
-  }
-
-  #checkIdle(): void {
-    if (this.#isIdle) this.#onIdle?.();
-  }
-
   /**
    * Resolves when the group is idle or `limitMs` has passed. Even with 0, tasks get one turn to
    * stop.
    */
-  #idleWithin(limitMs: number): Promise<void> {
-    if (this.#isIdle) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer: Timer = this.#deps.scheduler.setTimer(limitMs, () => done());
-      const done = (): void => {
-        timer.cancel();
-        this.#onIdle = null;
-        resolve();
-      };
-      this.#onIdle = done;
-    });
+  async #idleWithin(limitMs: number): Promise<void> {
+    if (!this.#work.isIdle)
+      await settlesWithin(this.#work.waitUntilIdle(), limitMs, this.#deps.scheduler);
   }
 
   #closedError(outcome: "failed" | "unknown", what: string): RuntimeError {

@@ -100,26 +100,27 @@ class GroupedRuntime implements Runtime {
   readonly scheduler: Scheduler;
   readonly closed: Promise<CloseSummary>;
   readonly #deps: TaskGroupDependencies;
-  readonly #runs: WorkerRuns;
   /** The group of the tasks spawned directly on the runtime. */
   readonly #own: DefaultTaskGroup;
   readonly #groups = new Map<DefaultTaskGroup, GroupOptions>();
-  readonly #onEvent: ((event: RuntimeEvent) => void) | null;
   #state: Runtime["state"] = "open";
   #resolveClosed: (summary: CloseSummary) => void = () => undefined;
 
   constructor(config: RuntimeConfig, dependencies: RuntimeDependencies) {
-    const { clock = systemClock, scheduler = systemScheduler, onEvent = null } = dependencies;
+    const { clock = systemClock, scheduler = systemScheduler, onEvent } = dependencies;
     const logger = adaptLogger(dependencies.logger ?? noopLogger);
-    this.#onEvent = onEvent;
-    this.#runs = new WorkerRuns(config, (error) => {
+    const runs = new WorkerRuns(config, (error) => {
       logger.warn({ error }, "Idle worker thread crashed");
-      this.#emit({ type: "workersFailed", error });
+      this.#deps.emit({ type: "workersFailed", error });
     });
     this.#deps = {
-      ...{ config, clock, scheduler, logger, runs: this.#runs },
+      config,
+      clock,
+      scheduler,
+      logger,
+      runs,
       taskCount: () => this.#sum((group) => group.taskCount),
-      emit: (event) => this.#emit(event),
+      emit: (event) => onEvent?.(event),
       closeFor: (error) => void this.#startClosing(error, {}),
       forget: (group) => this.#groups.delete(group),
     };
@@ -166,7 +167,7 @@ class GroupedRuntime implements Runtime {
   stats(): RuntimeStats {
     return {
       tasks: this.#sum((group) => group.taskCount),
-      runs: this.#runs.pending,
+      runs: this.#deps.runs.pending,
       timers: this.#sum((group) => group.scheduler.timers),
       turns: this.#sum((group) => group.scheduler.turns),
     };
@@ -185,7 +186,7 @@ class GroupedRuntime implements Runtime {
   #startClosing(cause: unknown, options: RuntimeCloseOptions): Promise<CloseSummary> {
     if (this.#state === "open") {
       this.#state = "closing";
-      this.#emit({ type: "closing", cause });
+      this.#deps.emit({ type: "closing", cause });
       void this.#close(options.deadlineMs ?? closeDeadlineMs).then(this.#resolveClosed);
     }
     return this.closed;
@@ -206,13 +207,13 @@ class GroupedRuntime implements Runtime {
       [...this.#groups.keys()].map((group) => group.close({ deadlineMs: leftMs() })),
     );
     await settlesWithin(owners, leftMs(), scheduler);
-    await this.#runs
+    await this.#deps.runs
       .close()
       .catch((error: unknown) =>
         this.#deps.logger.warn({ error }, "Failed to stop worker threads"),
       );
     this.#state = "closed";
-    this.#emit({ type: "closed" });
+    this.#deps.emit({ type: "closed" });
     const late = groups.flatMap(([{ name, isOwnerClosing }]) => (isOwnerClosing ? [name] : []));
     return { abandoned: [...summaries.flatMap(({ abandoned }) => abandoned), ...late] };
   }
@@ -235,9 +236,5 @@ class GroupedRuntime implements Runtime {
       "OCTOPII_RUNTIME_CLOSED",
       `Cannot run "${what}": the runtime is ${this.#state}.`,
     );
-  }
-
-  #emit(event: RuntimeEvent): void {
-    this.#onEvent?.(event);
   }
 }

@@ -93,14 +93,13 @@ export class DualDialer {
       if (!isRefused(attempt)) throw attempt.error;
     }
     const aborts = { quic: new AbortController(), tcp: new AbortController() };
-    const abortBoth = (): void => {
-      for (const one of Object.values(aborts)) one.abort(options.signal?.reason);
-    };
-    options.signal?.addEventListener("abort", abortBoth);
+    const stopListening = onAbort(options.signal, (reason) => {
+      for (const one of Object.values(aborts)) one.abort(reason);
+    });
     try {
       return await this.#race(address, route, options, aborts);
     } finally {
-      options.signal?.removeEventListener("abort", abortBoth);
+      stopListening();
     }
   }
 
