@@ -1,4 +1,4 @@
-import type { Entry, GroupId, Index, LogStorage, RaftStatus, SnapshotStorage } from "@octopii/raft";
+import type { Entry, Index, LogStorage, RaftStatus, SnapshotStorage } from "@octopii/raft";
 
 /** The snapshot and log from which a replica's state can be rebuilt. */
 export interface History {
@@ -11,41 +11,28 @@ export interface History {
   read(from: Index, to: Index): Promise<readonly Entry[]>;
 }
 
-/** The dependencies of a {@link StoredHistory}. */
-interface HistoryDependencies {
-  readonly snapshots: SnapshotStorage;
-  readonly log: LogStorage;
-  /** Returns undefined until Raft has started. */
-  getStatus(): RaftStatus | undefined;
+/** The history in a node's data directory. */
+export interface StoredHistory extends History {
+  /** The index of a snapshot that a repair has copied from another member, unknown to Raft. */
+  copiedIndex: Index;
 }
 
-/** The history in a node's data directory. */
-export class StoredHistory implements History {
-  /** The index of a snapshot that a repair has copied from another member, unknown to Raft. */
-  copiedIndex: Index = 0;
-  readonly #deps: HistoryDependencies;
-  readonly #group: GroupId;
-  readonly #maxReadBytes: number;
-
-  constructor(deps: HistoryDependencies, group: GroupId, maxReadBytes: number) {
-    this.#deps = deps;
-    this.#group = group;
-    this.#maxReadBytes = maxReadBytes;
-  }
-
-  get snapshotIndex(): Index {
-    return Math.max(this.#deps.getStatus()?.snapshotIndex ?? 0, this.copiedIndex);
-  }
-
-  get appliedIndex(): Index {
-    return this.#deps.getStatus()?.appliedIndex ?? 0;
-  }
-
-  snapshot(index: Index): AsyncIterable<Uint8Array> {
-    return this.#deps.snapshots.read(this.#group, index);
-  }
-
-  read(from: Index, to: Index): Promise<readonly Entry[]> {
-    return this.#deps.log.read(this.#group, from, to, this.#maxReadBytes);
-  }
+/** @param getStatus - Returns undefined until Raft has started. */
+export function createHistory(
+  snapshots: SnapshotStorage,
+  log: LogStorage,
+  maxReadBytes: number,
+  getStatus: () => RaftStatus | undefined,
+): StoredHistory {
+  return {
+    copiedIndex: 0,
+    get snapshotIndex() {
+      return Math.max(getStatus()?.snapshotIndex ?? 0, this.copiedIndex);
+    },
+    get appliedIndex() {
+      return getStatus()?.appliedIndex ?? 0;
+    },
+    snapshot: (index) => snapshots.read(0, index),
+    read: (from, to) => log.read(0, from, to, maxReadBytes),
+  };
 }

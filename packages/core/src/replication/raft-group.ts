@@ -2,7 +2,6 @@ import type { PendingWork } from "@octopii/common";
 import type { Logger, Random } from "@octopii/interfaces";
 import {
   emptyConfiguration,
-  type GroupId,
   type LogStorage,
   openRaftNode,
   type PeerNetwork,
@@ -23,14 +22,11 @@ import type { StateMachine } from "../types/state-machine.js";
 import { Alarms } from "./alarms.js";
 import { type ApplyResult, unwrapResult } from "./apply-result.js";
 import { Checkpointer } from "./checkpointer.js";
-import { StoredHistory } from "./history.js";
+import { createHistory, type StoredHistory } from "./history.js";
 import { type LogEntriesOptions, type LogEntry, readCommittedEntries } from "./log-entries.js";
 import { ReplicatedStateMachine, type StateMachineObserver } from "./replicated-state-machine.js";
 import { StateLoader } from "./state-loader.js";
 import { StorageAlarms } from "./storage-alarms.js";
-
-/** A node runs one group, under Raft's default group ID. */
-const groupId: GroupId = 0;
 
 /** The node settings that apply to a Raft group. */
 export type RaftGroupConfig = Pick<
@@ -122,16 +118,14 @@ export class RaftGroup {
             encodeState: () => replicated.encodeOwnState(),
             fail: (error) => raft?.fail(error),
           });
-    const loader = new StateLoader(deps, groupId, checkpointer);
+    const loader = new StateLoader(deps, checkpointer);
     const storage: WalLogStorage = new WalLogStorage(deps.wal, {
       findPrefix: (log) => loader.findCheckpoint(log),
       onCorrupt: () => reportCorruptLog(checkpointer, raft === null ? null : logger),
       onEntry: (entry) => loader.read(entry),
       onLoaded: (stored) => loader.load(stored, replicated),
     });
-    const getStatus = () => raft?.status();
-    const stored = { snapshots, log: storage, getStatus };
-    const history = new StoredHistory(stored, groupId, config.maxAppendBytes);
+    const history = createHistory(snapshots, storage, config.maxAppendBytes, () => raft?.status());
     const addressBook = new AddressBook(config.members);
     const events = forwardEvents(observer, { addressBook, alarms, checkpointer, logger });
     const replicated: ReplicatedStateMachine = new ReplicatedStateMachine(

@@ -1,4 +1,4 @@
-import type { Entry, GroupId, Index, ResumePoint, SnapshotStorage, StoredLog } from "@octopii/raft";
+import type { Entry, Index, ResumePoint, SnapshotStorage, StoredLog } from "@octopii/raft";
 import type { LogOutline } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
 import { CoreError } from "../types/errors.js";
@@ -37,16 +37,14 @@ export class StateLoader {
   /** Set by {@link load} if the node continues from a persisted state. */
   resumePoint: ResumePoint | null = null;
   readonly #deps: StateLoaderDependencies;
-  readonly #group: GroupId;
   readonly #skips = new LoggedSkips();
   readonly #membershipEntries: Entry[] = [];
   readonly #checkpointer: Checkpointer | null;
   #checkpoint: StoredCheckpoint | null = null;
 
-  constructor(deps: StateLoaderDependencies, group: GroupId, checkpointer: Checkpointer | null) {
+  constructor(deps: StateLoaderDependencies, checkpointer: Checkpointer | null) {
     this.#checkpointer = checkpointer;
     this.#deps = deps;
-    this.#group = group;
   }
 
   /** Returns the checkpoint to resume from, if any. Call it before the log is read. */
@@ -72,7 +70,7 @@ export class StateLoader {
     // Corruption must be found before the state machine has received a part of the snapshot.
     const snapshotIndex = await this.#findSnapshot(log);
     if (checkpoint === null && snapshotIndex > 0)
-      for await (const _ of this.#deps.snapshots.read(this.#group, snapshotIndex));
+      for await (const _ of this.#deps.snapshots.read(0, snapshotIndex));
     // The stored commit index may lag behind the checkpoint.
     const commitIndex = Math.max(log.hardState?.commitIndex ?? 0, checkpoint?.index ?? 0);
     for (const index of this.#skips.committedBy(commitIndex)) replicated.expectSkipped(index);
@@ -93,7 +91,7 @@ export class StateLoader {
 
   /** Returns the index of the newest snapshot within the log; 0 for none. */
   async #findSnapshot({ lastIndex }: Pick<StoredLog, "lastIndex">): Promise<Index> {
-    const listed = await this.#deps.snapshots.list(this.#group);
+    const listed = await this.#deps.snapshots.list(0);
     return listed.findLast(({ index }) => index <= lastIndex)?.index ?? 0;
   }
 }

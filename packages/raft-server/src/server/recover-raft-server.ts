@@ -10,9 +10,9 @@ import {
 import type { NodeId } from "@octopii/interfaces";
 import { recoverGroup } from "@octopii/raft";
 import { openWalrus, type WalrusDependencies } from "@octopii/walrus";
-import { repairWalrus } from "@octopii/walrus/tools";
+import { type LogContents, repairWalrus } from "@octopii/walrus/tools";
 import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
-import { type RaftRecoveryInfo, type SalvagedLog, salvageGroup } from "../storage/salvage-group.js";
+import { type RaftRecoveryInfo, salvageGroup } from "../storage/salvage-group.js";
 import { WalLogStorage } from "../storage/wal-log-storage.js";
 import { createMemberRecord, saveMemberRecord } from "./member-record.js";
 
@@ -53,7 +53,7 @@ export async function recoverRaftServer(
   const { cluster, id, directory, dryRun = false } = options;
   const snapshots = new FileSnapshotStorage(`${directory}/snapshots`, dependencies.fileSystem);
   let found!: RaftRecoveryInfo;
-  const select = async (log: SalvagedLog) => {
+  const select = async (log: LogContents) => {
     const group = await salvageGroup(log, snapshots);
     found = await group.inspect();
     return group;

@@ -1,6 +1,4 @@
-import type { WriteAheadLog } from "@octopii/interfaces";
 import {
-  type GroupId,
   type GroupRecoveryInfo,
   type Index,
   inspectGroup,
@@ -9,6 +7,7 @@ import {
   type Term,
 } from "@octopii/raft";
 import { explainSnapshotError } from "@octopii/raft/internal";
+import type { LogContents } from "@octopii/walrus/tools";
 import {
   baseBytes,
   decodeBase,
@@ -22,18 +21,8 @@ import {
 } from "./entry-record.js";
 import { baseTopic, entryTopic, hardStateTopic, WalLogStorage } from "./wal-log-storage.js";
 
-/** The topics of a WAL, as the `select` option of `repairWalrus()` receives and returns them. */
-export interface SalvagedLog extends Pick<WriteAheadLog, "read"> {
-  readonly topics: readonly {
-    readonly name: string;
-    readonly first: number;
-    readonly next: number;
-    readonly cursors: Readonly<Record<string, number>>;
-  }[];
-}
-
 /** The result of {@link salvageGroup}: a WAL with only the three topics of the group. */
-export interface SalvagedGroup extends SalvagedLog {
+export interface SalvagedGroup extends LogContents {
   /** The highest term in any readable record, including those that are not kept. */
   readonly currentTerm: Term;
   /** The newest snapshot, which the entries follow. */
@@ -50,7 +39,7 @@ export interface RaftRecoveryInfo extends GroupRecoveryInfo {
   readonly otherLosses: readonly string[];
 }
 
-type Range = SalvagedLog["topics"][number];
+type Range = LogContents["topics"][number];
 
 /**
  * Chooses the part of a damaged WAL from which `recoverGroup()` can resume: the entries that follow
@@ -60,13 +49,12 @@ type Range = SalvagedLog["topics"][number];
  * @throws {RaftError} `STORAGE_INCONSISTENT` if a snapshot is unreadable.
  */
 export async function salvageGroup(
-  log: SalvagedLog,
+  log: LogContents,
   snapshots: SnapshotStorage,
   minTerm: Term = 0,
-  group: GroupId = 0,
 ): Promise<SalvagedGroup> {
-  const { bases, hardStates, entries } = await findTopics(log, group);
-  const all = await explainSnapshotError(snapshots.list(group));
+  const { bases, hardStates, entries } = await findTopics(log);
+  const all = await explainSnapshotError(snapshots.list(0));
   const snapshot = all.toSorted((a, b) => b.term - a.term || b.index - a.index)[0] ?? null;
   const resumeAt = (snapshot?.index ?? 0) + 1;
   const runs = await joinRanges(log, entries);
@@ -79,7 +67,7 @@ export async function salvageGroup(
   const lastEntry = await readNewest(log, entries, (bytes) => decodeEntry(0, bytes));
   const currentTerm = Math.max(stored?.currentTerm ?? 0, lastEntry?.term ?? 0, minTerm);
   const hardState = { votedFor: 0, commitIndex: 0, ...stored, currentTerm };
-  const records = new Map([[hardStateTopic(group), encodeHardState(hardState)]]);
+  const records = new Map([[hardStateTopic(0), encodeHardState(hardState)]]);
 
   let base = await readNewest(log, bases, decodeBase);
   if (snapshot !== null && first === resumeAt && base?.index !== snapshot.index) {
@@ -87,13 +75,13 @@ export async function salvageGroup(
     const nextTerm = kept[0] === undefined ? snapshot.term : await readTerm(log, kept[0], first);
     if (nextTerm >= snapshot.term) base = snapshot;
   }
-  if (base !== null) records.set(baseTopic(group), encodeBase(base));
+  if (base !== null) records.set(baseTopic(0), encodeBase(base));
 
   const topics = [
-    { name: entryTopic(group), first, next: kept.at(-1)?.next ?? first, cursors: {} },
+    { name: entryTopic(0), first, next: kept.at(-1)?.next ?? first, cursors: {} },
     ...[...records.keys()].map((name) => ({ name, first: 1, next: 2, cursors: {} })),
   ];
-  const read: SalvagedLog["read"] = async (topic, from, options) => {
+  const read: LogContents["read"] = async (topic, from, options) => {
     const payload = records.get(topic);
     if (payload !== undefined) return [{ index: 1, payload }];
     const range = kept.find(({ next }) => from < next);
@@ -106,7 +94,7 @@ export async function salvageGroup(
     appendBatch: () => Promise.reject(new TypeError("The view of a salvaged log is read-only.")),
   });
   const inspect = async (): Promise<RaftRecoveryInfo> => {
-    const found = await inspectGroup({ storage, snapshots }, group);
+    const found = await inspectGroup({ storage, snapshots });
     const otherLosses =
       found.lastIndex < resumeAt ? [] : await describeReplacement(log, entries, found);
     const lastWrittenIndex = (entries.at(-1)?.next ?? 1) - 1;
@@ -117,7 +105,7 @@ export async function salvageGroup(
 
 /** Warns if the term changed in the gap after `lastIndex`, since a new leader replaces entries. */
 async function describeReplacement(
-  log: SalvagedLog,
+  log: LogContents,
   entries: readonly Range[],
   { lastIndex, lastTerm, currentTerm }: GroupRecoveryInfo,
 ): Promise<string[]> {
@@ -131,7 +119,7 @@ async function describeReplacement(
 }
 
 /** Returns the ranges of each of the group's topics, in index order. */
-async function findTopics(log: SalvagedLog, group: GroupId) {
+async function findTopics(log: LogContents) {
   const getRanges = (topic: string): Range[] =>
     log.topics
       .filter(({ name }) => name === topic || name.startsWith(`${topic}.salvaged-`))
@@ -151,11 +139,11 @@ async function findTopics(log: SalvagedLog, group: GroupId) {
     return [];
   };
   return {
-    bases: await find(baseTopic(group), ({ length }) => length === baseBytes),
-    hardStates: await find(hardStateTopic(group), ({ length }) =>
+    bases: await find(baseTopic(0), ({ length }) => length === baseBytes),
+    hardStates: await find(hardStateTopic(0), ({ length }) =>
       [hardStateBytes, joinedHardStateBytes].includes(length),
     ),
-    entries: await find(entryTopic(group), ([version]) => version === formatVersion),
+    entries: await find(entryTopic(0), ([version]) => version === formatVersion),
   };
 }
 
@@ -165,7 +153,7 @@ async function findTopics(log: SalvagedLog, group: GroupId) {
  * Matching Property (Raft paper, section 5.3).
  */
 async function joinRanges(
-  log: SalvagedLog,
+  log: LogContents,
   ranges: readonly Range[],
 ): Promise<[Range, ...Range[]][]> {
   const runs: [Range, ...Range[]][] = [];
@@ -180,13 +168,13 @@ async function joinRanges(
   return runs;
 }
 
-async function readTerm(log: SalvagedLog, { name }: Range, index: Index): Promise<Term> {
+async function readTerm(log: LogContents, { name }: Range, index: Index): Promise<Term> {
   const [record] = await log.read(name, index, { maxEntries: 1 });
   return record === undefined ? 0 : decodeEntry(index, record.payload).term;
 }
 
 async function readNewest<Value>(
-  log: SalvagedLog,
+  log: LogContents,
   ranges: readonly Range[],
   decode: (bytes: Uint8Array) => Value,
 ): Promise<Value | null> {

@@ -1,11 +1,12 @@
 import { createSimulation } from "@octopii/testing";
+import type { LogContents } from "@octopii/walrus/tools";
 import { expect, it } from "vitest";
 import { FileSnapshotStorage } from "../../src/index.js";
 import { encodeEntry } from "../../src/storage/entry-record.js";
-import { type SalvagedLog, salvageGroup } from "../../src/storage/salvage-group.js";
+import { salvageGroup } from "../../src/storage/salvage-group.js";
 
 /** A log without a hard state, whose entries 1 and 2, and 3 and 4, are in separate ranges. */
-const createSplitLog = (terms: readonly number[]): SalvagedLog => ({
+const createSplitLog = (terms: readonly number[]): LogContents => ({
   topics: [
     { name: "raft/0/entries", first: 3, next: 5, cursors: {} },
     { name: "raft/0/entries.salvaged-1", first: 1, next: 3, cursors: {} },
