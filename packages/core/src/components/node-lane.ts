@@ -88,95 +88,67 @@ interface Route {
 }
 
 /** Adapts a {@link ShippingLane} to take member IDs instead of connections. */
-export class MemberLane implements NodeLane {
-  readonly #lane: ShippingLane;
-  readonly #connect: Connect;
-
-  constructor(lane: ShippingLane, connect: Connect) {
-    this.#lane = lane;
-    this.#connect = connect;
-  }
-
-  async sendFile(
-    member: NodeId,
-    path: string,
-    options: NodeSendOptions = {},
-  ): Promise<TransferResult> {
-    checkArgument("sendFile()", "member", member, integer(1));
-    checkArgument("sendFile()", "path", path, aPath);
-    checkArgument("sendFile()", "options", options, anObject);
-    const { connectTimeoutMs, ...sendOptions } = options;
-    return this.#send(member, options, (over) => this.#lane.sendFile(over, path, sendOptions));
-  }
-
-  async sendDirectory(
-    member: NodeId,
-    path: string,
-    options: NodeSendOptions = {},
-  ): ReturnType<ShippingLane["sendDirectory"]> {
-    checkArgument("sendDirectory()", "member", member, integer(1));
-    checkArgument("sendDirectory()", "path", path, aPath);
-    checkArgument("sendDirectory()", "options", options, anObject);
-    const { connectTimeoutMs, ...sendOptions } = options;
-    return this.#send(member, options, (over) => this.#lane.sendDirectory(over, path, sendOptions));
-  }
-
-  async sendBytes(
-    member: NodeId,
-    bytes: Uint8Array,
-    options: NodeSendOptions & { readonly name: string },
-  ): Promise<TransferResult> {
-    checkArgument("sendBytes()", "member", member, integer(1));
-    checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
-    checkArgument("sendBytes()", "options", options, anObject);
-    const { connectTimeoutMs, ...sendOptions } = options;
-    return this.#send(member, options, (over) => this.#lane.sendBytes(over, bytes, sendOptions));
-  }
-
-  async sendStream(
-    member: NodeId,
-    source: AsyncIterable<Uint8Array>,
-    options: NodeSendOptions & { readonly name: string },
-  ): Promise<TransferResult> {
-    checkArgument("sendStream()", "member", member, integer(1));
-    checkArgument("sendStream()", "source", source, anAsyncIterable);
-    checkArgument("sendStream()", "options", options, anObject);
-    const { connectTimeoutMs, ...sendOptions } = options;
-    // A stream cannot resume, so it must not depend on a second connection.
-    return withStream(source, async () =>
-      this.#lane.sendStream((await this.#findRoute(member, options)).shared, source, sendOptions),
-    );
-  }
-
-  cleanUp(directory: string): Promise<number> {
-    return this.#lane.cleanUp(directory);
-  }
-
-  stats(): ShippingLaneStats {
-    return this.#lane.stats();
-  }
-
-  async #send<Result>(
+export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
+  async function send<Result>(
     member: NodeId,
     options: NodeSendOptions,
     transfer: (connection: Connection) => Promise<Result>,
   ): Promise<Result> {
-    const { shared, bulk } = await this.#findRoute(member, options);
+    const { shared, bulk } = await findRoute(member, options);
     return bulk?.use(transfer, isRepeatable) ?? transfer(shared);
   }
 
-  #findRoute(member: NodeId, { connectTimeoutMs, signal }: NodeSendOptions): Promise<Route> {
+  function findRoute(
+    member: NodeId,
+    { connectTimeoutMs, signal }: NodeSendOptions,
+  ): Promise<Route> {
     const options: CallOptions = {
       ...(connectTimeoutMs !== undefined && { timeoutMs: connectTimeoutMs }),
       ...(signal !== undefined && { signal }),
     };
-    return this.#connect((peers) => {
+    return connect((peers) => {
       const shared = peers.connectionTo(member);
       if (shared !== null) return { shared, bulk: peers.bulkTo(member) };
       const message = `Cannot send to node ${member}: it is not another member of the cluster, or it is not connected.`;
       throw new CoreError("OCTOPII_UNAVAILABLE", message);
     }, options);
   }
+
+  return {
+    async sendFile(member, path, options = {}) {
+      checkArgument("sendFile()", "member", member, integer(1));
+      checkArgument("sendFile()", "path", path, aPath);
+      checkArgument("sendFile()", "options", options, anObject);
+      const { connectTimeoutMs, ...sendOptions } = options;
+      return send(member, options, (over) => lane.sendFile(over, path, sendOptions));
+    },
+    async sendDirectory(member, path, options = {}) {
+      checkArgument("sendDirectory()", "member", member, integer(1));
+      checkArgument("sendDirectory()", "path", path, aPath);
+      checkArgument("sendDirectory()", "options", options, anObject);
+      const { connectTimeoutMs, ...sendOptions } = options;
+      return send(member, options, (over) => lane.sendDirectory(over, path, sendOptions));
+    },
+    async sendBytes(member, bytes, options) {
+      checkArgument("sendBytes()", "member", member, integer(1));
+      checkArgument("sendBytes()", "bytes", bytes, aUint8Array);
+      checkArgument("sendBytes()", "options", options, anObject);
+      const { connectTimeoutMs, ...sendOptions } = options;
+      return send(member, options, (over) => lane.sendBytes(over, bytes, sendOptions));
+    },
+    async sendStream(member, source, options) {
+      checkArgument("sendStream()", "member", member, integer(1));
+      checkArgument("sendStream()", "source", source, anAsyncIterable);
+      checkArgument("sendStream()", "options", options, anObject);
+      const { connectTimeoutMs, ...sendOptions } = options;
+      // A stream cannot resume, so it must not depend on a second connection.
+      return withStream(source, async () =>
+        lane.sendStream((await findRoute(member, options)).shared, source, sendOptions),
+      );
+    },
+    cleanUp: (directory) => lane.cleanUp(directory),
+    stats: () => lane.stats(),
+  };
 }
 
 const isRepeatable = (error: unknown): boolean =>

@@ -14,7 +14,7 @@ import { serveSerialNumbers } from "../admin/revoke-certificate.js";
 import { handOver, runAdminRequest } from "../admin/run-admin-request.js";
 import { createBackedUpNode, prepareBackup } from "../backup/backed-up-node.js";
 import { NodeBackups } from "../backup/node-backups.js";
-import { MemberLane, type NodeLane } from "../components/node-lane.js";
+import { createNodeLane, type NodeLane } from "../components/node-lane.js";
 import { purgeLog } from "../disk/purge-log.js";
 import { serveHandover } from "../leadership/handover.js";
 import { CommitTimer } from "../monitoring/commit-timer.js";
@@ -95,7 +95,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const permissions = new Permissions(config.cluster, authorize, logger);
     permissions.showsStatusToRemoved = config.discovery !== null;
     lane.onOffer = onOffer && permissions.guardOffers(onOffer);
-    this.shippingLane = new MemberLane(lane, (find, options) =>
+    this.shippingLane = createNodeLane(lane, (find, options) =>
       this.#createRetryContext(options).run(async () => find(this.#expectRunning().peers)),
     );
     const recorders = new Recorders(clock);
@@ -161,7 +161,6 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     runHere: (limits: AttemptLimits) => Promise<Response>,
     options: LeaderCallOptions = {},
   ): Promise<Response> {
-    checkArgument("runOnLeader()", "options", options, anObject);
     const { context, idempotent, reserved, ...limits } = options;
     const onLeaderChange = idempotent ? "abandon" : "drain";
     const call = { method, request, runHere, context, onLeaderChange, reserved } as const;
