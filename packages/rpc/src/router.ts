@@ -1,4 +1,4 @@
-import { aFunction, aString, checkArgument } from "@octopii/common";
+import { aFunction, aString, checkArgument, isThenable } from "@octopii/common";
 import type { Codec } from "./codecs/codec.js";
 import type { RpcContext } from "./context.js";
 import { isRpcError, RpcError } from "./errors.js";
@@ -130,14 +130,4 @@ function decodeArgument<T>(codec: Codec<T>, payload: Uint8Array, method: string)
       options,
     );
   }
-}
-
-/** Tests for a promise by its shape, to include promises from other realms and libraries. */
-export function isThenable(value: unknown): value is PromiseLike<unknown> {
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    "then" in value &&
-    typeof value.then === "function"
-  );
 }

@@ -1,4 +1,4 @@
-import { runDetached } from "@octopii/common";
+import { isThenable, runDetached } from "@octopii/common";
 import type { Connection, PeerIdentity } from "@octopii/interfaces";
 import type { RpcContext } from "../context.js";
 import type { RpcError } from "../errors.js";
@@ -6,7 +6,6 @@ import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
 import { frameTypes, noBytes } from "../frames/frame-format.js";
 import type { RpcMetadata } from "../frames/metadata.js";
 import type { RequestBody } from "../frames/request-body.js";
-import { isThenable } from "../router.js";
 import type { Duplex } from "../streaming/duplex.js";
 import type { DeadlineEntry } from "./deadline-queue.js";
 import type { Endpoint } from "./endpoint.js";

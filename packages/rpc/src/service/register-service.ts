@@ -4,13 +4,13 @@ import {
   arrayOf,
   checkArgument,
   checkOptions,
+  isThenable,
   withMethods,
 } from "@octopii/common";
 import type { RpcContext } from "../context.js";
 import { RpcError } from "../errors.js";
 import { defineMethod, defineStream } from "../method.js";
 import type { RpcRouter } from "../router.js";
-import { isThenable } from "../router.js";
 import { type CompiledMethod, compileService } from "./compile-service.js";
 import type { Received, Sent, Service, ServiceMethod } from "./define-service.js";
 import { type InterceptedCall, type Interceptor, InterceptorChain } from "./interceptor.js";

@@ -1,7 +1,6 @@
-import { sanitizeText } from "@octopii/common";
+import { andThen, sanitizeText } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
 import { RpcError } from "../errors.js";
-import { isThenable } from "../router.js";
 import { wrapStream } from "./wrap-stream.js";
 
 /** A validator that implements Standard Schema v1, such as a zod, valibot or ArkType schema. */
@@ -54,10 +53,7 @@ export function createValidator(
       details: { issues },
     });
   };
-  return (value) => {
-    const result = standard.validate(value);
-    return isThenable(result) ? Promise.resolve(result).then(unwrap) : unwrap(result);
-  };
+  return (value) => andThen(standard.validate(value), unwrap);
 }
 
 /** Truncation may split a surrogate pair, which CBOR cannot encode. */
