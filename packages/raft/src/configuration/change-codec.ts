@@ -1,4 +1,3 @@
-import { anObject, aUint8Array, checkArgument } from "@octopii/common";
 import { type ByteReader, MalformedBytes } from "../wire/byte-reader.js";
 import { ByteWriter } from "../wire/byte-writer.js";
 import { type DecodeOutcome, decodeRecord } from "./bytes.js";
@@ -40,7 +39,6 @@ const stepBytes = 12;
  * @throws RangeError if it is malformed or exceeds a limit.
  */
 export function encodeConfigurationChange(change: ConfigurationChange): Uint8Array {
-  checkArgument("encodeConfigurationChange()", "change", change, anObject);
   const problem = findChangeError(change);
   if (problem !== null) throw new RangeError(problem.message);
   let length = headerBytes;
@@ -65,7 +63,6 @@ export function encodeConfigurationChange(change: ConfigurationChange): Uint8Arr
  * afterwards.
  */
 export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<ConfigurationChange> {
-  checkArgument("decodeConfigurationChange()", "bytes", bytes, aUint8Array);
   return decodeRecord(bytes, "configuration change", version, (reader) => {
     const transition = transitions[reader.u8()];
     if (transition === undefined) throw new MalformedBytes("unknown transition");

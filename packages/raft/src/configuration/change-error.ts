@@ -1,5 +1,3 @@
-import type { NodeId } from "@octopii/interfaces";
-
 /**
  * Why a membership change or a decoded configuration was rejected. Stable across releases.
  *
@@ -29,15 +27,9 @@ export interface ConfigChangeError {
   readonly code: ConfigChangeErrorCode;
   /** A human-readable description of the problem and its remedy. */
   readonly message: string;
-  /** The nodes concerned, if any. */
-  readonly nodes: readonly NodeId[];
 }
 
 /** Creates a {@link ConfigChangeError}. */
-export function createChangeError(
-  code: ConfigChangeErrorCode,
-  message: string,
-  nodes: readonly NodeId[] = [],
-): ConfigChangeError {
-  return { code, message, nodes };
+export function createChangeError(code: ConfigChangeErrorCode, message: string): ConfigChangeError {
+  return { code, message };
 }

@@ -105,17 +105,12 @@ function findStepError({ type, nodeId, context }: MemberChange): ConfigChangeErr
       `Unknown change type ${type}: use addVoter, addLearner, removeNode or updateNode`,
     );
   if (nodeId !== 0 && !isNodeId(nodeId))
-    return createChangeError(
-      "invalid",
-      `Invalid node id ${nodeId}: ids are safe integers above 0`,
-      [nodeId],
-    );
+    return createChangeError("invalid", `Invalid node id ${nodeId}: ids are safe integers above 0`);
   if (context !== undefined && context.length > maxChangeContextBytes) {
     const limit = `at most ${maxChangeContextBytes} are allowed`;
     return createChangeError(
       "tooLarge",
       `The context of node ${nodeId} has ${context.length} bytes, but ${limit}: shorten it`,
-      [nodeId],
     );
   }
   return null;

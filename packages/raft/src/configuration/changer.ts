@@ -77,7 +77,6 @@ export function simpleChange(
   return rejectChange(
     "jointRequired",
     `Cannot change ${changed.length} voters in one step: use a joint configuration, or change one at a time`,
-    changed,
   );
 }
 
@@ -182,10 +181,6 @@ function rejectNoVotersLeft(): MembershipOutcome {
   );
 }
 
-function rejectChange(
-  code: ConfigChangeErrorCode,
-  message: string,
-  nodes?: readonly NodeId[],
-): MembershipOutcome {
-  return { accepted: false, rejection: createChangeError(code, message, nodes) };
+function rejectChange(code: ConfigChangeErrorCode, message: string): MembershipOutcome {
+  return { accepted: false, rejection: createChangeError(code, message) };
 }

@@ -52,13 +52,11 @@ function findListError(
       return createChangeError(
         "invalid",
         `Invalid node id ${id} in ${name}: ids are safe integers above 0`,
-        [id],
       );
     if (id <= previous)
       return createChangeError(
         "invalid",
         `${name} must be ascending without duplicates, but ${id} follows ${previous}`,
-        [id],
       );
     previous = id;
   }
@@ -98,6 +96,5 @@ function rejectIfAny(nodes: readonly NodeId[], problem: string): ConfigChangeErr
     : createChangeError(
         "invalid",
         `Inconsistent configuration: nodes ${nodes.join(", ")} ${problem}`,
-        nodes,
       );
 }

@@ -68,7 +68,9 @@ describe("simple changes", () => {
     for (const change of ["v3 v4", "r1 v3", "l1 v3", "r1 r2 v3"])
       expectRejection(simpleChange(buildMembership("v1 v2"), 1, steps(change)), "jointRequired");
     const outcome = simpleChange(buildMembership("v1 v2"), 1, steps("r1 v3"));
-    expect(outcome).toMatchObject({ rejection: { nodes: [1, 3] } });
+    expect(outcome).toMatchObject({
+      rejection: { message: expect.stringContaining("change 2 voters") },
+    });
   });
 
   it("rejects removing all voters", () => {

@@ -124,7 +124,7 @@ describe("findChangeError", () => {
       });
     expect(check("addVoter", 1, "auto", context)).toMatchObject({
       code: "tooLarge",
-      nodes: [1],
+      message: expect.stringContaining("of node 1"),
     });
     expect(check("addVoter", -1)).toMatchObject({ code: "invalid" });
     expect(check("addObserver", 1)).toMatchObject({ code: "invalid" });
