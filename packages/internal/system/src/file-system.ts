@@ -1,10 +1,10 @@
-import { close, constants, fsync, link, mkdir, open, readdir, rename, stat, unlink } from "node:fs";
-import { statfs } from "node:fs/promises";
+import { constants } from "node:fs";
+import { link, mkdir, open, readdir, rename, stat, statfs, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { FileSystem } from "@octopii/interfaces";
 import { statPath } from "./file-system/attributes.js";
 import { openBlockingFile } from "./file-system/blocking-file.js";
-import { callAsync, errnoCode } from "./file-system/callbacks.js";
+import { errnoCode } from "./file-system/callbacks.js";
 import { lockDirectory } from "./file-system/directory-lock.js";
 import { openNodeFile } from "./file-system/node-file.js";
 import { ThreadQuota } from "./file-system/thread-quota.js";
@@ -37,10 +37,10 @@ export const nodeFileSystem: FileSystem = {
     const { bsize, blocks, bavail, files: totalInodes, ffree: freeInodes } = await statfs(path);
     return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, totalInodes, freeInodes };
   },
-  readDirectory: async (path) => (await callAsync<string[]>((done) => readdir(path, done))).sort(),
-  rename: (from, to) => callAsync((done) => rename(from, to, done)),
-  link: (from, to) => callAsync((done) => link(from, to, done)),
-  remove: (path) => callAsync((done) => unlink(path, done)),
+  readDirectory: async (path) => (await readdir(path)).sort(),
+  rename: (from, to) => rename(from, to),
+  link: (from, to) => link(from, to),
+  remove: (path) => unlink(path),
   makeDirectory,
   syncDirectory,
   lock: lockDirectory,
@@ -70,15 +70,11 @@ async function makeDirectory(path: string): Promise<void> {
 
 async function makeOne(path: string): Promise<void> {
   try {
-    await callAsync((done) => mkdir(path, 0o700, done));
+    await mkdir(path, 0o700);
   } catch (error) {
-    if (errnoCode(error) === "EEXIST" && (await isDirectory(path))) return;
+    if (errnoCode(error) === "EEXIST" && (await stat(path)).isDirectory()) return;
     throw error;
   }
-}
-
-async function isDirectory(path: string): Promise<boolean> {
-  return (await callAsync<{ isDirectory(): boolean }>((done) => stat(path, done))).isDirectory();
 }
 
 /**
@@ -92,20 +88,14 @@ function isUnsupportedOnWindows(error: unknown): boolean {
 
 /** Fsyncs the directory at `path`, which makes its entries durable. */
 async function syncDirectory(path: string): Promise<void> {
-  let descriptor: number;
   try {
-    descriptor = await callAsync<number>((done) =>
-      open(path, constants.O_RDONLY | constants.O_NONBLOCK, done),
-    );
-  } catch (error) {
-    if (isUnsupportedOnWindows(error)) return;
-    throw error;
-  }
-  try {
-    await callAsync((done) => fsync(descriptor, done));
+    const directory = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    try {
+      await directory.sync();
+    } finally {
+      await directory.close();
+    }
   } catch (error) {
     if (!isUnsupportedOnWindows(error)) throw error;
-  } finally {
-    await callAsync((done) => close(descriptor, done));
   }
 }
