@@ -8,9 +8,16 @@ import {
   type SecureContext,
   type Server as TlsServerSocket,
 } from "node:tls";
-import { checkArgument, formatAddress, freeBytes, isSocketPath, rule } from "@octopii/common";
+import {
+  checkArgument,
+  formatAddress,
+  freeBytes,
+  isSocketPath,
+  rule,
+  settlesWithin,
+} from "@octopii/common";
 import type { DuplexListener, DuplexTransport } from "@octopii/interfaces";
-import { HandshakeQueue, QueuedSocket, type RawSocket } from "@octopii/system";
+import { HandshakeQueue, QueuedSocket, type RawSocket, systemScheduler } from "@octopii/system";
 import type {
   TlsContext,
   TlsDial,
@@ -122,23 +129,13 @@ export class NodeTlsSockets implements TlsSockets {
       ? listenOnCustom(this.#custom, listen, acceptor)
       : listenOnTcp(listen, acceptor, this.#isBackground));
     const close = async (): Promise<void> => {
-      await settlesWithin(listener.close(), closeTimeoutMs);
+      await settlesWithin(Promise.resolve(listener.close()), closeTimeoutMs, systemScheduler);
       // A server of Node.js frees its port by the next turn.
       await new Promise(setImmediate);
     };
     let closing: Promise<void> | undefined;
     return { host: listener.host, port: listener.port, close: () => (closing ??= close()) };
   }
-}
-
-/** Waits for `work`, and returns false if it times out. Rejects if `work` rejects in time. */
-function settlesWithin(work: unknown, timeoutMs: number): Promise<boolean> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(resolve, timeoutMs, false);
-    Promise.resolve(work)
-      .finally(() => clearTimeout(timer))
-      .then(() => resolve(true), reject);
-  });
 }
 
 async function listenOnCustom(
@@ -148,8 +145,8 @@ async function listenOnCustom(
 ): Promise<DuplexListener> {
   const accept = (stream: unknown, remoteAddress?: string): void =>
     acceptor.accept(new DuplexSocket(() => stream), remoteAddress || "unknown");
-  const listening = custom.listen({ host, port, accept });
-  if (!(await settlesWithin(listening, listenTimeoutMs))) {
+  const listening = Promise.resolve(custom.listen({ host, port, accept }));
+  if (!(await settlesWithin(listening, listenTimeoutMs, systemScheduler))) {
     listening.then((late) => late.close()).catch(() => undefined);
     throw new Error(`the custom transport's listen() timed out after ${listenTimeoutMs} ms`);
   }
