@@ -25,7 +25,7 @@ import {
   type ShippingLaneDependencies,
 } from "./dependencies.js";
 import { createLocalError, LaneError } from "./errors.js";
-import { baseName, checkName, encodeMetadata, runsOnWindows } from "./name.js";
+import { baseName, checkName, encodeMetadata } from "./name.js";
 import {
   resolveShippingLaneOptions,
   type ShippingLaneConfig,
@@ -427,7 +427,6 @@ class Lane implements ShippingLane {
       stream,
       inbox: this.#inbox,
       budget: this.#budget,
-      isWindows: runsOnWindows,
       guardCallback: (onProgress) => this.#guardCallback(onProgress),
       closing: this.#closing.signal,
       onProgress: () => this.#reportToQueue(),

@@ -16,6 +16,7 @@ import {
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import type { LaneConnection, ResolvedDependencies } from "../dependencies.js";
 import { createLocalError, LaneError, withDetails } from "../errors.js";
+import { runsOnWindows } from "../name.js";
 import type { ShippingLaneConfig } from "../options.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
 import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
@@ -56,7 +57,6 @@ export interface ReceiverOptions {
   readonly stream: Stream;
   readonly inbox: Inbox;
   readonly budget: MemoryBudget;
-  readonly isWindows: boolean;
   /** Wraps a user callback so that its exceptions are logged. */
   readonly guardCallback: (onProgress: OnProgress | undefined) => OnProgress;
   /** Aborts when the lane closes. */
@@ -132,7 +132,7 @@ export class Receiver {
         "OCTOPII_LANE_PROTOCOL",
         `${this.#options.peer.name} ended the stream before sending an offer.`,
       );
-    const offer = this.#protocol.offer(frame, this.#options.isWindows);
+    const offer = this.#protocol.offer(frame, runsOnWindows);
     this.#frames.maxFrameBytes = chunkHeaderBytes + Math.max(offer.chunkBytes, 64);
     return offer;
   }

@@ -1,4 +1,4 @@
-import { describeCause, onAbort, type Rule, rule } from "@octopii/common";
+import { describeCause, orAborted, type Rule, rule, settlesWithin } from "@octopii/common";
 import type { Outcome, Scheduler } from "@octopii/interfaces";
 import { createLocalError, LaneError } from "../errors.js";
 import type { NodeWritable, Sink, SinkFunction } from "../transfer.js";
@@ -24,32 +24,25 @@ export class SinkTarget implements Target {
     this.#options = options;
   }
 
-  write(data: Uint8Array): Promise<void> {
+  async write(data: Uint8Array): Promise<void> {
     const { signal } = this.#options;
-    return new Promise((resolve, reject) => {
-      signal.throwIfAborted();
-      const unwatch = onAbort(signal, reject);
-      // Copied, because the sink may modify or transfer the buffer, which other streams may share.
-      this.#writer
-        .write(new Uint8Array(data))
-        .then(resolve, (error: unknown) => reject(createSinkError(error, "failed")))
-        .finally(unwatch);
+    signal.throwIfAborted();
+    // Copied, because the sink may modify or transfer the buffer, which other streams may share.
+    const written = this.#writer.write(new Uint8Array(data)).catch((error: unknown) => {
+      throw createSinkError(error, "failed");
     });
+    await orAborted(written, signal);
   }
 
   /** The sink now has the whole content and may commit it, so a failure has an unknown outcome. */
-  publish(): Promise<void> {
+  async publish(): Promise<void> {
     const { scheduler, timeoutMs } = this.#options;
-    return new Promise((resolve, reject) => {
-      const timer = scheduler.setTimer(timeoutMs, () => {
-        const message = `The sink did not finish within ${timeoutMs} ms after the end of the content (noProgressTimeoutMs).`;
-        reject(new LaneError("OCTOPII_LANE_INTERRUPTED", message, { outcome: "unknown" }));
-      });
-      this.#writer
-        .close()
-        .then(resolve, (error: unknown) => reject(createSinkError(error, "unknown")))
-        .finally(() => timer.cancel());
+    const closed = this.#writer.close().catch((error: unknown) => {
+      throw createSinkError(error, "unknown");
     });
+    if (await settlesWithin(closed, timeoutMs, scheduler)) return;
+    const message = `The sink did not finish within ${timeoutMs} ms after the end of the content (noProgressTimeoutMs).`;
+    throw new LaneError("OCTOPII_LANE_INTERRUPTED", message, { outcome: "unknown" });
   }
 
   async abandon(reason: unknown): Promise<void> {

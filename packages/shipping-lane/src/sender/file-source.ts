@@ -1,4 +1,4 @@
-import { onAbort } from "@octopii/common";
+import { onAbort, settlesWithin } from "@octopii/common";
 import type { File, FileAttributes, FileStats } from "@octopii/interfaces";
 import type { ResolvedDependencies } from "../dependencies.js";
 import { getSystemCode, LaneError } from "../errors.js";
@@ -114,20 +114,14 @@ class FileSource implements Source {
     if (stats?.version !== this.#version) throw this.#createChangedError();
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     const { scheduler, logger } = this.#dependencies;
-    return new Promise((resolve) => {
-      const timer = scheduler.setTimer(maxCloseWaitMs, resolve);
-      void Promise.allSettled(this.#pending)
-        .then(() => this.#file?.close())
-        .catch((err: unknown) => {
-          logger.warn({ path: this.#path, err }, "Failed to close a source file");
-        })
-        .then(() => {
-          timer.cancel();
-          resolve();
-        });
-    });
+    const closed = Promise.allSettled(this.#pending)
+      .then(() => this.#file?.close())
+      .catch((err: unknown) => {
+        logger.warn({ path: this.#path, err }, "Failed to close a source file");
+      });
+    await settlesWithin(closed, maxCloseWaitMs, scheduler);
   }
 
   #statPath(followLinks = true): Promise<FileStats> {
