@@ -23,5 +23,6 @@ export type {
   ConfiguredBackup,
   RunningBackup,
 } from "../types/backup-extension.js";
+export { configurationError } from "../types/errors.js";
 export type { NodeTuning, TransportOptions } from "../types/node-options.js";
 export type { EmbeddedStateMachine, StateIntegrity } from "../types/state-machine.js";

@@ -66,12 +66,3 @@ export function resolveBackupOptions(backup: string | object, isSingle: boolean)
   );
   return config;
 }
-
-/** Creates the error for a key, a URL or a package that proves unusable when it is first used. */
-export function configurationError(problems: readonly string[], cause?: unknown): CoreError {
-  const message = `Invalid configuration: ${problems.join("; ")}.`;
-  return new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, {
-    cause,
-    details: { problems },
-  });
-}

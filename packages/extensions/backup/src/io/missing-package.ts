@@ -1,5 +1,5 @@
 import { describeCause } from "@octopii/common";
-import { configurationError } from "../options.js";
+import { configurationError } from "@octopii/core/embedding";
 
 /** Returns the handler for a failed `import()` of an optional peer dependency. */
 export const reportMissingPackage =

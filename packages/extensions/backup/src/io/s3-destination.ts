@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { concatBytes, describeCause, noopLogger } from "@octopii/common";
+import { configurationError } from "@octopii/core/embedding";
 import { DestinationError, sliceWithProgress } from "../limit-operations.js";
-import { configurationError } from "../options.js";
 import type { BackupDestination } from "../types.js";
 import { reportMissingPackage } from "./missing-package.js";
 

@@ -1,6 +1,7 @@
 import { isAbsolute, join as joinPath, resolve } from "node:path";
 import { mergeOptions } from "@octopii/common";
-import { CoreError, type NodeOptions, readEnvironment } from "@octopii/core";
+import { type NodeOptions, readEnvironment } from "@octopii/core";
+import { configurationError } from "@octopii/core/embedding";
 import type { Logger } from "@octopii/interfaces";
 import type { StoreDefinition } from "../../definition/definition.js";
 import type { CertificateOptions } from "../../remote/client/io/load-credentials.js";
@@ -26,7 +27,7 @@ const isProduction = (): boolean => process.env.NODE_ENV === "production";
 export const developmentRoot = ".octopii";
 
 function getDefaultDirectory(name: string): string {
-  if (isProduction()) throw createError([missingDirectory]);
+  if (isProduction()) throw configurationError([missingDirectory]);
   return joinPath(process.env.NODE_ENV === "test" ? getTestDirectory() : developmentRoot, name);
 }
 
@@ -60,7 +61,7 @@ export function completeOptions(name: string, given: Options, logger: Logger | u
   const problems = Object.entries(required).flatMap(([option, value]) =>
     value === undefined ? `set OCTOPII_${option.toUpperCase()} or the option ${option}` : [],
   );
-  if (problems.length > 0) throw createError(problems);
+  if (problems.length > 0) throw configurationError(problems);
   return options;
 }
 
@@ -101,10 +102,3 @@ export function fallBackToFreePort(logger: Logger | undefined): string {
   else logger.warn({ address: localAddress }, message);
   return "127.0.0.1:0";
 }
-
-const createError = (problems: readonly string[]): CoreError =>
-  new CoreError(
-    "OCTOPII_CORE_CONFIGURATION_INVALID",
-    `Invalid configuration: ${problems.join("; ")}.`,
-    { details: { problems } },
-  );
