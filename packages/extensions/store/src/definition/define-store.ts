@@ -1,4 +1,13 @@
-import { findOptionsError, formatValue } from "@octopii/common";
+import {
+  aFunction,
+  findOptionsError,
+  formatValue,
+  integer,
+  optional,
+  type Rule,
+  rule,
+  text,
+} from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import type { CommandContext, QueryContext, Tables } from "./context.js";
 import type {
@@ -255,27 +264,17 @@ export function defineStore(options: object): StoreDefinition {
     "historyRetentionMs",
     "resumeWindowMs",
   ]);
-  const { name, version = 1, migrations = {} } = options as StoreDefinition;
-  if (typeof name !== "string" || !/^[\w.-]{1,48}$/.test(name))
-    throw invalid(`name must be 1 to 48 letters, digits and _.-, got ${formatValue(name)}`);
-  if (!Number.isSafeInteger(version) || version < 1)
-    throw invalid(`version must be a positive integer, got ${formatValue(version)}`);
-  const { release = 0, minCallerVersion = version } = options as StoreDefinition;
-  if (!Number.isSafeInteger(release) || release < 0)
-    throw invalid(`release must be a non-negative integer, got ${formatValue(release)}`);
-  if (!Number.isSafeInteger(minCallerVersion) || minCallerVersion < 1 || minCallerVersion > version)
-    throw invalid(
-      `minCallerVersion must be from 1 to version (${version}), got ${formatValue(minCallerVersion)}`,
-    );
-  const { maxHistoryBytes = 16 * 1024 * 1024 } = options as StoreDefinition;
-  if (!Number.isSafeInteger(maxHistoryBytes) || maxHistoryBytes < 1)
-    throw invalid(
-      `maxHistoryBytes must be a positive integer, got ${formatValue(maxHistoryBytes)}`,
-    );
-  const { historyRetentionMs, resumeWindowMs } = options as StoreDefinition;
-  for (const [option, ms] of Object.entries({ historyRetentionMs, resumeWindowMs }))
-    if (ms !== undefined && !(Number.isSafeInteger(ms) && ms >= 1_000))
-      throw invalid(`${option} must be an integer of at least 1000, got ${formatValue(ms)}`);
+  const given = options as StoreDefinition;
+  const { name, version = 1, release = 0, minCallerVersion = version, migrations = {} } = given;
+  const { maxHistoryBytes = 16 * 1024 * 1024, historyRetentionMs, resumeWindowMs } = given;
+  check("name", name, text("1 to 48 letters, digits and _.-", /^[\w.-]{1,48}$/));
+  check("version", version, integer(1));
+  check("release", release, rule("a non-negative integer", integer(0).accepts));
+  const upToVersion = rule(`from 1 to version (${version})`, integer(1, version).accepts);
+  check("minCallerVersion", minCallerVersion, upToVersion);
+  check("maxHistoryBytes", maxHistoryBytes, integer(1));
+  check("historyRetentionMs", historyRetentionMs, optional(integer(1_000)));
+  check("resumeWindowMs", resumeWindowMs, optional(integer(1_000)));
   for (const [key, migration] of getEntries("migrations", migrations)) {
     if (!/^[1-9]\d*$/.test(key) || Number(key) < 2 || Number(key) > version)
       throw invalid(`migrations.${key} must be for a version from 2 to version (${version})`);
@@ -319,7 +318,7 @@ const checks = {
     const error = findOptionsError("Invalid definition", job ?? null, jobRules, path);
     if (error !== null) throw new StoreError("OCTOPII_STORE_INVALID_DEFINITION", error.message);
     const { input, run } = Object(job);
-    checkFunction(`${path}.run`, run);
+    check(`${path}.run`, run, aFunction);
     if (input !== undefined && typeof input?.["~standard"]?.validate !== "function")
       throw invalid(`${path}.input must be a Standard Schema`);
   },
@@ -395,13 +394,12 @@ function checkHandler(path: string, handler: unknown): void {
   }
 }
 
-function checkFunction(path: string, value: unknown): void {
-  if (typeof value !== "function")
-    throw invalid(`${path} must be a function, got ${formatValue(value)}`);
+function check(path: string, value: unknown, { expected, accepts }: Rule): void {
+  if (!accepts(value)) throw invalid(`${path} must be ${expected}, got ${formatValue(value)}`);
 }
 
 function checkSynchronous(path: string, value: unknown): void {
-  checkFunction(path, value);
+  check(path, value, aFunction);
   if (Object(value)[Symbol.toStringTag] === "AsyncFunction") throw createAsyncError(path);
 }
 

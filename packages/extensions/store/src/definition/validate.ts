@@ -1,4 +1,4 @@
-import { sanitizeText } from "@octopii/common";
+import { isThenable, sanitizeText } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { createAsyncError } from "./define-store.js";
 import { StoreError } from "./errors.js";
@@ -10,9 +10,6 @@ const maxIssues = 10;
  */
 const unknownFieldMessage = "Unknown field. Remove it, or deploy a schema that has it";
 const maxIssueChars = 200;
-
-export const isThenable = (value: unknown): boolean =>
-  typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
 
 /** @throws {StoreError} `INVALID_DEFINITION` if `result` is a promise. */
 export function expectSynchronous<T>(subject: string, result: T | PromiseLike<unknown>): T {

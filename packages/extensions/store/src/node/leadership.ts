@@ -113,12 +113,8 @@ export class Leadership {
     } catch (error) {
       if (signal.aborted) return;
       logger.warn({ error, term }, "New leader is not ready for commands; retrying");
-      const cancel = (): void => timer.cancel();
-      const timer = scheduler.setTimer(retryDelayMs, () => {
-        signal.removeEventListener("abort", cancel);
-        void this.#takeOver(term, signal);
-      });
-      signal.addEventListener("abort", cancel);
+      await sleep(scheduler, retryDelayMs, signal);
+      if (!signal.aborted) void this.#takeOver(term, signal);
       return;
     }
     if (signal.aborted) return;

@@ -1,4 +1,4 @@
-import { describeCause, runDetached } from "@octopii/common";
+import { describeCause, isThenable, runDetached } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import { ForeignFields } from "../../data/tables/foreign-fields.js";
 import { limitReads } from "../../data/tables/row-range.js";
@@ -16,7 +16,7 @@ import {
 import type { HandlerTotals } from "../../definition/operations.js";
 import { isStoreRejection } from "../../definition/store.js";
 import type { Tracing } from "../../definition/tracing.js";
-import { expectSynchronous, isThenable, shorten, validate } from "../../definition/validate.js";
+import { expectSynchronous, shorten, validate } from "../../definition/validate.js";
 import { CallCounter } from "./call-counter.js";
 import { onPromiseCreated } from "./io/on-promise-created.js";
 import type { ReadTransaction, Transaction } from "./transaction.js";

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readdir, readFile, rename, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { getErrorCode } from "@octopii/common";
+import { ifMissing } from "@octopii/common";
 import type { FileLock } from "@octopii/interfaces";
 import { isDirectoryLocked, nodeFileSystem } from "@octopii/system";
 import type { Server } from "../rank.js";
@@ -62,7 +62,7 @@ export class ServerRegistry {
     const servers: Server[] = [];
     const previous = this.#seen;
     this.#seen = new Map();
-    for (const name of (await readdir(this.#path).catch(ignoreMissing)) ?? []) {
+    for (const name of await readdir(this.#path).catch(ifMissing([]))) {
       const [, id, version, release, reloadedAt, health] = entryPattern.exec(name) ?? [];
       if (id === undefined || id === this.#own?.id) continue;
       const [entry, folder] = [join(this.#path, name), join(this.#path, id)];
@@ -70,7 +70,7 @@ export class ServerRegistry {
         await remove(entry, folder);
         continue;
       }
-      const mtimeMs = (await stat(entry).catch(ignoreMissing))?.mtimeMs ?? 0;
+      const mtimeMs = (await stat(entry).catch(ifMissing(undefined)))?.mtimeMs ?? 0;
       const last = previous.get(name);
       const at = last?.mtimeMs === mtimeMs ? last.at : performance.now();
       this.#seen.set(name, { mtimeMs, at });
@@ -97,7 +97,9 @@ export class ServerRegistry {
    * be too low, until the next node has read its rows.
    */
   async readDataVersion(): Promise<number> {
-    return Number(await readFile(join(this.#path, "version"), "utf8").catch(ignoreMissing)) || 0;
+    return (
+      Number(await readFile(join(this.#path, "version"), "utf8").catch(ifMissing(undefined))) || 0
+    );
   }
 
   /** Only the process that runs the node may call this. */
@@ -124,8 +126,4 @@ export class ServerRegistry {
 
 async function remove(...paths: string[]): Promise<void> {
   for (const path of paths) await rm(path, { recursive: true }).catch(() => undefined);
-}
-
-function ignoreMissing(error: unknown): undefined {
-  if (getErrorCode(error) !== "ENOENT") throw error;
 }
