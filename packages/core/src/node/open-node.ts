@@ -15,7 +15,7 @@ import {
   trackAppliedIndex,
 } from "../disk/open-storage.js";
 import { loadCertificates } from "../network/certificates/certificate-files.js";
-import { FaultyNetwork, tapNetwork } from "../network/raft/network-faults.js";
+import { injectFaults, tapNetwork } from "../network/raft/network-faults.js";
 import { ConnectionLimit } from "../network/transport/connection-limit.js";
 import { listen } from "../network/transport/listen.js";
 import { ManagedTransport } from "../network/transport/managed-transport.js";
@@ -317,9 +317,7 @@ function openPeers(
   peers.network = network;
   peers.admit = (connection) => permissions.gate.admit(connection);
   const faulty =
-    faults === null
-      ? network
-      : new FaultyNetwork(network, faults, scheduler, random.fork("faults"));
+    faults === null ? network : injectFaults(network, faults, scheduler, random.fork("faults"));
   return {
     peers,
     network: dependencies.onMessage === null ? faulty : tapNetwork(faulty, dependencies.onMessage),

@@ -1,6 +1,6 @@
 import { aNumber, arrayOf, checkArgument, integer, optional } from "@octopii/common";
 import type { NodeId, Random, Scheduler } from "@octopii/interfaces";
-import type { Message, PeerNetwork, PeerReceiver } from "@octopii/raft";
+import type { Message, PeerNetwork } from "@octopii/raft";
 
 /**
  * Injects network faults between one real node and its peers, for application tests. Faults apply
@@ -81,65 +81,34 @@ class FaultTable implements NetworkFaults {
 }
 
 /** Applies {@link NetworkFaults} to a peer network. */
-export class FaultyNetwork implements PeerNetwork {
-  readonly #network: PeerNetwork;
-  readonly #faults: NetworkFaults;
-  readonly #scheduler: Scheduler;
-  readonly #random: Random;
-
-  constructor(network: PeerNetwork, faults: NetworkFaults, scheduler: Scheduler, random: Random) {
-    this.#network = network;
-    this.#faults = faults;
-    this.#scheduler = scheduler;
-    this.#random = random;
-  }
-
-  send(to: NodeId, messages: readonly Message[]): void {
-    this.#applyFaults(to, messages, (passed) => this.#network.send(to, passed));
-  }
-
-  async sendSnapshot(
-    to: NodeId,
-    message: Parameters<PeerNetwork["sendSnapshot"]>[1],
-    chunks: AsyncIterable<Uint8Array>,
-    signal: AbortSignal,
-  ): Promise<void> {
-    await this.#network.sendSnapshot(to, message, this.#filterChunks(to, chunks), signal);
-  }
-
-  attach(group: number, receiver: PeerReceiver): () => void {
-    return this.#network.attach(group, {
-      receive: (from, messages) =>
-        this.#applyFaults(from, messages, (passed) => receiver.receive(from, passed)),
-      receiveSnapshot: (from, message, chunks) =>
-        receiver.receiveSnapshot(from, message, this.#filterChunks(from, chunks)),
-      unreachable: (peer, isRefused) => receiver.unreachable(peer, isRefused),
-    });
-  }
-
-  #applyFaults(
+export function injectFaults(
+  network: PeerNetwork,
+  faults: NetworkFaults,
+  scheduler: Scheduler,
+  random: Random,
+): PeerNetwork {
+  function applyFaults(
     member: NodeId,
     messages: readonly Message[],
     deliver: (messages: readonly Message[]) => void,
   ): void {
-    const { drop, delayMs, isCut } = this.#faults.of(member);
+    const { drop, delayMs, isCut } = faults.of(member);
     if (isCut) return;
-    const passed =
-      drop === 0 ? messages : messages.filter(() => this.#random.uint32() / 2 ** 32 >= drop);
+    const passed = drop === 0 ? messages : messages.filter(() => random.uint32() / 2 ** 32 >= drop);
     if (passed.length === 0) return;
     if (delayMs === 0) return deliver(passed);
-    this.#scheduler.setTimer(delayMs, () => {
+    scheduler.setTimer(delayMs, () => {
       // A partition also drops messages that were already delayed.
-      if (!this.#faults.of(member).isCut) deliver(passed);
+      if (!faults.of(member).isCut) deliver(passed);
     });
   }
 
-  async *#filterChunks(
+  async function* filterChunks(
     member: NodeId,
     chunks: AsyncIterable<Uint8Array>,
   ): AsyncGenerator<Uint8Array, void, void> {
     const check = (): void => {
-      if (this.#faults.of(member).isCut)
+      if (faults.of(member).isCut)
         throw new Error(`An injected partition separates this node from node ${member}.`);
     };
     check();
@@ -148,6 +117,20 @@ export class FaultyNetwork implements PeerNetwork {
       yield chunk;
     }
   }
+
+  return {
+    send: (to, messages) => applyFaults(to, messages, (passed) => network.send(to, passed)),
+    sendSnapshot: (to, message, chunks, signal) =>
+      network.sendSnapshot(to, message, filterChunks(to, chunks), signal),
+    attach: (group, receiver) =>
+      network.attach(group, {
+        receive: (from, messages) =>
+          applyFaults(from, messages, (passed) => receiver.receive(from, passed)),
+        receiveSnapshot: (from, message, chunks) =>
+          receiver.receiveSnapshot(from, message, filterChunks(from, chunks)),
+        unreachable: (peer, isRefused) => receiver.unreachable(peer, isRefused),
+      }),
+  };
 }
 
 /** Observes each Raft message that a node sends or receives. A sent message may still be lost. */
