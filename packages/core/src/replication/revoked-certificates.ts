@@ -1,5 +1,4 @@
-import type { ChunkReader } from "@octopii/common";
-import { addLengthPrefix, concatBytes, readU32 } from "@octopii/common";
+import { addLengthPrefix, type ChunkReader, concatBytes, readU32 } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import { parseSerialNumber } from "../protocol/serial-number.js";
 

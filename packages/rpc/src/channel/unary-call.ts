@@ -1,5 +1,4 @@
-import type { CallOptions } from "../connection/client.js";
-import { decodeResponse } from "../connection/client.js";
+import { type CallOptions, decodeResponse } from "../connection/client.js";
 import type { DeadlineEntry } from "../connection/deadline-queue.js";
 import { isRpcError, RpcError } from "../errors.js";
 import { noBytes } from "../frames/frame-format.js";

@@ -1,6 +1,5 @@
 import { aString, checkArgument, checkOptions } from "@octopii/common";
-import type { CloseOptions } from "../connection/client.js";
-import { closeRules } from "../connection/client.js";
+import { type CloseOptions, closeRules } from "../connection/client.js";
 import type { RpcOptions } from "../options.js";
 import type { RpcRouter } from "../router.js";
 import { createRpc } from "../rpc.js";

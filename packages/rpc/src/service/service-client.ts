@@ -7,8 +7,7 @@ import {
   withMethods,
 } from "@octopii/common";
 import type { ChannelCallOptions } from "../channel/types.js";
-import type { CallOptions, CallTarget } from "../connection/client.js";
-import { callRules } from "../connection/client.js";
+import { type CallOptions, type CallTarget, callRules } from "../connection/client.js";
 import { RpcError } from "../errors.js";
 import { defineMethod, defineStream } from "../method.js";
 import { type CompiledMethod, compileService } from "./compile-service.js";

@@ -2,8 +2,11 @@ import { aPath, checkArgument, checkDependencies, getErrorCode } from "@octopii/
 import type { FileSystem, Logger } from "@octopii/interfaces";
 import { nodeFileSystem } from "@octopii/system";
 import { asWalrusError, WalrusError } from "../errors.js";
-import type { LogDirectory } from "../recovery/directory.js";
-import { checkNoPendingRepair, readLogDirectory } from "../recovery/directory.js";
+import {
+  checkNoPendingRepair,
+  type LogDirectory,
+  readLogDirectory,
+} from "../recovery/directory.js";
 import { readShutdownMarker } from "../recovery/recovery.js";
 
 /** Injected dependencies of the tools. The defaults are the real file system and no logging. */

@@ -1,6 +1,10 @@
 import { RecordType } from "../format/format.js";
-import type { CursorRecord, TopicDeclaration } from "../format/record-codec.js";
-import { decodeCursorRecord, decodeTopicRecord } from "../format/record-codec.js";
+import {
+  type CursorRecord,
+  decodeCursorRecord,
+  decodeTopicRecord,
+  type TopicDeclaration,
+} from "../format/record-codec.js";
 
 /**
  * Typed arrays of up to 64 bytes live on the V8 heap and are cheap. Most checkpoints and seals need

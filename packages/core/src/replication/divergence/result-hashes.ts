@@ -1,5 +1,5 @@
-import type { ChunkReader } from "@octopii/common";
 import {
+  type ChunkReader,
   concatBytes,
   hashBytes,
   hashText,

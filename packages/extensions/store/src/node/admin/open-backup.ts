@@ -1,6 +1,5 @@
 import { CoreError, verifyBackup } from "@octopii/core";
-import type { StorageDependencies } from "@octopii/core/embedding";
-import { readBackupState } from "@octopii/core/embedding";
+import { readBackupState, type StorageDependencies } from "@octopii/core/embedding";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { decodeKey, encodeKey, getTableName, indexTablePrefix } from "../../data/encoding/keys.js";
 import { type Structures, structuresTable } from "../../data/encoding/structures.js";

@@ -6,8 +6,7 @@ import {
   integer,
 } from "@octopii/common";
 import { verifyBackup } from "@octopii/core";
-import type { StorageDependencies } from "@octopii/core/embedding";
-import { readBackupState } from "@octopii/core/embedding";
+import { readBackupState, type StorageDependencies } from "@octopii/core/embedding";
 import type { Clock } from "@octopii/interfaces";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { Engine } from "../../../data/engine/engine.js";
