@@ -1,5 +1,6 @@
 "use client";
 
+import { LiveError } from "@octopii/live/client";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { api, live } from "../lib/clients";
 import type { store } from "../lib/store";
@@ -14,7 +15,9 @@ export function Notes({ user, initial }: { user: string; initial: NoteList }) {
   const add = useMutation({ mutationFn: (text: string) => api.addNote.mutate(text) });
   const signOut = useMutation({ mutationFn: () => api.signOut.mutate() });
 
-  if (notes.error) return <Notice title="You are signed out" link="Sign in again" />;
+  if (notes.error instanceof LiveError && notes.error.code === "SIGNED_OUT")
+    return <Notice title="You are signed out" link="Sign in again" />;
+  if (notes.error) return <Notice title="The notes are unavailable" link="Try again" />;
   return (
     <>
       <Header>

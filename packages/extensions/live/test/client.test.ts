@@ -274,13 +274,16 @@ describe("a page", () => {
     expect(one.seen.at(-1)).toBe("second");
   });
 
-  it("reports a procedure that hangs", async () => {
-    const { server, one } = await openPage();
+  it("reports a procedure that hangs, and then continues without it", async () => {
+    const { server, tab, one } = await openPage();
     server.authorize.mockImplementation(
       (input) => input === "other" && new Promise(() => undefined),
     );
     await advance(71_000);
-    expect(one.seen).toEqual(["first", "TIMEOUT"]);
+    expect(one.seen).toEqual(["first", "TIMEOUT", "first"]);
+    const { seen } = server.watch("new", tab);
+    await advance(5);
+    expect(seen).toEqual(["first"]);
   });
 
   it("does not wait for a new query that is slow or fails", async () => {

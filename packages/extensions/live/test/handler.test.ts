@@ -1,3 +1,4 @@
+import { TRPCError } from "@trpc/server";
 import { expect, it } from "vitest";
 import { decodeValue, encodeValue } from "../src/protocol.js";
 import { advance, createServer, post, url } from "./support.js";
@@ -30,6 +31,13 @@ it.each(["missing", "constructor", "__proto__"])(
     expect(await response.text()).toMatch(/"NOT_FOUND".*"isFinal":true/);
   },
 );
+
+it("shortens the message of a validator", async () => {
+  const { handler, authorize } = createServer();
+  authorize.mockRejectedValue(new TRPCError({ code: "BAD_REQUEST", message: "x".repeat(1e6) }));
+  const response = await handler(post([["value", "[0]"]]));
+  expect(await response.text()).toMatch(/"x{2048}"/);
+});
 
 it("calls no mutation", async () => {
   const response = await createServer().handler(post([["write", "[0]"]]));

@@ -151,10 +151,18 @@ it("clears a query that keeps failing alone, advances the others, and recovers",
   await advance();
   expect([read().data, other.read().data]).toEqual(["first", undefined]);
   await advance(5_000);
-  expect([read().data, other.read().data]).toEqual([undefined, "first"]);
+  expect([read().data, read().status, other.read().data]).toEqual([undefined, "pending", "first"]);
   server.authorize.mockReset();
   await advance(5_000);
   expect(read()).toMatchObject({ data: "first", error: null });
+});
+
+it("becomes live although its first fetch is cancelled", async () => {
+  const { client, mount } = setUp();
+  const { read } = mount();
+  await client.cancelQueries();
+  await advance();
+  expect(read().data).toBe("first");
 });
 
 it("stops retrying for a suspended component, which may have left", async () => {
@@ -167,10 +175,10 @@ it("stops retrying for a suspended component, which may have left", async () => 
 });
 
 describe("server rendering", () => {
-  it("uses the same keys for each page that gets its token from a function", () => {
+  it("shares no cache entry between clients with their own credentials", () => {
     const { server } = setUp();
     const getKey = () => server.openTab({ headers: () => ({}) }).value.queryOptions(0).queryKey;
-    expect(getKey()).toEqual(getKey());
+    expect(getKey()).not.toEqual(getKey());
   });
 
   it("fetches one result for each user, and leaves nothing running", async () => {

@@ -6,7 +6,7 @@ import type {
   inferSubscriptionOutput,
 } from "@trpc/server";
 import { encodeInput, type Query } from "../protocol.js";
-import { createQueryOptions, isServer, type LiveQueryOptions } from "./io/query-options.js";
+import { createQueryOptions, type LiveQueryOptions } from "./io/query-options.js";
 import type { Endpoint } from "./io/read-events.js";
 import { resolveUrl } from "./io/resolve-url.js";
 import type { LiveState } from "./live-state.js";
@@ -62,9 +62,7 @@ export function createLiveClient<Router extends AnyTRPCRouter>(
   const { url, headers = {} } = options;
   const subscriptions = new Subscriptions({ url: resolveUrl(url), headers });
   // Separates the cache entries of different credentials, without putting those in the keys.
-  let scope = options.headers ? ++clientsWithHeaders : 0;
-  // A server may create a client for each page. Its keys must match those of that page's first.
-  if (isServer() && typeof headers === "function") scope = 1;
+  const scope = options.headers ? ++clientsWithHeaders : 0;
 
   function call(names: string[], input: unknown, listener: (state: LiveState) => void): unknown {
     const query: Query = [names.slice(0, -1).join("."), encodeInput(input)];

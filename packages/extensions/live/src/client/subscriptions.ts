@@ -122,7 +122,8 @@ export class Subscriptions {
     for (const [id, update] of hadResult ? this.#updates : []) {
       const subscription = this.#all.get(id) as Subscription;
       subscription.failures = update.failure ? subscription.failures + 1 : 0;
-      if (!subscription.isShown || subscription.failures < maxFailures) continue;
+      const isTooLate = subscription.failures >= maxFailures || update.failure?.code === "TIMEOUT";
+      if (!subscription.isShown || !isTooLate) continue;
       subscription.isShown = false;
       notify(subscription, toLiveState(update, true));
     }

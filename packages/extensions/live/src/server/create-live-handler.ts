@@ -99,7 +99,13 @@ export function createLiveHandler<Router extends AnyTRPCRouter>(
     const { count, memory } = callers.admit(name, stream, calls.length, connectionId);
     const [refused] = calls.splice(count);
     if (refused) void stream.send([{ from: refused.index, failure: tooMany }]);
-    await forward(router, ctx, calls, { stream, memory, onError });
+    await forward(
+      router,
+      ctx,
+      calls,
+      { stream, memory, onError },
+      Math.min(maxProcedureMs, maxDurationMs / 2),
+    );
   }
 
   return async (request) => {
@@ -131,12 +137,13 @@ async function forward(
   ctx: unknown,
   calls: Call[],
   context: GroupContext,
+  timeoutMs: number,
 ): Promise<void> {
   const { stream, onError } = context;
   const groups = new Map<LiveQuerySource, QueryGroup>();
-  const tooSlow = `The procedure did not return within ${maxProcedureMs} ms.`;
+  const tooSlow = `The procedure did not return within ${timeoutMs} ms.`;
   const timeout = stream.createTimeout(
-    maxProcedureMs,
+    timeoutMs,
     new TRPCError({ code: "TIMEOUT", message: tooSlow }),
   );
   async function forwardOne(call: Call): Promise<void> {

@@ -1,6 +1,8 @@
 import { getHTTPStatusCodeFromError } from "@trpc/server/http";
 import { encodeValue, type Failure, isTemporaryStatus } from "../protocol.js";
 
+/** A validator's message grows with the input, and no budget counts it. */
+const maxMessageLength = 2_048;
 const outageCodes: ReadonlySet<unknown> = new Set([
   "OCTOPII_BUSY",
   "OCTOPII_CLOSED",
@@ -30,7 +32,9 @@ export function toFailure(
   // tRPC wraps what a resolver or a middleware throws.
   const isWrapped = outer.name === "TRPCError" && outer.code === "INTERNAL_SERVER_ERROR";
   const error = isWrapped ? (outer.cause ?? thrown) : thrown;
-  const { name, code, message, data, details } = Object(error);
+  const { name, code, message: full, data, details } = Object(error);
+  // Copy the text, because a slice keeps the whole string alive.
+  const message = Buffer.from(String(full).slice(0, maxMessageLength)).toString();
   if (name === "StoreRejection") {
     // The store adds the key of the other row, which may belong to another user.
     const shown = code === "UNIQUE_VIOLATION" ? undefined : data;

@@ -146,6 +146,8 @@ function recordLine(line: Line, queries: MergedQuery[], changes: Map<MergedQuery
     "from" in line ? queries.slice(line.from) : queries.slice(line.index, line.index + 1);
   for (const query of affected) {
     if ("result" in line) query.known = line;
+    // Later streams must not wait for a query that has failed by itself.
+    else if ("failure" in line && "index" in line) query.known = undefined;
     const update = "failure" in line ? line : query.known;
     if (update) changes.set(query, update);
   }

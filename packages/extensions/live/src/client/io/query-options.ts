@@ -68,7 +68,7 @@ const maxUnusedMs = 5_000;
 /** A suspended component is no observer, and may have left. Its query stops retrying after this. */
 const maxSuspendedMs = 30_000;
 
-export const isServer = (): boolean => !("window" in globalThis);
+const isServer = (): boolean => !("window" in globalThis);
 
 /** The function that ends the subscription of each cache entry. */
 const running = new WeakMap<CachedQuery, () => void>();
@@ -89,10 +89,10 @@ export function createQueryOptions(
     return follow(context, query, request, subscriptions);
   }
   function staleTime(query: CachedQuery): number {
-    // TanStack Query does not fetch data that a server has just sent, which would never be live.
+    // TanStack Query does not fetch data that a server has just sent, or repeat a cancelled fetch.
     queueMicrotask(() => {
       const { status, fetchStatus } = query.state;
-      if (status === "success" && fetchStatus === "idle" && query.isActive() && !running.has(query))
+      if (status !== "error" && fetchStatus === "idle" && query.isActive() && !running.has(query))
         query.fetch({ ...query.options, queryFn }).catch(() => undefined); // The entry has the error.
     });
     return running.has(query) && query.state.status !== "error" ? Infinity : 0;
@@ -117,6 +117,8 @@ function follow(
       if (error) {
         // TanStack Query refills an entry without data from `initialData`, and clears its error.
         const data = query.options.initialData === undefined ? undefined : { result };
+        // Until a retry succeeds, a component suspends again instead of throwing.
+        if (!error.isFinal && !data) return query.setState({ status: "pending", data });
         return query.setState({ status: "error", error, data });
       }
       client.setQueryData(queryKey, { result });
@@ -131,8 +133,8 @@ function follow(
         );
         return query.setState({ fetchFailureCount: 1, fetchFailureReason: error });
       }
-      if (error) reject(error);
-      else resolve({ result });
+      if (!error) resolve({ result });
+      else if (error.isFinal) reject(error);
       latest = state;
       notifyBeforePaint(client, query, () => write(state));
     }
@@ -146,7 +148,10 @@ function follow(
         queueMicrotask(() => query.getObserversCount() === 0 && cache.remove(query));
       if (!action) return;
       // A reset follows a logout, and the stream may still have the former user's credentials.
-      if (action.state?.dataUpdateCount === 0) return stop();
+      if (action.state?.dataUpdateCount === 0) {
+        running.delete(query);
+        return stop();
+      }
       // The end of the fetch and a server's hydration both write a result that may be older.
       const hasFetched = action.type === "success" && !action.manual;
       const isHydrated = action.type === "setState" && query.state.dataUpdatedAt > writtenAt;
@@ -155,7 +160,6 @@ function follow(
     });
     function stop(): void {
       clearTimeout(timer);
-      running.delete(query);
       unsubscribe();
       stopListening();
     }
