@@ -2,9 +2,13 @@ import { TestingError } from "../errors.js";
 import type { SeededRandom } from "../random/seeded-random.js";
 import type { EventLoop } from "../world/event-loop.js";
 import type { Lifetime } from "../world/simulated-event.js";
-import { createEventKind, type EventKind } from "../world/simulated-event.js";
-import type { FaultTrigger, SilentFaultKind } from "./faults.js";
-import { DiskFaults, type DiskOperation, type PlannedFault } from "./faults.js";
+import {
+  DiskFaults,
+  type DiskOperation,
+  type FaultTrigger,
+  type PlannedFault,
+  type SilentFaultKind,
+} from "./faults.js";
 import { Namespace, splitPath } from "./namespace.js";
 import { DirectoryNode, FileNode } from "./nodes.js";
 import { type DiskConfig, type DiskOptions, type Latency, resolveDiskOptions } from "./options.js";
@@ -35,8 +39,6 @@ interface InFlight {
   readonly lifetime: Lifetime;
   readonly execute: Execute;
 }
-
-const kinds: Partial<Record<DiskOperation, EventKind>> = {};
 
 /**
  * The disk of one machine. It outlives the processes that use it: a crash keeps all synced data and
@@ -259,8 +261,7 @@ export class DiskDevice implements SimulatedDisk {
   ): void {
     const entry: InFlight = { lifetime, execute };
     this.#inFlight.add(entry);
-    kinds[operation] ??= createEventKind(`disk:${operation}`);
-    this.#complete(entry, this.#delayUs(operation, durable), kinds[operation], path);
+    this.#complete(entry, this.#delayUs(operation, durable), `disk:${operation}`, path);
   }
 
   /**
@@ -292,7 +293,7 @@ export class DiskDevice implements SimulatedDisk {
     this.#stalledUntilUs = 0;
   }
 
-  #complete(entry: InFlight, delayUs: number, kind: EventKind, path: string): void {
+  #complete(entry: InFlight, delayUs: number, kind: string, path: string): void {
     this.#loop.post(delayUs, entry.lifetime, kind, path, () => {
       if (this.#loop.now < this.#stalledUntilUs) {
         this.#complete(entry, this.#stalledUntilUs - this.#loop.now, kind, path);

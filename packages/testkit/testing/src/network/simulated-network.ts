@@ -1,7 +1,6 @@
 import { arrayOf, aString, checkArgument, nullable, oneOf } from "@octopii/common";
 import type { SeededRandom } from "../random/seeded-random.js";
 import type { EventLoop } from "../world/event-loop.js";
-import { createEventKind } from "../world/simulated-event.js";
 import { Link } from "./link.js";
 import { type LinkConfig, type LinkOptions, resolveLinkOptions } from "./options.js";
 
@@ -21,8 +20,6 @@ interface Rule extends NetworkFault {
 
 /** A clogged link holds this many messages and drops the rest, like a full queue. */
 const maxHeld = 4096;
-
-const arrival = createEventKind("net:arrival");
 
 /**
  * The network between the hosts of a world. It delays, loses, duplicates and reorders messages.
@@ -242,7 +239,7 @@ export class SimulatedNetwork {
 
   #depart(link: Link, delayUs: number, arrive: () => void, lost: (() => void) | null): void {
     if (link.cuts > 0) return this.#drop(link, lost);
-    this.#loop.post(delayUs, link.arrivals, arrival, link.from, () =>
+    this.#loop.post(delayUs, link.arrivals, "net:arrival", link.from, () =>
       this.#land(link, arrive, lost),
     );
   }

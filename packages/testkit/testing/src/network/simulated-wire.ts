@@ -1,7 +1,6 @@
 import { type Endpoint, tcpSuffix, type Wire } from "../memory-transport/endpoint.js";
 import type { EventLoop } from "../world/event-loop.js";
 import type { Lifetime } from "../world/simulated-event.js";
-import { createEventKind } from "../world/simulated-event.js";
 import type { Link } from "./link.js";
 import type { SimulatedNetwork } from "./simulated-network.js";
 
@@ -11,8 +10,6 @@ import type { SimulatedNetwork } from "./simulated-network.js";
  */
 const minRetryMs = 10;
 const maxRetryMs = 2_000;
-
-const retransmit = createEventKind("net:retransmit");
 
 /** The transport endpoint of one process incarnation. */
 export interface SimulatedEndpoint extends Endpoint {
@@ -94,7 +91,7 @@ export class SimulatedWire implements Wire {
     if (packet.delivered || !packet.sender.alive) return;
     const delayUs = Math.round(packet.retryMs * 1000);
     packet.retryMs = Math.min(maxRetryMs, packet.retryMs * 2);
-    this.#loop.post(delayUs, packet.sender, retransmit, packet.link.to, () =>
+    this.#loop.post(delayUs, packet.sender, "net:retransmit", packet.link.to, () =>
       this.#attempt(packet),
     );
   }

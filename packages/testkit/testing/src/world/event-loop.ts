@@ -1,14 +1,12 @@
 import type { SeededRandom } from "../random/seeded-random.js";
 import { EventHeap } from "./event-heap.js";
-import type { Lifetime } from "./simulated-event.js";
-import { createEventKind, type EventKind, SimulatedEvent } from "./simulated-event.js";
+import { type Lifetime, SimulatedEvent } from "./simulated-event.js";
 import type { Trace } from "./trace.js";
 
 /** More events than this at one virtual instant are reported as a livelock. */
 const maxEventsPerInstant = 1_000_000;
 
 const ranksPerPhase = 2 ** 32;
-const delivery = createEventKind("delivery");
 
 /** Describes the event that permanently stopped the loop. */
 export interface EventFailure {
@@ -60,7 +58,7 @@ export class EventLoop {
   post(
     delayUs: number,
     lifetime: Lifetime,
-    kind: EventKind,
+    kind: string,
     detail: number | string,
     callback: () => void,
   ): SimulatedEvent {
@@ -70,7 +68,7 @@ export class EventLoop {
   }
 
   /** Schedules `callback` to run after all events that are due at this instant. */
-  postTurn(lifetime: Lifetime, kind: EventKind, callback: () => void): SimulatedEvent {
+  postTurn(lifetime: Lifetime, kind: string, callback: () => void): SimulatedEvent {
     const event = new SimulatedEvent(lifetime, kind, 0, true, callback, this.#heap);
     this.#insert(0, event);
     return event;
@@ -82,7 +80,7 @@ export class EventLoop {
    */
   enter(lifetime: Lifetime, callback: () => void): void {
     if (lifetime.state === "running") callback();
-    else if (lifetime.state === "paused") this.post(0, lifetime, delivery, 0, callback);
+    else if (lifetime.state === "paused") this.post(0, lifetime, "delivery", 0, callback);
   }
 
   /**
@@ -98,7 +96,7 @@ export class EventLoop {
   freeze(lifetime: Lifetime): void {
     lifetime.frozen = this.#heap
       .removeByOwner(lifetime)
-      .map(([time, event]) => [time - this.now, event]);
+      .map(({ time, event }) => [time - this.now, event]);
   }
 
   thaw(lifetime: Lifetime): void {
@@ -110,11 +108,10 @@ export class EventLoop {
   /** Runs the next event that is due by `limitUs`. Returns false if there is none. */
   step(limitUs: number): boolean {
     const heap = this.#heap;
-    while (heap.size > 0 && heap.firstTime <= limitUs) {
-      const time = heap.firstTime;
-      const rank = heap.firstRank;
-      const event = heap.pop();
-      if (event === null || event.callback === null || event.lifetime.state === "dead") continue;
+    while (heap.first !== undefined && heap.first.time <= limitUs) {
+      const { time, rank, event } = heap.first;
+      heap.pop();
+      if (event.callback === null || event.lifetime.state === "dead") continue;
       if (event.lifetime.state === "paused") {
         // A held event runs as soon as the process resumes, so advance time to keep it from firing
         // early.
@@ -166,7 +163,7 @@ export class EventLoop {
     const { lifetime, kind } = event;
     event.callback = null;
     this.executed += 1;
-    this.trace.note(this.now, lifetime.name, kind.name, event.detail, lifetime.nameHash, kind.hash);
+    this.trace.note(this.now, lifetime.name, kind, event.detail);
     try {
       callback();
     } catch (error) {
@@ -179,7 +176,7 @@ export class EventLoop {
       code,
       error,
       node: event.lifetime.name,
-      kind: event.kind.name,
+      kind: event.kind,
       timeMs: this.now / 1000,
     };
     this.trace.note(this.now, event.lifetime.name, "failure", String(error));

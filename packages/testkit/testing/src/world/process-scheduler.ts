@@ -2,10 +2,7 @@ import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { EventLoop } from "./event-loop.js";
 import type { MachineClock } from "./machine-clock.js";
 import type { Lifetime } from "./simulated-event.js";
-import { createEventKind } from "./simulated-event.js";
 
-const timerKind = createEventKind("timer");
-const turn = createEventKind("turn");
 const noopTimer: Timer = { cancel: () => undefined };
 
 /** The scheduler of one process incarnation. No callback runs after the process has died. */
@@ -25,17 +22,11 @@ export class ProcessScheduler implements Scheduler {
     if (!Number.isFinite(delayMs))
       throw new RangeError(`delayMs must be a finite number, but got ${delayMs}.`);
     if (!this.#lifetime.alive) return noopTimer;
-    if (delayMs <= 0) return this.#loop.postTurn(this.#lifetime, timerKind, callback);
-    return this.#loop.post(
-      this.#clock.worldDelayUs(delayMs),
-      this.#lifetime,
-      timerKind,
-      0,
-      callback,
-    );
+    if (delayMs <= 0) return this.#loop.postTurn(this.#lifetime, "timer", callback);
+    return this.#loop.post(this.#clock.worldDelayUs(delayMs), this.#lifetime, "timer", 0, callback);
   }
 
   nextTurn(callback: () => void): void {
-    if (this.#lifetime.alive) this.#loop.postTurn(this.#lifetime, turn, callback);
+    if (this.#lifetime.alive) this.#loop.postTurn(this.#lifetime, "turn", callback);
   }
 }

@@ -1,18 +1,4 @@
 import type { Timer } from "@octopii/interfaces";
-import { hashText } from "../random/seeded-random.js";
-
-/**
- * The type of an event in the trace. Created once per type, so that its name is hashed only once.
- */
-export interface EventKind {
-  readonly name: string;
-  readonly hash: number;
-}
-
-/** Creates an {@link EventKind}. */
-export function createEventKind(name: string): EventKind {
-  return { name, hash: hashText(name) };
-}
 
 /** The state of a simulated process. */
 export type LifetimeState = "running" | "paused" | "dead";
@@ -23,7 +9,6 @@ export type LifetimeState = "running" | "paused" | "dead";
  */
 export class Lifetime {
   readonly name: string;
-  readonly nameHash: number;
   /** The process ID shown in messages, or 0 for the world. */
   readonly pid: number;
   state: LifetimeState = "running";
@@ -35,7 +20,6 @@ export class Lifetime {
   constructor(name: string, pid: number) {
     this.name = name;
     this.pid = pid;
-    this.nameHash = hashText(name);
   }
 
   get alive(): boolean {
@@ -46,7 +30,7 @@ export class Lifetime {
 /** A scheduled callback. It also serves as the `Timer` that its owner can cancel. */
 export class SimulatedEvent implements Timer {
   readonly lifetime: Lifetime;
-  readonly kind: EventKind;
+  readonly kind: string;
   readonly detail: number | string;
   /** True for a `nextTurn` callback, which runs after all events due at the same instant. */
   readonly isTurn: boolean;
@@ -56,7 +40,7 @@ export class SimulatedEvent implements Timer {
 
   constructor(
     lifetime: Lifetime,
-    kind: EventKind,
+    kind: string,
     detail: number | string,
     isTurn: boolean,
     callback: () => void,

@@ -12,10 +12,7 @@ import type { SeededRandom } from "../random/seeded-random.js";
 import type { Machine } from "./machine.js";
 import { ProcessClock } from "./machine-clock.js";
 import { ProcessScheduler } from "./process-scheduler.js";
-import type { LifetimeState } from "./simulated-event.js";
-import { createEventKind, Lifetime } from "./simulated-event.js";
-
-const slowTurn = createEventKind("slowTurn");
+import { Lifetime, type LifetimeState } from "./simulated-event.js";
 
 /**
  * One incarnation of a process, with all the dependencies that its code needs. The machine (name,
@@ -211,15 +208,15 @@ export class SimulatedProcess {
       if (!isBusy) return;
       this.pause();
       isBlocked = true;
-      loop.post(Math.round(1_000 * turnMs), timeline, slowTurn, 0, () => {
+      loop.post(Math.round(1_000 * turnMs), timeline, "slowTurn", 0, () => {
         unblock();
         if (isBusy) blockAfterTurn();
       });
     };
     // An event without a delay that a turn's callback posts runs after all callbacks of that turn.
     const blockAfterTurn = (): void =>
-      void loop.postTurn(this.#lifetime, slowTurn, () =>
-        loop.post(0, this.#lifetime, slowTurn, 0, block),
+      void loop.postTurn(this.#lifetime, "slowTurn", () =>
+        loop.post(0, this.#lifetime, "slowTurn", 0, block),
       );
     blockAfterTurn();
     return () => {

@@ -20,7 +20,7 @@ export class Trace {
   #low = 0x6f63746f;
   #high = 0x70696921;
   readonly #sink: ((record: TraceRecord) => void) | null;
-  readonly #kindHashes = new Map<string, number>();
+  readonly #nameHashes = new Map<string, number>();
 
   constructor(sink: ((record: TraceRecord) => void) | null) {
     this.#sink = sink;
@@ -35,21 +35,14 @@ export class Trace {
   }
 
   /**
-   * Adds a record. The event loop passes the hashes of the names, which it has precomputed.
+   * Adds a record.
    * @param timeUs - The virtual time in microseconds.
    */
-  note(
-    timeUs: number,
-    node: string,
-    kind: string,
-    detail: number | string,
-    nodeHash: number = this.#hashName(node),
-    kindHash: number = this.#hashName(kind),
-  ): void {
+  note(timeUs: number, node: string, kind: string, detail: number | string): void {
     this.#word(timeUs);
     this.#word(Math.floor(timeUs / wordRange));
-    this.#word(nodeHash);
-    this.#word(kindHash);
+    this.#word(this.#hashName(node));
+    this.#word(this.#hashName(kind));
     if (typeof detail === "number") {
       this.#word(detail);
       if (detail >= wordRange) this.#word(Math.floor(detail / wordRange));
@@ -67,10 +60,10 @@ export class Trace {
 
   /** The cache stays small, because it holds only node names and kinds. */
   #hashName(name: string): number {
-    let hash = this.#kindHashes.get(name);
+    let hash = this.#nameHashes.get(name);
     if (hash === undefined) {
       hash = hashText(name);
-      this.#kindHashes.set(name, hash);
+      this.#nameHashes.set(name, hash);
     }
     return hash;
   }

@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { EventHeap } from "../../src/world/event-heap.js";
-import { createEventKind, Lifetime, SimulatedEvent } from "../../src/world/simulated-event.js";
+import { Lifetime, SimulatedEvent } from "../../src/world/simulated-event.js";
 
 const lifetime = new Lifetime("test", 0);
-const kind = createEventKind("test");
+const kind = "test";
 
 test("pops events by time and rank regardless of cancellations", () => {
   const entry = fc.record({
@@ -20,7 +20,7 @@ test("pops events by time and rank regardless of cancellations", () => {
       const popBoth = (): void => {
         model.sort((a, b) => a.time - b.time || a.rank - b.rank);
         if (model.length === 0) return expect(heap.pop()).toBeNull();
-        const first = [heap.firstTime, heap.firstRank];
+        const first = [heap.first?.time, heap.first?.rank];
         heap.pop();
         const expected = model.shift();
         expect(first).toEqual([expected?.time, expected?.rank]);
