@@ -6,7 +6,7 @@ import { createCloseFrame, frameBytes } from "./frames.js";
 import { type HandshakeRequest, identifyPeer } from "./handshake.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryTransportConfig } from "./options.js";
-import type { TransportCore } from "./transport-core.js";
+import { createConnection, type TransportCore } from "./transport-core.js";
 
 /** The initial handshake retransmission delay. It doubles on each retry, as in RFC 9002 §6.2. */
 const firstRetryMs = 250;
@@ -113,7 +113,7 @@ export class Dial {
       this.#closeServerEnd(server);
       return this.#onRejected(identification.reason, "local");
     }
-    const connection = this.#core.createConnection({
+    const connection = createConnection(this.#core, {
       peer: identification.peer,
       peerHost: this.#peerHost,
       remoteAddress: this.#address,

@@ -17,13 +17,12 @@ import type {
 import { createOptionsError } from "../errors.js";
 import { parseAddress } from "./address.js";
 import { Dial } from "./dial.js";
-import type { Endpoint } from "./endpoint.js";
-import { limitAttempts, tcpSuffix } from "./endpoint.js";
+import { type Endpoint, limitAttempts, tcpSuffix } from "./endpoint.js";
 import { type HandshakeListener, type HandshakeRequest, identifyPeer } from "./handshake.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryNetwork, NetworkRegistry } from "./memory-network.js";
 import { type MemoryTransportOptions, transportTable } from "./options.js";
-import { TransportCore } from "./transport-core.js";
+import { createConnection, type TransportCore } from "./transport-core.js";
 
 class MemoryTransport implements Transport {
   readonly tcp?: Transport;
@@ -151,7 +150,15 @@ export function openTransport(
   const config = resolveOptions("memory transport", transportTable, limits, createOptionsError);
   const chain = [new TextEncoder().encode(JSON.stringify(identity))];
   const endpoint = network.endpoint(host);
-  return new MemoryTransport(new TransportCore(network, endpoint, config, chain, identify));
+  return new MemoryTransport({
+    network,
+    endpoint,
+    config,
+    chain,
+    identify,
+    connections: new Set(),
+    listeners: new Set(),
+  });
 }
 
 /** Accepts connections at one address. */
@@ -199,7 +206,7 @@ class MemoryListener implements HandshakeListener {
     }
     const { endpoint, network, chain, config } = this.#core;
     const peerHost = request.endpoint.host + request.hostSuffix;
-    const connection = this.#core.createConnection({
+    const connection = createConnection(this.#core, {
       peer: identification.peer,
       peerHost,
       remoteAddress: request.endpoint.host,

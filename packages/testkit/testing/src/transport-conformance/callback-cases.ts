@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
-import type { CaseTable } from "./harness.js";
+import { type CaseTable, Inbox } from "./harness.js";
 import type { StreamProbe } from "./stream-probe.js";
 
 /** Detects callbacks that run inside a call by the owner or inside another callback. */
@@ -42,7 +42,7 @@ function guardStream(
   guard: ReentrancyGuard,
   stream: Stream,
   shouldEcho: boolean,
-  onClosed: () => void,
+  closes: Inbox<Stream>,
 ): void {
   stream.onReadable = guard.callback("onReadable", () => {
     for (
@@ -56,26 +56,7 @@ function guardStream(
     if (stream.ended && shouldEcho) guard.call("end", () => stream.end());
   });
   stream.onDrain = guard.callback("onDrain", () => undefined);
-  stream.onClose = guard.callback("onClose", onClosed);
-}
-
-/** Resolves `done` after `count` calls to `decrement()`. */
-class Countdown {
-  readonly done: Promise<void>;
-  #left: number;
-  #resolve: () => void = () => undefined;
-
-  constructor(count: number) {
-    this.#left = count;
-    this.done = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
-  }
-
-  decrement(): void {
-    this.#left -= 1;
-    if (this.#left === 0) this.#resolve();
-  }
+  stream.onClose = guard.callback("onClose", () => closes.put(stream));
 }
 
 /** Cases for the timing of callbacks. */
@@ -85,31 +66,31 @@ export const callbackCases: CaseTable = {
     const { client, server } = await harness.pair();
     // Six opened ends and two accepted echo ends must close. The transport need not deliver the
     // other streams to the peer.
-    const closes = new Countdown(8);
-    const echoes = new Countdown(2);
+    const closes = new Inbox<Stream>();
+    const echoes = new Inbox<Stream>();
     const onStream = guard.callback("onStream", (stream: Stream) => {
       const isEcho = stream.protocol === "echo";
-      guardStream(guard, stream, isEcho, () => closes.decrement());
-      if (isEcho) echoes.decrement();
+      guardStream(guard, stream, isEcho, closes);
+      if (isEcho) echoes.put(stream);
     });
     for (const connection of [client, server]) connection.onStream = onStream;
     for (const connection of [client, server]) {
       const echo = guard.call("openStream", () => connection.openStream("echo"));
-      guardStream(guard, echo, false, () => closes.decrement());
+      guardStream(guard, echo, false, closes);
       guard.call("write", () => echo.write(new Uint8Array(100_000)));
       guard.call("end", () => echo.end());
       const dropped = guard.call("openStream", () => connection.openStream("dropped"));
-      guardStream(guard, dropped, false, () => closes.decrement());
+      guardStream(guard, dropped, false, closes);
       guard.call("reset", () => dropped.reset(1));
       guard.call("stop", () => dropped.stop(1));
       const lost = guard.call("openStream", () => connection.openStream("lost"));
-      guardStream(guard, lost, false, () => closes.decrement());
+      guardStream(guard, lost, false, closes);
       guard.call("write", () => lost.write(new Uint8Array(10)));
     }
-    await harness.withTimeout(echoes.done, "both echo streams to be accepted");
+    await harness.withTimeout(echoes.take(2), "both echo streams to be accepted");
     await harness.sleep();
     guard.call("close", () => client.close(1, "done"));
-    await harness.withTimeout(closes.done, "all streams to close");
+    await harness.withTimeout(closes.take(8), "all streams to close");
     await harness.sleep();
     assert.deepEqual(guard.violations, []);
   },

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { Connection } from "@octopii/interfaces";
-import type { CaseTable } from "./harness.js";
-import { Inbox, type Pair, unanswered, watchStreams, withCode } from "./harness.js";
+import { type CaseTable, Inbox, type Pair, unanswered, watchStreams, withCode } from "./harness.js";
 import { StreamProbe } from "./stream-probe.js";
 
 /** Cases for connections and listeners. */

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
-import type { CaseTable, Harness, Pair } from "./harness.js";
-import { withCode } from "./harness.js";
+import { type CaseTable, type Harness, type Pair, withCode } from "./harness.js";
 import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
 
 /** `openStream()` must throw before more than this many streams are open. */

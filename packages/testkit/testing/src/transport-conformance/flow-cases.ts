@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
-import type { CaseTable, Harness, Pair, StreamPair } from "./harness.js";
-import { withCode } from "./harness.js";
+import { type CaseTable, type Harness, type Pair, type StreamPair, withCode } from "./harness.js";
 import { maxBufferedBytes } from "./options.js";
 import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
 

@@ -35,6 +35,10 @@ export class Inbox<T> {
     if (item !== undefined) return Promise.resolve(item);
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
+
+  take(count: number): Promise<T[]> {
+    return Promise.all(Array.from({ length: count }, () => this.next()));
+  }
 }
 
 /**

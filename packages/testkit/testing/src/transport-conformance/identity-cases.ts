@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { IdentityRejection, PeerIdentity } from "@octopii/interfaces";
-import type { CaseTable, Harness } from "./harness.js";
-import { unanswered, withCode } from "./harness.js";
+import { type CaseTable, type Harness, unanswered, withCode } from "./harness.js";
 import { type PeerRequest, rejectionReason } from "./options.js";
 
 /** Returns the error of a connection attempt. Fails the case if the attempt succeeds. */

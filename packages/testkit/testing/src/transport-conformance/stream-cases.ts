@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import type { Stream } from "@octopii/interfaces";
-import type { CaseTable } from "./harness.js";
-import { watchStreams, withCode } from "./harness.js";
+import { type CaseTable, watchStreams, withCode } from "./harness.js";
 import { maxBufferedBytes } from "./options.js";
 import { assertSameBytes, pattern, StreamProbe } from "./stream-probe.js";
 
