@@ -3,10 +3,10 @@ import { type Client, createClient, type NodeEvent } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, SimulatedProcess } from "@octopii/testing";
 import { isKept } from "../plan/plan.js";
-import type { Workload } from "../service/service.js";
+import type { SimulatedService } from "../service/service.js";
 import type { RunContext } from "./fleet.js";
 import type { Operations, Target } from "./operations.js";
-import { type Endpoint, isEndpoint, type NodeSource } from "./service-host.js";
+import { type Endpoint, isEndpoint } from "./service-host.js";
 import { SessionClient, sessionTimeoutMs } from "./session-client.js";
 import type { SimulatedMember } from "./simulated-member.js";
 import { WorkerProcesses } from "./worker-processes.js";
@@ -26,12 +26,11 @@ const pauseMs = { underFaults: 16, afterwards: 1 };
 const maxPauseMs = 4_000;
 
 /** The dependencies of {@link Clients}. */
-export interface ClientDependencies<Input, Output> extends RunContext {
-  readonly source: NodeSource;
-  readonly workload: Workload<Input, Output>;
-  readonly operations: Operations<Input, Output>;
+export interface ClientDependencies extends RunContext {
+  readonly service: SimulatedService;
+  readonly operations: Operations;
   /** Called before the planned operations up to `number` start. */
-  readonly onOperation: (number: number) => void;
+  beforeOperation(number: number): void;
 }
 
 /** One client's random streams and, for a remote client, its connection. */
@@ -44,13 +43,13 @@ interface ClientState {
 }
 
 /** Runs the workload, either directly on a running member or over the network. */
-export class Clients<Input, Output> {
+export class Clients {
   started = 0;
   /** Started operations that `plan.keep` omits. They only consume a number. */
   omitted = 0;
   /** Operations beyond the plan, such as probes. Shrinking cannot omit them. */
   unplanned = 0;
-  readonly #deps: ClientDependencies<Input, Output>;
+  readonly #deps: ClientDependencies;
   readonly #scheduler: Scheduler;
   readonly #remotes: (Client | Endpoint)[] = [];
   readonly #workers: WorkerProcesses;
@@ -69,7 +68,7 @@ export class Clients<Input, Output> {
   /** The mean pause during the fault phase. */
   #pauseMs = 0;
 
-  constructor(deps: ClientDependencies<Input, Output>) {
+  constructor(deps: ClientDependencies) {
     this.#deps = deps;
     this.#scheduler = deps.world.scheduler();
     this.#workers = new WorkerProcesses(deps, (process, random) =>
@@ -86,7 +85,7 @@ export class Clients<Input, Output> {
     this.#pauseMs = Math.max(pauseMs.underFaults, (minDurationMs * clients) / operations);
     for (let number = 1; number <= clients; number++)
       this.#clients.push(this.#client(number, number <= remoteClients));
-    const { source } = this.#deps;
+    const { source } = this.#deps.service;
     if (typeof source !== "function") this.#workers.start(source.workerProcesses ?? 0);
     this.#startClients();
   }
@@ -147,7 +146,7 @@ export class Clients<Input, Output> {
     const addresses = random.shuffle(this.#deps.fleet.members.map(({ address }) => address));
     const { transport, clock, scheduler } = process;
     const timing = { requestTimeoutMs: remoteTimeoutMs, connectTimeoutMs: 500 };
-    const { source } = this.#deps;
+    const { source } = this.#deps.service;
     return (typeof source === "function" ? createClient : source.connect)(
       { addresses, ...timing },
       { transport, clock, scheduler, random: process.random, logger: noopLogger },
@@ -156,9 +155,9 @@ export class Clients<Input, Output> {
 
   /** Runs each of the workload's final reads on a random one of `members`. */
   #readAll(members: readonly SimulatedMember[], streamName: string): void {
-    const { world, workload, operations } = this.#deps;
+    const { world, service, operations } = this.#deps;
     const random = world.random.fork(streamName);
-    for (const input of workload.finalReads?.() ?? []) {
+    for (const input of service.workload.finalReads?.() ?? []) {
       this.#active++;
       this.unplanned++;
       operations.run(
@@ -222,7 +221,7 @@ export class Clients<Input, Output> {
    * which saves operations for when the cluster is available.
    */
   #burst(client: ClientState, count: number): void {
-    const { workload, plan, operations, onOperation } = this.#deps;
+    const { service, plan, operations } = this.#deps;
     let left = count;
     let hasFailed = false;
     let target = this.#healed === null ? client.remote : null;
@@ -232,11 +231,11 @@ export class Clients<Input, Output> {
         this.#scheduleBurst(client, hasFailed ? 1 : client.bursts.between(1, plan.maxBurst));
     };
     this.#open += count;
-    onOperation(this.started + count);
+    this.#deps.beforeOperation(this.started + count);
     for (let made = 0; made < count; made++) {
       const number = ++this.started;
       const random = client.random.fork(`operation ${number}`);
-      const input = workload.next({ random, number });
+      const input = service.workload.next({ random, number });
       if (!isKept(plan.keep.operations, number)) {
         this.omitted++;
         ended();

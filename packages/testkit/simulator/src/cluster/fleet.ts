@@ -41,8 +41,7 @@ export interface RunContext {
  */
 export class Fleet {
   /** Ordered by ID. Grows as machines are added. */
-  readonly members: readonly SimulatedMember[];
-  readonly #members: SimulatedMember[];
+  readonly members: SimulatedMember[];
   readonly #deps: FleetDependencies;
   readonly #random: SeededRandom;
   #isBootstrapped = false;
@@ -52,8 +51,7 @@ export class Fleet {
     this.#deps = deps;
     this.#random = deps.world.random.fork("fleet");
     const initialMembers = createInitialMembers(deps.plan.nodes);
-    this.#members = initialMembers.map(({ id }) => this.#make(id, { members: initialMembers }));
-    this.members = this.#members;
+    this.members = initialMembers.map(({ id }) => this.#make(id, { members: initialMembers }));
   }
 
   /**
@@ -61,19 +59,19 @@ export class Fleet {
    * @param known - the members that it is configured with.
    */
   join(known: readonly Member[]): SimulatedMember {
-    const id = this.#members.length + 1;
+    const id = this.members.length + 1;
     const member = this.#make(id, {
       members: [...known, { id, address: getAddress(id) }],
       join: true,
     });
-    this.#members.push(member);
+    this.members.push(member);
     member.start();
     return member;
   }
 
   /** Whether every initial member has been admitted. Until then the cluster needs all of them. */
   get isBootstrapped(): boolean {
-    this.#isBootstrapped ||= this.#members
+    this.#isBootstrapped ||= this.members
       .slice(0, this.#deps.plan.nodes)
       .every(({ hasHistory }) => hasHistory);
     return this.#isBootstrapped;
@@ -82,18 +80,18 @@ export class Fleet {
   /** Steps the wall clocks of all machines, including those that join later. */
   jumpTime(milliseconds: number): void {
     this.#jumpedMs += milliseconds;
-    for (const { process } of this.#members) process.stepWallClock(milliseconds);
+    for (const { process } of this.members) process.stepWallClock(milliseconds);
   }
 
   /** @returns undefined if there is no such member. */
   find(id: number): SimulatedMember | undefined {
-    return this.#members[id - 1];
+    return this.members[id - 1];
   }
 
   /** Returns the running node that considers itself leader, choosing the highest term. */
   leader(): { member: SimulatedMember; status: NodeStatus } | null {
     let newest: { member: SimulatedMember; status: NodeStatus } | null = null;
-    for (const member of this.#members) {
+    for (const member of this.members) {
       const status =
         member.process.state === "running" && member.isUp ? member.node?.status() : undefined;
       if (status?.role === "leader" && status.term > (newest?.status.term ?? 0))

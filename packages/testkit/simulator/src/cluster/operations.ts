@@ -13,7 +13,7 @@ import {
   type HistoryEvent,
   type HistoryRecorder,
 } from "../linearizability/index.js";
-import { getStack, OracleViolation } from "../oracles/violation.js";
+import { getStack, OracleViolation, runCheck } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import type { Workload } from "../service/service.js";
@@ -23,11 +23,10 @@ import { type Endpoint, isEndpoint } from "./service-host.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
 /** The dependencies of {@link Operations}. */
-export interface OperationDependencies<Input, Output> {
-  readonly seed: number;
+export interface OperationDependencies {
   readonly world: World;
   readonly plan: ClusterPlan;
-  readonly workload: Workload<Input, Output>;
+  readonly workload: Workload<unknown, unknown>;
   readonly ledger: WriteLedger;
   readonly guard?: ServiceGuard | undefined;
   /** The highest index that any node has committed. */
@@ -37,7 +36,7 @@ export interface OperationDependencies<Input, Output> {
   readonly record: (violation: OracleViolation) => void;
   /** Called for each invocation and completion. Set only in traced runs. */
   readonly onCall?:
-    | ((event: HistoryEvent<Input, Output>, target: Target | null) => void)
+    | ((event: HistoryEvent<unknown, unknown>, target: Target | null) => void)
     | undefined;
 }
 
@@ -63,8 +62,8 @@ export interface Completion {
 }
 
 /** Runs client operations, records them in the history, and checks deadlines and freshness. */
-export class Operations<Input, Output> {
-  readonly recorder: HistoryRecorder<Input, Output>;
+export class Operations {
+  readonly recorder: HistoryRecorder<unknown, unknown>;
   acknowledged = 0;
   /** Operations that proposed a command, with any outcome. */
   #proposing = 0;
@@ -73,19 +72,19 @@ export class Operations<Input, Output> {
   #lastRejection = "no response";
   /** The first rejection that was not passed to the model. */
   #unmodeledRejection: string | null = null;
-  readonly #deps: OperationDependencies<Input, Output>;
+  readonly #deps: OperationDependencies;
   readonly #scheduler: Scheduler;
 
-  constructor(deps: OperationDependencies<Input, Output>) {
+  constructor(deps: OperationDependencies) {
     this.#deps = deps;
     this.#scheduler = deps.world.scheduler();
-    this.recorder = createHistoryRecorder<Input, Output>({ clock: deps.world.clock() });
+    this.recorder = createHistoryRecorder({ clock: deps.world.clock() });
   }
 
   /** Runs one operation until it completes or times out. `target` is null if no node is running. */
   run(
     process: number,
-    input: Input,
+    input: unknown,
     target: Target | null,
     random: SeededRandom,
     then: (completion: Completion) => void,
@@ -123,7 +122,7 @@ export class Operations<Input, Output> {
       );
     target.member?.exitListeners.add(onExit);
     const consistency = this.#consistency(random);
-    const call = async (): Promise<Output> => workload.call(cluster, input, consistency);
+    const call = async (): Promise<unknown> => workload.call(cluster, input, consistency);
     call().then(
       (output) =>
         finish(() => {
@@ -156,7 +155,7 @@ export class Operations<Input, Output> {
 
   /** Traces the most recent history event. */
   #trace(target: Target | null): void {
-    this.#deps.onCall?.(this.recorder.events.at(-1) as HistoryEvent<Input, Output>, target);
+    this.#deps.onCall?.(this.recorder.events.at(-1) as HistoryEvent<unknown, unknown>, target);
   }
 
   /**
@@ -177,7 +176,7 @@ export class Operations<Input, Output> {
     if (outcome === "rejected") this.#lastRejection = why;
   }
 
-  #recordError(error: unknown, process: number, input: Input, calls: Calls): Completion {
+  #recordError(error: unknown, process: number, input: unknown, calls: Calls): Completion {
     if (error instanceof OracleViolation) this.#deps.record(error);
     // A run has too few sessions for eviction, and never closes one that is in use.
     if (isCoreError(error, "OCTOPII_CORE_SESSION_EXPIRED"))
@@ -186,7 +185,7 @@ export class Operations<Input, Output> {
     if (!isRejection(error) && !isCoreError(error))
       this.#deps.violate(
         "error",
-        `seed ${this.#deps.seed}: workload.call() for ${show(input)} threw an error that is neither a CoreError nor a Rejection: ${getStack(error)}`,
+        `seed ${this.#deps.world.seed}: workload.call() for ${show(input)} threw an error that is neither a CoreError nor a Rejection: ${getStack(error)}`,
       );
     if (calls.mayHaveHappened) return this.#recordUnknown(process, String(error));
     if (isRejection(error)) return this.#recordRejection(process, input, error);
@@ -196,7 +195,7 @@ export class Operations<Input, Output> {
   }
 
   /** Checks that a call on a node that kept running settled by its deadline. */
-  #checkDeadline({ member, timeoutMs }: Target, input: Input, calls: Calls): void {
+  #checkDeadline({ member, timeoutMs }: Target, input: unknown, calls: Calls): void {
     const { open, openSince, mayWait } = calls;
     const { world, violate } = this.#deps;
     if (open === 0 && !mayWait)
@@ -217,7 +216,7 @@ export class Operations<Input, Output> {
    * Checks that the responding node has applied everything that was committed before the call, even
    * if the response does not depend on it.
    */
-  #checkFresh(member: SimulatedMember | null, input: Input, committedIndex: number): void {
+  #checkFresh(member: SimulatedMember | null, input: unknown, committedIndex: number): void {
     const appliedIndex = member?.node?.status().appliedIndex ?? committedIndex;
     if (appliedIndex >= committedIndex) return;
     const what = `${member?.host} responded to ${show(input)} at applied index ${appliedIndex}`;
@@ -232,7 +231,12 @@ export class Operations<Input, Output> {
     return mayUseLeases && random.chance(2, 3) ? "lease" : "linearizable";
   }
 
-  #recordSuccess(process: number, input: Input, output: Output, { proposals }: Calls): Completion {
+  #recordSuccess(
+    process: number,
+    input: unknown,
+    output: unknown,
+    { proposals }: Calls,
+  ): Completion {
     if (output === undefined && this.#deps.workload.model !== undefined)
       this.#deps.violate(
         "error",
@@ -245,19 +249,13 @@ export class Operations<Input, Output> {
     return { process, outcome: "ok", why: "", hasWritten: proposals > 0 };
   }
 
-  #recordFailure(process: number, input: Input, why: string): Completion {
-    try {
-      this.#deps.ledger.failed(this.#getWriteId(input));
-    } catch (error) {
-      // A rethrow here would only surface as an unhandled rejection.
-      if (!(error instanceof OracleViolation)) throw error;
-      this.#deps.record(error);
-    }
+  #recordFailure(process: number, input: unknown, why: string): Completion {
+    runCheck(this.#deps.record, () => this.#deps.ledger.failed(this.#getWriteId(input)));
     return { ...this.#recordNoEffect(process, why), outcome: "failed" };
   }
 
   /** Records a rejection as a normal output if the workload can convert it to one. */
-  #recordRejection(process: number, input: Input, rejection: Rejection): Completion {
+  #recordRejection(process: number, input: unknown, rejection: Rejection): Completion {
     const why = String(rejection);
     const output = this.#deps.workload.rejectionToOutput?.(input, rejection);
     if (output === undefined) {
@@ -282,7 +280,7 @@ export class Operations<Input, Output> {
     return { process: this.recorder.newProcess(), outcome: "unknown", why, hasWritten: false };
   }
 
-  #getWriteId(input: Input): string | null {
+  #getWriteId(input: unknown): string | null {
     return this.#deps.workload.getInputWriteId?.(input) ?? null;
   }
 }

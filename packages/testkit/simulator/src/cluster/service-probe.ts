@@ -1,7 +1,7 @@
 import type { Client } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, World } from "@octopii/testing";
-import type { Workload } from "../service/service.js";
+import type { SimulatedService } from "../service/service.js";
 import { type Clients, createRemoteTarget, pickTarget } from "./clients.js";
 import { type Completion, type Operations, show, type Target } from "./operations.js";
 import type { Endpoint } from "./service-host.js";
@@ -13,11 +13,11 @@ const retryMs = 50;
 const maxReads = 100;
 
 /** The dependencies of a {@link ServiceProbe}. */
-export interface ProbeDependencies<Input, Output> {
+export interface ProbeDependencies {
   readonly world: World;
-  readonly workload: Workload<Input, Output>;
-  readonly operations: Operations<Input, Output>;
-  readonly clients: Clients<Input, Output>;
+  readonly service: SimulatedService;
+  readonly operations: Operations;
+  readonly clients: Clients;
 }
 
 /** A request that a healed cluster must serve. */
@@ -34,14 +34,14 @@ interface ProbeRequest {
  * write and then all final reads, each on one member or over the network, retrying until they
  * succeed.
  */
-export class ServiceProbe<Input, Output> {
-  readonly #deps: ProbeDependencies<Input, Output>;
+export class ServiceProbe {
+  readonly #deps: ProbeDependencies;
   readonly #scheduler: Scheduler;
   readonly #unserved = new Set<ProbeRequest>();
   #remote: Client | Endpoint | null = null;
   #draws = 0;
 
-  constructor(deps: ProbeDependencies<Input, Output>) {
+  constructor(deps: ProbeDependencies) {
     this.#deps = deps;
     this.#scheduler = deps.world.scheduler();
   }
@@ -54,7 +54,7 @@ export class ServiceProbe<Input, Output> {
     const random = this.#deps.world.random.fork(streamName);
     this.#remote ??= this.#deps.clients.connect("probe", random);
     this.#write(this.#createRequest("a write", members, random), random, () => {
-      for (const input of this.#deps.workload.finalReads?.() ?? [])
+      for (const input of this.#deps.service.workload.finalReads?.() ?? [])
         this.#read(this.#createRequest(show(input), members, random), input, random);
     });
   }
@@ -92,11 +92,11 @@ export class ServiceProbe<Input, Output> {
    * Each attempt is a new operation: an earlier one may still take effect and must not be repeated.
    */
   #write(request: ProbeRequest, random: SeededRandom, then: () => void): void {
-    const { workload, clients } = this.#deps;
+    const { service, clients } = this.#deps;
     let reads = 0;
     const write = (): void => {
       const number = clients.planned + ++this.#draws;
-      const input = workload.next({ random: random.fork(`write ${number}`), number });
+      const input = service.workload.next({ random: random.fork(`write ${number}`), number });
       this.#send(request, input, random, (completion) => {
         reads = isResponse(completion) ? reads + 1 : 0;
         if (!completion.hasWritten && reads < maxReads)
@@ -108,7 +108,7 @@ export class ServiceProbe<Input, Output> {
     write();
   }
 
-  #read(request: ProbeRequest, input: Input, random: SeededRandom): void {
+  #read(request: ProbeRequest, input: unknown, random: SeededRandom): void {
     this.#send(request, input, random, (completion) => {
       if (isResponse(completion)) this.#unserved.delete(request);
       else this.#later(retryMs, random, () => this.#read(request, input, random));
@@ -117,7 +117,7 @@ export class ServiceProbe<Input, Output> {
 
   #send(
     request: ProbeRequest,
-    input: Input,
+    input: unknown,
     random: SeededRandom,
     then: (completion: Completion) => void,
   ): void {

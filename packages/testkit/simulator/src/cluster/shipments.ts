@@ -13,7 +13,7 @@ const sizes = [0, 100, 5_000, 20_000];
 /** The dependencies of {@link Shipments}. */
 export interface ShipmentDependencies extends RunContext {
   /** Whether the member's disk cannot be checked, because it lost data or a fault is using it. */
-  readonly isUntrusted: (member: SimulatedMember) => boolean;
+  isDiskExempt(member: SimulatedMember): boolean;
 }
 
 /** One file transfer. */
@@ -104,7 +104,7 @@ export class Shipments {
   #check(shipment: Shipment): void {
     const { receiver, outcome, name } = shipment;
     const found =
-      isForMemory(shipment) || this.#deps.isUntrusted(receiver)
+      isForMemory(shipment) || this.#deps.isDiskExempt(receiver)
         ? null
         : receiver.process.disk.readCached(getInboxPath(shipment));
     if (found === null) return;
@@ -169,7 +169,7 @@ export class Shipments {
     shipment.outcome = "done";
     this.delivered++;
     this.#deps.world.note(receiver.host, "shipment:done", name);
-    if (isForMemory(shipment) || this.#deps.isUntrusted(receiver) || this.#unsafe.has(receiver.id))
+    if (isForMemory(shipment) || this.#deps.isDiskExempt(receiver) || this.#unsafe.has(receiver.id))
       return;
     const found = receiver.process.disk.readDurable(getInboxPath(shipment));
     if (found !== null) return this.#expectWhole(shipment, found);

@@ -8,16 +8,11 @@ import { none, Timeline } from "./timeline.js";
 /** The result of searching one partition. */
 export type SearchOutcome<State, Input, Output> =
   | {
-      readonly verdict: "linearizable";
-      readonly steps: number;
-      readonly order: readonly HistoryOperation<Input, Output>[];
-    }
-  | {
       readonly verdict: "violation";
       readonly steps: number;
       readonly evidence: Evidence<State, Input, Output>;
     }
-  | { readonly verdict: "unknown"; readonly steps: number };
+  | { readonly verdict: "linearizable" | "unknown"; readonly steps: number };
 
 /** Bounds on the work and memory of one search. */
 export interface SearchLimits {
@@ -97,11 +92,7 @@ export class Search<State, Input, Output> {
         };
       from = this.#resumePoint();
     }
-    const order = Array.from(
-      this.#order.subarray(0, this.#depth),
-      (index) => this.#plan.operations[index] as HistoryOperation<Input, Output>,
-    );
-    return { verdict: "linearizable", steps: this.#work, order };
+    return { verdict: "linearizable", steps: this.#work };
   }
 
   /** The work done so far, in steps. */

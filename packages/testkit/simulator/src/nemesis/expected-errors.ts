@@ -1,4 +1,3 @@
-import type { DiskImage } from "@octopii/testing";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 
 /** Maximum depth of an error's `cause` chain to inspect. */
@@ -51,14 +50,4 @@ export function isExpectedError(member: SimulatedMember, error: unknown): boolea
     codes.some((code) => corruptionCodes.includes(code)) ||
     (misdirect > 0 && codes.includes("OCTOPII_WALRUS_IO_FAILED"))
   );
-}
-
-/** Whether two disk images have byte-identical files. */
-export function isSameImage(a: DiskImage, b: DiskImage): boolean {
-  if (a.size !== b.size) return false;
-  for (const [path, bytes] of a) {
-    const other = b.get(path);
-    if (other === undefined || Buffer.compare(bytes, other) !== 0) return false;
-  }
-  return true;
 }

@@ -1,7 +1,8 @@
+import { isDeepStrictEqual } from "node:util";
 import type { DiskImage } from "@octopii/testing";
 import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
 import type { BadDiskCheck, Verdict } from "./bad-disk-checks.js";
-import { getCauseCodes, isExpectedError, isSameImage } from "./expected-errors.js";
+import { getCauseCodes, isExpectedError } from "./expected-errors.js";
 import type { FaultContext, Injection } from "./fault.js";
 
 const logMissing = "OCTOPII_CORE_LOG_MISSING";
@@ -72,7 +73,7 @@ export function restartOnCorruptDisk(
         !codes.some((code) => inconsistencyCodes.includes(code))
       )
         return failedWith(error);
-      if (codes[0] === "OCTOPII_WALRUS_CORRUPT" && !isSameImage(log(), before))
+      if (codes[0] === "OCTOPII_WALRUS_CORRUPT" && !isDeepStrictEqual(log(), before))
         return { wrong: "rejected its log but modified it" };
       return { mark: "node rejected corrupt disk" };
     },

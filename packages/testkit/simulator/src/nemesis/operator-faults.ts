@@ -1,12 +1,8 @@
+import { isDeepStrictEqual } from "node:util";
 import type { DiskImage } from "@octopii/testing";
 import { identityPath, type SimulatedMember } from "../cluster/simulated-member.js";
 import type { operatorFaults as kinds } from "../plan/kinds.js";
-import {
-  getCauseCodes,
-  isExpectedError,
-  isInjectedDiskError,
-  isSameImage,
-} from "./expected-errors.js";
+import { getCauseCodes, isExpectedError, isInjectedDiskError } from "./expected-errors.js";
 import type { FaultAction, FaultContext, Injection } from "./fault.js";
 import { createStaleBackupCheck } from "./lost-disks.js";
 
@@ -98,7 +94,7 @@ function expectStartFailure(
         "operator",
         `node ${id} rejected another node's disk with ${String(error)}, expected ${code}`,
       );
-    else if (!isSameImage(member.process.disk.durableImage(), disk))
+    else if (!isDeepStrictEqual(member.process.disk.durableImage(), disk))
       context.violate("operator", `node ${id} rejected another node's disk but modified it`);
     // Let the node finish its current callbacks before its process is killed.
     context.undo(0, finish);

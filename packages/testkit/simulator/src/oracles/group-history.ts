@@ -10,7 +10,6 @@ export interface CountedCommit {
   readonly index: Index;
   /** The configuration whose quorum committed it. */
   readonly configuration: Configuration;
-  readonly leader: NodeId;
 }
 
 /** The entries, commits and configurations that a group's nodes have reported so far. */

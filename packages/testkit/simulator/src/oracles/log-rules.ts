@@ -101,7 +101,7 @@ export class LogRules {
         `node ${id}, leader of term ${currentTerm}, committed entry ${index} of term ${term} by counting replicas`,
       );
     this.#history.commit(
-      { index, configuration: active.configuration, leader: id },
+      { index, configuration: active.configuration },
       currentTerm,
       (at) => log.hashAt(at) as number,
     );

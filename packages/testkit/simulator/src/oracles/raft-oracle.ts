@@ -42,22 +42,22 @@ export class RaftOracle {
   readonly #recovery: RecoveryRules;
   readonly #replicas = new Map<NodeId, ObservedReplica>();
 
-  readonly #durability: DurabilityChecker | null;
-  readonly #sent: SentMessageChecker | null;
+  readonly #durability: DurabilityChecker;
+  readonly #sent: SentMessageChecker;
   #settledIndex: Index = 0;
 
   /**
    * @param initial - the configuration of the initial members.
-   * @param inspector - enables the durability checks that read the disks.
+   * @param inspector - reads the disks for the durability checks.
    */
-  constructor(initial: Configuration, inspector: DiskInspector | null = null) {
+  constructor(initial: Configuration, inspector: DiskInspector) {
     this.#history = new GroupHistory(initial);
     this.#elections = new Elections(this.#history);
     this.#log = new LogRules(this.#history, this.#elections, this.#replicas);
     this.#snapshots = new SnapshotRules(this.#history);
     this.#recovery = new RecoveryRules(this.#history, this.#replicas);
-    this.#durability = inspector === null ? null : new DurabilityChecker(inspector, this.#replicas);
-    this.#sent = inspector === null ? null : new SentMessageChecker(inspector);
+    this.#durability = new DurabilityChecker(inspector, this.#replicas);
+    this.#sent = new SentMessageChecker(inspector);
   }
 
   /** The highest index that any node has committed. */
@@ -130,7 +130,7 @@ export class RaftOracle {
         checkRestart(node, event, this.#replicas, this.#history, this.#elections),
       );
       if (this.#replicas.get(node)?.lostLog === undefined)
-        this.#sent?.restarted(node, event.hardState);
+        this.#sent.restarted(node, event.hardState);
       return;
     }
     const replica = this.#replicas.get(node);
@@ -143,7 +143,7 @@ export class RaftOracle {
   sent(message: Message): void {
     const replica = this.#replicas.get(message.from);
     if (replica === undefined) return;
-    this.#sent?.sent(replica, message);
+    this.#sent.sent(replica, message);
     this.#recovery.sent(replica, message);
   }
 
@@ -166,7 +166,7 @@ export class RaftOracle {
       case "role":
         this.#elections.role(replica, event.role, event.term, event.leaderId);
         if (event.role === "leader")
-          this.#durability?.elected(replica, this.#elections.votesIn(event.term));
+          this.#durability.elected(replica, this.#elections.votesIn(event.term));
         return;
       case "leader":
         return this.#elections.followed(replica, event.term, event.leaderId);
@@ -176,7 +176,7 @@ export class RaftOracle {
         return this.#elections.ballot(replica, event);
       case "commit":
         this.#log.commit(replica, event.index);
-        if (replica.role === "leader") this.#durability?.committed(replica, event.index);
+        if (replica.role === "leader") this.#durability.committed(replica, event.index);
         return;
       case "applied":
         for (const entry of event.entries) this.#apply(replica, entry);
@@ -206,12 +206,12 @@ export class RaftOracle {
 
   #append(replica: ObservedReplica, entry: Entry): void {
     this.#log.append(replica, entry);
-    this.#durability?.appended(replica, entry);
-    this.#sent?.appended(replica, entry);
+    this.#durability.appended(replica, entry);
+    this.#sent.appended(replica, entry);
   }
 
   #apply(replica: ObservedReplica, entry: Entry): void {
     this.#log.apply(replica, entry);
-    this.#durability?.applied(replica, entry);
+    this.#durability.applied(replica, entry);
   }
 }

@@ -20,3 +20,12 @@ export const getStack = (error: unknown): string =>
 /** Returns a thrown violation unchanged, and converts any other error to one named `oracle`. */
 export const toViolation = (error: unknown, oracle = "error"): OracleViolation =>
   error instanceof OracleViolation ? error : new OracleViolation(oracle, getStack(error));
+
+/** Runs a check inside a callback of a node or a client, which must not see its exception. */
+export function runCheck(record: (violation: OracleViolation) => void, check: () => void): void {
+  try {
+    check();
+  } catch (error) {
+    record(toViolation(error));
+  }
+}

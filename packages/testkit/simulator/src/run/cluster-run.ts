@@ -3,16 +3,13 @@ import type { Configuration } from "@octopii/raft";
 import { createSimulation, isTestingError, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { Clients } from "../cluster/clients.js";
-import type { RunContext } from "../cluster/fleet.js";
 import { Fleet } from "../cluster/fleet.js";
 import { Operations } from "../cluster/operations.js";
 import { Operator } from "../cluster/operator.js";
-import { ServiceProbe } from "../cluster/service-probe.js";
 import { Shipments } from "../cluster/shipments.js";
 import {
   createInitialMembers,
   type GetOptions,
-  type MemberObserver,
   type SimulatedMember,
 } from "../cluster/simulated-member.js";
 import { type RunListener, runWithListener, setCurrentRun } from "../io/current-run.js";
@@ -22,13 +19,11 @@ import { show } from "../oracles/configuration-history.js";
 import { RaftOracle } from "../oracles/raft-oracle.js";
 import { getStack, OracleViolation, toViolation } from "../oracles/violation.js";
 import { WriteLedger } from "../oracles/write-ledger.js";
-import type { ClusterPlan } from "../plan/plan.js";
-import { getHealthyDiskConfig } from "../plan/plan.js";
+import { type ClusterPlan, getHealthyDiskConfig } from "../plan/plan.js";
 import { swarmProfile } from "../plan/profile.js";
 import type { SimulatedService } from "../service/service.js";
 import { ServiceGuard } from "../service/service-guard.js";
 import { describeMember } from "./convergence.js";
-import { Marks } from "./marks.js";
 import { createMemberObserver } from "./member-observer.js";
 import type { ClusterRunOptions, ClusterRunResult } from "./options.js";
 import { RecoveryPhase } from "./recovery-phase.js";
@@ -56,115 +51,84 @@ const maxEvents = 5_000_000;
  * A failed check is returned as `failure` in the result, never thrown.
  * @throws {RangeError} if the nodes reject the plan's tuning.
  */
-export async function runService<Input, Output>(
+export async function runService(
   options: ClusterRunOptions,
   plan: ClusterPlan,
-  service: SimulatedService<Input, Output>,
+  service: SimulatedService,
 ): Promise<ClusterRunResult> {
   await prepareWalrus();
   return new ClusterRun(options, plan, service).run();
 }
 
-class ClusterRun<Input, Output> {
+/** Creates the parts of a run, and serves as the context through which they reach each other. */
+class ClusterRun {
+  readonly plan: ClusterPlan;
+  readonly service: SimulatedService;
+  readonly world: World;
+  readonly oracle: RaftOracle;
+  readonly ledger: WriteLedger;
+  readonly guard: ServiceGuard | undefined;
+  readonly fleet: Fleet;
+  readonly nemesis: Nemesis;
+  readonly operations: Operations;
+  readonly clients: Clients;
+  readonly shipments: Shipments;
+  readonly tracer: Tracer | undefined;
   readonly #options: ClusterRunOptions;
-  readonly #plan: ClusterPlan;
-  readonly #service: SimulatedService<Input, Output>;
-  readonly #world: World;
-  readonly #oracle: RaftOracle;
-  readonly #ledger: WriteLedger;
-  readonly #guard: ServiceGuard | undefined;
-  readonly #marks: Marks = new Marks();
-  readonly #fleet: Fleet;
-  readonly #context: RunContext;
-  readonly #nemesis: Nemesis;
   readonly #operator: Operator;
-  readonly #operations: Operations<Input, Output>;
-  readonly #clients: Clients<Input, Output>;
-  readonly #shipments: Shipments;
-  readonly #tracer: Tracer<Input, Output> | null;
+  readonly #marks: Record<string, number> = {};
   readonly #listener: RunListener = {
     unhandledRejection: (reason) =>
-      this.#record(
-        new OracleViolation(
-          "unhandled rejection",
-          `seed ${this.#options.seed}: ${getStack(reason)}`,
-        ),
-      ),
-    sometimes: (name) => this.#marks.sometimes(name),
+      this.violate("unhandled rejection", `seed ${this.world.seed}: ${getStack(reason)}`),
+    sometimes: (name) => this.mark(name),
   };
   #violation: OracleViolation | null = null;
   #hasJumped = false;
 
-  constructor(
-    options: ClusterRunOptions,
-    plan: ClusterPlan,
-    service: SimulatedService<Input, Output>,
-  ) {
+  constructor(options: ClusterRunOptions, plan: ClusterPlan, service: SimulatedService) {
     this.#options = options;
-    this.#plan = plan;
-    this.#service = service;
-    const tracer =
-      options.onTrace === undefined
-        ? null
-        : new Tracer(options.onTrace, () => this.#world.now(), service.workload);
-    this.#tracer = tracer;
+    this.plan = plan;
+    this.service = service;
+    const { workload, source, sideTask } = service;
+    const tracer = options.onTrace && new Tracer(options.onTrace, () => this.world.now(), workload);
+    this.tracer = tracer;
     const world = makeWorld(options.seed, plan, tracer);
-    const { workload, source } = service;
-    const oracle = new RaftOracle(createInitialConfiguration(plan.nodes), {
+    this.world = world;
+    this.oracle = new RaftOracle(createInitialConfiguration(plan.nodes), {
       holds: (id, bytes, index) => this.#isOnDisk(id, bytes, index),
     });
-    const record = (violation: OracleViolation): void => this.#record(violation);
-    const { ledger, guard } = createLedgerAndGuard(service, record);
-    const violate = (what: string, message: string): void =>
-      record(new OracleViolation(what, message));
-    this.#world = world;
-    this.#oracle = oracle;
-    this.#ledger = ledger;
-    this.#guard = guard;
-    const getOptions: GetOptions = (process) => service.sideTask?.getOptions(process) ?? {};
-    const fleet = new Fleet({ world, plan, source, getOptions, observer: this.#createObserver() });
-    this.#fleet = fleet;
-    const mark = (name: string): void => this.#marks.sometimes(name);
-    const context = { world, plan, fleet, oracle, violate, mark };
-    this.#context = context;
-    this.#nemesis = new Nemesis(context);
-    if (tracer !== null)
-      this.#nemesis.onInject = (kind, host, durationMs) =>
-        tracer.emit(host, `inject:${kind}`, durationMs);
-    this.#operator = new Operator(context, this.#nemesis.atlas);
-    this.#operations = new Operations({
-      ...context,
-      seed: options.seed,
+    // Writes without an ID are identified by their log index, which the guard of a user's service
+    // matches to client responses.
+    const getEntryWriteId = (index: number): string | null =>
+      workload.getCommandWriteId === undefined ? `entry ${index}` : null;
+    this.ledger = new WriteLedger(
+      (command, index) => workload.getCommandWriteId?.(command) ?? getEntryWriteId(index),
+    );
+    if (service.isGuarded)
+      this.guard = new ServiceGuard(this.record, (index) =>
+        this.ledger.acknowledged(getEntryWriteId(index)),
+      );
+    const getOptions: GetOptions = (process) => sideTask?.getOptions(process) ?? {};
+    const observer = createMemberObserver(this);
+    this.fleet = new Fleet({ world, plan, source, getOptions, observer });
+    this.nemesis = new Nemesis(this);
+    this.nemesis.onInject = (kind, host, durationMs) =>
+      tracer?.emit(host, `inject:${kind}`, durationMs);
+    this.#operator = new Operator(this, this.nemesis.atlas);
+    const { ledger, guard, violate, record } = this;
+    this.operations = new Operations({
+      world,
+      plan,
       workload,
       ledger,
       guard,
-      committedIndex: () => oracle.committedIndex,
+      violate,
       record,
+      committedIndex: () => this.oracle.committedIndex,
       onCall: tracer?.call,
     });
-    const onOperation = (number: number): void => this.#beforeOperation(number);
-    const operations = this.#operations;
-    this.#clients = new Clients({ ...context, source, workload, operations, onOperation });
-    const isUntrusted = (member: SimulatedMember): boolean => this.#isDiskExempt(member);
-    this.#shipments = new Shipments({ ...context, isUntrusted });
-  }
-
-  #createObserver(): MemberObserver {
-    const observer = createMemberObserver({
-      world: this.#world,
-      oracle: this.#oracle,
-      ledger: this.#ledger,
-      guard: this.#guard,
-      marks: this.#marks,
-      service: this.#service,
-      record: (violation) => this.#record(violation),
-      fleet: () => this.#fleet,
-      nemesis: () => this.#nemesis,
-      clients: () => this.#clients,
-      shipments: () => this.#shipments,
-      onTrace: this.#options.onTrace ?? null,
-    });
-    return this.#tracer === null ? observer : { ...observer, onMessage: this.#tracer.message };
+    this.clients = new Clients(this);
+    this.shipments = new Shipments(this);
   }
 
   async run(): Promise<ClusterRunResult> {
@@ -173,121 +137,101 @@ class ClusterRun<Input, Output> {
       // Take the result now: a pending real-time wait could finish later and change the hash.
       return this.#violation === null ? null : this.#result();
     });
-    this.#options.onHistory?.(this.#operations.recorder.events);
+    this.#options.onHistory?.(this.operations.recorder.events);
     return failed ?? this.#result();
   }
 
   async #runAllPhases(): Promise<void> {
     try {
       await this.#runFaultPhase();
-      this.#tracer?.emit("world", "recovery", "fault phase ended");
-      await this.#createRecoveryPhase().run();
+      this.tracer?.emit("world", "recovery", "fault phase ended");
+      await new RecoveryPhase(this).run();
       setCurrentRun(this.#listener);
       this.#checkHistory();
-      this.#operations.checkAnySucceeded();
-      this.#operations.checkRejections();
+      this.operations.checkAnySucceeded();
+      this.operations.checkRejections();
     } catch (error) {
       // The nodes validate their own options.
       if (isCoreError(error, "OCTOPII_CORE_CONFIGURATION_INVALID"))
         throw new RangeError(`Invalid simulation options: ${error.message}`, { cause: error });
-      this.#record(toViolation(error));
+      this.record(toViolation(error));
     }
   }
 
   async #runFaultPhase(): Promise<void> {
     this.#markPlan();
-    this.#service.sideTask?.start(this.#context);
-    for (const member of this.#fleet.members) member.start();
-    this.#nemesis.start();
+    this.service.sideTask?.start(this);
+    for (const member of this.fleet.members) member.start();
+    this.nemesis.start();
     this.#operator.start();
-    this.#clients.start(this.#service.rollout?.estimateDurationMs(this.#plan.nodes));
-    this.#shipments.start();
-    const { rollout } = this.#service;
-    rollout?.start(this.#context);
+    this.clients.start(this.service.rollout?.estimateDurationMs(this.plan.nodes));
+    this.shipments.start();
+    const { rollout } = this.service;
+    rollout?.start(this);
     if (rollout !== undefined)
-      await this.#until("the rollout", () => rollout.isDone, rolloutLimitMs);
-    const limitMs = Math.max(faultLimitMs, this.#plan.operations * faultLimitMsPerOperation);
+      await this.until("the rollout", () => rollout.isDone, rolloutLimitMs);
+    const limitMs = Math.max(faultLimitMs, this.plan.operations * faultLimitMsPerOperation);
     const limitEvents = Math.max(
       faultLimitEvents,
-      this.#plan.operations * faultLimitEventsPerOperation,
+      this.plan.operations * faultLimitEventsPerOperation,
     );
     const isSpent = (): boolean =>
-      this.#world.now() > limitMs ||
-      (this.#world.events > limitEvents && this.#nemesis.injections > 0);
-    await this.#until("the workload", () => this.#clients.isDone || isSpent(), 2 * limitMs);
-    this.#clients.stop();
+      this.world.now() > limitMs ||
+      (this.world.events > limitEvents && this.nemesis.injections > 0);
+    await this.until("the workload", () => this.clients.isDone || isSpent(), 2 * limitMs);
+    this.clients.stop();
     this.#operator.stop();
-    this.#shipments.stop();
-    this.#service.sideTask?.stop();
-    await this.#until(
+    this.shipments.stop();
+    this.service.sideTask?.stop();
+    await this.until(
       "the workload",
-      () => this.#clients.isDone && this.#operator.isDone,
+      () => this.clients.isDone && this.#operator.isDone,
       faultLimitMs,
     );
   }
 
-  #beforeOperation(number: number): void {
-    this.#nemesis.beforeOperation(number);
-    const { timeJumpMs } = this.#service;
-    if (timeJumpMs === undefined || this.#hasJumped || 2 * number <= this.#plan.operations) return;
+  beforeOperation(number: number): void {
+    this.nemesis.beforeOperation(number);
+    const { timeJumpMs } = this.service;
+    if (timeJumpMs === undefined || this.#hasJumped || 2 * number <= this.plan.operations) return;
     this.#hasJumped = true;
-    this.#fleet.jumpTime(timeJumpMs);
+    this.fleet.jumpTime(timeJumpMs);
   }
 
   #isOnDisk(id: number, bytes: Uint8Array, index?: number): boolean {
-    const member = this.#fleet.find(id);
+    const member = this.fleet.find(id);
     return (
       member === undefined ||
-      this.#isDiskExempt(member) ||
+      this.isDiskExempt(member) ||
       holdsRecord(member.process.disk, bytes, index)
     );
   }
 
   /** Disks that have lost data, or that a fault is using, are exempt from checks. */
-  #isDiskExempt(member: SimulatedMember): boolean {
-    return member.outOfService !== null || member.wasDamaged || this.#nemesis.atlas.has(member);
-  }
-
-  #createRecoveryPhase(): RecoveryPhase {
-    const world = this.#world;
-    const { workload } = this.#service;
-    return new RecoveryPhase({
-      ...this.#context,
-      nemesis: this.#nemesis,
-      clients: this.#clients,
-      probe: new ServiceProbe({
-        world,
-        workload,
-        operations: this.#operations,
-        clients: this.#clients,
-      }),
-      shipments: this.#shipments,
-      ledger: this.#ledger,
-      service: this.#service,
-      until: (what, goal, withinMs) => this.#until(what, goal, withinMs),
-    });
+  isDiskExempt(member: SimulatedMember): boolean {
+    return member.outOfService !== null || member.wasDamaged || this.nemesis.atlas.has(member);
   }
 
   /** Runs the simulation until `goal` is reached or a violation occurs. */
-  async #until(
+  readonly until = async (
     what: string | (() => string),
     goal: () => boolean,
     withinMs: number,
-  ): Promise<void> {
+  ): Promise<void> => {
     const isOver = (): boolean => {
       setCurrentRun(this.#listener);
-      this.#guard?.checkIdle();
+      this.guard?.checkIdle();
       return this.#violation !== null || goal();
     };
     try {
-      await this.#world.runUntil(isOver, { withinMs, maxEvents });
+      await this.world.runUntil(isOver, { withinMs, maxEvents });
     } catch (error) {
       if (error instanceof OracleViolation) throw error;
       if (isTestingError(error, "OCTOPII_TESTING_EVENT_THREW"))
         throw new OracleViolation("error", `${error.message}\n${getStack(error.cause)}`);
-      const members = this.#fleet.members.map(describeMember).join("; ");
-      const { index, configuration } = this.#oracle.configuration;
-      const group = `committed ${this.#oracle.committedIndex}, ${show(configuration)} since ${index}`;
+      const members = this.fleet.members.map(describeMember).join("; ");
+      const { index, configuration } = this.oracle.configuration;
+      const group = `committed ${this.oracle.committedIndex}, ${show(configuration)} since ${index}`;
       const missing = typeof what === "string" ? what : what();
       throw new OracleViolation(
         "liveness",
@@ -295,14 +239,14 @@ class ClusterRun<Input, Output> {
       );
     }
     if (this.#violation !== null) throw this.#violation;
-  }
+  };
 
   #checkHistory(): void {
-    const { model } = this.#service.workload;
+    const { model } = this.service.workload;
     if (model === undefined) return;
-    const result = checkEvents(model, this.#operations.recorder.events);
+    const result = checkEvents(model, this.operations.recorder.events);
     if (result.verdict === "violation") {
-      this.#tracer?.emit("world", "culprit", "first non-linearizable response", {
+      this.tracer?.emit("world", "culprit", "first non-linearizable response", {
         index: result.stuckAt.return,
       });
       throw new OracleViolation("linearizability", result.explanation);
@@ -318,70 +262,56 @@ class ClusterRun<Input, Output> {
   }
 
   #markPlan(): void {
-    const { nodes, remoteClients, mixed } = this.#plan;
-    if (nodes === 1) this.#marks.sometimes("single node");
-    if (nodes === 7) this.#marks.sometimes("seven nodes");
-    if (remoteClients > 0) this.#marks.sometimes("remote clients");
-    if (mixed) this.#marks.sometimes("mixed options");
+    const { nodes, remoteClients, mixed } = this.plan;
+    if (nodes === 1) this.mark("single node");
+    if (nodes === 7) this.mark("seven nodes");
+    if (remoteClients > 0) this.mark("remote clients");
+    if (mixed) this.mark("mixed options");
   }
 
-  #record(violation: OracleViolation): void {
+  readonly mark = (name: string): void => {
+    this.#marks[name] = (this.#marks[name] ?? 0) + 1;
+  };
+
+  readonly violate = (oracle: string, message: string): void =>
+    this.record(new OracleViolation(oracle, message));
+
+  readonly record = (violation: OracleViolation): void => {
     if (this.#violation !== null) return;
     this.#violation = violation;
     // Hash only the first line. The rest may contain file paths, which differ between machines.
-    this.#world.note("world", "violation", violation.message.split("\n", 1)[0] ?? "");
-  }
+    this.world.note("world", "violation", violation.message.split("\n", 1)[0] ?? "");
+  };
 
   #result(): ClusterRunResult {
     const violation = this.#violation;
     const { seed, profile = swarmProfile.name } = this.#options;
     const machines = {
-      machines: this.#fleet.members.length,
-      configurations: this.#oracle.configurationChanges,
+      machines: this.fleet.members.length,
+      configurations: this.oracle.configurationChanges,
     };
     return {
       seed,
       profile,
-      plan: this.#plan,
-      nodes: this.#plan.nodes,
-      operations: this.#clients.started - this.#clients.omitted + this.#clients.unplanned,
-      acknowledged: this.#operations.acknowledged,
-      faults: this.#nemesis.counts,
-      armed: this.#nemesis.armed,
+      plan: this.plan,
+      nodes: this.plan.nodes,
+      operations: this.clients.started - this.clients.omitted + this.clients.unplanned,
+      acknowledged: this.operations.acknowledged,
+      faults: this.nemesis.counts,
+      armed: this.nemesis.armed,
       changes: this.#operator.counts,
-      reached: { ...this.#marks.counts, ...machines },
+      reached: { ...this.#marks, ...machines },
       last: {
-        faults: this.#nemesis.injections,
+        faults: this.nemesis.injections,
         changes: this.#operator.steps,
-        operations: this.#clients.started,
+        operations: this.clients.started,
       },
       failure: violation === null ? null : { oracle: violation.oracle, message: violation.message },
-      events: this.#world.events,
-      virtualMs: Math.round(this.#world.now()),
-      hash: this.#world.traceHash(),
+      events: this.world.events,
+      virtualMs: Math.round(this.world.now()),
+      hash: this.world.traceHash(),
     };
   }
-}
-
-/**
- * Creates the write ledger and, for user services, the guard. Writes without an ID are identified
- * by their log index, which the guard matches to client responses.
- */
-function createLedgerAndGuard<Input, Output>(
-  { workload, isGuarded = false }: SimulatedService<Input, Output>,
-  record: (violation: OracleViolation) => void,
-): { ledger: WriteLedger; guard: ServiceGuard | undefined } {
-  const getEntryWriteId = (index: number): string | null =>
-    workload.getCommandWriteId === undefined ? `entry ${index}` : null;
-  const ledger = new WriteLedger(
-    (command, index) => workload.getCommandWriteId?.(command) ?? getEntryWriteId(index),
-  );
-  return {
-    ledger,
-    guard: isGuarded
-      ? new ServiceGuard(record, (index) => ledger.acknowledged(getEntryWriteId(index)))
-      : undefined,
-  };
 }
 
 function createInitialConfiguration(nodes: number): Configuration {
@@ -389,11 +319,7 @@ function createInitialConfiguration(nodes: number): Configuration {
   return { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 }
 
-function makeWorld(
-  seed: number,
-  plan: ClusterPlan,
-  tracer: Pick<Tracer<never, never>, "forward"> | null,
-): World {
+function makeWorld(seed: number, plan: ClusterPlan, tracer: Tracer | undefined): World {
   const { lossPerMillion, duplicatePerMillion, meanDelayMs, streamWindowBytes } = plan;
   const hasTcp = plan.faults.includes("blockTcp");
   return createSimulation({

@@ -1,90 +1,81 @@
 import { describeCause } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
-import type { TraceRecord, World } from "@octopii/testing";
-import type { Clients } from "../cluster/clients.js";
 import type { Fleet } from "../cluster/fleet.js";
-import type { Shipments } from "../cluster/shipments.js";
 import type { MemberObserver } from "../cluster/simulated-member.js";
 import { isExpectedError } from "../nemesis/expected-errors.js";
-import type { Nemesis } from "../nemesis/nemesis.js";
-import type { RaftOracle } from "../oracles/raft-oracle.js";
 import { SnapshotContents } from "../oracles/snapshot-contents.js";
 import { StateDigests } from "../oracles/state-digests.js";
-import { OracleViolation, toViolation } from "../oracles/violation.js";
+import { type OracleViolation, runCheck } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
-import type { SimulatedService } from "../service/service.js";
 import type { ServiceGuard } from "../service/service-guard.js";
-import type { Marks } from "./marks.js";
+import { getEventMark } from "./marks.js";
+import type { RecoveryDependencies } from "./recovery-phase.js";
+import type { Tracer } from "./tracer.js";
 
-/** The dependencies of {@link createMemberObserver}. */
-export interface ObserverDependencies {
-  readonly world: World;
-  readonly oracle: RaftOracle;
-  readonly ledger: WriteLedger;
-  readonly marks: Marks;
+/**
+ * The dependencies of {@link createMemberObserver}. The fleet is constructed with the observer, so
+ * `fleet`, `nemesis`, `clients` and `shipments` may be read only in a callback.
+ */
+export interface ObserverDependencies extends RecoveryDependencies {
   readonly guard: ServiceGuard | undefined;
-  readonly service: SimulatedService<unknown, unknown>;
-  /** Getters, because the fleet is constructed with the observer and so does not exist yet. */
-  readonly fleet: () => Fleet;
-  readonly nemesis: () => Nemesis;
-  readonly clients: () => Pick<Clients<unknown, unknown>, "observe">;
-  readonly shipments: () => Shipments;
+  readonly tracer: Tracer | undefined;
   readonly record: (violation: OracleViolation) => void;
-  readonly onTrace: ((record: TraceRecord) => void) | null;
 }
 
 /**
  * Creates the observer that passes node events to the oracles, marks, trace, nemesis and clients.
  */
 export function createMemberObserver(deps: ObserverDependencies): MemberObserver {
-  const { oracle, ledger, marks, service, fleet, nemesis, record } = deps;
+  const { oracle, ledger, service, tracer, mark, record, violate } = deps;
   const digests = new StateDigests();
   const snapshots = new SnapshotContents();
   const withDigest = (id: number, use: (state: string) => void): void => {
-    const machine = fleet().find(id)?.stateMachine;
+    const machine = deps.fleet.find(id)?.stateMachine;
     if (service.digest !== undefined && machine !== undefined) use(service.digest(machine));
   };
   const checkEvent = (id: number, event: NodeEvent): void => {
     oracle.observe(id, event);
-    marks.observe(event);
+    const reached = getEventMark(event);
+    if (reached !== null) mark(reached);
     updateLedger(ledger, id, event);
     if (event.type === "restored")
       withDigest(id, (state) => digests.restored(id, event.snapshot.index, state));
     if (event.type === "alarm" && event.alarm.type === "stateDamaged" && !event.isActive) {
-      marks.sometimes("damaged rows repaired");
+      mark("damaged rows repaired");
       // The repair may have started from another member's snapshot. Later digests check its result.
-      ledger.restored(id, fleet().find(id)?.node?.status().appliedIndex ?? 0);
+      ledger.restored(id, deps.fleet.find(id)?.node?.status().appliedIndex ?? 0);
     }
-    if (service.comparesSnapshots) compareSnapshot(snapshots, fleet(), id, event);
+    if (service.comparesSnapshots) compareSnapshot(snapshots, deps.fleet, id, event);
     if (event.type === "applied" && event.entries.some((entry) => ledger.isRepetition(entry)))
-      marks.sometimes("commands resent");
+      mark("commands resent");
   };
   return {
+    ...(tracer && { onMessage: tracer.message }),
     guarded: (id, machine) => deps.guard?.machine(id, machine) ?? machine,
     applied: (id, command, context) =>
-      runCheck(deps, () => {
+      runCheck(record, () => {
         const { index } = context;
         ledger.applied(id, command, index);
         withDigest(id, (state) => digests.applied(id, index, state));
-        const machine = fleet().find(id)?.stateMachine;
+        const machine = deps.fleet.find(id)?.stateMachine;
         if (machine !== undefined) service.checkState?.(machine, context);
       }),
     event: (id, event) => {
       if (event.type === "stopped") return handleFailure(deps, id, event.error, "stop");
       if (event.type === "halted") {
         const message = `node ${id} halted at entry ${event.index}: ${describeCause(event.error)}`;
-        return record(new OracleViolation("stop", message));
+        return violate("stop", message);
       }
       if (event.type === "alarm" && event.alarm.type === "stateDiverged")
-        return record(new OracleViolation("alarm", event.alarm.message));
-      runCheck(deps, () => checkEvent(id, event));
+        return violate("alarm", event.alarm.message);
+      runCheck(record, () => checkEvent(id, event));
       traceEvent(deps, id, event);
-      nemesis().observe(id, event);
-      deps.clients().observe(id, event);
+      deps.nemesis.observe(id, event);
+      deps.clients.observe(id, event);
     },
-    sent: (message) => runCheck(deps, () => oracle.sent(message)),
+    sent: (message) => runCheck(record, () => oracle.sent(message)),
     started: (id, { appliedIndex }) =>
-      runCheck(deps, () => {
+      runCheck(record, () => {
         oracle.started(id, appliedIndex);
         if (appliedIndex === 0) return;
         ledger.restored(id, appliedIndex);
@@ -92,22 +83,13 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
       }),
     startFailed: (id, error) => handleFailure(deps, id, error, "start"),
     closeFailed: (id, error) => {
-      const member = fleet().find(id);
+      const member = deps.fleet.find(id);
       if (member === undefined || !isExpectedError(member, error))
-        record(new OracleViolation("close", `node ${id} failed to close: ${describeCause(error)}`));
-      else nemesis().scheduleRestart(member);
+        violate("close", `node ${id} failed to close: ${describeCause(error)}`);
+      else deps.nemesis.scheduleRestart(member);
     },
-    offered: (id, offer) => deps.shipments().receive(id, offer),
+    offered: (id, offer) => deps.shipments.receive(id, offer),
   };
-}
-
-/** Records anything that `check` throws, so that it does not propagate into the node. */
-function runCheck({ record }: ObserverDependencies, check: () => void): void {
-  try {
-    check();
-  } catch (error) {
-    record(toViolation(error));
-  }
 }
 
 /**
@@ -119,19 +101,12 @@ function handleFailure(
   error: unknown,
   phase: "start" | "stop",
 ): void {
-  deps.onTrace?.({
-    time: deps.world.now(),
-    node: `n${id}`,
-    kind: "member:stopped",
-    detail: describeCause(error),
-  });
-  const member = deps.fleet().find(id);
+  deps.tracer?.emit(`n${id}`, "member:stopped", describeCause(error));
+  const member = deps.fleet.find(id);
   if (member === undefined || !isExpectedError(member, error))
-    return deps.record(new OracleViolation(phase, `node ${id}: ${describeCause(error)}`));
-  deps.marks.sometimes(
-    phase === "stop" ? "disk fault stopped a node" : "disk fault prevented a start",
-  );
-  deps.nemesis().scheduleRestart(member);
+    return deps.violate(phase, `node ${id}: ${describeCause(error)}`);
+  deps.mark(phase === "stop" ? "disk fault stopped a node" : "disk fault prevented a start");
+  deps.nemesis.scheduleRestart(member);
 }
 
 function compareSnapshot(
@@ -152,16 +127,16 @@ function updateLedger(ledger: WriteLedger, id: number, event: NodeEvent): void {
   if (event.type === "restored") ledger.restored(id, event.snapshot.index);
 }
 
-function traceEvent({ world, onTrace }: ObserverDependencies, id: number, event: NodeEvent): void {
+function traceEvent({ world, tracer }: ObserverDependencies, id: number, event: NodeEvent): void {
   const node = `n${id}`;
   if (event.type === "role") world.note(node, `raft:${event.role}`, event.term);
   else if (event.type === "commit" || event.type === "configuration" || event.type === "compact")
     world.note(node, `raft:${event.type}`, event.index);
   else if (event.type === "snapshot")
     world.note(node, `raft:snapshot-${event.phase}`, event.snapshot.index);
-  else if (onTrace !== null) {
+  else if (tracer !== undefined) {
     const detail = describeEvent(event);
-    if (detail !== null) onTrace({ time: world.now(), node, kind: `node:${event.type}`, detail });
+    if (detail !== null) tracer.emit(node, `node:${event.type}`, detail);
   }
 }
 

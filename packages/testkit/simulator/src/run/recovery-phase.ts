@@ -1,8 +1,7 @@
 import { listMembers } from "@octopii/raft";
 import type { World } from "@octopii/testing";
-import type { Clients } from "../cluster/clients.js";
 import type { RunContext } from "../cluster/fleet.js";
-import type { ServiceProbe } from "../cluster/service-probe.js";
+import { type ProbeDependencies, ServiceProbe } from "../cluster/service-probe.js";
 import type { Shipments } from "../cluster/shipments.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import { isExpectedError } from "../nemesis/expected-errors.js";
@@ -10,7 +9,6 @@ import type { Nemesis } from "../nemesis/nemesis.js";
 import { describeDifference } from "../oracles/describe-difference.js";
 import { getStack, OracleViolation } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
-import type { SimulatedService } from "../service/service.js";
 import { checkBitRot } from "./check-bit-rot.js";
 import { ensureRunning, finalMembers, hasConverged } from "./convergence.js";
 import { drawCore, type LivenessCore } from "./liveness-core.js";
@@ -41,16 +39,10 @@ const drainMs = 2_500;
 const maxOpenFiles = 32;
 
 /** The dependencies of the {@link RecoveryPhase}. */
-export interface RecoveryDependencies extends RunContext {
+export interface RecoveryDependencies extends RunContext, ProbeDependencies {
   readonly nemesis: Nemesis;
-  readonly clients: Pick<Clients<unknown, unknown>, "close" | "finish" | "isDone">;
-  readonly probe: Pick<
-    ServiceProbe<unknown, unknown>,
-    "start" | "stop" | "isServed" | "pendingSummary"
-  >;
   readonly shipments: Shipments;
   readonly ledger: WriteLedger;
-  readonly service: SimulatedService<unknown, unknown>;
   /**
    * Waits for `goal`, which `what` names in the failure message.
    * @throws {OracleViolation} `liveness` on timeout, or the first violation that occurs meanwhile.
@@ -68,12 +60,14 @@ export interface RecoveryDependencies extends RunContext {
  */
 export class RecoveryPhase {
   readonly #deps: RecoveryDependencies;
+  readonly #probe: ServiceProbe;
   readonly #limitMs: number;
   /** Members that closed cleanly, so their logs must be complete. */
   readonly #closed = new Set<SimulatedMember>();
 
   constructor(deps: RecoveryDependencies) {
     this.#deps = deps;
+    this.#probe = new ServiceProbe(deps);
     const { tickMs = 0, electionTicks = 0 } = deps.plan.tuning;
     const timeoutMs = tickMs * (2 * electionTicks + Math.max(...deps.plan.electionDelays));
     this.#limitMs = Math.max(convergenceLimitMs, convergenceLimitTimeouts * timeoutMs);
@@ -119,7 +113,7 @@ export class RecoveryPhase {
    * @returns false if the membership changed meanwhile, because the core may no longer be a quorum.
    */
   async #checkCore(core: LivenessCore): Promise<boolean> {
-    const { fleet, oracle, mark, probe } = this.#deps;
+    const { fleet, oracle, mark } = this.#deps;
     const { configuration } = oracle;
     const isObsolete = (): boolean => oracle.configuration !== configuration;
     const release = core.isolate();
@@ -132,7 +126,7 @@ export class RecoveryPhase {
     };
     await this.#converge("convergence of a core", members, leaders, isObsolete);
     if (!isObsolete()) await this.#serve("service by a core", served, isObsolete);
-    probe.stop();
+    this.#probe.stop();
     release();
     if (isObsolete()) return false;
     mark("core converged");
@@ -253,9 +247,9 @@ export class RecoveryPhase {
     members: readonly SimulatedMember[],
     isObsolete?: () => boolean,
   ): Promise<void> {
-    const { probe, until } = this.#deps;
+    const probe = this.#probe;
     probe.start(members, what);
-    return until(
+    return this.#deps.until(
       () => `${what}: ${probe.pendingSummary}`,
       () => probe.isServed || isObsolete?.() === true,
       this.#limitMs,
@@ -297,10 +291,9 @@ export class RecoveryPhase {
 
   /** Checks that every running node closes, even if it is busy, and leaves no file open. */
   async #close(): Promise<void> {
-    const { fleet, clients, until } = this.#deps;
+    const { fleet, clients, until, violate } = this.#deps;
     const open = new Set<SimulatedMember>();
     let areClientsOpen = true;
-    let violation: OracleViolation | null = null;
     for (const member of fleet.members) {
       const { id, service } = member;
       if (service === null) continue;
@@ -312,11 +305,7 @@ export class RecoveryPhase {
         },
         (error: unknown) => {
           if (isExpectedError(member, error)) open.delete(member);
-          else
-            violation = new OracleViolation(
-              "close",
-              `node ${id} failed to close: ${String(error)}`,
-            );
+          else violate("close", `node ${id} failed to close: ${String(error)}`);
         },
       );
     }
@@ -326,8 +315,7 @@ export class RecoveryPhase {
     // A node that was already leaving exits once closed, so this close() may never settle.
     const isOver = (): boolean =>
       !areClientsOpen && [...open].every(({ process }) => process.state === "dead");
-    await until("all nodes to close", () => isOver() || violation !== null, closeLimitMs);
-    if (violation !== null) throw violation;
+    await until("all nodes to close", isOver, closeLimitMs);
     for (const member of fleet.members) {
       checkHandles(member, 0);
       // Block restarts that earlier faults have scheduled.

@@ -17,17 +17,17 @@ export interface RunRecord extends TraceRecord {
  * Adds Raft messages and client calls to the trace, outside its hash. Exists only in traced runs
  * and does not affect them.
  */
-export class Tracer<Input, Output> {
+export class Tracer {
   readonly #sink: (record: RunRecord) => void;
   readonly #now: () => number;
-  readonly #model: Workload<Input, Output>["model"];
+  readonly #model: Workload<unknown, unknown>["model"];
   /** The last packet that reached a client's machine. */
   #arrival: TraceRecord | null = null;
 
   constructor(
     sink: (record: RunRecord) => void,
     now: () => number,
-    { model }: Workload<Input, Output>,
+    { model }: Workload<unknown, unknown>,
   ) {
     this.#sink = sink;
     this.#now = now;
@@ -49,7 +49,7 @@ export class Tracer<Input, Output> {
   };
 
   /** Traces a client's invocation or completion. */
-  readonly call = (event: HistoryEvent<Input, Output>, target: Target | null): void => {
+  readonly call = (event: HistoryEvent<unknown, unknown>, target: Target | null): void => {
     const { process, type, index } = event;
     // A remote client picks its own node, so attribute the response to the last packet's sender.
     const sender =
@@ -72,7 +72,7 @@ export class Tracer<Input, Output> {
     this.#sink({ time: this.#now(), node, kind, detail, ...more });
   }
 
-  #describe({ type, input, output, error }: HistoryEvent<Input, Output>): string {
+  #describe({ type, input, output, error }: HistoryEvent<unknown, unknown>): string {
     try {
       const whole =
         this.#model?.describe?.(input, output) ??

@@ -1,7 +1,7 @@
 import { isRejection, type Replicated, type StateMachine } from "@octopii/core";
 import { isDefiniteFailure } from "../cluster/calls.js";
 import { CommandLedger, quoteBytes } from "../oracles/command-ledger.js";
-import { getStack, OracleViolation } from "../oracles/violation.js";
+import { getStack, OracleViolation, runCheck } from "../oracles/violation.js";
 import { guardStateMachine } from "./guarded-machine.js";
 
 /**
@@ -27,7 +27,7 @@ export class ServiceGuard {
     return guardStateMachine(machine, {
       applied: (index, command, result, wasRejected) => {
         this.hasAccepted ||= !wasRejected;
-        this.#check(() => this.#commands.applied(id, index, command, result));
+        runCheck(this.#record, () => this.#commands.applied(id, index, command, result));
       },
       threw: (method, error) =>
         this.#record(
@@ -51,13 +51,13 @@ export class ServiceGuard {
         this.#commands.proposed(command);
         try {
           const result = await cluster.propose(bytes, options);
-          this.#check(() =>
+          runCheck(this.#record, () =>
             this.#acknowledged(this.#commands.responded(command, quoteBytes(result))),
           );
           return result;
         } catch (error) {
           if (!isRejection(error) && isDefiniteFailure(error))
-            this.#check(() => this.#commands.failed(command));
+            runCheck(this.#record, () => this.#commands.failed(command));
           throw error;
         }
       },
@@ -79,14 +79,5 @@ export class ServiceGuard {
         `${call} ${what}; use a synchronous replacement in simulations`,
       ),
     );
-  }
-
-  #check(check: () => void): void {
-    try {
-      check();
-    } catch (error) {
-      if (!(error instanceof OracleViolation)) throw error;
-      this.#record(error);
-    }
   }
 }

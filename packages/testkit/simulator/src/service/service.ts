@@ -66,7 +66,7 @@ export interface SideTask {
 }
 
 /** A state machine and its workload. */
-export interface SimulatedService<Input, Output> {
+export interface SimulatedService<Input = unknown, Output = unknown> {
   /** Used each time a node starts. */
   readonly source: NodeSource;
   readonly workload: Workload<Input, Output>;

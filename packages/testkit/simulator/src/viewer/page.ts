@@ -1,5 +1,4 @@
-import type { ClusterRunResult } from "../run/options.js";
-import { describeSize } from "../run/options.js";
+import { type ClusterRunResult, describeSize } from "../run/options.js";
 import type { RunRecord } from "../run/tracer.js";
 import { canvasScript } from "./canvas-script.js";
 import { controlsScript } from "./controls-script.js";

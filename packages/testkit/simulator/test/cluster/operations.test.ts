@@ -31,8 +31,7 @@ beforeEach(() => {
 
 /** Runs one operation that writes and then reads. */
 async function run(target: Replicated, call?: () => Promise<string>): Promise<Completion> {
-  const operations = new Operations<string, string>({
-    seed: 1,
+  const operations = new Operations({
     world,
     plan: createPlan({ seed: 1 }),
     workload: {

@@ -32,7 +32,7 @@ export class Group {
   constructor(
     voters: readonly number[] = [1, 2, 3],
     ids: readonly number[] = voters,
-    oracle = new RaftOracle(createConfiguration(voters)),
+    oracle = new RaftOracle(createConfiguration(voters), { holds: () => true }),
   ) {
     this.oracle = oracle;
     for (const id of ids) this.restart(id, { currentTerm: 0, votedFor: 0, commitIndex: 0 });
