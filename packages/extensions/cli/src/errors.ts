@@ -1,5 +1,10 @@
 import { defineError, defineErrorGuard, describeCause, getMessageWithCause } from "@octopii/common";
-import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/interfaces";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+} from "@octopii/interfaces";
 
 /**
  * The codes of {@link CliError}:
@@ -26,6 +31,11 @@ export const CliError: CodedErrorClass<CliError> = defineError("CliError", { det
 
 /** Tests for a {@link CliError}, optionally with a given code. Works across package copies. */
 export const isCliError: CodedErrorGuard<CliError> = defineErrorGuard("CliError");
+
+/** Creates an `OCTOPII_CLI_INVALID_INPUT` error, for which the command exits with 2. */
+export function inputError(message: string, options?: CodedErrorOptions): CliError {
+  return new CliError("OCTOPII_CLI_INVALID_INPUT", message, options);
+}
 
 /** Returns the code of an error from any Octopii package, or null for other errors. */
 function getErrorCode(error: unknown): string | null {

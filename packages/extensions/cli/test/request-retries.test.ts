@@ -1,6 +1,6 @@
 import { CoreError } from "@octopii/core";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { runChange, runQuery, runRead } from "../src/client/requests.js";
+import { type Limits, runChange, runQuery, runRead } from "../src/client/requests.js";
 
 // Fake timers that advance by themselves keep the deadlines independent of the machine's speed.
 beforeEach(() => {
@@ -13,17 +13,17 @@ const unavailable = new CoreError("OCTOPII_UNAVAILABLE", "No leader.");
 const denied = new CoreError("OCTOPII_PERMISSION_DENIED", "Denied.");
 const change = { what: "node 3 was removed", check: "octopii members", timeoutMs: 1_000 };
 
-const calls = () => vi.fn<(timeoutMs: number) => Promise<string>>();
+const calls = () => vi.fn<(limits: Limits) => Promise<string>>();
 
 describe("runRead", () => {
   it("retries, and doubles the attempt timeout when it expires", async () => {
-    const timeOut = async (timeoutMs: number): Promise<never> => {
+    const timeOut = async ({ timeoutMs }: Limits): Promise<never> => {
       await new Promise((next) => setTimeout(next, timeoutMs));
       throw new CoreError("OCTOPII_TIMEOUT", "No response.", { outcome: "unknown" });
     };
     const call = calls().mockRejectedValueOnce(lost).mockImplementationOnce(timeOut);
     expect(await runRead(call.mockResolvedValue("done"))).toBe("done");
-    expect(call.mock.calls).toEqual([[1_000], [1_000], [2_000]]);
+    expect(call.mock.calls.map(([limits]) => limits.timeoutMs)).toEqual([1_000, 1_000, 2_000]);
   });
 
   it("stops at a permanent error", async () => {
@@ -38,7 +38,7 @@ describe("runRead", () => {
     await expect(runRead(call, { timeoutMs: 300 })).rejects.toMatchObject({ cause: unavailable });
     expect(performance.now() - startedAt).toBeLessThanOrEqual(300);
     expect(call.mock.calls.length).toBeGreaterThan(2);
-    expect(Math.max(...call.mock.calls.flat())).toBeLessThanOrEqual(300);
+    for (const [{ timeoutMs }] of call.mock.calls) expect(timeoutMs).toBeLessThanOrEqual(300);
   });
 });
 

@@ -5,11 +5,10 @@ import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
 import { type CommandContext, type Io, usageError } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
 import { showTime } from "../data/row-table.js";
 import { CliError } from "../errors.js";
 import { giveToDirectoryOwner } from "../files/ownership.js";
-import { ProgressLine } from "../lane/progress.js";
+import { withProgress } from "../lane/progress.js";
 import { formatSize } from "../terminal/text.js";
 import {
   addMomentOptions,
@@ -106,21 +105,15 @@ async function takeBackup(file: string, call: ClusterCall): Promise<void> {
     throw usageError("A backup is binary, so redirect stdout or name a file");
   await fetchLeaderStatus(client, config, timeoutMs);
   const startedAt = systemClock.wallTime();
-  const progress = new ProgressLine(io);
-  const interruption = new Interruption("The backup was interrupted.");
-  try {
-    const info = await client.backup(isStdout ? io.stdout : file, {
-      signal: interruption.signal,
+  const info = await withProgress(io, "The backup was interrupted.", (progress, signal) =>
+    client.backup(isStdout ? io.stdout : file, {
+      signal,
       onProgress: (done) => progress.update(isStdout ? "stdout" : file, done),
-    });
-    progress.clear();
-    if (!isStdout) giveToDirectoryOwner(file, startedAt);
-    const text = `Wrote a ${describeBackup(info)} to ${isStdout ? "stdout" : file}.`;
-    (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify(info) : text}\n`);
-  } finally {
-    progress.clear();
-    interruption.release();
-  }
+    }),
+  );
+  if (!isStdout) giveToDirectoryOwner(file, startedAt);
+  const text = `Wrote a ${describeBackup(info)} to ${isStdout ? "stdout" : file}.`;
+  (isStdout ? io.stderr : io.stdout).write(`${json ? JSON.stringify(info) : text}\n`);
 }
 
 /** Describes a backup for use inside a sentence: "backup of cluster NAME from TIME (…)". */

@@ -1,5 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   type BackupSource,
@@ -13,10 +12,9 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { withCluster } from "../client/cluster-command.js";
 import { integerParser } from "../command/argument-parsers.js";
 import { type Io, usageError } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
-import { withTemporaryPath } from "../data/replace-file.js";
+import { withTemporaryDirectory } from "../data/replace-file.js";
 import { showTime } from "../data/row-table.js";
-import { ProgressLine } from "../lane/progress.js";
+import { type ProgressLine, withProgress } from "../lane/progress.js";
 import { createReplayMachine } from "./create-replay-machine.js";
 
 /** The options of {@link addMomentOptions}. */
@@ -107,8 +105,7 @@ export async function withBackupFile<Result>(
       );
     return run(location);
   }
-  const progress = new ProgressLine(io);
-  return withScratchDirectory("replay", async (directory, signal) => {
+  return withScratchDirectory("replay", io, async (directory, signal, progress) => {
     const path = join(directory, "backup");
     const stateDirectory = join(directory, "state");
     const { at: time, atRevision: revision, history, start, observe } = moment;
@@ -156,7 +153,7 @@ export async function withPastSource<Result>(
     io.stderr.write(
       `${backup} is not a continuous backup, so the cluster's log is read instead.\n`,
     );
-  return withScratchDirectory("log", async (directory, signal) => {
+  return withScratchDirectory("log", io, async (directory, signal) => {
     if (isContinuous) {
       const cache = isReadOften ? createFileCache(directory) : undefined;
       return run({ location: backup, options: { ...(history && { history }), cache } });
@@ -167,18 +164,14 @@ export async function withPastSource<Result>(
 }
 
 /** Calls `run` with a temporary directory, which is also removed if the user interrupts. */
-async function withScratchDirectory<Result>(
+function withScratchDirectory<Result>(
   name: string,
-  run: (directory: string, signal: AbortSignal) => Promise<Result>,
+  io: Io,
+  run: (directory: string, signal: AbortSignal, progress: ProgressLine) => Promise<Result>,
 ): Promise<Result> {
-  const directory = mkdtempSync(join(tmpdir(), `octopii-${name}-`));
-  const interruption = new Interruption("Reading the backup was interrupted.");
-  const { signal } = interruption;
-  try {
-    return await withTemporaryPath(directory, signal, () => run(directory, signal));
-  } finally {
-    interruption.release();
-  }
+  return withProgress(io, "Reading the backup was interrupted.", (progress, signal) =>
+    withTemporaryDirectory(name, signal, (directory) => run(directory, signal, progress)),
+  );
 }
 
 function createFileCache(directory: string): ReplayOptions["cache"] {

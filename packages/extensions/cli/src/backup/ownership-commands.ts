@@ -48,7 +48,7 @@ export function addOwnershipCommands(backup: Command, io: Io): void {
 
 async function claim(call: ClusterCall): Promise<void> {
   const { client, timeoutMs = claimTimeoutMs, json, io } = call;
-  const displaced = await runChange((limit) => client.claimBackup({ timeoutMs: limit }), {
+  const displaced = await runChange((limits) => client.claimBackup(limits), {
     what: "the destination was claimed",
     check: "octopii status",
     timeoutMs,

@@ -18,8 +18,8 @@ import { type CommandContext, type Io, usageError } from "../command/command.js"
 import { findCertificateFiles } from "../config/certificate-config.js";
 import { ConfigFile } from "../config/config-file.js";
 import { nodeConfigFields } from "../config/node-config.js";
-import type { KeyPairPaths } from "../dev/layout.js";
-import { CliError } from "../errors.js";
+import { getKeyPairPaths, type KeyPairPaths } from "../dev/layout.js";
+import { inputError } from "../errors.js";
 import { makePrivateDirectory, readIfExists, writeFileAtomic } from "../files/files.js";
 import { giveToDirectoryOwner, isRoot } from "../files/ownership.js";
 import { checkRevocation, type RevocationFlags } from "./check-revocation.js";
@@ -98,9 +98,7 @@ export function addCertsCommand(program: Command, context: CommandContext): void
     )
     .addOption(createHostOption("none").conflicts("client"))
     .option("--out <dir>", "output directory", ".")
-    .action((options: { nodes?: number }, command: Command) =>
-      (options.nodes === undefined ? issue : issueForNodes)(command.optsWithGlobals(), io),
-    );
+    .action((_options, command: Command) => issue(command.optsWithGlobals(), io));
   addSubcommand("rotate", "as many as before")
     .description("Replace a certificate in place; a running node loads it within seconds")
     .requiredOption("--config <file>", "node or client configuration that names the certificate")
@@ -126,7 +124,7 @@ export function addCertsCommand(program: Command, context: CommandContext): void
 
 async function init(options: IssueOptions & { readonly cluster: string }, io: Io): Promise<void> {
   const { cluster } = options;
-  const paths = getAuthorityPaths(options);
+  const paths = getKeyPairPaths(options.authority, "authority");
   rejectExisting(Object.values(paths));
   const authority = await withUsageErrors(() =>
     createAuthority({ cluster, ...toValidity(options) }),
@@ -139,54 +137,36 @@ async function init(options: IssueOptions & { readonly cluster: string }, io: Io
 async function issue(
   options: IssueOptions & {
     readonly node?: number;
+    readonly nodes?: number;
     readonly client?: string;
     readonly role?: ClientRole;
     readonly out: string;
   },
   io: Io,
 ): Promise<void> {
-  const { node: nodeId = null, client, role = null, out } = options;
-  if (nodeId === null && client === undefined)
+  const { node = null, nodes, client, role = null, out } = options;
+  if ((node ?? nodes ?? client) === undefined)
     throw usageError("either --node <id> or --client <name> is required");
   const authority = readAuthority(options);
   const cluster = readCertificate(authority.certificate).cluster ?? "";
-  const name = client ?? `node-${nodeId}`;
-  const issued = await issueCertificate(authority, { cluster, name, nodeId, role }, options);
-  const paths = { certificate: join(out, `${name}.pem`), privateKey: join(out, `${name}.key`) };
-  rejectExisting(Object.values(paths));
-  writeNew(paths, issued);
-  copyAuthority(authority, out);
-  printPaths(options, io, paths);
-}
-
-/** Issues the certificates of nodes 1 to `nodes` into one directory, which all of them can use. */
-async function issueForNodes(
-  options: IssueOptions & { readonly nodes: number; readonly out: string },
-  io: Io,
-): Promise<void> {
-  const { nodes, out } = options;
-  const authority = readAuthority(options);
-  const cluster = readCertificate(authority.certificate).cluster ?? "";
-  const all = Array.from({ length: nodes }, (_, i) => ({
-    certificate: join(out, `node-${i + 1}.pem`),
-    privateKey: join(out, `node-${i + 1}.key`),
-  }));
-  rejectExisting(all.flatMap((paths) => Object.values(paths)));
-  for (const [i, paths] of all.entries()) {
-    const subject = { cluster, name: `node-${i + 1}`, nodeId: i + 1, role: null };
-    writeNew(paths, await issueCertificate(authority, subject, options));
+  const nodeIds = nodes === undefined ? [node] : Array.from({ length: nodes }, (_, i) => i + 1);
+  const all: { issued: IssuedCertificate; paths: KeyPairPaths }[] = [];
+  // Nothing is written until every name is known to be valid and unused.
+  for (const nodeId of nodeIds) {
+    const name = client ?? `node-${nodeId}`;
+    const issued = await issueCertificate(authority, { cluster, name, nodeId, role }, options);
+    const paths = getKeyPairPaths(out, name);
+    rejectExisting(Object.values(paths));
+    all.push({ issued, paths });
+  }
+  for (const { issued, paths } of all) {
+    writeNew(paths, issued);
     printPaths(options, io, paths);
   }
-  copyAuthority(authority, out);
-}
-
-/**
- * Copies authority.pem to `out`, so that the directory can be used as the option `certificates`. An
- * existing file is kept, because it may list several authorities.
- */
-function copyAuthority({ certificate }: IssuedCertificate, out: string): void {
+  // With authority.pem, the directory can be used as the option `certificates`. An existing file is
+  // kept, because it may list several authorities.
   const copy = join(out, "authority.pem");
-  if (!existsSync(copy)) writeFileAtomic(copy, certificate, 0o644, "directory");
+  if (!existsSync(copy)) writeFileAtomic(copy, authority.certificate, 0o644, "directory");
 }
 
 async function rotate(
@@ -208,10 +188,7 @@ async function rotate(
   assertTrusted(authority, authorities);
   const { cluster, name, nodeId, role, serialNumber } = old;
   if (cluster === null || name === null) {
-    throw new CliError(
-      "OCTOPII_CLI_INVALID_INPUT",
-      `${paths.certificate} is not a node or client certificate.`,
-    );
+    throw inputError(`${paths.certificate} is not a node or client certificate.`);
   }
   const keyOwner = isRoot()
     ? validateKeyHolder({ ...paths, authorities }, oldText, authority.certificate)
@@ -257,8 +234,9 @@ function issueCertificate(
 function assertTrusted({ certificate }: IssuedCertificate, authorities: string): void {
   const { fingerprint } = readCertificate(certificate);
   if (readAll(authorities).some((trusted) => trusted.fingerprint === fingerprint)) return;
-  const message = `The authority is not listed in ${authorities}, so nothing was changed. Pass another --authority, or first add this one to that file on every node.`;
-  throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+  throw inputError(
+    `The authority is not listed in ${authorities}, so nothing was changed. Pass another --authority, or first add this one to that file on every node.`,
+  );
 }
 
 function printPaths(
@@ -299,35 +277,22 @@ function describe(file: string, info: CertificateInfo): string {
 function readAll(path: string): CertificateInfo[] {
   const blocks = findPemCertificates(readText(path));
   if (blocks.length > 0) return blocks.map((block) => readCertificate(block));
-  throw new CliError(
-    "OCTOPII_CLI_INVALID_INPUT",
-    `${path} contains no PEM certificate. Pass the .pem file that was issued.`,
-  );
+  throw inputError(`${path} contains no PEM certificate. Pass the .pem file that was issued.`);
 }
 
 function readText(path: string): string {
   const text = readIfExists(path);
-  if (text === null)
-    throw new CliError(
-      "OCTOPII_CLI_INVALID_INPUT",
-      `${path} does not exist. Pass the path of a certificate.`,
-    );
+  if (text === null) throw inputError(`${path} does not exist. Pass the path of a certificate.`);
   return text;
 }
 
-function getAuthorityPaths({ authority: directory }: IssueOptions): KeyPairPaths {
-  return {
-    certificate: join(directory, "authority.pem"),
-    privateKey: join(directory, "authority.key"),
-  };
-}
-
 function readAuthority(options: IssueOptions): IssuedCertificate {
-  const paths = getAuthorityPaths(options);
+  const paths = getKeyPairPaths(options.authority, "authority");
   for (const path of Object.values(paths)) {
     if (existsSync(path)) continue;
-    const message = `No certificate authority in ${dirname(path)}: ${path} is missing. Run "octopii certs init", or pass --authority.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+    throw inputError(
+      `No certificate authority in ${dirname(path)}: ${path} is missing. Run "octopii certs init", or pass --authority.`,
+    );
   }
   return {
     certificate: readFileSync(paths.certificate, "utf8"),
@@ -342,8 +307,7 @@ function toValidity({ days }: IssueOptions): { readonly validityDays?: number } 
 function rejectExisting(paths: readonly string[]): void {
   const existing = paths.find((path) => existsSync(path));
   if (existing === undefined) return;
-  throw new CliError(
-    "OCTOPII_CLI_INVALID_INPUT",
+  throw inputError(
     `${existing} already exists and will not be overwritten. Remove it, or choose another directory.`,
   );
 }
@@ -368,7 +332,7 @@ function writeNew(
     const { code = "" } = error as NodeJS.ErrnoException;
     if (!["EEXIST", "ENOTDIR"].includes(code)) throw error;
     const message = `${dirname(paths.certificate)} is not a directory. Pass the path of a directory.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
+    throw inputError(message, { cause: error });
   }
 }
 

@@ -36,7 +36,7 @@ export async function checkRevocation(
   const credentials = { ...(await issueClientCertificate(authority, subject)), authorities };
   const client = connect({ cluster, addresses, credentials, ...transport });
   try {
-    const revoked = await runRead((timeoutMs) => client.listRevokedCertificates({ timeoutMs }), {
+    const revoked = await runRead((limits) => client.listRevokedCertificates(limits), {
       timeoutMs: timeout && timeout * 1_000,
     });
     if (!revoked.includes(serialNumber)) return;

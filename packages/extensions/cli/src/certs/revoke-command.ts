@@ -34,7 +34,7 @@ export function addRevokeCommands(certs: Command, io: Io): void {
     return withCluster(revoke, io, async ({ client, config, timeoutMs, json }) => {
       if (cluster !== null && cluster !== config.cluster)
         throw usageError(`${file} is for cluster ${cluster}, not ${config.cluster}`);
-      await runChange((limit) => client.revokeCertificate(serialNumber, { timeoutMs: limit }), {
+      await runChange((limits) => client.revokeCertificate(serialNumber, limits), {
         what: `certificate ${serialNumber} was revoked`,
         check: "octopii certs revoked",
         timeoutMs,
@@ -50,8 +50,7 @@ export function addRevokeCommands(certs: Command, io: Io): void {
   const list = addClusterOptions(certs.command("revoked"), defaultTimeoutMs);
   list.description("List the serial numbers of the revoked certificates").action(() =>
     withCluster(list, io, async ({ client, timeoutMs, json }) => {
-      const fetch = (limit: number) => client.listRevokedCertificates({ timeoutMs: limit });
-      const all = await runRead(fetch, { timeoutMs });
+      const all = await runRead((limits) => client.listRevokedCertificates(limits), { timeoutMs });
       io.stdout.write(json ? `${JSON.stringify(all)}\n` : all.map((one) => `${one}\n`).join(""));
     }),
   );

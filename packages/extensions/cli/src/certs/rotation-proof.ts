@@ -2,7 +2,7 @@ import { createPrivateKey, sign, verify, X509Certificate } from "node:crypto";
 import { closeSync, constants, fstatSync, openSync, readFileSync, type Stats } from "node:fs";
 import type { CertificateFiles } from "@octopii/certificates";
 import { findPemCertificates } from "@octopii/common";
-import { CliError } from "../errors.js";
+import { type CliError, inputError } from "../errors.js";
 import { statReplacedFile } from "../files/files.js";
 
 /**
@@ -22,8 +22,7 @@ export function validateKeyHolder(
   authority: string,
 ): Stats {
   const refuse = (problem: string, remedy = 'Use "octopii certs issue"'): CliError =>
-    new CliError(
-      "OCTOPII_CLI_INVALID_INPUT",
+    inputError(
       `${problem}, so another user may have chosen the identity. Nothing was changed. ${remedy}.`,
     );
   if (statReplacedFile(paths.privateKey) === undefined)

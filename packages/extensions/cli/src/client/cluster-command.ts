@@ -12,7 +12,7 @@ import {
   connectStore,
   loadClientConfig,
 } from "../config/client-config.js";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 import type { CoordinationClient } from "./coordination-client.js";
 
 /** A cluster client and the options shared by all commands that use one. */
@@ -60,7 +60,7 @@ export function withStore<Result>(
       client.describe(timeoutMs === undefined ? {} : { timeoutMs }),
     ).catch(() => Promise.reject(cause));
     const message = `This cluster runs the application "${store.name}", not the key-value store of "octopii node". Use "octopii data" to read and change its tables.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause });
+    throw inputError(message, { cause });
   });
 }
 

@@ -13,7 +13,7 @@ export function fetchLeaderStatus(
   limitMs?: number,
 ): Promise<NodeStatus> {
   return runRead(
-    async (timeoutMs) => {
+    async ({ timeoutMs }) => {
       const responses: NodeStatus[] = [];
       const queryNode = async (address: string): Promise<NodeStatus> => {
         const status = await client.status(address, { timeoutMs });

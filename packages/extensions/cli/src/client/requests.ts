@@ -11,6 +11,13 @@ export const defaultTimeoutMs = 10_000;
  */
 const firstAttemptTimeoutMs = 1_000;
 
+/** The options that a request passes on to its client. */
+export interface Limits {
+  readonly timeoutMs: number;
+}
+
+type Request<Value> = (limits: Limits) => Promise<Value>;
+
 /** Options of {@link runChange}. */
 export interface ChangeOptions<Value = unknown> {
   /**
@@ -29,7 +36,7 @@ export interface ChangeOptions<Value = unknown> {
    * Completes the change after an attempt with an unknown outcome, whether or not that attempt was
    * applied. Default: the unknown outcome is reported.
    */
-  readonly resume?: ((timeoutMs: number) => Promise<Value>) | undefined;
+  readonly resume?: Request<Value> | undefined;
   /** Default: {@link defaultTimeoutMs}. */
   readonly timeoutMs?: number | undefined;
   /** Aborts the change, which then rejects with the signal's reason. */
@@ -48,7 +55,7 @@ const minAttemptMs = 50;
  * `firstAttemptMs`, and doubles after each attempt that used at least half of it.
  */
 async function retry<Value>(
-  call: (timeoutMs: number) => Promise<Value>,
+  call: Request<Value>,
   deadline: number,
   firstAttemptMs: number,
 ): Promise<Value> {
@@ -56,7 +63,7 @@ async function retry<Value>(
   for (let attemptMs = firstAttemptMs; ; ) {
     const startedAt = performance.now();
     try {
-      return await call(Math.max(1, Math.min(attemptMs, deadline - startedAt)));
+      return await call({ timeoutMs: Math.max(1, Math.min(attemptMs, deadline - startedAt)) });
     } catch (error) {
       const delayMs = state.recordFailure(error);
       // Do not retry a timeout of an attempt that had all the remaining time. A little seems to be
@@ -76,19 +83,22 @@ async function retry<Value>(
  * @throws `OCTOPII_CLI_UNAVAILABLE` if the cluster did not respond in time.
  */
 export function runRead<Value>(
-  call: (timeoutMs: number) => Promise<Value>,
+  call: Request<Value>,
   options: Pick<ChangeOptions, "timeoutMs"> = {},
 ): Promise<Value> {
-  return runQuery((ms) => retry(call, performance.now() + ms, firstAttemptTimeoutMs), options);
+  return runQuery(
+    ({ timeoutMs }) => retry(call, performance.now() + timeoutMs, firstAttemptTimeoutMs),
+    options,
+  );
 }
 
 /** Like {@link runRead}, for a query of the store, whose client retries by itself. */
 export async function runQuery<Value>(
-  call: (timeoutMs: number) => Promise<Value>,
+  call: Request<Value>,
   { timeoutMs = defaultTimeoutMs }: Pick<ChangeOptions, "timeoutMs">,
 ): Promise<Value> {
   try {
-    return await call(timeoutMs);
+    return await call({ timeoutMs });
   } catch (error) {
     throw isTimeoutOrUnavailable(error)
       ? createNoQuorumError(error, "did not respond", "", timeoutMs)
@@ -102,13 +112,13 @@ export async function runQuery<Value>(
  * @throws An error with the outcome `unknown` if the request may have been applied.
  */
 export async function runChange<Value>(
-  call: (timeoutMs: number) => Promise<Value>,
+  call: Request<Value>,
   change: ChangeOptions<Value>,
 ): Promise<Value> {
   const { what, check, waitsForCatchUp, resume, timeoutMs = defaultTimeoutMs, signal } = change;
   const deadline = performance.now() + timeoutMs;
   try {
-    return await call(timeoutMs).catch((first: unknown) => {
+    return await call({ timeoutMs }).catch((first: unknown) => {
       const isLost = hasUnknownOutcome(first) && first.code === "OCTOPII_UNAVAILABLE";
       if (resume === undefined || !isLost) throw first;
       // A failure to resume says nothing about the first attempt, whose outcome stays unknown.

@@ -9,9 +9,10 @@ import {
 import type { Command } from "commander";
 import { addClusterOptions, type ClusterCall, withCluster } from "../client/cluster-command.js";
 import { fetchLeaderStatus } from "../client/leader-status.js";
-import { defaultTimeoutMs, runChange } from "../client/requests.js";
+import { defaultTimeoutMs, type Limits, runChange } from "../client/requests.js";
 import { parseNodeAddress, parseNodeId } from "../command/argument-parsers.js";
 import { type CommandContext, setDefaultAction } from "../command/command.js";
+import { renderColumns } from "../data/row-table.js";
 
 const help = `
 Examples:
@@ -31,12 +32,12 @@ interface MembershipChange {
   readonly what: string;
   /** Returns why the change makes no sense for the current membership, or null if it does. */
   readonly findProblem: (status: NodeStatus) => string | null;
-  readonly apply: (client: Client, options: { readonly timeoutMs: number }) => Promise<void>;
+  readonly apply: (client: Client, options: Limits) => Promise<void>;
   /**
    * Completes the change after an unknown outcome. Only removals are sent again, because a delayed
    * first attempt of another change could undo the operator's next command.
    */
-  readonly resume: (call: ClusterCall, options: { readonly timeoutMs: number }) => Promise<void>;
+  readonly resume: (call: ClusterCall, options: Limits) => Promise<void>;
   readonly waitsForCatchUp?: true;
 }
 
@@ -178,10 +179,10 @@ async function applyChange(
   const { client, config, timeoutMs, json, io } = call;
   const problem = findProblem(await fetchLeaderStatus(client, config, timeoutMs));
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
-  await runChange((limit) => apply(client, { timeoutMs: limit }), {
+  await runChange((limits) => apply(client, limits), {
     what,
     check: "octopii members",
-    resume: (limit) => resume(call, { timeoutMs: limit }),
+    resume: (limits) => resume(call, limits),
     waitsForCatchUp,
     timeoutMs,
   });
@@ -210,19 +211,7 @@ function asTable({ leaderId, lastIndex, members }: NodeStatus): string {
     String(getLag(matchIndex, lastIndex) ?? "-"),
     address ?? "-",
   ]);
-  const all = [["node", "role", "lag", "address"], ...rows];
-  const widths = [0, 1, 2].map((column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
-  return all
-    .map(([node = "", role = "", lag = "", address = ""]) =>
-      [
-        node.padStart(widths[0] ?? 0),
-        role.padEnd(widths[1] ?? 0),
-        lag.padStart(widths[2] ?? 0),
-        address,
-      ].join("  "),
-    )
-    .map((row) => `${row}\n`)
-    .join("");
+  return renderColumns([["node", "role", "lag", "address"], ...rows], [0, 2]);
 }
 
 /** How many entries a member is missing, or null if its match index is unknown. */

@@ -26,7 +26,7 @@ export function addResetTimeCommand(program: Command, { io }: CommandContext): v
 
 async function resetTime(call: ClusterCall): Promise<void> {
   const { client, timeoutMs = resetTimeoutMs, json, io } = call;
-  await runChange((limit) => client.resetTime({ timeoutMs: limit }), {
+  await runChange((limits) => client.resetTime(limits), {
     what: "the time was reset",
     check: "octopii status",
     timeoutMs,

@@ -33,7 +33,7 @@ export function addSkipCommand(program: Command, { io }: CommandContext): void {
 
 async function skip(index: number, call: ClusterCall): Promise<void> {
   const { client, config, timeoutMs = skipTimeoutMs, json, io } = call;
-  await runChange((limit) => client.skipEntry(index, { timeoutMs: limit }), {
+  await runChange((limits) => client.skipEntry(index, limits), {
     what: `entry ${index} was skipped`,
     check: "octopii status",
     timeoutMs,

@@ -31,7 +31,7 @@ async function transfer(id: number, call: ClusterCall): Promise<void> {
   if (problem !== null) throw new CoreError("OCTOPII_CORE_TRANSFER_FAILED", problem);
   const what = `node ${id} is the leader`;
   if (status.leaderId !== id)
-    await runChange((limit) => client.transferLeadership(id, { timeoutMs: limit }), {
+    await runChange((limits) => client.transferLeadership(id, limits), {
       what,
       check: "octopii status",
       timeoutMs,

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { CliError } from "../errors.js";
+import { type CliError, inputError } from "../errors.js";
 import { suggest } from "./suggest.js";
 
 /** The standard streams and environment of the process. Tests substitute their own. */
@@ -19,10 +19,7 @@ export interface CommandContext {
 
 /** Creates an `OCTOPII_CLI_INVALID_INPUT` error whose message refers the user to `--help`. */
 export function usageError(problem: string): CliError {
-  return new CliError(
-    "OCTOPII_CLI_INVALID_INPUT",
-    `${problem.replace(/\.$/, "")}; add --help for usage.`,
-  );
+  return inputError(`${problem.replace(/\.$/, "")}; add --help for usage.`);
 }
 
 /**

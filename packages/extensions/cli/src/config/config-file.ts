@@ -2,7 +2,7 @@ import { readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { mergeOptions } from "@octopii/common";
 import { suggest } from "../command/suggest.js";
-import { CliError, oneLine } from "../errors.js";
+import { type CliError, inputError, oneLine } from "../errors.js";
 
 /** Far larger than any configuration, certificate or key. A larger file must be the wrong file. */
 const maxFileBytes = 1024 * 1024;
@@ -85,7 +85,7 @@ export function createConfigError(
   remedy?: string,
 ): CliError {
   const message = `Invalid configuration ${path}: ${problems.map(oneLine).join("; ")}.${remedy === undefined ? "" : ` ${remedy}.`}`;
-  return new CliError("OCTOPII_CLI_INVALID_INPUT", message, {
+  return inputError(message, {
     details: { path, problems },
   });
 }
@@ -125,7 +125,7 @@ export function readObject(
     text = readSmallFile(path);
   } catch (error) {
     const message = `Cannot read the configuration: ${describeFileError(error, path)}. ${unreadable}.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
+    throw inputError(message, { cause: error });
   }
   let value: unknown;
   try {

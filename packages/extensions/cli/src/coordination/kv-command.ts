@@ -3,11 +3,18 @@ import { isStoreRejection } from "@octopii/store";
 import type { Command } from "commander";
 import { addClusterOptions, type StoreCall, withStore } from "../client/cluster-command.js";
 import { toBytes } from "../client/coordination-client.js";
-import { defaultTimeoutMs, hasUnknownOutcome, runChange, runQuery } from "../client/requests.js";
+import {
+  defaultTimeoutMs,
+  hasUnknownOutcome,
+  type Limits,
+  runChange,
+  runQuery,
+} from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
 import { type CommandContext, usageError } from "../command/command.js";
 import { Interruption } from "../command/interruption.js";
 import { readInput } from "../data/read-value.js";
+import { addWatchOptions, type WatchOptions } from "../data/watch.js";
 import { CliError } from "../errors.js";
 import { writeAndDrain } from "../terminal/output.js";
 import { escapeText } from "../terminal/text.js";
@@ -74,11 +81,8 @@ export function addKvCommand(program: Command, { io }: CommandContext): void {
     .action((prefix: string | undefined, range: KeyRange) =>
       withStore(kv, io, (call) => listKeys(prefix ?? "", range, call)),
     );
-  kv.command("watch [prefix]")
+  addWatchOptions(kv.command("watch [prefix]"))
     .description("Print each change of the keys, until Ctrl-C")
-    .option("--after-revision <revision>", "resume after this revision", integerParser(0))
-    .option("--after-key <key>", "resume within that revision, after this key")
-    .option("--count <count>", "exit after this many changes", integerParser(1))
     .action((prefix: string | undefined, range: WatchOptions) =>
       withStore(kv, io, (call) => watchKeys(prefix ?? "", range, call)),
     );
@@ -131,14 +135,14 @@ async function put(
   // outcomes, because a lease that was granted unnoticed has no keys and simply expires.
   const lease =
     ttl &&
-    (await runQuery((ms) => client.commands.leaseGrant(ttl * 1_000, { timeoutMs: ms }), {
+    (await runQuery((limits) => client.commands.leaseGrant(ttl * 1_000, limits), {
       timeoutMs,
     }));
   const condition = toCondition(options);
-  const revision = await write(key, call, "stored", async (timeoutMs) => {
-    if (condition === undefined) return client.commands.kvPut({ key, value, lease }, { timeoutMs });
+  const revision = await write(key, call, "stored", async (limits) => {
+    if (condition === undefined) return client.commands.kvPut({ key, value, lease }, limits);
     const transaction = { compare: [{ key, ...condition }], success: [{ put: key, value, lease }] };
-    const result = await client.commands.kvTransaction(transaction, { timeoutMs });
+    const result = await client.commands.kvTransaction(transaction, limits);
     return result.succeeded ? result.revision : null;
   }).catch((cause: unknown) => {
     if (!isStoreRejection(cause)) throw cause;
@@ -158,7 +162,7 @@ async function put(
 }
 
 async function get(key: string, { client, timeoutMs, json, io }: StoreCall): Promise<void> {
-  const entry = await runQuery((ms) => client.queries.kvGet(key, { timeoutMs: ms }), { timeoutMs });
+  const entry = await runQuery((limits) => client.queries.kvGet(key, limits), { timeoutMs });
   if (json) {
     const value = entry ? toBytes(entry).toString("base64") : null;
     io.stdout.write(`${JSON.stringify({ key, value, revision: entry?.modRevision ?? 0 })}\n`);
@@ -171,10 +175,10 @@ async function get(key: string, { client, timeoutMs, json, io }: StoreCall): Pro
 
 async function del(key: string, condition: Condition | undefined, call: StoreCall): Promise<void> {
   const { client, json, io } = call;
-  const existed = await write(key, call, "removed", async (timeoutMs) => {
-    if (condition === undefined) return client.commands.kvDelete(key, { timeoutMs });
+  const existed = await write(key, call, "removed", async (limits) => {
+    if (condition === undefined) return client.commands.kvDelete(key, limits);
     const transaction = { compare: [{ key, ...condition }], success: [{ delete: key }] };
-    const { succeeded } = await client.commands.kvTransaction(transaction, { timeoutMs });
+    const { succeeded } = await client.commands.kvTransaction(transaction, limits);
     if (!succeeded) throw createCompareError(key);
     return condition.modRevision !== 0;
   });
@@ -199,7 +203,7 @@ async function listKeys(
       ...(next !== undefined && { gt: next }),
       limit: Math.min(remaining, maxPageKeys),
     };
-    const page = await runQuery((ms) => client.queries.kvKeys(range, { timeoutMs: ms }), {
+    const page = await runQuery((limits) => client.queries.kvKeys(range, limits), {
       timeoutMs,
     });
     const { keys } = page;
@@ -215,7 +219,7 @@ async function write<Result>(
   key: string,
   { timeoutMs, json, io }: StoreCall,
   verb: "stored" | "removed",
-  change: (timeoutMs: number) => Promise<Result>,
+  change: (limits: Limits) => Promise<Result>,
 ): Promise<Result> {
   // Users paste the suggested command into a shell, so include the key only if it needs no quotes.
   const check = `octopii kv get ${/^[\w./:@][\w./:@-]*$/.test(key) ? key : "KEY"}`;
@@ -241,13 +245,6 @@ function createNoSuchKeyError(key: string): CliError {
   return new CliError("OCTOPII_CLI_FAILED", `Key ${JSON.stringify(key)} not found.`);
 }
 
-/** The options of `octopii kv watch`. */
-interface WatchOptions {
-  readonly afterRevision?: number;
-  readonly afterKey?: string;
-  readonly count?: number;
-}
-
 /** Prints changes until `count` is reached, the reader closes the pipe, or a signal arrives. */
 async function watchKeys(
   prefix: string,
@@ -263,7 +260,7 @@ async function watchKeys(
     // Read the current revision even if `--after-revision` is given. The read fails if the cluster
     // is unreachable, whereas the watch would retry silently forever.
     const { revision } = await runQuery(
-      (ms) => kv.range({ lt: "", limit: 1 }, { timeoutMs: ms, signal }),
+      (limits) => kv.range({ lt: "", limit: 1 }, { ...limits, signal }),
       { timeoutMs },
     );
     const start = afterRevision ?? revision;

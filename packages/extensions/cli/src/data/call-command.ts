@@ -9,7 +9,7 @@ import { suggest } from "../command/suggest.js";
 import { type AdminCall, describeStore } from "../data/calls.js";
 import { showValue } from "../data/json.js";
 import { readValue } from "../data/read-value.js";
-import { CliError } from "../errors.js";
+import { CliError, inputError } from "../errors.js";
 import { escapeText } from "../terminal/text.js";
 
 const help = `
@@ -68,8 +68,8 @@ async function callHandler(
   const isQuery = selectKind(name, kind, await describeStore(call)) === "query";
   try {
     const result = await (isQuery
-      ? runQuery((ms) => client.query(name, input, { timeoutMs: ms }), call)
-      : runChange((ms) => client.command(name, input, { timeoutMs: ms, idempotencyKey }), {
+      ? runQuery((limits) => client.query(name, input, limits), call)
+      : runChange((limits) => client.command(name, input, { ...limits, idempotencyKey }), {
           what: `${name} has run`,
           check: "octopii data",
           timeoutMs,
@@ -96,5 +96,5 @@ function selectKind(name: string, kind: CallOptions["kind"], store: StoreDescrip
   const message = isCommand
     ? `${name} is both a command and a query. Select one with --kind.`
     : `The store ${store.name} has no ${kind ?? "command or query"} ${name}${suggest(name, [...commands, ...queries])}. Run "octopii call" to list them.`;
-  throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+  throw inputError(message);
 }

@@ -2,7 +2,7 @@ import type { AdminClient, DataReader, Row, StoreDescription } from "@octopii/st
 import type { ClusterCall } from "../client/cluster-command.js";
 import { runQuery } from "../client/requests.js";
 import { suggest } from "../command/suggest.js";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 
 /** The client and options of a command that needs a running cluster. */
 export type AdminCall = ClusterCall<AdminClient>;
@@ -13,7 +13,7 @@ export type ReadCall = Omit<ClusterCall<DataReader>, "config">;
 export type TableRow = Row & { readonly table: string };
 
 export function describeStore(call: ReadCall): Promise<StoreDescription> {
-  return runQuery((timeoutMs) => call.client.describe({ timeoutMs }), call);
+  return runQuery((limits) => call.client.describe(limits), call);
 }
 
 /** @throws {CliError} `INVALID_INPUT` if the store lacks one of the tables. */
@@ -21,8 +21,9 @@ export function validateTables(names: readonly string[], store: StoreDescription
   const known = store.tables.map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
   if (unknown === undefined) return;
-  const message = `The store ${store.name} has no table ${unknown}${suggest(unknown, known)}. Run "octopii data" to list the tables.`;
-  throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+  throw inputError(
+    `The store ${store.name} has no table ${unknown}${suggest(unknown, known)}. Run "octopii data" to list the tables.`,
+  );
 }
 
 export const formatRowCount = (count: number): string => `${count} row${count === 1 ? "" : "s"}`;

@@ -16,6 +16,7 @@ import { readValue } from "../data/read-value.js";
 import { parseFieldNames, parseFieldTypes } from "../data/records.js";
 import { type WatchOptions, watchTable } from "../data/watch.js";
 import { addBoundOptions, addUndoCommands } from "./data-undo-command.js";
+import { addWatchOptions } from "./watch.js";
 
 const help = `
 Examples:
@@ -125,13 +126,10 @@ function addReadCommands(data: Command, io: Io): void {
     .action((table: string, options: ScanOptions) =>
       withReader(data, io, (call) => scanRows(table, options, call)),
     );
-  data
-    .command("watch <table>")
+  addWatchOptions(
+    data.command("watch <table>").option("--prefix <key>", "only keys that start with this"),
+  )
     .description("Print each change of a table, until Ctrl-C")
-    .option("--prefix <key>", "only keys that start with this")
-    .option("--after-revision <revision>", "resume after this revision", integerParser(0))
-    .option("--after-key <key>", "resume within that revision, after this key")
-    .option("--count <count>", "exit after this many changes", integerParser(1))
     .action((table: string, options: WatchOptions) =>
       withLiveStore(data, io, (call) => watchTable(table, options, call)),
     );

@@ -37,7 +37,7 @@ export async function setRow(
   const edit = { table, key, value, ttlMs, expected: toCondition(options) };
   if (!options.anyKeyType) {
     const override = `pass --any-key-type. In a shell, the string 42 is '"42"'`;
-    await runQuery((timeoutMs) => validateNewKey(call.client, edit, override, { timeoutMs }), call);
+    await runQuery((limits) => validateNewKey(call.client, edit, override, limits), call);
   }
   await editRow(options.merge ? await mergeEdit(edit, call) : edit, call);
 }
@@ -77,7 +77,7 @@ async function editRow(edit: RowEdit, { client, timeoutMs, json, io }: AdminCall
   const check = `octopii data get ${table} '${showKey(key).replaceAll("'", "'\\''")}'`;
   try {
     const change = { what: `row ${what}`, check, timeoutMs };
-    const revision = await runChange((ms) => client.edit([edit], { timeoutMs: ms }), change);
+    const revision = await runChange((limits) => client.edit([edit], limits), change);
     const text = json ? showValue({ revision }) : `Row ${what} at revision ${revision}.`;
     io.stdout.write(`${text}\n`);
   } catch (error) {

@@ -1,15 +1,13 @@
-import { mkdtempSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
 import type { BackupProgress } from "@octopii/core/embedding";
 import { openBackup, type StoreDescription } from "@octopii/store/admin";
 import { usageError } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
 import { connect } from "../config/client-config.js";
 import { CliError } from "../errors.js";
-import { ProgressLine } from "../lane/progress.js";
+import { type ProgressLine, withProgress } from "../lane/progress.js";
 import { writeAndDrain } from "../terminal/output.js";
 import {
   type AdminCall,
@@ -27,7 +25,7 @@ import {
 } from "./export-header.js";
 import { showValue } from "./json.js";
 import { formatLine } from "./lines.js";
-import { replaceFile, withTemporaryPath } from "./replace-file.js";
+import { replaceFile, withTemporaryDirectory } from "./replace-file.js";
 import { TableCopier } from "./table-copier.js";
 
 const chunkChars = 64 * 1024;
@@ -71,12 +69,11 @@ export async function exportCluster(
   // others, including that of a development node, read the live tables instead.
   const isAdmin = readCertificate(call.config.credentials.certificate).role === "admin";
   const exportThrough = isAdmin ? exportThroughBackup : exportThroughCopy;
-  await runExport(file, format, call, (run) => {
-    const directory = mkdtempSync(join(tmpdir(), "octopii-export-"));
-    return withTemporaryPath(directory, run.signal, () =>
+  await runExport(file, format, call, (run) =>
+    withTemporaryDirectory("export", run.signal, (directory) =>
       exportThrough(join(directory, "rows"), { store, tables, call }, run),
-    );
-  });
+    ),
+  );
 }
 
 /** What to export from a running store. */
@@ -197,20 +194,16 @@ async function runExport(
   { io, json }: Pick<AdminCall, "io" | "json">,
   write: (run: Export) => Promise<void>,
 ): Promise<void> {
-  const progress = new ProgressLine(io);
-  const interruption = new Interruption("The export was interrupted.");
-  const { signal } = interruption;
-  try {
-    await write({ file, format, io, json, progress, signal });
-  } catch (error) {
-    // The next program in a pipeline does not see the exit code. Write a line that is not JSON, so
-    // that it fails instead of accepting a truncated export.
-    if (file === "-" && io.stdout.writable) io.stdout.write("The export is incomplete.\n");
-    throw signal.aborted ? signal.reason : error;
-  } finally {
-    progress.clear();
-    interruption.release();
-  }
+  await withProgress(io, "The export was interrupted.", async (progress, signal) => {
+    try {
+      await write({ file, format, io, json, progress, signal });
+    } catch (error) {
+      // The next program in a pipeline does not see the exit code. Write a line that is not JSON, so
+      // that it fails instead of accepting a truncated export.
+      if (file === "-" && io.stdout.writable) io.stdout.write("The export is incomplete.\n");
+      throw signal.aborted ? signal.reason : error;
+    }
+  });
 }
 
 async function createFormatter(

@@ -6,10 +6,9 @@ import type { ImportRejectionCode, ImportRow, StoreDescription } from "@octopii/
 import { systemClock } from "@octopii/system";
 import { defaultTimeoutMs, runQuery } from "../client/requests.js";
 import { usageError } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
 import { readObject } from "../config/config-file.js";
-import { CliError, getExitCode } from "../errors.js";
-import { ProgressLine } from "../lane/progress.js";
+import { CliError, getExitCode, inputError } from "../errors.js";
+import { type ProgressLine, withProgress } from "../lane/progress.js";
 import { writeAndDrain } from "../terminal/output.js";
 import { escapeText } from "../terminal/text.js";
 import { type AdminCall, describeStore, formatRowCount, validateTables } from "./calls.js";
@@ -108,25 +107,19 @@ export async function importRows(
     );
   const store = await describeStore(call);
   if (mapping !== undefined) validateTables([mapping.table], store);
-  if (!dryRun && !(await runQuery((timeoutMs) => client.mayEdit({ timeoutMs }), call))) {
-    const message =
-      'An import needs the admin role. Use a certificate from "octopii certs issue --client NAME --role admin".';
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+  if (!dryRun && !(await runQuery((limits) => client.mayEdit(limits), call))) {
+    throw inputError(
+      'An import needs the admin role. Use a certificate from "octopii certs issue --client NAME --role admin".',
+    );
   }
-  const progress = new ProgressLine(io);
-  const interruption = new Interruption("The import was interrupted.");
-  const { signal } = interruption;
-  try {
-    await withRegularFile(file, { io, progress, signal }, async (path) => {
+  await withProgress(io, "The import was interrupted.", (progress, signal) =>
+    withRegularFile(file, { io, progress, signal }, async (path) => {
       const input = { ...(await inspectFile(path, name)), name, mapping, tags: options.tags };
       const rules = await chooseRules(input, options, store);
       const context = { input, rules, checkpointPath, store, call, progress, signal };
       await new Import(context).run(options);
-    });
-  } finally {
-    progress.clear();
-    interruption.release();
-  }
+    }),
+  );
 }
 
 function toMapping(options: ImportOptions): RecordMapping | undefined {
@@ -156,8 +149,9 @@ async function chooseRules(
     throw usageError(`${name} is an export, which names its tables. Remove --table and --key`);
   const { store: storeName, ...source } = header;
   if (storeName !== store.name) {
-    const message = `${name} is an export of the store ${escapeText(storeName)}, not of ${store.name}. If its rows are meant for this store, change "store" in its first line.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+    throw inputError(
+      `${name} is an export of the store ${escapeText(storeName)}, not of ${store.name}. If its rows are meant for this store, change "store" in its first line.`,
+    );
   }
   const validation = (skipSchema && "none") ?? (coerce && "coerce") ?? "lenient";
   return { ifExists, validation, source };
@@ -263,7 +257,7 @@ class Import {
     const { input, rules, call, progress } = this.#context;
     // Report rows of another version once, and not for each line.
     const empty = { ...rules, rows: [] };
-    await runQuery((timeoutMs) => call.client.checkImport(empty, { timeoutMs }), call);
+    await runQuery((limits) => call.client.checkImport(empty, limits), call);
     const validator = new ImportValidator(input, rules, call, allowsAnyKeyType);
     let [lines, hidden] = [0, 0];
     try {
@@ -288,7 +282,7 @@ class Import {
     const summary = `${input.name} has ${bad} bad ${getUnit(input)}${bad === 1 ? "" : "s"}.`;
     const note = hidden > 0 ? [`The first ${hidden + 1} are all bad, so only one is shown.`] : [];
     const remedies = [...codes].map((code) => getRemedy(code, rules.source !== undefined));
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", [summary, ...note, ...remedies].join(" "));
+    throw inputError([summary, ...note, ...remedies].join(" "));
   }
 
   /** Writes the lines that are not imported yet. */

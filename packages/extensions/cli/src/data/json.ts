@@ -4,7 +4,7 @@
 import { types } from "node:util";
 import { describeCause } from "@octopii/common";
 import type { Key } from "@octopii/store";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 import { escapeText } from "../terminal/text.js";
 
 /** A value that `JSON.stringify` and `JSON.parse` preserve. */
@@ -109,10 +109,7 @@ export function fromJson(json: unknown): unknown {
   const value = read(json[name]);
   if (value !== invalid) return value;
   const shown = escapeText(JSON.stringify(json[name]).slice(0, 60));
-  throw new CliError(
-    "OCTOPII_CLI_INVALID_INPUT",
-    `${name} must be ${expected}, but it is ${shown}.`,
-  );
+  throw inputError(`${name} must be ${expected}, but it is ${shown}.`);
 }
 
 /**
@@ -132,11 +129,7 @@ export function parseValue(text: string, subject = "The value", hasTags = true):
       cause instanceof SyntaxError
         ? ` Put text and field names in double quotes, which a shell keeps only inside single quotes: '"ada"'.`
         : "";
-    throw new CliError(
-      "OCTOPII_CLI_INVALID_INPUT",
-      `${subject} is not valid JSON: ${reason}.${hint}`,
-      { cause },
-    );
+    throw inputError(`${subject} is not valid JSON: ${reason}.${hint}`, { cause });
   }
 }
 
@@ -185,8 +178,7 @@ export function parseKey(text: string): Key {
   if (!/^["[{]/.test(text)) return isNumeral(text) ? Number(text) : text;
   const key = parseValue(text, "The key");
   if (isKey(key)) return key;
-  throw new CliError(
-    "OCTOPII_CLI_INVALID_INPUT",
+  throw inputError(
     `${escapeText(text)} is not a key. Use a string, a number, or an array of those.`,
   );
 }

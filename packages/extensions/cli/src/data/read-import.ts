@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
 import { getErrorMessage } from "@octopii/common";
 import type { ImportBatch, ImportRow } from "@octopii/store/admin";
-import { CliError } from "../errors.js";
+import { type CliError, inputError } from "../errors.js";
 import { escapeText } from "../terminal/text.js";
 import { type ExportHeader, endMark } from "./export-header.js";
 import { isKey, mayHaveTags, parseValue, showValue } from "./json.js";
@@ -66,7 +66,7 @@ export const formatProblem = (input: ImportInput, number: number, problem: strin
   `${input.name}, ${getUnit(input)} ${number}: ${escapeText(problem).replace(/\.$/, "")}.`;
 
 export const createLineError = (input: ImportInput, number: number, problem: string): CliError =>
-  new CliError("OCTOPII_CLI_INVALID_INPUT", formatProblem(input, number, problem));
+  inputError(formatProblem(input, number, problem));
 
 /**
  * Returns the header with which an export starts, or undefined for another file.
@@ -159,8 +159,7 @@ async function* readJson(input: ImportInput): AsyncGenerator<Unparsed> {
   }
   // An exporter that is killed early leaves an empty file.
   if (mapping === undefined && mark !== "end" && (isExport || count === 0))
-    throw new CliError(
-      "OCTOPII_CLI_INVALID_INPUT",
+    throw inputError(
       `${input.name} ${isExport ? `is a truncated export: its last line is not ${endMark}` : "is empty"}. Export the rows again.`,
     );
   // A misspelled `--omit` would store the field. Only a pass that parsed every row can detect it.

@@ -2,7 +2,7 @@ import { createReadStream } from "node:fs";
 import { defaultMaxEntryBytes } from "@octopii/common";
 import { type Io, usageError } from "../command/command.js";
 import { describeFileError } from "../config/config-file.js";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 import { parseValue } from "./json.js";
 
 /** Parses the JSON of an argument or of `--file`. Returns undefined if there is neither. */
@@ -25,7 +25,7 @@ export function decodeText(bytes: Uint8Array, subject: string): string {
     return decoder.decode(bytes);
   } catch (cause) {
     const message = `${subject} is not valid UTF-8. Convert the file.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause });
+    throw inputError(message, { cause });
   }
 }
 
@@ -44,11 +44,10 @@ export async function readInput(file: string, { stdin }: Io): Promise<Uint8Array
     }
   } catch (error) {
     const message = `${describeFileError(error, file)}. Pass a readable file to --file.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
+    throw inputError(message, { cause: error });
   }
   if (size <= defaultMaxEntryBytes) return Buffer.concat(chunks);
-  throw new CliError(
-    "OCTOPII_CLI_INVALID_INPUT",
+  throw inputError(
     `The value exceeds the limit of ${defaultMaxEntryBytes} bytes. Split it across several keys.`,
   );
 }

@@ -60,7 +60,7 @@ const getNames = (tables: readonly { name: string }[]): string[] => tables.map((
 
 async function measureTable({ indexes: all, ...table }: TableDescription, call: ReadCall) {
   const measure = (index?: string): Promise<TableSize> =>
-    runQuery((timeoutMs) => call.client.measure(table.name, index, { timeoutMs }), call);
+    runQuery((limits) => call.client.measure(table.name, index, limits), call);
   const indexes: (TableDescription["indexes"][number] & Partial<TableSize>)[] = [];
   for (const index of all)
     indexes.push({ ...index, ...(index.state === "ready" && (await measure(index.name))) });
@@ -77,7 +77,7 @@ export async function getRow(table: string, key: Key, call: ReadCall): Promise<v
 
 /** @throws {CliError} `FAILED` if the row does not exist. */
 export async function requireRow(table: string, key: Key, call: ReadCall): Promise<Row> {
-  const row = await runQuery((timeoutMs) => call.client.get(table, key, { timeoutMs }), call);
+  const row = await runQuery((limits) => call.client.get(table, key, limits), call);
   if (row !== undefined) return row;
   const hint = typeof key === "number" ? ` If the key is a string, write '"${key}"'.` : "";
   throw new CliError("OCTOPII_CLI_FAILED", `Table ${table} has no row ${showKey(key)}.${hint}`);
@@ -103,7 +103,7 @@ export async function scanRows(table: string, options: ScanOptions, call: ReadCa
   let { cursor, limit: left } = options;
   do {
     const request = { ...selection, cursor, limit: Math.min(left, maxPageRows) };
-    const page = await runQuery((timeoutMs) => client.scan(request, { timeoutMs }), call);
+    const page = await runQuery((limits) => client.scan(request, limits), call);
     cursor = page.cursor;
     left -= page.rows.length;
     if (!json) shown.push(...page.rows);

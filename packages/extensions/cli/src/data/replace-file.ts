@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
-import { rmSync, statSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { open, rename } from "node:fs/promises";
-import { dirname } from "node:path";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { getSystemErrorMap } from "node:util";
 import { nodeFileSystem } from "@octopii/system";
 import { usageError } from "../command/command.js";
@@ -80,4 +81,14 @@ export async function replaceFile(
     await rename(temporary, path);
   });
   await nodeFileSystem.syncDirectory(dirname(path));
+}
+
+/** Like {@link withTemporaryPath}, for a new directory in TMPDIR that only this user can open. */
+export function withTemporaryDirectory<Result>(
+  name: string,
+  signal: AbortSignal,
+  run: (directory: string) => Promise<Result>,
+): Promise<Result> {
+  const directory = mkdtempSync(join(tmpdir(), `octopii-${name}-`));
+  return withTemporaryPath(directory, signal, () => run(directory));
 }

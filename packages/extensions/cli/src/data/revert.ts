@@ -97,7 +97,7 @@ async function validateStates(table: string, states: BackupReader[], call: Admin
 
 async function revertBatch(batch: readonly RowDifference[], run: Revert): Promise<void> {
   const { client, table } = run;
-  const read = (key: Key) => runQuery((timeoutMs) => client.get(table, key, { timeoutMs }), run);
+  const read = (key: Key) => runQuery((limits) => client.get(table, key, limits), run);
   const live = await Promise.all(batch.map(({ key }) => read(key)));
   const edits: RowEdit[] = [];
   for (const [at, { key, before, after }] of batch.entries()) {
@@ -126,7 +126,7 @@ async function applyEdits(edits: readonly RowEdit[], run: Revert): Promise<void>
   const change = { what: "the last rows were reverted", check: `octopii data history ${table}` };
   try {
     if (!run.isDryRun)
-      await runChange((ms) => client.edit(edits, { timeoutMs: ms }), { ...change, timeoutMs });
+      await runChange((limits) => client.edit(edits, limits), { ...change, timeoutMs });
   } catch (error) {
     const isInvalid =
       isStoreError(error, "OCTOPII_STORE_INVALID_VALUE") ||

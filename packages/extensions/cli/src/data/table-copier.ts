@@ -68,10 +68,7 @@ export class TableCopier {
       let cursor: string | undefined;
       do {
         const selection = { table: name, cursor, limit: 1_000 };
-        const page = await runQuery(
-          (timeoutMs) => call.client.scan(selection, { timeoutMs }),
-          call,
-        );
+        const page = await runQuery((limits) => call.client.scan(selection, limits), call);
         await this.#append(table.rowPages, page.rows);
         cursor = page.cursor;
         rows += page.rows.length;
@@ -121,10 +118,7 @@ export class TableCopier {
   async #readChanges({ name, position }: TableCopy): Promise<RowChangePage> {
     const call = this.#call;
     try {
-      return await runQuery(
-        (timeoutMs) => call.client.readChanges(name, position, { timeoutMs }),
-        call,
-      );
+      return await runQuery((limits) => call.client.readChanges(name, position, limits), call);
     } catch (cause) {
       if (!isStoreError(cause, "OCTOPII_STORE_REVISION_UNAVAILABLE")) throw cause;
       const message = `Table ${name} changed during the export, and its history no longer has those changes. ${remedy}, or raise maxHistoryBytes.`;

@@ -93,7 +93,7 @@ export class ImportValidator {
     try {
       const { client } = this.#call;
       const batch = { ...this.#rules, rows };
-      return await runQuery((timeoutMs) => client.checkImport(batch, { timeoutMs }), this.#call);
+      return await runQuery((limits) => client.checkImport(batch, limits), this.#call);
     } catch (error) {
       if (!isInvalidBatch(error)) throw error;
       if (rows.length === 1) return [{ error: error.message, uniqueEntries: [] }];

@@ -1,5 +1,5 @@
 import type { AdminClient, ImportRow } from "@octopii/store/admin";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 import { escapeText } from "../terminal/text.js";
 
 /**
@@ -16,6 +16,5 @@ export async function validateNewKey(
   const rows = [{ table, key, value: null }];
   const [check] = await client.checkImport({ rows, ifExists: "skip", validation: "none" }, options);
   if (check?.code !== "KEY_TYPE") return;
-  const message = `${escapeText(`${check.error}`)} Write it in that form, or ${override}.`;
-  throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+  throw inputError(`${escapeText(`${check.error}`)} Write it in that form, or ${override}.`);
 }

@@ -1,4 +1,6 @@
 import type { Change } from "@octopii/store";
+import type { Command } from "commander";
+import { integerParser } from "../command/argument-parsers.js";
 import { usageError } from "../command/command.js";
 import { Interruption } from "../command/interruption.js";
 import { writeAndDrain } from "../terminal/output.js";
@@ -6,13 +8,20 @@ import { type AdminCall, describeStore, validateTables } from "./calls.js";
 import { parseKey, showKey, showValue } from "./json.js";
 import { parsePrefix } from "./read.js";
 
-/** The options of `octopii data watch`. */
+/** The options of `octopii data watch` and `octopii kv watch`. */
 export interface WatchOptions {
   readonly prefix?: string;
   readonly afterRevision?: number;
   readonly afterKey?: string;
   readonly count?: number;
 }
+
+/** Adds the options that resume and end a watch. */
+export const addWatchOptions = (command: Command): Command =>
+  command
+    .option("--after-revision <revision>", "resume after this revision", integerParser(0))
+    .option("--after-key <key>", "resume within that revision, after this key")
+    .option("--count <count>", "exit after this many changes", integerParser(1));
 
 /** Prints changes until `count` is reached, the reader closes the pipe, or a signal arrives. */
 export async function watchTable(

@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Member } from "@octopii/core";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 import { writeFileAtomic } from "../files/files.js";
 import type { Layout } from "./layout.js";
 import { type AppLaunch, closeTimeoutMs } from "./node-process.js";
@@ -51,8 +51,7 @@ export function resolveAppArguments(script: string): string[] {
  */
 export function resolveLoaderArguments(path: string, remedy: string): string[] {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
-    const message = `The application ${path} is not a file. ${remedy}`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+    throw inputError(`The application ${path} is not a file. ${remedy}`);
   }
   if (!/\.[cm]?tsx?$/.test(path)) return [];
   try {
@@ -60,7 +59,7 @@ export function resolveLoaderArguments(path: string, remedy: string): string[] {
   } catch (cause) {
     if (Reflect.get(process.features, "typescript")) return [];
     const message = `Node.js ${process.versions.node} cannot run ${path}. Install tsx in its project, or name a JavaScript file.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause });
+    throw inputError(message, { cause });
   }
 }
 
@@ -103,8 +102,9 @@ async function choosePort(
     first ??= (await findFreePorts(count))[0] as number;
     if (!(await Promise.all(portsFrom(first, count).map(isUsable))).includes(false)) return first;
     if (typeof requested === "number") {
-      const message = `The application needs the ports ${first} to ${first + count - 1}, but not all are available. Choose another --port, or pass --port auto.`;
-      throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+      throw inputError(
+        `The application needs the ports ${first} to ${first + count - 1}, but not all are available. Choose another --port, or pass --port auto.`,
+      );
     }
     first = undefined;
   }

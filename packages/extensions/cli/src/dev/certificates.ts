@@ -6,7 +6,7 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 import { readIfExists, writeFileAtomic } from "../files/files.js";
 import type { KeyPairPaths, Layout } from "./layout.js";
 
@@ -47,8 +47,9 @@ async function prepareAuthority(
   }
   const found = readPair(layout.authority);
   if (found !== null && isUsable(found, ["valid", "expiring"])) return found;
-  const message = `The certificate authority in ${layout.directory}/authority is missing, corrupt or expired. Restore it, or remove ${layout.directory} to start over.`;
-  throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+  throw inputError(
+    `The certificate authority in ${layout.directory}/authority is missing, corrupt or expired. Restore it, or remove ${layout.directory} to start over.`,
+  );
 }
 
 async function renew(

@@ -26,7 +26,7 @@ import {
   connectStore,
   readClientConfig,
 } from "../config/client-config.js";
-import { CliError, oneLine } from "../errors.js";
+import { CliError, inputError, oneLine } from "../errors.js";
 import { makePrivateDirectory } from "../files/files.js";
 import { validateDirectoryOwner } from "../files/ownership.js";
 import { findLeader } from "../status/status-table.js";
@@ -228,7 +228,7 @@ async function lockDirectory(directory: string): Promise<FileLock> {
     const message = isLocked
       ? `A cluster is already running from ${directory}. Stop it first, or choose another --directory.`
       : `Cannot use the directory ${directory}: ${oneLine((error as Error).message)}. Choose another --directory.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
+    throw inputError(message, { cause: error });
   }
 }
 

@@ -28,10 +28,7 @@ export interface Layout {
 export function createLayout(directory: string): Layout {
   // The names match those of `octopii certs`, so that it can issue more certificates from this
   // cluster's authority.
-  const keyPair = (name: string): KeyPairPaths => ({
-    certificate: join(directory, name, `${name}.pem`),
-    privateKey: join(directory, name, `${name}.key`),
-  });
+  const keyPair = (name: string): KeyPairPaths => getKeyPairPaths(join(directory, name), name);
   return {
     directory,
     manifest: join(directory, "cluster.json"),
@@ -46,5 +43,13 @@ export function createLayout(directory: string): Layout {
         log: join(folder, "log.txt"),
       };
     },
+  };
+}
+
+/** Returns the paths of `NAME.pem` and `NAME.key` in `directory`. */
+export function getKeyPairPaths(directory: string, name: string): KeyPairPaths {
+  return {
+    certificate: join(directory, `${name}.pem`),
+    privateKey: join(directory, `${name}.key`),
   };
 }

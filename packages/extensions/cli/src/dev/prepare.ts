@@ -1,10 +1,10 @@
 import { dirname, relative } from "node:path";
 import type { Member } from "@octopii/core";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 import { readIfExists, writeFileAtomic } from "../files/files.js";
 import { prepareCertificates } from "./certificates.js";
 import { describeUpdates, EditableConfig } from "./editable-config.js";
-import type { KeyPairPaths, Layout } from "./layout.js";
+import type { Layout } from "./layout.js";
 import { findFreePorts, isFree, portsFrom } from "./ports.js";
 
 /**
@@ -49,12 +49,23 @@ export async function prepareCluster(
   const ports = await choosePorts(found, count, request.basePort);
   const members = ports.map((port, i): Member => ({ id: i + 1, address: `127.0.0.1:${port}` }));
   await prepareCertificates(layout, cluster, ids, found === null);
-  const nodeUpdates = nodeConfigs.map((config, i) =>
-    config.update(nodeFields(layout, cluster, i + 1, members)),
-  );
-  const clientUpdates = clientConfig.update(clientFields(layout, cluster, members), {
-    connectTimeoutMs,
+  const nodeUpdates = nodeConfigs.map((config, i) => {
+    const id = i + 1;
+    const paths = layout.node(id);
+    const directory = relative(dirname(paths.config), paths.data);
+    return config.update({
+      cluster,
+      id,
+      directory,
+      members,
+      ...getCredentialFields(paths, layout),
+    });
   });
+  const addresses = members.map(({ address }) => address);
+  const clientUpdates = clientConfig.update(
+    { cluster, addresses, ...getCredentialFields(layout.client, layout) },
+    { connectTimeoutMs },
+  );
   // Written last, so that an existing manifest implies that all other files exist.
   writeManifest(layout.manifest, {
     format: 1,
@@ -72,12 +83,14 @@ function checkSameCluster(
   if (found === null) return;
   const { cluster, nodes } = found;
   if (cluster !== request.cluster) {
-    const message = `${directory} contains the cluster "${cluster}", not "${request.cluster}". Choose another directory.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+    throw inputError(
+      `${directory} contains the cluster "${cluster}", not "${request.cluster}". Choose another directory.`,
+    );
   }
   if (request.nodes !== undefined && request.nodes !== nodes.length) {
-    const message = `${directory} contains a ${nodes.length}-node cluster, and its size cannot be changed. Omit --nodes, choose another --directory, or remove the directory to start over.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+    throw inputError(
+      `${directory} contains a ${nodes.length}-node cluster, and its size cannot be changed. Omit --nodes, choose another --directory, or remove the directory to start over.`,
+    );
   }
 }
 
@@ -95,50 +108,18 @@ async function choosePorts(
   for (const [i, port] of ports.entries()) {
     if (await isFree(port)) continue;
     const message = `The address of node ${i + 1}, 127.0.0.1:${port}, is in use. Stop the program that uses it, or pass --base-port auto.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { details: { port } });
+    throw inputError(message, { details: { port } });
   }
   return ports;
 }
 
-function nodeFields(
-  layout: Layout,
-  cluster: string,
-  id: number,
-  members: readonly Member[],
-): Record<string, unknown> {
-  const paths = layout.node(id);
-  const fromConfig = (path: string): string => relative(dirname(paths.config), path);
+/** Returns the certificate fields of a configuration, as paths relative to its file. */
+function getCredentialFields(own: Layout["client"], { authority }: Layout): Record<string, string> {
+  const base = dirname(own.config);
   return {
-    cluster,
-    id,
-    directory: fromConfig(paths.data),
-    members,
-    ...credentials(paths, layout, fromConfig),
-  };
-}
-
-function clientFields(
-  layout: Layout,
-  cluster: string,
-  members: readonly Member[],
-): Record<string, unknown> {
-  const fromConfig = (path: string): string => relative(layout.directory, path);
-  return {
-    cluster,
-    addresses: members.map(({ address }) => address),
-    ...credentials(layout.client, layout, fromConfig),
-  };
-}
-
-function credentials(
-  own: KeyPairPaths,
-  layout: Layout,
-  fromConfig: (path: string) => string,
-): Record<string, string> {
-  return {
-    certificate: fromConfig(own.certificate),
-    privateKey: fromConfig(own.privateKey),
-    authorities: fromConfig(layout.authority.certificate),
+    certificate: relative(base, own.certificate),
+    privateKey: relative(base, own.privateKey),
+    authorities: relative(base, authority.certificate),
   };
 }
 
@@ -163,14 +144,14 @@ function readManifest(path: string): Manifest | null {
   if (text === null) return null;
   const manifest = parseManifest(text);
   if (manifest === null) {
-    throw new CliError(
-      "OCTOPII_CLI_INVALID_INPUT",
+    throw inputError(
       `${path} is corrupt. Remove its directory to start over, or choose another directory.`,
     );
   }
   if (manifest.format !== formatVersion) {
-    const message = `${path} has format ${String(manifest.format)}, but this release supports format ${formatVersion}. Use the release that wrote it, or choose another directory.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+    throw inputError(
+      `${path} has format ${String(manifest.format)}, but this release supports format ${formatVersion}. Use the release that wrote it, or choose another directory.`,
+    );
   }
   return manifest;
 }

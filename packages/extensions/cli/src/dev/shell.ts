@@ -169,7 +169,7 @@ export class Shell {
     const started = performance.now();
     const signal = this.#signal;
     const entry = await runQuery(
-      (timeoutMs) => this.#cluster.store.queries.kvGet(key, { timeoutMs, signal }),
+      (limits) => this.#cluster.store.queries.kvGet(key, { ...limits, signal }),
       {},
     );
     if (entry === undefined)
@@ -197,7 +197,7 @@ export class Shell {
   ): Promise<Result> {
     const shown = this.#show(key);
     const signal = this.#signal;
-    return runChange((timeoutMs) => change({ timeoutMs, signal }), {
+    return runChange((limits) => change({ ...limits, signal }), {
       what: `"${shown}" was ${done}`,
       check: `get ${/\s/.test(shown) ? `"${shown}"` : shown}`,
       signal,

@@ -1,9 +1,8 @@
 import { relative } from "node:path";
 import { renderTable } from "../status/status-table.js";
-import { formatClockTime, measureWidth, type Paint, truncate, wrap } from "../terminal/text.js";
+import { measureWidth, type Paint, truncate, wrap } from "../terminal/text.js";
 import type { DevCluster } from "./cluster.js";
-import type { ScreenHandlers } from "./screen.js";
-import { Screen } from "./screen.js";
+import { Screen, type ScreenHandlers } from "./screen.js";
 import type { ShellOutput } from "./shell.js";
 import { StatusChangeReporter } from "./status-change-reporter.js";
 
@@ -100,7 +99,7 @@ const clockColumns = 10;
 
 /** Prefixes an event with the time, and indents continuation lines past the timestamp. */
 function formatEvent(text: string, columns: number): string[] {
-  return wrap(`${formatClockTime(new Date())}  ${text}`, columns, clockColumns);
+  return wrap(`${new Date().toTimeString().slice(0, 8)}  ${text}`, columns, clockColumns);
 }
 
 /** Renders the live block: the status table and a summary line. */

@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 
 const pollMs = 250;
 const maxEntries = 10_000;
@@ -23,7 +23,7 @@ export function watchSources(
     reported = describeSources(directory, dataDirectory);
   } catch (cause) {
     const message = `Cannot watch ${directory}: ${(cause as Error).message}. Pass the directory of your source files to --watch.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause });
+    throw inputError(message, { cause });
   }
   let previous = reported;
   const timer = setInterval(() => {

@@ -10,7 +10,7 @@ import {
   statSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 
 export const isRoot = (): boolean => process.geteuid?.() === 0;
 
@@ -59,8 +59,9 @@ export function validateDirectoryOwner(
   while (!existsSync(path) && dirname(path) !== path) path = dirname(path);
   const { uid } = statSync(path);
   if (uid === 0 || (findOwnerOfNewFiles(path) ?? uid) === uid) return;
-  const message = `${path} belongs to user ${uid}, who could not read the files that root would create in it. Nothing was changed. Run the command as that user (sudo -u '#${uid}' octopii ...), or give the directory to root if the node runs as root.`;
-  throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
+  throw inputError(
+    `${path} belongs to user ${uid}, who could not read the files that root would create in it. Nothing was changed. Run the command as that user (sudo -u '#${uid}' octopii ...), or give the directory to root if the node runs as root.`,
+  );
 }
 
 /**

@@ -1,17 +1,17 @@
 import type { Job, JobSelection, JobState, JobTypeStatus } from "@octopii/store";
 import { type Command, Option } from "commander";
+import { runQuery } from "../client/requests.js";
 import type { CommandContext } from "../command/command.js";
 import type { AdminCall } from "../data/calls.js";
 import { showValue } from "../data/json.js";
 import { showTime } from "../data/row-table.js";
-import { CliError } from "../errors.js";
+import { CliError, inputError } from "../errors.js";
 import { escapeText, truncate } from "../terminal/text.js";
 import {
   addQueueCommand,
   type Change,
   printFields,
   printList,
-  read,
   readPages,
 } from "./queue-command.js";
 
@@ -136,7 +136,7 @@ export function addJobsCommand(program: Command, { io }: CommandContext): void {
 
 async function printStatus(call: AdminCall): Promise<void> {
   const counts = states.map((state) => [state, (type: JobTypeStatus) => type.counts[state]]);
-  printList(call, await read(call, (options) => call.client.jobs.status(options)), {
+  printList(call, await runQuery((options) => call.client.jobs.status(options), call), {
     type: ({ name }) => escapeText(name),
     ...(Object.fromEntries(counts) as object),
     paused: ({ isPaused, rateLimitedUntil }) => {
@@ -148,12 +148,12 @@ async function printStatus(call: AdminCall): Promise<void> {
 
 async function list(type: string | undefined, filter: ListOptions, call: AdminCall): Promise<void> {
   const { jobs } = call.client;
-  const all = await read(call, (options) => jobs.status(options));
+  const all = await runQuery((options) => jobs.status(options), call);
   const types = all.filter(({ name }) => name === (type ?? name));
-  if (type !== undefined && types.length === 0) {
-    const message = `The store has no job type ${showValue(type)}. "octopii jobs" lists the types.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message);
-  }
+  if (type !== undefined && types.length === 0)
+    throw inputError(
+      `The store has no job type ${showValue(type)}. "octopii jobs" lists the types.`,
+    );
   const { group } = filter;
   const select = (state: JobState): JobSelection[] =>
     group === undefined
@@ -164,7 +164,7 @@ async function list(type: string | undefined, filter: ListOptions, call: AdminCa
     for (const selected of select(state)) {
       const more = await readPages(filter.limit + 1 - found.length, async (limit, cursor) => {
         const selection = { ...selected, limit, cursor };
-        const page = await read(call, (options) => jobs.list(selection, options));
+        const page = await runQuery((options) => jobs.list(selection, options), call);
         return { items: page.jobs, cursor: page.cursor };
       });
       found = found.concat(more);
@@ -181,12 +181,12 @@ async function list(type: string | undefined, filter: ListOptions, call: AdminCa
 }
 
 async function describeState(id: string, call: AdminCall): Promise<string> {
-  const job = await read(call, (options) => call.client.jobs.get(id, options));
+  const job = await runQuery((options) => call.client.jobs.get(id, options), call);
   return job === undefined ? "No job has this ID." : `Its state is ${job.state}.`;
 }
 
 async function show(id: string, call: AdminCall): Promise<void> {
-  const job = await read(call, (options) => call.client.jobs.get(id, options));
+  const job = await runQuery((options) => call.client.jobs.get(id, options), call);
   if (job !== undefined) return printFields(call, job);
   const message = `Job ${showValue(id)} does not exist, or is no longer kept. See "octopii jobs list".`;
   throw new CliError("OCTOPII_CLI_FAILED", message);

@@ -96,7 +96,7 @@ function addChangeCommand(group: Command, io: Io, change: Change): void {
   const { usage, description, verb, refusal, bulk, explain, apply } = change;
   const run = async (targets: string[], state: JobState | undefined, call: AdminCall) => {
     const { client, timeoutMs, json } = call;
-    const types = bulk ? await read(call, (options) => client.jobs.status(options)) : [];
+    const types = bulk ? await runQuery((options) => client.jobs.status(options), call) : [];
     const refused: string[] = [];
     for (const target of targets) {
       if (bulk && (state !== undefined || types.some(({ name }) => name === target))) {
@@ -104,7 +104,7 @@ function addChangeCommand(group: Command, io: Io, change: Change): void {
         continue;
       }
       const shown = showValue(target);
-      const result = await runChange((ms) => apply(client, target, { timeoutMs: ms }), {
+      const result = await runChange((limits) => apply(client, target, limits), {
         what: `${shown} was ${verb}`,
         check: `octopii ${group.name()}`,
         timeoutMs,
@@ -139,7 +139,7 @@ async function changeType(
 ): Promise<void> {
   const states = state === undefined ? [...bulk.defaultStates] : [state];
   const kind = states.length === 1 ? states[0] : "unfinished";
-  const count = await runChange((ms) => bulk.apply(client, type, states, { timeoutMs: ms }), {
+  const count = await runChange((limits) => bulk.apply(client, type, states, limits), {
     what: `all ${kind} jobs of ${showValue(type)} were ${verb}`,
     check: "octopii jobs",
     timeoutMs,
@@ -148,10 +148,6 @@ async function changeType(
   if (json) io.stdout.write(`${showValue({ target: type, [verb]: count })}\n`);
   else io.stdout.write(`${count} ${kind} ${jobs} of ${showValue(type)} ${were} ${verb}.\n`);
 }
-
-/** Runs a query within the command's `--timeout`. */
-export const read = <T>(call: AdminCall, query: (options: CallOptions) => Promise<T>): Promise<T> =>
-  runQuery((timeoutMs) => query({ timeoutMs }), call);
 
 /** Reads pages until it has `count` items, or there are no more. */
 export async function readPages<T>(

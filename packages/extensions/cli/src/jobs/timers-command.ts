@@ -1,5 +1,6 @@
 import type { PendingTimer } from "@octopii/store/admin";
 import { type Command, Option } from "commander";
+import { runQuery } from "../client/requests.js";
 import { integerParser } from "../command/argument-parsers.js";
 import type { CommandContext } from "../command/command.js";
 import type { AdminCall } from "../data/calls.js";
@@ -12,7 +13,6 @@ import {
   type Change,
   printFields,
   printList,
-  read,
   readPages,
 } from "./queue-command.js";
 
@@ -93,7 +93,7 @@ export function addTimersCommand(program: Command, { io }: CommandContext): void
 }
 
 async function printStatus(call: AdminCall): Promise<void> {
-  printList(call, await read(call, (options) => call.client.timers.status(options)), {
+  printList(call, await runQuery((options) => call.client.timers.status(options), call), {
     command: ({ command }) => escapeText(command),
     pending: ({ pending }) => (pending < maxCountedTimers ? pending : `${pending}+`),
     next: ({ nextDueAt }) => (nextDueAt === undefined ? "" : showTime(nextDueAt)),
@@ -109,7 +109,7 @@ async function list(
   const dueBefore = filter.within === undefined ? undefined : Date.now() + filter.within * 1_000;
   const found = await readPages(filter.limit + 1, async (limit, cursor) => {
     const selection = { command, dueBefore, limit, cursor };
-    const page = await read(call, (options) => call.client.timers.list(selection, options));
+    const page = await runQuery((options) => call.client.timers.list(selection, options), call);
     return { items: page.timers, cursor: page.cursor };
   });
   const columns = {
@@ -123,7 +123,7 @@ async function list(
 }
 
 async function show(key: string, call: AdminCall): Promise<void> {
-  const timer = await read(call, (options) => call.client.timers.get(key, options));
+  const timer = await runQuery((options) => call.client.timers.get(key, options), call);
   if (timer !== undefined) return printFields(call, timer);
   const message = `No pending timer has the key ${showValue(key)}. If it failed, see "octopii jobs list --state failed".`;
   throw new CliError("OCTOPII_CLI_FAILED", message);

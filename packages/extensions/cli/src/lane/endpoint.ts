@@ -6,7 +6,7 @@ import { openClientConfig, readClusterName } from "../config/client-config.js";
 import { nodeConfigFields } from "../config/node-config.js";
 import type { TransportChoice } from "../config/select-transport.js";
 import { createConfiguredTransport, readTransportConfig } from "../config/transport-config.js";
-import { CliError } from "../errors.js";
+import { CliError, inputError } from "../errors.js";
 
 /**
  * Creates a transport from the cluster name, certificates and transport fields of a node or client
@@ -71,7 +71,7 @@ export async function listenAt(
   } catch (error) {
     if (!hasTransportCode(error, "OCTOPII_TRANSPORT_ADDRESS_IN_USE")) throw error;
     const message = `The address ${address} is in use. Stop the program that uses it, or choose another address.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
+    throw inputError(message, { cause: error });
   }
 }
 

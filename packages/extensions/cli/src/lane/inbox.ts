@@ -10,7 +10,7 @@ import type {
   TransferResult,
 } from "@octopii/shipping-lane";
 import { describeFileError } from "../config/config-file.js";
-import { CliError } from "../errors.js";
+import { inputError } from "../errors.js";
 
 /** The progress or result of an incoming transfer. */
 export type InboxEvent =
@@ -49,7 +49,7 @@ export async function openInbox(
     await access(directory);
   } catch (error) {
     const message = `Cannot receive files into ${directory}: ${describeFileError(error, directory)}. Pass the path of a directory.`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause: error });
+    throw inputError(message, { cause: error });
   }
   return (offer) =>
     receive(offer, options, onEvent, (limits) =>

@@ -1,6 +1,7 @@
 import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import { admitLogLine } from "@octopii/system";
 import type { Io } from "../command/command.js";
+import { Interruption } from "../command/interruption.js";
 import { csi, escapeText, formatSize } from "../terminal/text.js";
 
 /** The minimum time between progress updates on a terminal, and on other streams. */
@@ -68,4 +69,23 @@ export function formatSummary({ bytes, resumedBytes, durationMs }: TransferResul
   const resumed =
     resumedBytes === 0 ? "" : `, resumed with ${formatSize(resumedBytes)} from an earlier attempt`;
   return `${formatSize(bytes)} in ${(durationMs / 1_000).toFixed(1)} s${resumed}`;
+}
+
+/**
+ * Runs a long task that SIGINT or SIGTERM aborts, and clears its progress line afterwards.
+ * @param message - The message of the abort reason.
+ */
+export async function withProgress<Result>(
+  io: Io,
+  message: string,
+  run: (progress: ProgressLine, signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const progress = new ProgressLine(io);
+  const interruption = new Interruption(message);
+  try {
+    return await run(progress, interruption.signal);
+  } finally {
+    progress.clear();
+    interruption.release();
+  }
 }

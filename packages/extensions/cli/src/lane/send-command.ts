@@ -13,7 +13,7 @@ import { Interruption } from "../command/interruption.js";
 import { defaultClientConfigPath } from "../config/client-config.js";
 import { describeFileError } from "../config/config-file.js";
 import { createTransportOption, type TransportChoice } from "../config/select-transport.js";
-import { CliError, describeError } from "../errors.js";
+import { describeError, inputError } from "../errors.js";
 import { connectTo, openTransport } from "../lane/endpoint.js";
 import { formatSummary, ProgressLine } from "../lane/progress.js";
 
@@ -142,19 +142,15 @@ function assertRegularFile(path: string): void {
     accessSync(path, constants.R_OK);
     stats = statSync(path);
   } catch (error) {
-    throw new CliError(
-      "OCTOPII_CLI_INVALID_INPUT",
-      `${describeFileError(error, path)}. Nothing was sent.`,
-      {
-        cause: error,
-      },
-    );
+    throw inputError(`${describeFileError(error, path)}. Nothing was sent.`, {
+      cause: error,
+    });
   }
   if (stats.isFile()) return;
   const what = stats.isDirectory()
     ? "a directory. Pass the files in it instead"
     : "not a regular file. Send a copy of it instead";
-  throw new CliError("OCTOPII_CLI_INVALID_INPUT", `${path} is ${what}.`);
+  throw inputError(`${path} is ${what}.`);
 }
 
 /** Converts a result to the `--json` output of `octopii send` and `octopii receive`. */

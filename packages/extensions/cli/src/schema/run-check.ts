@@ -1,13 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import type { SchemaCheck, SchemaCheckOptions } from "@octopii/store/admin";
-import { withTemporaryPath } from "../data/replace-file.js";
+import { withTemporaryDirectory } from "../data/replace-file.js";
 import { resolveLoaderArguments } from "../dev/app.js";
 import { CliError } from "../errors.js";
 
@@ -42,8 +40,7 @@ export function runCheck(
   const loader = resolveLoaderArguments(module, "Name the module that calls defineStore().");
   // The URL is relative to the bundle that contains this file.
   const args = [...loader, fileURLToPath(new URL("./schema/check-process.js", import.meta.url))];
-  const directory = mkdtempSync(join(tmpdir(), "octopii-check-"));
-  return withTemporaryPath(directory, signal, async () => {
+  return withTemporaryDirectory("check", signal, async (directory) => {
     const backup = typeof target.backup === "string" ? target.backup : join(directory, "backup");
     if (typeof target.backup !== "string") await target.backup(backup);
     // Use SIGKILL, because the application may handle SIGTERM.

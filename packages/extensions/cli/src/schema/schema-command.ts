@@ -4,10 +4,9 @@ import { addClusterOptions, withCluster } from "../client/cluster-command.js";
 import { defaultTimeoutMs } from "../client/requests.js";
 import { integerParser, parsePath } from "../command/argument-parsers.js";
 import type { CommandContext, Io } from "../command/command.js";
-import { Interruption } from "../command/interruption.js";
 import { showValue } from "../data/json.js";
-import { CliError, describeError } from "../errors.js";
-import { ProgressLine } from "../lane/progress.js";
+import { describeError, inputError } from "../errors.js";
+import { withProgress } from "../lane/progress.js";
 import { acceptFindings, formatCheck } from "../schema/format-check.js";
 import { runCheck } from "../schema/run-check.js";
 import { escapeText } from "../terminal/text.js";
@@ -55,21 +54,17 @@ export function addSchemaCommand(program: Command, context: CommandContext): voi
 async function checkModule(module: string, check: Command, io: Io): Promise<SchemaCheck> {
   const { export: exportName, backup, maxMigration, maxEntryBytes } = check.opts<CheckFlags>();
   const limits = { maxMigrationMs: maxMigration * 1_000, maxEntryBytes };
-  const progress = new ProgressLine(io);
-  const interruption = new Interruption("It was interrupted.");
-  const { signal } = interruption;
-  const takeBackup = (path: string) =>
-    withCluster(check, io, ({ client }) =>
-      client.backup(path, { signal, onProgress: (done) => progress.update("Copying", done) }),
-    );
-  try {
-    const target = { module, exportName, limits, backup: backup ?? takeBackup };
-    return await runCheck(target, signal, (line) => progress.printLine(escapeText(line)));
-  } catch (cause) {
-    const message = `Cannot check ${module}: ${describeError(signal.aborted ? signal.reason : cause)}`;
-    throw new CliError("OCTOPII_CLI_INVALID_INPUT", message, { cause });
-  } finally {
-    progress.clear();
-    interruption.release();
-  }
+  return withProgress(io, "It was interrupted.", async (progress, signal) => {
+    const takeBackup = (path: string) =>
+      withCluster(check, io, ({ client }) =>
+        client.backup(path, { signal, onProgress: (done) => progress.update("Copying", done) }),
+      );
+    try {
+      const target = { module, exportName, limits, backup: backup ?? takeBackup };
+      return await runCheck(target, signal, (line) => progress.printLine(escapeText(line)));
+    } catch (cause) {
+      const message = `Cannot check ${module}: ${describeError(signal.aborted ? signal.reason : cause)}`;
+      throw inputError(message, { cause });
+    }
+  });
 }
