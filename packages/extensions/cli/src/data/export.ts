@@ -198,8 +198,8 @@ async function runExport(
     try {
       await write({ file, format, io, json, progress, signal });
     } catch (error) {
-      // The next program in a pipeline does not see the exit code. Write a line that is not JSON, so
-      // that it fails instead of accepting a truncated export.
+      // The next program in a pipeline does not see the exit code. Write a line that is not JSON,
+      // so that it fails instead of accepting a truncated export.
       if (file === "-" && io.stdout.writable) io.stdout.write("The export is incomplete.\n");
       throw signal.aborted ? signal.reason : error;
     }
