@@ -1,87 +1,16 @@
-import { once } from "node:events";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
-import { createStoreNode, defineStore, StoreError } from "@octopii/store";
-import { Server, type Socket as ServerSocket } from "socket.io";
-import { expect, it, onTestFinished, vi } from "vitest";
-import { createRealCluster } from "../../../../tools/suite/real-cluster.js";
-import { events } from "../src/events.js";
-import { type AdapterBackend, adapters } from "../src/index.js";
-import { Namespace } from "../src/namespace.js";
-import { createAdapter } from "../src/socket-io/index.js";
-import type { AdapterOptions } from "../src/types.js";
-import { connectClient, type TestClient } from "./connect-client.js";
-
-const until = (check: () => unknown) => vi.waitFor(check, { timeout: 60_000, interval: 5 });
-const count = (length: number, from = 0) => Array.from({ length }, (_, n) => from + n);
-
-async function start(options?: AdapterOptions) {
-  const store = defineStore({ name: "chat", include: [adapters(options)] });
-  const cluster = await createRealCluster({ size: 1 });
-  const [node = expect.unreachable()] = await cluster.start((own) =>
-    createStoreNode(store, { ...own, tickMs: 20 }),
-  );
-  const errors: unknown[] = [];
-  const serve = async (backend: AdapterBackend = node, canRecover = true) => {
-    const http = createServer().listen(0, "127.0.0.1");
-    const io = new Server(http, {
-      adapter: createAdapter(backend, { onError: (error) => errors.push(error) }),
-      ...(canRecover && { connectionStateRecovery: { skipMiddlewares: false } }),
-    });
-    onTestFinished(() => io.close());
-    await once(http, "listening");
-    const { port } = http.address() as AddressInfo;
-    const client = await connectClient(port);
-    // Let the first probe finish, so that a test starts with an idle topic.
-    await io.sockets.adapter.serverCount();
-    const socket = io.sockets.sockets.get(client.socket.id as string) as ServerSocket;
-    return { io, port, client, socket };
-  };
-  const [a, b] = await Promise.all([serve(), serve()]);
-  return { node, errors, serve, a, b };
-}
-
-/** Waits until the clients have all events that `io` has emitted so far. */
-async function settle(io: Server, ...clients: TestClient[]): Promise<void> {
-  const received = clients.map(({ socket }) => new Promise((done) => socket.once("end", done)));
-  io.emit("end");
-  await Promise.all(received);
-}
-
-async function cut({ client, socket }: { client: TestClient; socket: ServerSocket }) {
-  const closed = once(socket, "disconnect");
-  client.socket.io.engine.close();
-  await closed;
-}
-
-/** Emits until the topic has trimmed its current messages and the next ten. */
-async function overflowTopic(node: AdapterBackend, via: { io: Server; client: TestClient }) {
-  const { end } = await events.getOffsets(node);
-  while ((await events.getOffsets(node)).first < end + 10) await settle(via.io, via.client);
-}
-
-/** Wraps a node, so that a test can delay or fail its appends to the topic. */
-function gateAppends(node: AdapterBackend) {
-  let opened: Promise<void> | undefined;
-  const commands = new Proxy(node.commands, {
-    get: (all, name) => async (input: unknown) => {
-      if (String(name).startsWith("topic.")) await opened;
-      return Reflect.get(all, name)(input);
-    },
-  });
-  const gate = {
-    backend: { ...node, commands },
-    open: (_error?: Error): void => undefined,
-    close() {
-      opened = new Promise((resolve, reject) => {
-        gate.open = (error) => (error ? reject(error) : resolve());
-      });
-      opened.catch(() => undefined);
-    },
-  };
-  return gate;
-}
+import { StoreError } from "@octopii/store";
+import type { Server, Socket as ServerSocket } from "socket.io";
+import { expect, it } from "vitest";
+import { connectClient } from "./connect-client.js";
+import {
+  count,
+  cut,
+  gateAppends,
+  overflowTopic,
+  settle,
+  start,
+  until,
+} from "./socket-io-servers.js";
 
 /** Changes a socket's rooms between events. It must receive exactly 0, 1 and 2. */
 function emitAndMove(io: Server, join: () => unknown, leave: () => unknown): void {
@@ -418,45 +347,3 @@ it.each(["pending", "committed"])("ends a recovery at a %s revocation", async (s
   await a.client.reconnect(a.port);
   expect([a.client.socket.recovered, a.client.values]).toEqual([false, []]);
 });
-
-it("writes nothing for idle namespaces, and counts only the servers that have one", async () => {
-  const { node, serve, b } = await start();
-  const getCommand = vi.fn(Reflect.get);
-  const commands = new Proxy(node.commands, { get: (all, name) => getCommand(all, name) });
-  const a = await serve({ ...node, commands });
-  getCommand.mockClear();
-  for (const n of count(300)) a.io.of(`/team-${n}`);
-  b.io.of("/team-0");
-  await sleep(6_000);
-  expect(getCommand).not.toHaveBeenCalled();
-  expect(await a.io.of("/team-0").adapter.serverCount()).toBe(2);
-  expect(await a.io.of("/team-1").adapter.serverCount()).toBe(1);
-}, 60_000);
-
-it("counts a server that started during an outage", async () => {
-  const { node, a } = await start();
-  let isDown = true;
-  const commands = new Proxy(node.commands, {
-    get: (all, name) => (input: unknown) =>
-      isDown ? Promise.reject(new Error("No quorum")) : Reflect.get(all, name)(input),
-  });
-  const onError = vi.fn();
-  const io = new Server({ adapter: createAdapter({ ...node, commands }, { onError }) });
-  onTestFinished(() => io.sockets.adapter.close());
-  await until(() => expect(onError.mock.calls.length).toBeGreaterThan(1));
-  isDown = false;
-  const rows = new Namespace(node, "socket.io-servers");
-  await until(async () => expect(await rows.count()).toBe(3));
-  expect(await a.io.sockets.adapter.serverCount()).toBe(3);
-});
-
-it("omits a server that does not respond, and counts it again when it does", async () => {
-  const { node, serve, a } = await start();
-  const gate = gateAppends(node);
-  const c = await serve(gate.backend);
-  gate.close();
-  expect(await a.io.fetchSockets()).toHaveLength(2);
-  gate.open();
-  await settle(a.io, c.client);
-  await until(async () => expect(await a.io.fetchSockets()).toHaveLength(3));
-}, 60_000);
