@@ -347,3 +347,27 @@ it.each(["pending", "committed"])("ends a recovery at a %s revocation", async (s
   await a.client.reconnect(a.port);
   expect([a.client.socket.recovered, a.client.values]).toEqual([false, []]);
 });
+
+it("recovers the broadcasts to all sockets after a socket has left all its rooms", async () => {
+  const { a, b } = await start();
+  await settle(a.io, a.client, b.client);
+  a.io.emit("value", 0);
+  for (const room of a.socket.rooms) void a.socket.leave(room);
+  a.io.emit("value", 1);
+  void a.socket.join("tea");
+  a.socket.conn.close();
+  await until(() => expect(a.client.socket.connected).toBe(false));
+  await a.client.reconnect(b.port);
+  await settle(a.io, a.client);
+  expect([a.client.socket.recovered, a.client.values]).toEqual([true, count(2)]);
+});
+
+it("orders io.to(id), but not socket.emit(), after a broadcast without recovery", async () => {
+  const { node, serve } = await start();
+  const { io, socket, client } = await serve(node, false);
+  io.emit("value", 1);
+  io.to(socket.id).emit("value", 2);
+  socket.emit("value", 0);
+  await settle(io, client);
+  expect(client.values).toEqual(count(3));
+});

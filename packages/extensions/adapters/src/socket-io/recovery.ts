@@ -6,7 +6,8 @@ export type Message = ClusterMessage & { readonly sequence: number };
 
 /** A join or leave, with the next position and sequence number of the adapter `uid` at the time. */
 export interface RoomChange {
-  readonly room: string;
+  /** Null is the namespace itself, which a socket joins when its session starts. */
+  readonly room: string | null;
   readonly isJoin: boolean;
   readonly position: Position;
   readonly uid: string;
@@ -55,14 +56,13 @@ export class Recovery {
       uid === message.uid ? message.sequence < sequence : isBefore(at, position),
     );
     this.isRefused ||= later.length === maxRoomChanges;
+    if (later.some(({ room }) => room === null)) return [];
     const wasMember = (room: string): boolean => {
       const next = later.find((change) => change.room === room);
       return next ? !next.isJoin : rooms.includes(room);
     };
-    // A socket joins the room of its own ID when it connects.
     const { rooms: targets, except } = message.data.opts;
-    if (!(targets.length === 0 ? rooms : targets).some(wasMember) || except.some(wasMember))
-      return [];
+    if ((targets.length > 0 && !targets.some(wasMember)) || except.some(wasMember)) return [];
     const isRevocation =
       message.type === MessageType.DISCONNECT_SOCKETS ||
       (message.type === MessageType.SOCKETS_LEAVE && message.data.rooms.some(wasMember));

@@ -94,7 +94,8 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
         return disconnect(close);
       };
       if (!this.#canRecover) socket.on("disconnecting", () => this.#sendPending(socket));
-      this.#finishRecovery(socket);
+      if (socket.recovered) this.#finishRecovery(socket);
+      else this.#recordChange(socket.id, null, true);
     });
   }
 
@@ -233,8 +234,9 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     super.delAll(id);
   }
 
-  #recordChange(id: string, room: string, isJoin: boolean): void {
-    if (!this.#canRecover || isJoin === Boolean(this.sids.get(id)?.has(room))) return;
+  #recordChange(id: string, room: string | null, isJoin: boolean): void {
+    const isMember = room !== null && Boolean(this.sids.get(id)?.has(room));
+    if (!this.#canRecover || isJoin === isMember) return;
     const { position } = this.#owner.log;
     const change = { room, isJoin, position, uid: this.uid, sequence: this.#sequence };
     this.#changes.set(id, [...(this.#changes.get(id) ?? []), change].slice(-maxRoomChanges));
