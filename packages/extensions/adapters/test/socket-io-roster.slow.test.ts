@@ -3,6 +3,7 @@ import { Server } from "socket.io";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Namespace } from "../src/namespace.js";
 import { createAdapter } from "../src/socket-io/index.js";
+import { Roster } from "../src/socket-io/roster.js";
 import { count, gateAppends, settle, start, until } from "./socket-io-servers.js";
 
 it("writes nothing for idle namespaces, and counts only the servers that have one", async () => {
@@ -45,4 +46,53 @@ it("omits a server that does not respond, and counts it again when it does", asy
   gate.open();
   await settle(a.io, c.client);
   await until(async () => expect(await a.io.fetchSockets()).toHaveLength(3));
+}, 60_000);
+
+it("completes every request while other servers close", async () => {
+  const { serve, a, b, errors } = await start();
+  for (const { client, socket } of [a, b]) {
+    await socket.join("tea");
+    client.socket.on("ask", (reply) => reply("yes"));
+  }
+  // This is less than the timeout of a probe.
+  const room = a.io.to("tea").timeout(4_500);
+  for (const _ of count(5)) {
+    const { io } = await serve();
+    const requests: Promise<unknown>[] = [];
+    const track = (request: Promise<unknown[]>) =>
+      requests.push(request.then(({ length }) => length, String));
+    // Start requests at every commit, so that the close finds some in each phase.
+    const sendRequests = async () => {
+      for (const _ of count(6)) {
+        track(room.fetchSockets());
+        track(room.emitWithAck("ask"));
+        await settle(a.io, a.client);
+      }
+    };
+    await sendRequests();
+    await Promise.all([sendRequests(), io.close()]);
+    expect(new Set(await Promise.all(requests))).toEqual(new Set([2]));
+  }
+  expect(errors).toEqual([]);
+}, 60_000);
+
+it("keeps the acknowledgements of a server that closes before the probe", async () => {
+  const { a, b } = await start();
+  b.client.socket.on("ask", (reply) => reply("yes"));
+  let resume = (): void => undefined;
+  const paused = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  const spy = vi.spyOn(Roster.prototype, "count");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementationOnce(function (this: Roster, namespace) {
+    return paused.then(() => this.count(namespace));
+  });
+  const replies = a.io.to(b.socket.id).timeout(20_000).emitWithAck("ask");
+  await settle(a.io, b.client);
+  // The client sends this acknowledgement after the first.
+  await b.socket.emitWithAck("ask");
+  await b.io.close();
+  resume();
+  expect(await replies).toEqual(["yes"]);
 }, 60_000);

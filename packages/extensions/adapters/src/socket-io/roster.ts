@@ -8,6 +8,8 @@ import type { EventLog, Subscriber } from "./event-log.js";
 
 const probeTimeoutMs = 5_000;
 const retryDelayMs = 1_000;
+/** The recipient of the last message of a server. */
+const closeNotice = "closed";
 
 /**
  * Counts the servers without heartbeats. Each has a row and responds to probes in the topic. The
@@ -16,6 +18,8 @@ const retryDelayMs = 1_000;
 export class Roster implements Subscriber {
   /** No namespace of Socket.IO has this name. */
   readonly name = "";
+  /** Called when another server has closed. */
+  readonly closeListeners: Set<(server: string) => void> = new Set();
   readonly #id = randomUUID();
   readonly #rows: Namespace;
   readonly #log: EventLog;
@@ -37,10 +41,17 @@ export class Roster implements Subscriber {
   /** Returns `Infinity` on failure, so that the request times out: Socket.IO cannot catch here. */
   async count(namespace: string): Promise<number> {
     const probe = randomUUID();
+    const closed = new Set<string>();
+    const onClose = (server: string): void => {
+      closed.add(server);
+      this.#probes.get(probe)?.(server, false);
+    };
+    this.closeListeners.add(onClose);
     try {
       await this.registered;
       const silent = new Set<string>();
       for await (const { name } of this.#rows.list()) silent.add(name as string);
+      for (const server of closed) silent.delete(server);
       const request = [namespace, probe, [...silent]];
       let count = 1;
       await new Promise<void>((resolve, reject) => {
@@ -60,10 +71,17 @@ export class Roster implements Subscriber {
       return Infinity;
     } finally {
       this.#probes.delete(probe);
+      this.closeListeners.delete(onClose);
     }
   }
 
   receive([, recipient, json]: Envelope): void {
+    if (recipient === closeNotice) {
+      const [server] = JSON.parse(json) as [string];
+      // Copy the set, because a listener may add another.
+      for (const listener of Array.from(this.closeListeners)) listener(server);
+      return;
+    }
     if (recipient !== null)
       return this.#probes.get(recipient)?.(...(JSON.parse(json) as [string, boolean]));
     const [namespace, probe, servers] = JSON.parse(json) as [string, string, string[]];
@@ -81,8 +99,10 @@ export class Roster implements Subscriber {
 
   async close(): Promise<void> {
     this.#log.subscribers.delete(this);
-    await this.registered;
-    await this.#rows.delete(this.#id).catch(this.#onError);
+    // In this order, a probe either lists the row and gets the notice, or follows all responses.
+    await Promise.all([this.registered, this.#log.flush()]);
+    const notify = () => void this.#send(closeNotice, [this.#id]).catch(() => undefined);
+    await this.#rows.delete(this.#id).then(notify, this.#onError);
     await this.#log.flush();
     this.#log.close();
   }

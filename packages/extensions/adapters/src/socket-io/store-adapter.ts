@@ -76,6 +76,8 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   readonly #writes = new Set<Promise<void>>();
   readonly #canRecover = Boolean(this.nsp.server.opts.connectionStateRecovery);
   #sequence = 0;
+  /** Passes from `broadcastWithAck()` to the `serverCount()` that Socket.IO calls right after it. */
+  #responders: { count: number } | undefined;
 
   constructor(namespace: SocketNamespace, owner: AdapterOwner) {
     super(namespace);
@@ -105,14 +107,29 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     if (log.subscribers.delete(this)) await onClosed();
   }
 
-  override serverCount(): Promise<number> {
-    return this.#owner.roster.count(this.name);
+  override async serverCount(): Promise<number> {
+    const responders = this.#responders;
+    this.#responders = undefined;
+    // A server may respond to a broadcast and close before the probe. Socket.IO must expect it.
+    return Math.max(await this.#owner.roster.count(this.name), responders?.count ?? 0);
   }
 
   /** The base class would probe the other servers for a local request too. */
   override fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
     if (options.flags?.local) return Adapter.prototype.fetchSockets.call(this, options);
-    return super.fetchSockets(options);
+    const { closeListeners } = this.#owner.roster;
+    return new Promise((resolve, reject) => {
+      // Start again if a server closes, because the request may be waiting for its response.
+      const retry = () => {
+        closeListeners.delete(retry);
+        resolve(this.fetchSockets(options));
+      };
+      closeListeners.add(retry);
+      void super
+        .fetchSockets(options)
+        .then(resolve, reject)
+        .then(() => closeListeners.delete(retry));
+    });
   }
 
   /** Copies the packet, because the caller may change its objects before they are sent. */
@@ -132,7 +149,15 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     // Keep the packet's identity, because Socket.IO reads its ID after a timeout.
     Object.assign(packet, copy(packet));
     const requestId = randomUUID();
-    this.#acks.set(requestId, { onCount, onAck });
+    const responders = { count: 0 };
+    this.#responders = responders;
+    this.#acks.set(requestId, {
+      onAck,
+      onCount(clientCount) {
+        responders.count++;
+        onCount(clientCount);
+      },
+    });
     setTimeout(() => this.#acks.delete(requestId), options.flags?.timeout).unref();
     void this.#submit(MessageType.BROADCAST, options, { packet, requestId });
   }
