@@ -76,7 +76,7 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
   readonly #writes = new Set<Promise<void>>();
   readonly #canRecover = Boolean(this.nsp.server.opts.connectionStateRecovery);
   #sequence = 0;
-  /** Passes from `broadcastWithAck()` to the `serverCount()` that Socket.IO calls right after it. */
+  /** Passes from `broadcastWithAck()` to the `serverCount()` that Socket.IO calls next. */
   #responders: { count: number } | undefined;
 
   constructor(namespace: SocketNamespace, owner: AdapterOwner) {
