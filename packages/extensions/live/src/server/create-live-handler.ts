@@ -123,7 +123,7 @@ export function createLiveHandler<Router extends AnyTRPCRouter>(
     void serve(request, body, stream)
       .catch((error) => stream.send([{ from: 0, failure: toFailure(error, onError) }]))
       .catch(printError)
-      .finally(() => stream.finish());
+      .then(() => stream.finish());
     return stream.response;
   };
 }

@@ -1,4 +1,3 @@
-import type { LiveBudget } from "@octopii/common";
 import type { CallerRelease } from "../../schema/release.js";
 import type { ChangePage, Position } from "./history.js";
 
@@ -30,7 +29,7 @@ export interface LiveRequest extends Pick<FeedRequest, "release"> {
    * Set for queries that advance together. A group would not fit in one RPC message, so it is sent
    * as `size` consecutive commands with one ID.
    */
-  readonly group?: LiveBudget & { readonly size: number };
+  readonly group?: { readonly size: number; readonly caller: string; readonly maxBytes: number };
 }
 
 /** The outcome of the query at `index` in a group. */
