@@ -117,7 +117,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "resume a feed at its first position after a failure",
     file: "packages/extensions/store/src/features/feed/feed-client.ts",
-    patches: [{ find: "request, after, pages }", replace: "request, request: { after }, pages }" }],
+    patches: [{ find: "group, after, pages }", replace: "group, request: { after }, pages }" }],
     profile: "store",
   },
   {
