@@ -1,5 +1,5 @@
 /** One chaos run. Start it with `createChaosCommand`, which passes the options as JSON. */
-import { cpSync, mkdirSync } from "node:fs";
+import { cpSync, lstatSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { createRandom } from "../../packages/testkit/testing/src/random/seeded-random.js";
 import { findHealthyLeader, startCluster } from "./cluster.js";
@@ -72,8 +72,8 @@ if (history.violation === null) {
   const [summary, ...details] = history.violation.split("\n");
   console.log([...details, `FAILED after ${run}: ${summary}`].join("\n"));
   process.exitCode = 1;
-  // The nodes' file systems disappear with the mount namespace.
-  const filter = (path: string) => !/lock/i.test(path.slice(directory.length));
+  // The nodes' file systems disappear with the mount namespace. `cpSync` throws for a socket.
+  const filter = (path: string) => !lstatSync(path).isSocket();
   if (isolationProblem === null)
     for (const { data } of cluster.nodes) cpSync(data, `${data}-copy`, { recursive: true, filter });
 }

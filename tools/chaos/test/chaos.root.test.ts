@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, type TestContext } from "vitest";
@@ -15,30 +15,40 @@ async function runChaos(options: Omit<ChaosOptions, "directory">, context: TestC
   checkBuild();
   const directory = mkdtempSync(join(tmpdir(), "octopii-chaos-"));
   const [program, args] = createChaosCommand({ ...options, directory });
-  const child = spawn(program, args, { cwd: join(import.meta.dirname, "../../..") });
+  const isIsolated = program === "unshare";
+  // `unshare` ignores SIGTERM, but its death ends all processes in the namespace.
+  const killSignal = isIsolated ? "SIGKILL" : "SIGTERM";
+  const child = spawn(program, args, {
+    cwd: join(import.meta.dirname, "../../.."),
+    // Ends before the test's own timeout, whose message would not show how far the run got.
+    timeout: timeoutMs - 20_000,
+    killSignal,
+  });
   const closed = once(child, "close");
   context.onTestFinished(async () => {
-    // `unshare` ignores SIGTERM, but its death ends all processes in the namespace.
-    child.kill(program === "unshare" ? "SIGKILL" : "SIGTERM");
+    child.kill(killSignal);
     await closed;
     rmSync(directory, { recursive: true, force: true });
   });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (output += text));
   const [code] = await closed;
-  return { code, output, history: join(directory, "history.jsonl") };
+  const verdict =
+    output.match(/^(PASSED|FAILED) .*/m)?.[0] ??
+    `The run ended without a verdict, after: ${output.trimEnd().split("\n").at(-1)}`;
+  // The verdict comes first, because a CI log may show only the start of a message.
+  return { code, output, message: `${verdict}\n${output}`, directory, isIsolated };
 }
 
 it("passes under each fault and exports the history", {
   timeout: timeoutMs,
 }, async (context) => {
   const options = { minutes: 0.4, seed: "1", hasStaleReads: false };
-  const { code, output, history } = await runChaos(options, context);
-  // The verdict is the last line. It comes first here, because a CI log may show only the start.
-  expect(code, `${output.match(/^FAILED .*/m)}\n${output}`).toBe(0);
+  const { code, output, message, directory } = await runChaos(options, context);
+  expect(code, message).toBe(0);
   expect(output).toMatch(/^PASSED after .* with seed 1: /m);
   for (const line of output.match(/^Skipped .*/gm) ?? []) process.stderr.write(`${line}\n`);
-  const events = readFileSync(history, "utf8")
+  const events = readFileSync(join(directory, "history.jsonl"), "utf8")
     .trim()
     .split("\n")
     .map((line) => JSON.parse(line) as { kind: string; fault?: string });
@@ -49,9 +59,12 @@ it("passes under each fault and exports the history", {
   expect([...recorded]).toEqual(expect.arrayContaining(["register", "lock", "watch", ...injected]));
 });
 
-it("fails with stale reads", { timeout: timeoutMs }, async (context) => {
+it("fails with stale reads, and keeps the nodes' data", { timeout: timeoutMs }, async (context) => {
   // The run ends at the first violation.
-  const { code, output } = await runChaos({ minutes: 4, seed: "1", hasStaleReads: true }, context);
+  const options = { minutes: 4, seed: "1", hasStaleReads: true };
+  const { code, output, message, directory, isIsolated } = await runChaos(options, context);
+  expect(code, message).toBe(1);
   expect(output).toMatch(/^FAILED after .*: linearizability: register\/\d+ has no legal order$/m);
-  expect(code).toBe(1);
+  const data = join(directory, "host-5", isIsolated ? "data-copy" : "data");
+  expect(existsSync(data), message).toBe(true);
 });
