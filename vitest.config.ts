@@ -63,7 +63,8 @@ export default defineConfig({
       createProject("fast-mocked", true, "*.mocked", "*.slow.mocked"),
       createProject("slow", false, "*.slow"),
       createProject("slow-mocked", true, "*.slow.mocked"),
-      createProject("root", true, "*.root"),
+      createProject("root", true, "*.root", "chaos.root"),
+      createProject("chaos", true, "chaos.root"),
     ],
   },
 });

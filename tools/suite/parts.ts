@@ -76,6 +76,8 @@ function listFullParts(directory: string): Part[] {
     createCheckPart(listChecks().filter((name) => !fastChecks.includes(name))),
     createVitestPart(directory, "slow", ["--project=slow*", slowWorkers]),
     createVitestPart(directory, "root", ["--project=root"]),
+    // Its six processes need more than one core. Beside other tests, their calls time out.
+    createVitestPart(directory, "chaos", ["--project=chaos"]),
     // Five consecutive seeds include one of the store, so its determinism is checked too.
     createSimulationPart(directory, { seeds: 60, repeat: 5 }),
     // `node` needs no other program, so some cases run on every machine.
