@@ -4,7 +4,7 @@
  * of one revision, each a `Line` as JSON. To add a query, the browser replaces the stream. A
  * request is complete in itself, so any server can take the next.
  */
-import { parse, stringify } from "devalue";
+import { parse, stringify, unflatten } from "devalue";
 
 /** The path of a tRPC procedure, and its encoded input. */
 export type Query = readonly [path: string, input: string];
@@ -56,7 +56,29 @@ export const encodeValue = (value: unknown): string =>
 export const decodeValue = (text: string): unknown =>
   parse(text, { View: reviveView, Entries: Object.fromEntries });
 
-/** Like {@link encodeValue}, but throws for the key `__proto__`, which a server must not accept. */
-export const encodeInput = (value: unknown): string => stringify(value, { View: reduceView });
+/** devalue's names of the types that a table accepts. `null` is an object without a prototype. */
+const inputTypes = /^(BigInt|Date|Map|Set|null|View|DataView|ArrayBuffer|\w+Array)$/;
 
-export const decodeInput = (text: string): unknown => parse(text, { View: reviveView });
+/**
+ * Parses an encoded input without constructing its values. A server decodes inputs before it
+ * authenticates, and other types can be costly: a short `RegExp` can take seconds to compile.
+ */
+function parseInput(text: string): Parameters<typeof unflatten>[0] {
+  const values = JSON.parse(text);
+  for (const value of Array.isArray(values) ? values : []) {
+    const [type] = Array.isArray(value) ? value : [];
+    if (typeof type === "string" && !inputTypes.test(type))
+      throw new TypeError(`An input cannot contain the type ${type}. Pass a string instead.`);
+  }
+  return values;
+}
+
+/** Like {@link encodeValue}, but throws for what a server refuses, such as the key `__proto__`. */
+export function encodeInput(value: unknown): string {
+  const text = stringify(value, { View: reduceView });
+  parseInput(text);
+  return text;
+}
+
+export const decodeInput = (text: string): unknown =>
+  unflatten(parseInput(text), { View: reviveView });

@@ -18,6 +18,8 @@ it.each([
   ["a cyclic input", post([["value", "[[0]]"]])],
   ["a sparse input", post([["value", "[[-7,4000000000]]"]])],
   ["a typed array of a given length", post([["value", '[["Uint8Array",1],1000000000]']])],
+  ["a regular expression, which can take seconds to compile", post([["value", encodeValue(/a/)]])],
+  ["a boxed string, which has a key for each character", post([["value", '[["Object",1],"a"]']])],
 ])("refuses %s before it authenticates", async (_, request) => {
   const { handler, createContext } = createServer();
   expect((await handler(request)).status).toBe(400);
