@@ -17,8 +17,9 @@ export interface LiveClientOptions {
   /** The address of the route of `createLiveHandler`, such as `/api/live`. */
   readonly url: string;
   /**
-   * Sent with each request, besides the cookies. A function is called before each request, so it
-   * can return the current token. Tabs share a stream only if they have equal, fixed headers.
+   * Sent with each request, besides the cookies. An object is read once. A function is called
+   * before each request, so it can return the current token. Tabs share a stream only if they have
+   * equal, fixed headers.
    */
   readonly headers?: Endpoint["headers"];
 }
@@ -59,10 +60,13 @@ export function createLiveClient<Router extends AnyTRPCRouter>(
 ): LiveClient<Router> {
   if (typeof options?.url !== "string")
     throw new TypeError('createLiveClient() needs options.url, such as "/api/live".');
-  const { url, headers = {} } = options;
+  const { url, headers: given } = options;
+  // Tabs compare fixed headers as JSON, in which all `Headers` objects are equal. The copy also
+  // keeps a later change from reaching a stream that other tabs share.
+  const headers = typeof given === "function" ? given : Object.fromEntries(new Headers(given));
   const subscriptions = new Subscriptions({ url: resolveUrl(url), headers });
   // Separates the cache entries of different credentials, without putting those in the keys.
-  const scope = options.headers ? ++clientsWithHeaders : 0;
+  const scope = given ? ++clientsWithHeaders : 0;
 
   function call(names: string[], input: unknown, listener: (state: LiveState) => void): unknown {
     const query: Query = [names.slice(0, -1).join("."), encodeInput(input)];
