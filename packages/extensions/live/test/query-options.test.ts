@@ -171,7 +171,18 @@ it("stops retrying for a suspended component, which may have left", async () => 
   server.fetch.mockRejectedValue(new TypeError("offline"));
   const fetched = client.fetchQuery(live.value.queryOptions(0));
   await Promise.all([expect(fetched).rejects.toThrow("offline"), advance(40_000)]);
-  expect(vi.getTimerCount()).toBe(0);
+  const requests = server.fetch.mock.calls.length;
+  await advance(30_000);
+  expect([server.fetch.mock.calls.length, vi.getTimerCount()]).toEqual([requests, 0]);
+});
+
+it("keeps the first result of a suspended component while its next query loads", async () => {
+  const { client, live } = setUp();
+  vi.stubGlobal("window", {});
+  const queries = [0, { delayMs: 9_000 }].map((input) => live.value.queryOptions(input));
+  for (const options of queries) await Promise.all([client.fetchQuery(options), advance(9_500)]);
+  const results = queries.map(({ queryKey }) => client.getQueryData(queryKey));
+  expect(results).toEqual([{ result: "first" }, { result: "first" }]);
 });
 
 describe("server rendering", () => {

@@ -63,9 +63,10 @@ const settings = {
   structuralSharing: false,
 };
 
-/** How long a browser keeps a prefetched query live while no component uses it. */
-const maxUnusedMs = 5_000;
-/** A suspended component is no observer, and may have left. Its query stops retrying after this. */
+/**
+ * A suspended component is no observer, so it may be waiting for another query or may have left. A
+ * query without observers stops retrying after this time, and keeps its result for as long.
+ */
 const maxSuspendedMs = 30_000;
 
 const isServer = (): boolean => !("window" in globalThis);
@@ -97,7 +98,7 @@ export function createQueryOptions(
     });
     return running.has(query) && query.state.status !== "error" ? Infinity : 0;
   }
-  const lifetime = { staleTime, gcTime: isServer() ? Infinity : maxUnusedMs };
+  const lifetime = { staleTime, gcTime: isServer() ? Infinity : maxSuspendedMs };
   return { ...settings, ...lifetime, queryKey, queryFn };
 }
 
@@ -127,10 +128,11 @@ function follow(
     function onState(state: LiveState): void {
       const { result, error } = state;
       if (error && !error.isOutdated) {
-        timer ??= setTimeout(
-          () => query.getObserversCount() === 0 && reject(error),
-          maxSuspendedMs,
-        );
+        timer ??= setTimeout(() => {
+          if (query.getObserversCount() > 0 || query.state.fetchStatus === "idle") return;
+          stop();
+          reject(error);
+        }, maxSuspendedMs);
         return query.setState({ fetchFailureCount: 1, fetchFailureReason: error });
       }
       if (!error) resolve({ result });
