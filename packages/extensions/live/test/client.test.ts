@@ -34,11 +34,26 @@ describe("tabs", () => {
     expect(seen).toEqual(["first", "second"]);
   });
 
-  it("do not share a stream if their headers differ", async () => {
+  it.each([
+    ["an object", (token: string) => ({ token })],
+    ["a Headers object", (token: string) => new Headers({ token }) as never],
+  ])("do not share a stream if their headers differ, as %s", async (_, toHeaders) => {
     const server = createServer();
-    for (const token of "ab") server.watch(0, server.openTab({ headers: { token } }));
+    for (const token of "ab") server.watch(0, server.openTab({ headers: toHeaders(token) }));
     await advance();
     expect(server.countStreams()).toBe(2);
+  });
+
+  it("send the headers with which they joined a stream", async () => {
+    const server = createServer();
+    const headers = { token: "guest" };
+    server.watch(0, server.openTab({ headers }));
+    await advance();
+    headers.token = "admin";
+    server.watch(0, server.openTab({ headers: { token: "guest" } }));
+    await advance();
+    const sent = server.fetch.mock.calls.map(([, init]) => new Headers(init.headers).get("token"));
+    expect(sent).toEqual(["guest", "guest"]);
   });
 
   it("do not share a stream if functions return their headers", async () => {
@@ -230,6 +245,25 @@ describe("a subscription", () => {
     const server = createServer();
     expect(() => server.watch("x".repeat(20_000))).toThrow("exceeds 16384 characters");
     expect(() => server.watch(JSON.parse('{"__proto__":1}'))).toThrow("__proto__");
+    expect(() => server.watch({ pattern: /a/ })).toThrow("type RegExp");
+  });
+
+  it("accepts an input with the types of a table", async () => {
+    const server = createServer();
+    const bytes = new Uint8Array([1, 2]);
+    const input = [new Date(1), new Map([[1n, new Set(["URL"])]]), bytes, bytes.subarray(1)];
+    server.watch([...input, Object.create(null)]);
+    await advance();
+    expect(server.authorize).toHaveBeenCalledWith([...input, {}]);
+  });
+
+  it("reports a createContext that hangs, and recovers", async () => {
+    const server = createServer();
+    const { seen } = server.watch();
+    await advance();
+    server.createContext.mockReturnValueOnce(new Promise(() => undefined));
+    await advance(71_000);
+    expect(seen).toEqual(["first", "TIMEOUT", "first"]);
   });
 });
 
@@ -314,6 +348,64 @@ describe("a page", () => {
       await advance(100);
       server.set("second");
     }
+    expect(one.seen).toEqual(["first", "second"]);
+  });
+
+  it("reports a procedure that hangs, although it keeps opening queries", async () => {
+    const { server, tab, one } = await openPage();
+    server.authorize.mockImplementation(
+      (input) => input === "other" && new Promise(() => undefined),
+    );
+    server.fetch.mockImplementation(async (address, init) => {
+      await new Promise((resolve) => setTimeout(resolve, 100));
+      return server.handler(new Request(address, init));
+    });
+    for (let key = 0; key < 4; key++) {
+      server.watch(key, tab);
+      await advance(3_000);
+      server.set("second");
+    }
+    expect(one.seen).toEqual(["first", "TIMEOUT", "second"]);
+  });
+
+  it("gets a slow first result, although it keeps opening queries", async () => {
+    const { server, tab } = await openPage();
+    const { seen } = server.watch({ delayMs: 1_500 }, tab);
+    for (let key = 0; key < 4; key++) {
+      await advance(1_000);
+      server.watch(key, tab);
+    }
+    expect(seen).toEqual(["first"]);
+  });
+
+  it("does not wait for a slow query that it has closed", async () => {
+    const { server, tab, other } = await openPage();
+    server.authorize.mockImplementation(
+      (input) => input === "other" && new Promise(() => undefined),
+    );
+    server.watch("new", tab);
+    await advance();
+    other.stop();
+    const { seen } = server.watch("next", tab);
+    await advance(5);
+    expect(seen).toEqual(["first"]);
+  });
+
+  it("receives no result again if each request reaches another server", async () => {
+    const { server, tab, one } = await openPage();
+    const bodies: Promise<string>[] = [];
+    server.fetch.mockImplementation(async (address, init) => {
+      const response = await server.createHandler()(new Request(address, init));
+      bodies.push(response.clone().text());
+      return response;
+    });
+    for (const key of [1, 2]) {
+      server.watch(key, tab);
+      await advance();
+    }
+    server.set("second");
+    await advance();
+    expect((await bodies[0])?.match(/"result"/g)).toHaveLength(1);
     expect(one.seen).toEqual(["first", "second"]);
   });
 

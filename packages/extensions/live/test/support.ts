@@ -84,7 +84,8 @@ export function createServer(limits: { maxBytes?: number } = {}) {
   });
   const router = t.router({ value, nested: { value }, write: t.procedure.mutation(() => 1) });
   const [createContext, onError] = [vi.fn(() => ({})), vi.fn()];
-  const handler = createLiveHandler({ router, createContext, onError, ...limits });
+  const createHandler = () => createLiveHandler({ router, createContext, onError, ...limits });
+  const handler = createHandler();
   const fetch = vi.fn((address: string, init: RequestInit) => handler(new Request(address, init)));
   vi.stubGlobal("fetch", fetch).stubGlobal("BroadcastChannel", FakeChannel);
   onTestFinished(() => {
@@ -95,6 +96,7 @@ export function createServer(limits: { maxBytes?: number } = {}) {
     createLiveClient<typeof router>({ url, ...options });
   return {
     handler,
+    createHandler,
     fetch,
     createContext,
     authorize,

@@ -53,8 +53,8 @@ export interface LiveHandlerOptions<Router extends AnyTRPCRouter> {
   readonly onError?: (error: unknown) => void;
 }
 
-/** A page waits for the procedures of the queries that it shows. */
-const maxProcedureMs = 10_000;
+/** Limits `createContext`, `identify` and the procedures together. A page waits for them. */
+const maxSetupMs = 10_000;
 
 const anIdentifier = rule(
   "a function in production, such as (context) => context.userId",
@@ -92,20 +92,17 @@ export function createLiveHandler<Router extends AnyTRPCRouter>(
   async function serve(request: Request, body: RequestedQueries, stream: EventStream) {
     if (stream.hasEnded) return;
     const { calls, connectionId } = body;
-    const ctx = await createContext(request);
-    const name = await identify(ctx);
+    const timeoutMs = Math.min(maxSetupMs, maxDurationMs / 2);
+    const message = `createContext, identify and the procedure did not return within ${timeoutMs} ms.`;
+    const timeout = stream.createTimeout(timeoutMs, new TRPCError({ code: "TIMEOUT", message }));
+    const ctx = await orAborted(Promise.resolve(createContext(request)), timeout);
+    const name = await orAborted(Promise.resolve(identify(ctx)), timeout);
     checkArgument(caller, "the result of identify()", name, aName);
     if (stream.hasEnded) return;
     const { count, memory } = callers.admit(name, stream, calls.length, connectionId);
     const [refused] = calls.splice(count);
     if (refused) void stream.send([{ from: refused.index, failure: tooMany }]);
-    await forward(
-      router,
-      ctx,
-      calls,
-      { stream, memory, onError },
-      Math.min(maxProcedureMs, maxDurationMs / 2),
-    );
+    await forward(router, ctx, calls, { stream, memory, onError }, timeout);
   }
 
   return async (request) => {
@@ -129,7 +126,7 @@ export function createLiveHandler<Router extends AnyTRPCRouter>(
 }
 
 const refuse = (reason: string): Response =>
-  new Response(`Invalid request for live queries: ${reason}.`, { status: 400 });
+  new Response(`Invalid request for live queries: ${reason}`, { status: 400 });
 
 /** Calls the procedures, and sends the results of their queries until all of those have failed. */
 async function forward(
@@ -137,15 +134,10 @@ async function forward(
   ctx: unknown,
   calls: Call[],
   context: GroupContext,
-  timeoutMs: number,
+  timeout: AbortSignal,
 ): Promise<void> {
   const { stream, onError } = context;
   const groups = new Map<LiveQuerySource, QueryGroup>();
-  const tooSlow = `The procedure did not return within ${timeoutMs} ms.`;
-  const timeout = stream.createTimeout(
-    timeoutMs,
-    new TRPCError({ code: "TIMEOUT", message: tooSlow }),
-  );
   async function forwardOne(call: Call): Promise<void> {
     const { index, path, input } = call;
     let returned: unknown;

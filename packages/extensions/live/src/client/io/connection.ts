@@ -21,15 +21,17 @@ interface MergedQuery {
   readonly ids: string[];
   /** The last result, which the server does not send again. */
   known: { readonly hash: string; readonly result: string } | undefined;
+  /**
+   * Whether this is its first stream, it has failed by itself since its last result, or neither. A
+   * new query replaces the stream only after the `awaited` ones have their answers, so that it
+   * cannot starve them. The server's timeouts limit that wait.
+   */
+  state: "new" | "failing" | "awaited";
 }
 
 const minRetryMs = 250;
 const maxRetryMs = 5_000;
-/**
- * New queries wait until a stream has answered those that the page shows, so that they cannot
- * starve them. These limit that wait, with and without such queries.
- */
-const maxCatchUpMs = 10_000;
+/** How long a new query waits for the first event of a stream that has no awaited queries. */
 const maxFirstEventMs = 1_000;
 
 /**
@@ -46,7 +48,9 @@ export class Connection {
   #merged = new Map<string, MergedQuery>();
   #stream: AbortController | undefined;
   #streams = 0;
-  /** The time from which new queries may replace the stream. */
+  /** The queries that have neither a result nor a failure in the current stream. */
+  #unanswered = new Set<MergedQuery>();
+  /** The time from which new queries may replace the stream, unless it has awaited ones. */
   #replaceableAt = 0;
   #failures = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -70,11 +74,17 @@ export class Connection {
     this.#stream?.abort();
     this.#stream = undefined;
     this.#requested = new Map();
+    this.#unanswered = new Set();
     this.#replaceableAt = 0;
   }
 
   #replace(): void {
+    if ([...this.#unanswered].some((one) => one.state === "awaited" && this.#isWanted(one))) return;
     this.#openAfter(this.#replaceableAt - performance.now());
+  }
+
+  #isWanted({ ids }: MergedQuery): boolean {
+    return ids.some((id) => this.#wanted.has(id));
   }
 
   #openAfter(delayMs: number): void {
@@ -95,8 +105,8 @@ export class Connection {
     const queries = [...this.#merged.values()];
     const listed = queries.map(({ query, known }) => (known ? [...query, known.hash] : query));
     const unanswered = new Set(queries);
-    const isCatchingUp = (): boolean => [...unanswered].some(({ known }) => known);
-    this.#replaceableAt = performance.now() + (isCatchingUp() ? maxCatchUpMs : maxFirstEventMs);
+    this.#unanswered = unanswered;
+    this.#replaceableAt = performance.now() + maxFirstEventMs;
     const changes = new Map<MergedQuery, Update>();
     let [hasFailed, isRetrying] = [false, false];
     const retry = (): void => {
@@ -111,15 +121,15 @@ export class Connection {
         recordLine(line, queries, changes);
         continue;
       }
+      this.#replaceableAt = 0;
       for (const [query, { failure }] of changes) {
         const isFirst = unanswered.delete(query);
         if (failure) hasFailed ||= !failure.isFinal;
-        else if (!isFirst && !query.ids.some((id) => this.#wanted.has(id))) this.#replace();
+        else if (!isFirst && !this.#isWanted(query)) this.#replace();
       }
       // A retry replaces the stream, so it waits for the first results of the other queries.
       if (hasFailed && unanswered.size === 0) retry();
       else if (unanswered.size === 0) this.#failures = 0;
-      if (!isCatchingUp()) this.#replaceableAt = 0;
       this.setQueries(this.#wanted);
       const updates = [...changes].flatMap(([{ ids }, one]) => ids.map((id) => [id, one] as const));
       changes.clear();
@@ -133,7 +143,9 @@ function mergeQueries(queries: Queries, previous: Map<string, MergedQuery>): typ
   const merged = new Map<string, MergedQuery>();
   for (const [id, query] of queries) {
     const key = JSON.stringify(query);
-    const one = merged.get(key) ?? { query, ids: [], known: previous.get(key)?.known };
+    const last = previous.get(key);
+    const state = last?.state === "new" ? "awaited" : (last?.state ?? "new");
+    const one = merged.get(key) ?? { query, ids: [], known: last?.known, state };
     merged.set(key, one);
     one.ids.push(id);
   }
@@ -145,9 +157,13 @@ function recordLine(line: Line, queries: MergedQuery[], changes: Map<MergedQuery
   const affected =
     "from" in line ? queries.slice(line.from) : queries.slice(line.index, line.index + 1);
   for (const query of affected) {
-    if ("result" in line) query.known = line;
-    // Later streams must not wait for a query that has failed by itself.
-    else if ("failure" in line && "index" in line) query.known = undefined;
+    if ("result" in line) {
+      query.known = line;
+      query.state = "awaited";
+    } else if ("failure" in line && "index" in line) {
+      query.known = undefined;
+      query.state = "failing";
+    }
     const update = "failure" in line ? line : query.known;
     if (update) changes.set(query, update);
   }
