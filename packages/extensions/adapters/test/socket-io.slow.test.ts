@@ -265,6 +265,7 @@ it.each<[string, boolean, (server: { io: Server; socket: ServerSocket }) => unkn
   ["disconnectSockets()", true, ({ io }) => io.disconnectSockets()],
   ["disconnect() without recovery", false, ({ socket }) => socket.disconnect()],
   ["io.close() without recovery", false, ({ io }) => io.close()],
+  ["io.close(), to a client without an event to recover from", true, ({ io }) => io.close()],
 ])("sends earlier events once before %s", async (_, canRecover, disconnect) => {
   const { node, serve, b } = await start();
   const c = await serve(node, canRecover);

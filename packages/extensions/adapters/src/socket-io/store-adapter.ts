@@ -95,9 +95,9 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
         this.#sendPending(socket);
         return disconnect(close);
       };
-      if (!this.#canRecover) socket.on("disconnecting", () => this.#sendPending(socket));
-      if (socket.recovered) this.#finishRecovery(socket);
-      else this.#recordChange(socket.id, null, true);
+      if (socket.recovered) return this.#finishRecovery(socket);
+      this.#recordChange(socket.id, null, true);
+      this.#sendPendingUnlessRecoverable(socket);
     });
   }
 
@@ -290,6 +290,18 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     if (position && this.#canRecover) getReplayable(message)?.push(position.join("-"));
     this.#send(message.data, recipients);
     this.#acks.get(message.data.requestId ?? "")?.onCount(recipients.length);
+  }
+
+  /** A client can recover only after it has received a position, as an event's last argument. */
+  #sendPendingUnlessRecoverable(socket: Socket): void {
+    const onDisconnecting = () => this.#sendPending(socket);
+    const onEvent = (...args: unknown[]): void => {
+      const last = args.at(-1);
+      if (typeof last === "string" && parsePosition(last) !== null)
+        socket.offAnyOutgoing(onEvent).off("disconnecting", onDisconnecting);
+    };
+    socket.on("disconnecting", onDisconnecting);
+    if (this.#canRecover) socket.onAnyOutgoing(onEvent);
   }
 
   /** Sends a socket its events before their commit, because it is closing and cannot recover. */
