@@ -182,7 +182,24 @@ export interface Revisions {
   readonly isClean: boolean;
 }
 
-/** The codes of the module's rejections. Each is one of etcd's errors, and changes nothing. */
+/**
+ * The codes of the module's rejections, besides coordination's `LEASE_NOT_FOUND`. Each is one of
+ * etcd's errors, and changes nothing.
+ * - `EMPTY_KEY`: The key has no bytes. Remedy: Pass at least one.
+ * - `KEY_NOT_FOUND`: A put keeps the value or lease of a missing key, or an operation is empty.
+ *   Remedy: Create the key first, or give the operation a request.
+ * - `VALUE_PROVIDED`: A put has both `ignoreValue` and a value. Remedy: Remove one.
+ * - `LEASE_PROVIDED`: A put has both `ignoreLease` and a lease. Remedy: Remove one.
+ * - `TOO_MANY_OPS`: A transaction exceeds `maxTxnOps`. Remedy: Split it, or raise the limit.
+ * - `DUPLICATE_KEY`: A transaction writes one key twice. Remedy: Remove one write.
+ * - `COMPACTED`: A compaction has removed the revision. Remedy: Read the current state, and
+ *   continue from its revision.
+ * - `FUTURE_REVISION`: The revision is after the current one. Remedy: Read the current revision.
+ * - `LEASE_EXISTS`: A lease has this ID. Remedy: Choose another.
+ * - `LEASE_TTL_TOO_LARGE`: The TTL exceeds etcd's limit. Remedy: Use a shorter one.
+ * - `REQUEST_TOO_LARGE`: A key is too long, or a transaction or lease has too many keys. Remedy:
+ *   Shorten the key, split the request, or raise `maxTxnKeys`.
+ */
 export type EtcdRejectionCode =
   | "EMPTY_KEY"
   | "KEY_NOT_FOUND"

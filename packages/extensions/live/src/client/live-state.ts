@@ -5,8 +5,15 @@ import type { Update } from "./io/connection.js";
  * Why a live query has no current result. Besides the codes of rejections, tRPC and the store:
  * - `DISCONNECTED`: The request failed, and the client retries it. Remedy: Check the network and
  *   the server.
- * - `ENDED`: The answer was not a stream, or the query's signal aborted. Remedy: Check the `url`
- *   and the login, then subscribe again.
+ * - `ENDED`: The answer was not a stream, such as a redirect to a login page, or the query's signal
+ *   aborted. Remedy: Check the `url` and the login, then subscribe again.
+ * - `UNAUTHORIZED`: The server or a proxy did not accept the credentials. Remedy: Sign in, then
+ *   subscribe again.
+ * - `FORBIDDEN`: The server or a proxy denied access. Remedy: Grant it, then subscribe again.
+ * - `TIMEOUT`: `createContext`, `identify` or the procedure was too slow, and the client retries.
+ *   Remedy: Check the services that they call.
+ * - `INTERNAL_SERVER_ERROR`: The server's code threw an unexpected error. Remedy: Read the cause in
+ *   the server's log, or in `onError`.
  * - `TOO_MANY_REQUESTS`: The caller's budget is full, and the client retries. Remedy: Close
  *   queries, read fewer rows, or raise the limit that the message names.
  */
