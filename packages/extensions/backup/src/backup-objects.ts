@@ -132,11 +132,14 @@ export async function listHistories(destination: BackupDestination): Promise<His
   }));
 }
 
-export function getHistoryName(
-  head: Pick<BackupHead, "sequence" | "history" | "parent" | "cluster">,
-): string {
+/**
+ * Stores the record by which a history is listed once the head names another. A claim stores the
+ * old history's record again, because the head hides its loss until then.
+ */
+export function putHistory(destination: BackupDestination, head: BackupHead): Promise<void> {
   const { history = 0, last = 0, index = 0, completeAt = 0 } = head.parent ?? {};
-  return `histories/${join(head.sequence, head.history, history, last, index, completeAt)}.${head.cluster}`;
+  const numbers = join(head.sequence, head.history, history, last, index, completeAt);
+  return destination.put(`histories/${numbers}.${head.cluster}`, new Uint8Array(0));
 }
 
 /** Names the objects of one history. */

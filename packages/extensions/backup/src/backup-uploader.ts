@@ -15,10 +15,10 @@ import {
 } from "./backup-head.js";
 import {
   encodeLog,
-  getHistoryName,
   HistoryObjects,
   isEmpty,
   listHistories,
+  putHistory,
   readHead,
 } from "./backup-objects.js";
 import { DestinationError } from "./limit-operations.js";
@@ -188,6 +188,7 @@ export class BackupUploader {
       if (claim !== null) claim.displaced = head;
       // A lost head must not make the new history sort before the older ones.
       const newest = head ?? (await listHistories(this.#destination)).at(-1);
+      if (head !== null && head.last !== 0) await putHistory(this.#destination, head);
       await this.#acquire({ ...first, sequence: (newest?.sequence ?? 0) + 1 }, version);
       logger.info({ history: first.history }, "Backup destination claimed");
     }
@@ -300,7 +301,7 @@ export class BackupUploader {
       const { logger } = this.#node.dependencies;
       const link = createLink(head.last, uploaded.parts.id);
       const object = { ...uploaded.parts, ...link, ageMs: this.#getAge() };
-      await this.#destination.put(getHistoryName(head), new Uint8Array(0));
+      await putHistory(this.#destination, head);
       await this.#destination.put(
         this.#getObjects(head).getSnapshotName(object),
         new Uint8Array(0),

@@ -9,7 +9,7 @@ import {
   fingerprintKey,
   renewalIntervalMs,
 } from "./backup-head.js";
-import { readHead } from "./backup-objects.js";
+import { putHistory, readHead } from "./backup-objects.js";
 import { unreadableError } from "./list-backups.js";
 import { describeDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
@@ -82,6 +82,7 @@ async function takeOver(
     }),
     displaced: [...(found.head.displaced ?? []), found.head.holder ?? 0].slice(-maxDisplaced),
   };
+  if (found.head.last !== 0) await putHistory(destination, found.head);
   await write(claim);
   if (claim.parent === null) return "empty";
   const { history } = claim.parent;

@@ -73,6 +73,13 @@ describe("claimBackup()", () => {
     expect((await replay({ history })).rows).toEqual(old.acknowledged);
   });
 
+  it("keeps a history restorable that only the old head named", async () => {
+    const { claim, history, old, destination, replay } = await startBoth();
+    for (const name of destination.find("histories/")) destination.objects.delete(name);
+    await claim();
+    expect((await replay({ history })).rows).toEqual(old.acknowledged);
+  });
+
   it("has no effect after it has timed out", async () => {
     const { claim, destination, world, history } = await startBoth();
     destination.before = () => Promise.reject(new Error("503 Slow Down"));

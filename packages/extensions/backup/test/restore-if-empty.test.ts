@@ -29,6 +29,16 @@ describe("restoreIfEmpty", () => {
     expect(cluster.image(1).has("/data/restoring.backup")).toBe(false);
   });
 
+  it("restores a history that only the head names", async () => {
+    const cluster = await startSingle();
+    await cluster.write(2);
+    cluster.wipe(1);
+    const { destination } = cluster;
+    for (const name of destination.find("histories/")) destination.objects.delete(name);
+    await cluster.start(1);
+    await cluster.expectAllWrites(1);
+  });
+
   it.each(["/data/snapshots/", "/data/node.json"])(
     "starts over after a crash at %s",
     async (path) => {
