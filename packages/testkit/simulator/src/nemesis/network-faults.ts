@@ -7,6 +7,8 @@ import type { FaultAction, FaultContext, Injection } from "./fault.js";
 const mtuBytes = [700, 1_500] as const;
 /** Enough time to elect a new leader, if that is possible. */
 const maxLateLeaderMs = 1_000;
+/** RPC's reset code for an oversized frame. It becomes `TOO_LARGE`, which counts as a bug. */
+const frameTooLargeCode = 2;
 
 type Kind = (typeof kinds | typeof protocolFaults)[number];
 
@@ -67,8 +69,10 @@ export const networkFaults: Readonly<Record<Kind, FaultAction>> = {
     });
     return "armed";
   },
-  resetStream: (_context, { member, random }) =>
-    member.process.resetStream(random, random.below(16)),
+  resetStream: (_context, { member, random }) => {
+    const code = random.below(16);
+    return member.process.resetStream(random, code === frameTooLargeCode ? 0 : code);
+  },
   halfOpen: (_context, { member, random }) => member.process.loseConnection(random),
   refuseDials: (context, { member, random, durationMs }) => {
     const others = context.fleet.members.filter((other) => other !== member);
