@@ -265,7 +265,7 @@ it.each<[string, boolean, (server: { io: Server; socket: ServerSocket }) => unkn
   ["disconnectSockets()", true, ({ io }) => io.disconnectSockets()],
   ["disconnect() without recovery", false, ({ socket }) => socket.disconnect()],
   ["io.close() without recovery", false, ({ io }) => io.close()],
-  ["io.close(), to a client without an event to recover from", true, ({ io }) => io.close()],
+  ["io.close()", true, ({ io }) => io.close()],
 ])("sends earlier events once before %s", async (_, canRecover, disconnect) => {
   const { node, serve, b } = await start();
   const c = await serve(node, canRecover);
@@ -310,10 +310,14 @@ it.each(["before", "after"])("recovers events that commit %s the reconnect", asy
   expect([c.client.socket.recovered, c.client.values]).toEqual([true, count(4)]);
 });
 
-it("recovers the events that were pending when the server closed", async () => {
-  const { a, b } = await start();
+it("recovers the events that were still pending when the server closed", async () => {
+  const { node, serve, b } = await start();
+  const gate = gateAppends(node);
+  const a = await serve(gate.backend);
   await settle(a.io, a.client);
+  gate.close();
   emitAndMoveSocket(a);
+  a.socket.once("disconnect", () => gate.open());
   await a.io.close();
   await until(() => expect(a.client.socket.connected).toBe(false));
   await a.client.reconnect(b.port);

@@ -49,6 +49,7 @@ export class EventLog {
   #pendingBytes = 0;
   #sending: Promise<void> | undefined;
   #starting: Promise<void> | undefined;
+  #lastPublished: Promise<void> | undefined;
 
   constructor(backend: AdapterBackend, onError: (error: unknown) => void) {
     this.#backend = backend;
@@ -75,7 +76,7 @@ export class EventLog {
     const [namespace, , json, , attachments = []] = envelope;
     let bytes = envelopeOverheadBytes + Buffer.byteLength(namespace) + Buffer.byteLength(json);
     for (const { length } of attachments) bytes += length + 8;
-    return new Promise((resolve, reject) => {
+    const published = new Promise<void>((resolve, reject) => {
       const outgoing = { envelope, bytes, resolve, reject };
       this.#pendingBytes += bytes;
       if (this.#pendingBytes > maxPendingBytes) {
@@ -85,6 +86,8 @@ export class EventLog {
       this.#queue.push(outgoing);
       this.#sending ??= runDetached(() => this.#send());
     });
+    this.#lastPublished = published;
+    return published;
   }
 
   /** The position of the next message to deliver. */
@@ -115,6 +118,12 @@ export class EventLog {
   /** Waits until the queued messages have been appended or have failed. */
   async flush(): Promise<void> {
     await this.#sending;
+  }
+
+  /** Waits until the last message has been read back or has failed, but at most `timeoutMs`. */
+  async drain(timeoutMs: number): Promise<void> {
+    const timeout = sleep(timeoutMs, undefined, { ref: false });
+    await Promise.race([this.#lastPublished, timeout]).catch(() => undefined);
   }
 
   close(): void {

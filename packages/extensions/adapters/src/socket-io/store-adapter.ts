@@ -57,6 +57,8 @@ interface AckListeners {
 
 /** A client may reconnect before its previous server has stored the session. */
 const sessionRetryDelaysMs = [100, 400];
+/** How long `io.close()` waits for the commit of earlier events. */
+const maxDrainMs = 5_000;
 
 /**
  * The adapter of one namespace. The sender selects its own recipients at the emit, but every server
@@ -86,6 +88,11 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     this.name = namespace.name;
     this.#sessions = new Namespace(owner.backend, `socket.io-sessions${namespace.name}`);
     owner.log.subscribers.add(this);
+    if (this.name === "/") {
+      // `io.close()` closes the sockets before the adapters, and not every client can recover.
+      const close = namespace.server.close.bind(namespace.server);
+      namespace.server.close = (done) => owner.log.drain(maxDrainMs).then(() => close(done));
+    }
     // Hold the first clients until this server receives messages and the others count it.
     namespace.use((_socket, next) => void owner.roster.registered.then(() => next()));
     namespace.prependListener("connect", (socket: Socket) => {
@@ -95,9 +102,9 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
         this.#sendPending(socket);
         return disconnect(close);
       };
-      if (socket.recovered) return this.#finishRecovery(socket);
-      this.#recordChange(socket.id, null, true);
-      this.#sendPendingUnlessRecoverable(socket);
+      if (!this.#canRecover) socket.on("disconnecting", () => this.#sendPending(socket));
+      if (socket.recovered) this.#finishRecovery(socket);
+      else this.#recordChange(socket.id, null, true);
     });
   }
 
@@ -290,18 +297,6 @@ export class StoreAdapter extends ClusterAdapter implements Subscriber {
     if (position && this.#canRecover) getReplayable(message)?.push(position.join("-"));
     this.#send(message.data, recipients);
     this.#acks.get(message.data.requestId ?? "")?.onCount(recipients.length);
-  }
-
-  /** A client can recover only after it has received a position, as an event's last argument. */
-  #sendPendingUnlessRecoverable(socket: Socket): void {
-    const onDisconnecting = () => this.#sendPending(socket);
-    const onEvent = (...args: unknown[]): void => {
-      const last = args.at(-1);
-      if (typeof last === "string" && parsePosition(last) !== null)
-        socket.offAnyOutgoing(onEvent).off("disconnecting", onDisconnecting);
-    };
-    socket.on("disconnecting", onDisconnecting);
-    if (this.#canRecover) socket.onAnyOutgoing(onEvent);
   }
 
   /** Sends a socket its events before their commit, because it is closing and cannot recover. */
