@@ -4,7 +4,7 @@
  * of one revision, each a `Line` as JSON. To add a query, the browser replaces the stream. A
  * request is complete in itself, so any server can take the next.
  */
-import { parse, stringify, unflatten } from "devalue";
+import { parse, stringify } from "devalue";
 
 /** The path of a tRPC procedure, and its encoded input. */
 export type Query = readonly [path: string, input: string];
@@ -56,29 +56,59 @@ export const encodeValue = (value: unknown): string =>
 export const decodeValue = (text: string): unknown =>
   parse(text, { View: reviveView, Entries: Object.fromEntries });
 
-/** devalue's names of the types that a table accepts. `null` is an object without a prototype. */
-const inputTypes = /^(BigInt|Date|Map|Set|null|View|DataView|ArrayBuffer|\w+Array)$/;
-
 /**
- * Parses an encoded input without constructing its values. A server decodes inputs before it
- * authenticates, and other types can be costly: a short `RegExp` can take seconds to compile.
+ * Encodes an input as JSON, in which each array starts with the name of a type. A server decodes
+ * inputs before it authenticates, so the cost must be proportional to the text. devalue's is not:
+ * it has references, sparse arrays and regular expressions.
+ * @throws {TypeError} for another type, or the key `__proto__`, which a server refuses.
  */
-function parseInput(text: string): Parameters<typeof unflatten>[0] {
-  const values = JSON.parse(text);
-  for (const value of Array.isArray(values) ? values : []) {
-    const [type] = Array.isArray(value) ? value : [];
-    if (typeof type === "string" && !inputTypes.test(type))
-      throw new TypeError(`An input cannot contain the type ${type}. Pass a string instead.`);
+export const encodeInput = (input: unknown): string => JSON.stringify(toTagged(input));
+
+function toTagged(value: unknown): unknown {
+  if (value === null || typeof value === "string" || typeof value === "boolean") return value;
+  if (typeof value === "number") return Number.isFinite(value) ? value : ["Number", `${value}`];
+  if (typeof value === "bigint") return ["BigInt", `${value}`];
+  if (value === undefined) return ["undefined"];
+  if (value instanceof Date) return ["Date", `${value.getTime()}`];
+  if (value instanceof Uint8Array) return ["Uint8Array", ...value];
+  if (value instanceof Map) return ["Map", ...Array.from(value, toTagged)];
+  if (value instanceof Set) return ["Set", ...Array.from(value, toTagged)];
+  if (Array.isArray(value)) return ["Array", ...Array.from(value, toTagged)];
+  if (![Object.prototype, null].includes(Object.getPrototypeOf(value)))
+    throw new TypeError(
+      `An input cannot contain the type ${value.constructor.name}. Pass plain data.`,
+    );
+  const entries = Object.entries(value).map(([key, item]) => [checkKey(key), toTagged(item)]);
+  return Object.fromEntries(entries);
+}
+
+/** Decodes an untrusted input. Throws if it is malformed. */
+export const decodeInput = (text: string): unknown => fromTagged(JSON.parse(text));
+
+function fromTagged(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (!Array.isArray(value)) {
+    // Reuse the object, because V8 can allocate kilobytes when it adds a key such as "1023".
+    const object = value as Record<string, unknown>;
+    for (const key of Object.keys(object)) object[checkKey(key)] = fromTagged(object[key]);
+    return object;
   }
-  return values;
+  const [type, text] = value;
+  if (type === "undefined") return undefined;
+  if (typeof text === "string") {
+    if (type === "Number") return Number(text);
+    if (type === "BigInt") return BigInt(text);
+    if (type === "Date") return new Date(Number(text));
+  }
+  const items = value.slice(1);
+  if (type === "Uint8Array" && items.every(Number.isInteger)) return Uint8Array.from(items);
+  if (type === "Map") return new Map(items.map(fromTagged) as [unknown, unknown][]);
+  if (type === "Set") return new Set(items.map(fromTagged));
+  if (type === "Array") return items.map(fromTagged);
+  throw new TypeError("An input has an unknown type. Send it with createLiveClient().");
 }
 
-/** Like {@link encodeValue}, but throws for what a server refuses, such as the key `__proto__`. */
-export function encodeInput(value: unknown): string {
-  const text = stringify(value, { View: reduceView });
-  parseInput(text);
-  return text;
+function checkKey(key: string): string {
+  if (key !== "__proto__") return key;
+  throw new TypeError("An input cannot have the key __proto__. Use a Map.");
 }
-
-export const decodeInput = (text: string): unknown =>
-  unflatten(parseInput(text), { View: reviveView });

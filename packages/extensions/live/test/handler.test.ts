@@ -1,25 +1,22 @@
 import { TRPCError } from "@trpc/server";
 import { expect, it } from "vitest";
-import { decodeValue, encodeValue } from "../src/protocol.js";
+import { decodeInput, decodeValue, encodeValue } from "../src/protocol.js";
 import { advance, createServer, post, url } from "./support.js";
-
-/** 40 arrays that each hold the next one twice. */
-const doubling = JSON.stringify([...Array.from({ length: 40 }, (_, at) => [at + 1, at + 1]), 0]);
 
 it.each([
   ["a GET", new Request(url)],
   ["a form", new Request(url, { method: "POST", body: "[]" })],
   ["an object", post({})],
   ["a query without input", post([["value"]])],
-  ["a long path", post([["x".repeat(1_000), "[0]"]])],
-  ["a large body", post([["x".repeat(2 ** 20), "[0]"]])],
-  ["a large input", post([["value", `["${"x".repeat(20_000)}"]`]])],
-  ["an input that expands", post([["value", doubling]])],
-  ["a cyclic input", post([["value", "[[0]]"]])],
-  ["a sparse input", post([["value", "[[-7,4000000000]]"]])],
-  ["a typed array of a given length", post([["value", '[["Uint8Array",1],1000000000]']])],
-  ["a regular expression, which can take seconds to compile", post([["value", encodeValue(/a/)]])],
-  ["a boxed string, which has a key for each character", post([["value", '[["Object",1],"a"]']])],
+  ["a long path", post([["x".repeat(1_000), "0"]])],
+  ["a large body", post([["x".repeat(2 ** 20), "0"]])],
+  ["a large input", post([["value", `"${"x".repeat(20_000)}"`]])],
+  ["an input that is not JSON", post([["value", "{"]])],
+  ["a regular expression, which can take seconds to compile", post([["value", '["RegExp","a"]']])],
+  ["one within another type", post([["value", '["Set",{"a":["RegExp","a"]}]']])],
+  ["a date of nested arrays", post([["value", '["Date",[[[0]]]]']])],
+  ["bytes of nested arrays", post([["value", '["Uint8Array",[[[0]]]]']])],
+  ["the key __proto__", post([["value", '{"__proto__":{"isAdmin":true}}']])],
 ])("refuses %s before it authenticates", async (_, request) => {
   const { handler, createContext } = createServer();
   expect((await handler(request)).status).toBe(400);
@@ -29,26 +26,35 @@ it.each([
 it.each(["missing", "constructor", "__proto__"])(
   "ends a subscription to the path %s",
   async (path) => {
-    const response = await createServer().handler(post([[path, "[0]"]]));
+    const response = await createServer().handler(post([[path, "0"]]));
     expect(await response.text()).toMatch(/"NOT_FOUND".*"isFinal":true/);
   },
 );
 
+it("needs memory in proportion to an input with integer keys", () => {
+  const text = `["Array"${',{"1023":1}'.repeat(1_400)}]`;
+  const before = process.memoryUsage().heapUsed;
+  const inputs = Array.from({ length: 20 }, () => decodeInput(text));
+  // Assigning these keys to empty objects takes 12 kB for each, and over 300 MB in total.
+  expect(process.memoryUsage().heapUsed - before).toBeLessThan(50e6);
+  expect(inputs[0]).toHaveLength(1_400);
+});
+
 it("shortens the message of a validator", async () => {
   const { handler, authorize } = createServer();
   authorize.mockRejectedValue(new TRPCError({ code: "BAD_REQUEST", message: "x".repeat(1e6) }));
-  const response = await handler(post([["value", "[0]"]]));
+  const response = await handler(post([["value", "0"]]));
   expect(await response.text()).toMatch(/"x{2048}"/);
 });
 
 it("calls no mutation", async () => {
-  const response = await createServer().handler(post([["write", "[0]"]]));
+  const response = await createServer().handler(post([["write", "0"]]));
   expect(await response.text()).toMatch(/"NOT_FOUND".*"isFinal":true/);
 });
 
 it("reports an unexpected error only to onError", async () => {
   const { handler, onError } = createServer();
-  const response = await handler(post([["value", encodeValue(new Set())]]));
+  const response = await handler(post([["value", '["Set"]']]));
   expect(await response.text()).not.toContain("secret");
   expect(onError).toHaveBeenCalledExactlyOnceWith(new Error("a secret path"));
 });
@@ -61,7 +67,7 @@ it.each([
   const server = createServer();
   const error = Object.assign(new Error("a secret key"), { code });
   server.set(error);
-  const response = await server.handler(post([["value", "[0]"]]));
+  const response = await server.handler(post([["value", "0"]]));
   const [text] = await Promise.all([response.text(), advance()]);
   expect(text).not.toContain("secret");
   expect(text).toContain(`"isFinal":${isFinal}`);
@@ -70,7 +76,7 @@ it.each([
 
 it("queues nothing for a browser that does not read, and ends at its time limit", async () => {
   const server = createServer();
-  const response = await server.handler(post([["value", "[0]"]]));
+  const response = await server.handler(post([["value", "0"]]));
   expect(response.headers.get("x-accel-buffering")).toBe("no");
   for (let count = 0; count < 10; count++) {
     await advance(6_000);
@@ -83,7 +89,7 @@ it("queues nothing for a browser that does not read, and ends at its time limit"
 it("limits the results that wait for a caller that does not read", async () => {
   const server = createServer({ maxBytes: 10_000 });
   server.set("x".repeat(9_000));
-  const stalled = await Promise.all([1, 2, 3].map(() => server.handler(post([["value", "[0]"]]))));
+  const stalled = await Promise.all([1, 2, 3].map(() => server.handler(post([["value", "0"]]))));
   await advance();
   const { seen } = server.watch();
   await advance();
@@ -94,7 +100,7 @@ it("limits the results that wait for a caller that does not read", async () => {
 
 it("ends its subscriptions when the response is cancelled", async () => {
   const server = createServer();
-  const response = await server.handler(post([["value", "[0]"]]));
+  const response = await server.handler(post([["value", "0"]]));
   await advance();
   await response.body?.cancel();
   await advance();

@@ -131,7 +131,7 @@ describe("a caller's budget", () => {
   it("counts equal queries once, and is free again when their stream ends", async () => {
     const { handler, open } = await serveBoard({ maxQueries: 2 });
     const live = open("");
-    const response = await handler(post(Array(5_000).fill(["text", "[1]"])));
+    const response = await handler(post(Array(5_000).fill(["text", "1"])));
     expect([await show(live.text, 2), await show(live.text, 3)]).toEqual([
       "result",
       "TOO_MANY_REQUESTS",

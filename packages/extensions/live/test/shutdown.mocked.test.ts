@@ -14,13 +14,13 @@ it.each([
   process.removeAllListeners("SIGTERM");
   if (otherListeners > 0) process.once("SIGTERM", () => undefined);
   const server = createServer();
-  const open = await server.handler(post([["value", "[0]"]]));
+  const open = await server.handler(post([["value", "0"]]));
   const text = open.text();
   await advance();
   process.emit("SIGTERM", "SIGTERM");
   expect(await text).toContain("first");
   expect(open.headers.get("connection")).toBe("close");
-  expect(await (await server.handler(post([["value", "[0]"]]))).text()).toBe("");
+  expect(await (await server.handler(post([["value", "0"]]))).text()).toBe("");
   expect([server.countSubscriptions(), kill.mock.calls]).toEqual([0, kills]);
   kill.mockRestore();
 });

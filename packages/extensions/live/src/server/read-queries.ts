@@ -5,7 +5,7 @@ export interface Call {
   /** Its position in the request. */
   readonly index: number;
   readonly path: string;
-  /** It stays encoded while the stream lasts, because its value can be far larger. */
+  /** It stays encoded while the stream lasts, because its value can be larger. */
   readonly input: string;
   /** The hash of the result that the browser has. */
   readonly hash: string | undefined;
@@ -18,9 +18,7 @@ export interface RequestedQueries {
   readonly calls: Call[];
 }
 
-/** Limits the body, and also the size of the decoded inputs. */
 const maxRequestBytes = 1024 * 1024;
-const maxExpansion = 16;
 const maxNameLength = 256;
 
 const isName = (value: unknown): value is string =>
@@ -54,40 +52,7 @@ export async function readQueries(request: Request, maxQueries: number): Promise
     if (distinct.size > maxQueries) break;
   }
   const calls = [...distinct.values()];
-  // The cost of refusing a request stays proportional to its size.
-  const maxSize = Math.min(maxInputLength + maxExpansion * bytes, maxRequestBytes);
-  checkExpandedSize(
-    calls.map(({ input }) => decodeInput(input)),
-    maxSize,
-  );
+  // A malformed input is the browser's error, and must not reach `onError`.
+  for (const { input } of calls) decodeInput(input);
   return { connectionId, calls };
-}
-
-/**
- * The encoding has references and sparse arrays, so a few bytes can describe a huge or cyclic
- * value, which a validator would then traverse.
- */
-function checkExpandedSize(inputs: unknown[], maxSize: number): void {
-  let size = 0;
-  const add = (amount: number): void => {
-    size += amount;
-    if (size > maxSize) throw new Error("the decoded inputs are too large");
-  };
-  const pending: unknown[] = [inputs];
-  while (pending.length > 0) {
-    const value = pending.pop();
-    if (typeof value === "string") add(value.length);
-    else if (typeof value === "bigint") add(value.toString(16).length);
-    else if (ArrayBuffer.isView(value)) add(value.byteLength);
-    else if (typeof value === "object" && value !== null) {
-      const items = listItems(value);
-      add(items.length);
-      for (const item of items) pending.push(item);
-    }
-  }
-}
-
-function listItems(value: object): unknown[] {
-  if (Array.isArray(value)) return value;
-  return value instanceof Map || value instanceof Set ? [...value] : Object.entries(value).flat();
 }
