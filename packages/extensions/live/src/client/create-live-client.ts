@@ -52,7 +52,9 @@ type Procedures<Routes> = {
 /** The live queries of a tRPC router, by their paths. */
 export type LiveClient<Router extends AnyTRPCRouter> = Procedures<Router["_def"]["record"]>;
 
-let clientsWithHeaders = 0;
+/** Counts the clients with headers. It is global, because a page may load this module twice. */
+const counters = globalThis as Record<symbol, number | undefined>;
+const clientCountKey = Symbol.for("@octopii/live clients with headers");
 
 /** Creates a browser's client. It holds no resources while it has no subscriptions. */
 export function createLiveClient<Router extends AnyTRPCRouter>(
@@ -66,7 +68,8 @@ export function createLiveClient<Router extends AnyTRPCRouter>(
   const headers = typeof given === "function" ? given : Object.fromEntries(new Headers(given));
   const subscriptions = new Subscriptions({ url: resolveUrl(url), headers });
   // Separates the cache entries of different credentials, without putting those in the keys.
-  const scope = given ? ++clientsWithHeaders : 0;
+  if (given) counters[clientCountKey] = (counters[clientCountKey] ?? 0) + 1;
+  const scope = given ? counters[clientCountKey] : 0;
 
   function call(names: string[], input: unknown, listener: (state: LiveState) => void): unknown {
     const query: Query = [names.slice(0, -1).join("."), encodeInput(input)];
