@@ -248,10 +248,11 @@ describe("a subscription", () => {
     expect(() => server.watch({ pattern: /a/ })).toThrow("type RegExp");
   });
 
-  it("accepts an input with the types of a table", async () => {
+  it("keeps the types of an input", async () => {
     const server = createServer();
     const bytes = new Uint8Array([1, 2]);
-    const input = [new Date(1), new Map([[1n, new Set(["URL"])]]), bytes, bytes.subarray(1)];
+    const map = new Map([[1n, new Set([["Date", "1"]])]]);
+    const input = [new Date(1), map, bytes.subarray(1), { a: undefined, b: null }, -Infinity, NaN];
     server.watch([...input, Object.create(null)]);
     await advance();
     expect(server.authorize).toHaveBeenCalledWith([...input, {}]);
@@ -376,6 +377,22 @@ describe("a page", () => {
       server.watch(key, tab);
     }
     expect(seen).toEqual(["first"]);
+  });
+
+  it("advances after a slow procedure fails once, although it keeps opening queries", async () => {
+    const { server, tab, one, other } = await openPage();
+    let failures = 1;
+    server.authorize.mockImplementation(async (input) => {
+      if (input !== "other") return;
+      await new Promise((resolve) => setTimeout(resolve, 1_500));
+      if (failures-- > 0) throw new TRPCError({ code: "TOO_MANY_REQUESTS" });
+    });
+    for (let key = 0; key < 8; key++) {
+      server.watch(key, tab);
+      await advance(1_000);
+      server.set("second");
+    }
+    expect([one.seen.at(-1), other.seen.at(-1)]).toEqual(["second", "second"]);
   });
 
   it("does not wait for a slow query that it has closed", async () => {

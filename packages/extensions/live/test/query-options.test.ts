@@ -176,6 +176,19 @@ it("stops retrying for a suspended component, which may have left", async () => 
   expect([server.fetch.mock.calls.length, vi.getTimerCount()]).toEqual([requests, 0]);
 });
 
+it("subscribes again when a component mounts after the retries have stopped", async () => {
+  const { server, client, live, mount } = setUp();
+  vi.stubGlobal("window", {});
+  const options = live.nested.value.queryOptions(0);
+  server.fetch.mockRejectedValue(new TypeError("offline"));
+  await Promise.all([client.prefetchQuery(options), advance(40_000)]);
+  server.fetch.mockReset();
+  client.setQueryData(options.queryKey, { result: "rendered" });
+  const { read } = mount();
+  await advance();
+  expect(read().data).toBe("first");
+});
+
 it("keeps the first result of a suspended component while its next query loads", async () => {
   const { client, live } = setUp();
   vi.stubGlobal("window", {});

@@ -22,11 +22,11 @@ interface MergedQuery {
   /** The last result, which the server does not send again. */
   known: { readonly hash: string; readonly result: string } | undefined;
   /**
-   * Whether this is its first stream, it has failed by itself since its last result, or neither. A
-   * new query replaces the stream only after the `awaited` ones have their answers, so that it
-   * cannot starve them. The server's timeouts limit that wait.
+   * Whether a new query must wait for its answer before it replaces the stream. That holds if it
+   * has a result, or if the previous stream left it unanswered, so new queries cannot starve it.
+   * The server's timeouts limit the wait.
    */
-  state: "new" | "failing" | "awaited";
+  readonly isAwaited: boolean;
 }
 
 const minRetryMs = 250;
@@ -79,7 +79,7 @@ export class Connection {
   }
 
   #replace(): void {
-    if ([...this.#unanswered].some((one) => one.state === "awaited" && this.#isWanted(one))) return;
+    if ([...this.#unanswered].some((one) => one.isAwaited && this.#isWanted(one))) return;
     this.#openAfter(this.#replaceableAt - performance.now());
   }
 
@@ -96,12 +96,12 @@ export class Connection {
   }
 
   async #open(): Promise<void> {
+    this.#merged = mergeQueries(this.#wanted, this.#merged, this.#unanswered);
     this.close();
     const stream = new AbortController();
     const streamId = `${this.#id}/${this.#streams++}`;
     this.#stream = stream;
     this.#requested = this.#wanted;
-    this.#merged = mergeQueries(this.#requested, this.#merged);
     const queries = [...this.#merged.values()];
     const listed = queries.map(({ query, known }) => (known ? [...query, known.hash] : query));
     const unanswered = new Set(queries);
@@ -139,13 +139,17 @@ export class Connection {
   }
 }
 
-function mergeQueries(queries: Queries, previous: Map<string, MergedQuery>): typeof previous {
+function mergeQueries(
+  queries: Queries,
+  previous: Map<string, MergedQuery>,
+  unanswered: ReadonlySet<MergedQuery>,
+): typeof previous {
   const merged = new Map<string, MergedQuery>();
   for (const [id, query] of queries) {
     const key = JSON.stringify(query);
     const last = previous.get(key);
-    const state = last?.state === "new" ? "awaited" : (last?.state ?? "new");
-    const one = merged.get(key) ?? { query, ids: [], known: last?.known, state };
+    const isAwaited = last !== undefined && (last.known !== undefined || unanswered.has(last));
+    const one = merged.get(key) ?? { query, ids: [], known: last?.known, isAwaited };
     merged.set(key, one);
     one.ids.push(id);
   }
@@ -157,13 +161,9 @@ function recordLine(line: Line, queries: MergedQuery[], changes: Map<MergedQuery
   const affected =
     "from" in line ? queries.slice(line.from) : queries.slice(line.index, line.index + 1);
   for (const query of affected) {
-    if ("result" in line) {
-      query.known = line;
-      query.state = "awaited";
-    } else if ("failure" in line && "index" in line) {
-      query.known = undefined;
-      query.state = "failing";
-    }
+    if ("result" in line) query.known = line;
+    // The next stream must not wait for a query that has failed by itself.
+    else if ("failure" in line && "index" in line) query.known = undefined;
     const update = "failure" in line ? line : query.known;
     if (update) changes.set(query, update);
   }

@@ -130,6 +130,7 @@ function follow(
       if (error && !error.isOutdated) {
         timer ??= setTimeout(() => {
           if (query.getObserversCount() > 0 || query.state.fetchStatus === "idle") return;
+          running.delete(query);
           stop();
           reject(error);
         }, maxSuspendedMs);
