@@ -69,6 +69,7 @@ function toTagged(value: unknown): unknown {
   if (typeof value === "number") return Number.isFinite(value) ? value : ["Number", `${value}`];
   if (typeof value === "bigint") return ["BigInt", `${value}`];
   if (value === undefined) return ["undefined"];
+  // oxlint-disable-next-line no-restricted-globals -- This reads no clock.
   if (value instanceof Date) return ["Date", `${value.getTime()}`];
   if (value instanceof Uint8Array) return ["Uint8Array", ...value];
   if (value instanceof Map) return ["Map", ...Array.from(value, toTagged)];
@@ -98,6 +99,7 @@ function fromTagged(value: unknown): unknown {
   if (typeof text === "string") {
     if (type === "Number") return Number(text);
     if (type === "BigInt") return BigInt(text);
+    // oxlint-disable-next-line no-restricted-globals -- This reads no clock.
     if (type === "Date") return new Date(Number(text));
   }
   const items = value.slice(1);

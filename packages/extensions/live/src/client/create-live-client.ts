@@ -52,7 +52,8 @@ type Procedures<Routes> = {
 /** The live queries of a tRPC router, by their paths. */
 export type LiveClient<Router extends AnyTRPCRouter> = Procedures<Router["_def"]["record"]>;
 
-/** Counts the clients with headers. It is global, because a page may load this module twice. */
+/** Holds the number of clients with headers. */
+// oxlint-disable-next-line no-restricted-globals -- A page may load this module twice.
 const counters = globalThis as Record<symbol, number | undefined>;
 const clientCountKey = Symbol.for("@octopii/live clients with headers");
 
