@@ -96,7 +96,7 @@ test("checks passwords, keeps emails unique, and ends a live view with its sessi
   expect(setCookie).toMatch(/HttpOnly; Secure; SameSite=Strict/);
   expect((await di("GET", "/account")).body).toMatchObject({ name: "cy", email: "di@a.com" });
 
-  const { response } = await di("POST", "/live", [["orders", "[{}]"]]);
+  const { response } = await di("POST", "/live", [["orders", "{}"]]);
   await di("DELETE", "/session");
   expect(await response.text()).toContain("UNAUTHENTICATED");
   expect((await di("GET", "/orders")).status).toBe(401);
