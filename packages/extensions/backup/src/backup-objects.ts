@@ -133,8 +133,8 @@ export async function listHistories(destination: BackupDestination): Promise<His
 }
 
 /**
- * Stores the record by which a history is listed once the head names another. A claim stores the
- * old history's record again, because the head hides its loss until then.
+ * Stores a history's record in `histories/`. Only the current history can be restored without its
+ * record, so a claim stores that record again before it replaces the head.
  */
 export function putHistory(destination: BackupDestination, head: BackupHead): Promise<void> {
   const { history = 0, last = 0, index = 0, completeAt = 0 } = head.parent ?? {};

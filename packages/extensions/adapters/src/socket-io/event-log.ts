@@ -123,6 +123,7 @@ export class EventLog {
   /** Waits until the last message has been read back or has failed, but at most `timeoutMs`. */
   async drain(timeoutMs: number): Promise<void> {
     const timeout = sleep(timeoutMs, undefined, { ref: false });
+    // `onError` has already received a failure.
     await Promise.race([this.#lastPublished, timeout]).catch(() => undefined);
   }
 

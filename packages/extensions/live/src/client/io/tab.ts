@@ -41,7 +41,7 @@ export class Tab {
       if (updates.length > 0) deliver({ streamId, updates });
     };
     // Tabs with other credentials, or another version of these messages, do not share a stream.
-    this.#channel = new BroadcastChannel(`octopii-live-2 ${JSON.stringify(endpoint)}`);
+    this.#channel = new BroadcastChannel(`octopii-live-3 ${JSON.stringify(endpoint)}`);
     this.#channel.onmessage = (event: unknown) => {
       const message = (event as { data: Announcement | LiveEvent }).data;
       if ("updates" in message) receive(message);
