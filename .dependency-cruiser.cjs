@@ -44,7 +44,7 @@ const allowedImports = {
     ],
     npm: ["immer", "piscina", "sorted-btree"],
   },
-  backup: { packages: ["core", "raft"], npm: ["@aws-sdk/client-s3", "age-encryption"] },
+  backup: { packages: ["core", "raft", "raft-server"], npm: ["@aws-sdk/client-s3", "age-encryption"] },
   store: {
     packages: ["backup", "core", "rpc", "certificates", "testing"],
     inTests: ["walrus"],

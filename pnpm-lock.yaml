@@ -931,6 +931,9 @@ importers:
       '@octopii/raft':
         specifier: workspace:^
         version: link:../../raft
+      '@octopii/raft-server':
+        specifier: workspace:^
+        version: link:../../raft-server
     devDependencies:
       '@aws-sdk/client-s3':
         specifier: 'catalog:'

@@ -75,6 +75,12 @@ const listMembers = (size: number) =>
 /** The members of a cluster of the default size. */
 export const members = listMembers(3);
 
+/** Returns the `members` of a node that joins: itself, and one initial member. */
+export const listForJoin = (id: number, address = getAddress(id)) => [
+  id === 1 ? { id: 2, address: getAddress(2) } : { id: 1, address: getAddress(1) },
+  { id, address },
+];
+
 /** Options that give nodes the tick that they have in production. */
 export const defaultTiming: object = { tickMs: undefined };
 
@@ -222,7 +228,7 @@ class SimulatedCluster<A extends Application> {
 
   /** Starts a new node that joins through node 1, and makes it a voter. */
   join = async (id: number): Promise<void> => {
-    const options: object = { join: getAddress(1), members: [{ id, address: getAddress(id) }] };
+    const options: object = { join: getAddress(1), members: listForJoin(id) };
     const node = getCore(await this.startNode(id, { options }));
     await this.world.runUntil(() => node.membership().some((member) => member.id === id));
     await this.run(getCore(await this.elect()).promote(id));

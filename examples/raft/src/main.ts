@@ -6,7 +6,6 @@ import { identifyForCluster } from "@octopii/certificates";
 import type { StateMachine } from "@octopii/raft";
 import { startRaftServer } from "@octopii/raft-server";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import { openWalrus } from "@octopii/walrus";
 
 const cluster = "sum";
 const id = Number(process.argv[2]);
@@ -25,10 +24,9 @@ const stateMachine: StateMachine<number> = {
 
 const credentials = JSON.parse(await readFile(`certificates/${id}.json`, "utf8"));
 const transport = createTcpTransport({ credentials, identify: identifyForCluster({ cluster }) });
-const wal = await openWalrus({ directory: `data/${id}` });
 const { node, close } = await startRaftServer(
-  { cluster, id, members, snapshotThreshold: 10, trailingEntries: 2 },
-  { wal, transport, stateMachine },
+  { cluster, id, members, directory: `data/${id}`, snapshotThreshold: 10, trailingEntries: 2 },
+  { transport, stateMachine },
 );
 
 // A line with an integer adds it to the sum. Any other line reads the sum.

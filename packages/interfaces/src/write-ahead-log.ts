@@ -16,35 +16,55 @@ export type BatchOperation =
   | { readonly topic: string; readonly append: readonly Payload[] }
   /** Drops the entries at this index and above. */
   | { readonly topic: string; readonly truncateBack: number }
-  /** Drops the entries below this index, which may be past the end. */
+  /** Drops the entries below this index, which becomes `next` if it is past the end. */
   | { readonly topic: string; readonly truncateFront: number };
 
-/** The part of `@octopii/walrus` that Raft needs: topics of entries that are numbered from 1. */
+/**
+ * The write-ahead log that Raft needs: named topics of entries that are numbered from 1.
+ * `@octopii/walrus` implements it, and a node's dependency `openLog` supplies another one.
+ */
 export interface WriteAheadLog {
-  /** The options that the log was opened with, as `WalrusOptions` describes them. */
-  readonly config: {
-    readonly directory: string;
+  /**
+   * Walrus's options, so that a node can refuse those that lose acknowledged writes. Another
+   * implementation omits this.
+   */
+  readonly config?: {
     readonly sync: string;
     readonly retention: string;
     readonly maxDiskBytes: number | null;
     readonly maxRecordBytes: number;
     readonly maxQueuedBytes: number;
   };
-  /** Executes the operations atomically. Calls become durable, and resolve, in order. */
+  /**
+   * Executes the operations atomically, and resolves once they are on stable storage. Several calls
+   * may be pending; they become durable, and resolve, in order. After a rejection, no later call
+   * may become durable.
+   */
   appendBatch(operations: readonly BatchOperation[]): Promise<unknown>;
   /**
-   * Reads entries starting at `from`: at least one, if any exists.
-   * @throws `OCTOPII_WALRUS_TRUNCATED` if `from` was dropped, or `OCTOPII_WALRUS_CORRUPT`.
+   * Reads consecutive entries starting at `from`: at least one if it exists, even above `maxBytes`.
+   * If `from` was dropped, the call may reject or return nothing.
+   * @throws an error with the code `OCTOPII_WALRUS_CORRUPT` if an entry is damaged.
    */
   read(
     topic: string,
     from: number,
     options?: { readonly maxEntries?: number; readonly maxBytes?: number },
   ): Promise<{ readonly index: number; readonly payload: Uint8Array }[]>;
-  /** Returns the indexes of a topic, including those of calls that are not written yet. */
+  /**
+   * Returns the indexes of a topic, including the effect of calls that are not written yet. For an
+   * unknown topic, `first` and `next` are 1.
+   */
   bounds(topic: string): IndexRange;
-  /** `logId` is unique to the log, and changes when a repair loses data. */
-  status(): { readonly logId: string };
+  status(): {
+    /**
+     * A random ID that is stored when the log is created, and that changes when a repair loses
+     * data. A node uses it to detect a log that was deleted or replaced.
+     */
+    readonly logId: string;
+    /** The approximate size of the entries that have not been dropped. */
+    readonly liveBytes: number;
+  };
   /** Waits for pending writes and releases the directory. */
   close(): Promise<void>;
 }

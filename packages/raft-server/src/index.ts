@@ -4,15 +4,22 @@
  * @packageDocumentation
  */
 
+export type { OpenLog } from "./directory/storage-context.js";
+export { isRaftServerError, RaftServerError, type RaftServerErrorCode } from "./errors.js";
+export type { MemberLayer, RaftMember, ReplicaStorage } from "./member/member.js";
+export type { RaftServerOptions } from "./member/member-options.js";
+export { openMember } from "./member/open-member.js";
 export type { Membership } from "./membership/membership.js";
 export type { MemberAddress } from "./network/peers/peers.js";
 export {
+  type RaftRecoveryInfo,
+  type RaftRecoveryOptions,
+  recoverRaftServer,
+} from "./recovery/recover-raft-server.js";
+export {
   type RaftServer,
   type RaftServerDependencies,
-  type RaftServerOptions,
   startRaftServer,
 } from "./server/raft-server.js";
-export { type RaftRecoveryOptions, recoverRaftServer } from "./server/recover-raft-server.js";
 export { FileSnapshotStorage } from "./storage/file-snapshot-storage.js";
-export type { RaftRecoveryInfo } from "./storage/salvage-group.js";
 export { WalLogStorage } from "./storage/wal-log-storage.js";

@@ -195,6 +195,8 @@ export interface WalrusStatus {
  * called later can overtake it.
  */
 export interface Walrus extends WriteAheadLog {
+  /** The options that the log was opened with, as `WalrusOptions` describes them. */
+  readonly config: NonNullable<WriteAheadLog["config"]> & { readonly directory: string };
   /**
    * Appends one entry and resolves with its index. The first append creates the topic.
    * @param topic - 1 to 255 bytes of UTF-8.

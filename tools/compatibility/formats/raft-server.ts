@@ -4,7 +4,6 @@ import { text } from "node:stream/consumers";
 import type { StateMachine } from "../../../packages/raft/src/index.js";
 import { startRaftServer } from "../../../packages/raft-server/src/index.js";
 import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
-import { openWalrus } from "../../../packages/walrus/src/index.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import { copyDisk, getSystem, simulate, spawn } from "../simulation.js";
 
@@ -20,10 +19,16 @@ async function start(process: SimulatedProcess) {
     },
   };
   const system = getSystem(process);
-  const wal = await openWalrus({ directory: "/log", preallocateBytes: 0 }, system);
   const server = await startRaftServer(
-    { cluster: "test", id: 1, members: [{ id: 1, address: "n1:7000" }], trailingEntries: 0 },
-    { ...system, wal, transport: process.transport, stateMachine },
+    {
+      cluster: "test",
+      id: 1,
+      directory: "/data",
+      logSegmentBytes: 16_384,
+      members: [{ id: 1, address: "n1:7000" }],
+      trailingEntries: 0,
+    },
+    { ...system, transport: process.transport, stateMachine },
   );
   await server.node.waitForLeader();
   return server;

@@ -23,7 +23,7 @@ const argumentNames: readonly string[] = ["id", "newId", "address", "index", "se
 
 type Context = Settings<"logger" | "replicatedTime"> & Pick<Components, "permissions">;
 
-interface Parts extends RevocationParts {
+interface Parts extends RevocationParts, Pick<Components, "membership"> {
   readonly timekeeper: Timekeeper;
   readonly forwarder: Forwarder;
 }

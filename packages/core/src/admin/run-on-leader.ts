@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import { type Index, listMembers, type RaftNode, type RaftStatus } from "@octopii/raft";
-import { createMembership } from "@octopii/raft-server/internal";
+import type { Membership } from "@octopii/raft-server";
 import type { AdminRequest } from "../protocol/admin-request.js";
 import { encodeSkip } from "../protocol/envelope.js";
 import type { MemberCalls } from "../protocol/member-calls.js";
@@ -33,8 +33,8 @@ export async function runOnLeader(
   limits: Limits,
 ): Promise<void> {
   if (request.type === "skip") return skipOnLeader(leader, request.index, limits);
-  const { raft, addressBook } = leader.group;
-  const membership = createMembership(raft, addressBook);
+  const { membership } = leader;
+  const { raft } = leader.group;
   const { id } = request;
   switch (request.type) {
     case "addLearner":
@@ -92,6 +92,7 @@ async function isAlreadyDone(
 /** The components that the leader needs to run an admin operation. */
 interface LeaderContext {
   readonly group: RaftGroup;
+  readonly membership: Membership;
   readonly memberCalls: MemberCalls;
 }
 

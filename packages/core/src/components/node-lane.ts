@@ -8,7 +8,7 @@ import {
   withStream,
 } from "@octopii/common";
 import type { Connection, NodeId } from "@octopii/interfaces";
-import type { Peers } from "@octopii/raft-server/internal";
+import type { RaftMember } from "@octopii/raft-server";
 import {
   isLaneError,
   type SendOptions,
@@ -73,7 +73,7 @@ export interface NodeLane {
 }
 
 /** Looks up the current connections to a member. */
-export type ConnectedPeers = Pick<Peers, "connectionTo" | "bulkTo">;
+export type ConnectedPeers = Pick<RaftMember["peers"], "connectionTo" | "bulkTo">;
 
 /** Retries `find` until it returns or the deadline passes. */
 type Connect = <Found>(
@@ -84,7 +84,7 @@ type Connect = <Found>(
 /** The connections to a member. */
 interface Route {
   readonly shared: Connection;
-  readonly bulk: ReturnType<Peers["bulkTo"]>;
+  readonly bulk: ReturnType<ConnectedPeers["bulkTo"]>;
 }
 
 /** Adapts a {@link ShippingLane} to take member IDs instead of connections. */

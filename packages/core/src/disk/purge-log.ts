@@ -2,14 +2,30 @@ import { entryTopic } from "@octopii/raft-server/internal";
 import type { Components, Settings } from "../components/components.js";
 import type { AttemptLimits } from "../protocol/retry.js";
 import type { BackupReport } from "../types/backup.js";
-import { CoreError } from "../types/errors.js";
+import { CoreError, configurationError } from "../types/errors.js";
 import { expectSpaceForSnapshot, type SpaceParts, type SpaceSettings } from "./expect-space.js";
 
 const pollMs = 50;
 
 export type PurgeSettings = SpaceSettings & Settings<"clock">;
-export interface PurgeParts extends SpaceParts, Pick<Components, "wal" | "retryTimers"> {
+export interface PurgeParts extends SpaceParts, Pick<Components, "wal" | "walrus" | "retryTimers"> {
   readonly backup: BackupReport;
+}
+
+/**
+ * Runs {@link purgeLog} for an operator, who relies on the deleted values being gone afterwards.
+ * @throws {CoreError} `CONFIGURATION_INVALID` with a custom log, whose files it cannot rewrite.
+ */
+export async function purgeLogOnRequest(
+  context: PurgeSettings,
+  running: PurgeParts,
+  limits: AttemptLimits,
+): Promise<number> {
+  if (running.walrus === null)
+    throw configurationError([
+      `purging the log needs Walrus, but node ${context.config.id} has the dependency openLog. Take a snapshot, and erase the dropped entries with that log's own tools`,
+    ]);
+  return purgeLog(context, running, limits);
 }
 
 /**
@@ -27,7 +43,7 @@ export async function purgeLog(
   keepsPrevious = false,
 ): Promise<number> {
   const { config, dependencies } = context;
-  const { group, wal, snapshots, backup, retryTimers } = running;
+  const { group, wal, walrus, snapshots, backup, retryTimers } = running;
   const { raft } = group;
   const deadline = dependencies.clock.now() + limits.timeoutMs;
   const waitUntil = async (isDone: () => Promise<boolean> | boolean, cause: string) => {
@@ -61,13 +77,15 @@ export async function purgeLog(
     async () => wal.bounds(entryTopic(0)).first > index && (await hasOnlySnapshotsFrom(index)),
     "a member that is catching up or a backup is reading it. Retry when that has finished",
   );
-  const { lastSegment } = wal.status();
-  await wal.sync();
-  await wal.reclaim(true);
+  // Another log decides by itself when the entries that were dropped leave its files.
+  if (walrus === null) return index;
+  const { lastSegment } = walrus.status();
+  await walrus.sync();
+  await walrus.reclaim(true);
   // Otherwise a power loss could bring the removed files back.
-  for (const path of [snapshotsPath, wal.status().directory])
+  for (const path of [snapshotsPath, walrus.status().directory])
     await dependencies.fileSystem.syncDirectory(path);
-  if (wal.status().firstSegment > lastSegment) return index;
+  if (walrus.status().firstSegment > lastSegment) return index;
   const message = `Node ${config.id} could not rewrite its log files. Its log messages name the cause. Fix that, and retry.`;
   throw new CoreError("OCTOPII_UNAVAILABLE", message);
 }

@@ -15,7 +15,7 @@ import { handOver, runAdminRequest } from "../admin/run-admin-request.js";
 import { createBackedUpNode, prepareBackup } from "../backup/backed-up-node.js";
 import { NodeBackups } from "../backup/node-backups.js";
 import { createNodeLane, type NodeLane } from "../components/node-lane.js";
-import { purgeLog } from "../disk/purge-log.js";
+import { purgeLogOnRequest } from "../disk/purge-log.js";
 import { serveHandover } from "../leadership/handover.js";
 import { CommitTimer } from "../monitoring/commit-timer.js";
 import { NodeEventEmitter, type NodeEvents } from "../monitoring/node-event-emitter.js";
@@ -227,7 +227,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   get clusterId(): number {
-    return this.#running?.bootstrapper.clusterId ?? 0;
+    return this.#running?.bootstrap.clusterId ?? 0;
   }
 
   get listenAddress(): string {
@@ -235,7 +235,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   get isRestored(): boolean {
-    return this.#running?.bootstrapper.isRestored ?? false;
+    return this.#running?.bootstrap.isRestored ?? false;
   }
 
   get clusterTime(): number | null {
@@ -393,7 +393,9 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
       listRevoked: (options) => this.listRevokedCertificates(options),
       snapshot: (options) => this.snapshot(options),
       purgeLog: (options) =>
-        this.#createRetryContext(options).run((limits) => purgeLog(this.#context, running, limits)),
+        this.#createRetryContext(options).run((limits) =>
+          purgeLogOnRequest(this.#context, running, limits),
+        ),
       status: () => this.status(),
     };
     serveNode(running.rpc.router, served, maxEntryBytes);

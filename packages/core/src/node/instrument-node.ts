@@ -10,6 +10,7 @@ import type { NodeContext, RunningNode } from "./node-context.js";
 
 /** Every type has a series from the start. The compiler rejects an incomplete list. */
 const alarmTypes: Readonly<Record<Alarm["type"], true>> = {
+  otherCluster: true,
   logDiverged: true,
   stateDamaged: true,
   stateDiverged: true,
@@ -52,11 +53,11 @@ export function instrumentNode(
     const stopped = status.role === "stopped" && { role: "follower" as const, progress: [] };
     recorder.raft.sample({ ...raft, leaderId, appliedIndex, ...stopped });
     if (stopped) return sampleStatus(status);
-    const { wal, rpc, managedTransport } = running;
+    const { walrus, rpc, managedTransport } = running;
     return [
       ...sampleStatus(status),
       ...samplePeers(status, running),
-      ...sampleWal(wal.status()),
+      ...(walrus === null ? [] : sampleWal(walrus.status())),
       ...sampleRpc(rpc.stats()),
       ...(config.backup === null ? [] : sampleBackups(status)),
       ...(managedTransport === null ? [] : sampleCertificates(managedTransport.credentials)),

@@ -36,8 +36,9 @@ export interface Node extends ClusterAdmin {
   /**
    * Validates the data directory and certificate, listens, loads the log and starts Raft. If it
    * fails, no existing file has changed and nothing is left open; create a new node to try again.
-   * @throws {CoreError} `CONFIGURATION_INVALID`, `DATA_DIRECTORY_MISMATCH`, `LOG_MISSING` or
-   *   `ADDRESS_IN_USE`; or the WAL's error if the log is corrupt.
+   * @throws {CoreError} `CONFIGURATION_INVALID`, `STATE_MACHINE_MISMATCH` or `ADDRESS_IN_USE`.
+   * @throws {RaftServerError} `DATA_DIRECTORY_MISMATCH`, `DIRECTORY_UNUSABLE` or
+   *   `MEMBERS_MISMATCH`; or the WAL's error, for example if another process has locked it.
    */
   start(): Promise<void>;
   /**

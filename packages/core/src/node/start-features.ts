@@ -43,7 +43,7 @@ export function startFeatures(
     busyLeader,
     backup,
   });
-  const alarmMonitor = new AlarmMonitor(context, group.alarms);
+  const alarmMonitor = new AlarmMonitor(context, group.alarms, parts.bootstrap);
   // The reports follow the features whose results they carry.
   const features: readonly Feature[] = [
     stateChecker,

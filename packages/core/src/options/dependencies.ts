@@ -19,6 +19,7 @@ import type {
   Scheduler,
   Transport,
 } from "@octopii/interfaces";
+import type { OpenLog } from "@octopii/raft-server";
 import type { RpcRouter } from "@octopii/rpc";
 import type { OfferHandler } from "@octopii/shipping-lane";
 import {
@@ -71,6 +72,11 @@ export interface NodeDependencies {
    * Default: the transport named by the `transport` option, loaded at start. The node closes it.
    */
   readonly transport?: Transport;
+  /**
+   * Replaces Walrus with another write-ahead log. Purging the log and salvaging a damaged one need
+   * Walrus, and then fail with an error that says so. Default: the log is Walrus.
+   */
+  readonly openLog?: OpenLog | undefined;
   readonly fileSystem?: FileSystem;
   readonly clock?: Clock;
   readonly scheduler?: Scheduler;
@@ -160,6 +166,7 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly stateMachine: EmbeddedStateMachine;
   readonly transport: Transport | null;
   readonly fileSystem: FileSystem;
+  readonly openLog: OpenLog | undefined;
   readonly polls: PollScheduler;
   readonly random: Random;
   readonly resolveHost: ResolveHost;
@@ -204,6 +211,7 @@ export function validateDependencies(
     dependencies,
     {
       stateMachine: anything,
+      openLog: aFunction,
       resolveHost: aFunction,
       measureMemory: aFunction,
       services: rule(
@@ -282,6 +290,7 @@ export function resolveDependencies(
     stateMachine: provided.stateMachine,
     transport: provided.transport ?? null,
     fileSystem: provided.fileSystem ?? nodeFileSystem,
+    openLog: provided.openLog,
     clock: runtime.clock,
     scheduler: tasks.scheduler,
     polls: new PollScheduler(runtime.clock, tasks.scheduler),

@@ -1,6 +1,6 @@
 import { integer, OptionValidator, parseAddress, rule } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import type { BootstrapState } from "@octopii/raft-server/internal";
+import type { MemberLayer } from "@octopii/raft-server";
 import { systemHostName } from "@octopii/system";
 import { CoreError } from "../types/errors.js";
 import type {
@@ -60,15 +60,18 @@ export function deriveMembers(
   return { id, join, members: ids.map((one) => getReplica(discovery, one)) };
 }
 
-/**
- * Makes `discovery.size` irrelevant to a directory that has been used. Raft counts quorums among
- * the initial members until it has applied the first entry, so a changed size could otherwise let
- * two disjoint sets of replicas elect a leader.
- */
-export function pinInitialMembers(config: NodeConfig, state: BootstrapState): NodeConfig {
-  const { discovery } = config;
-  if (discovery === null) return config;
-  if (state.bootstrapSize !== undefined)
-    return { ...config, ...deriveMembers({ ...discovery, size: state.bootstrapSize }) };
-  return state.hasHistory ? { ...config, join: true } : config;
+/** Describes the `discovery` option to the node's member; undefined without it. */
+export function describeDiscovery(config: NodeConfig): MemberLayer<never>["discovery"] {
+  const { discovery, members, join } = config;
+  if (discovery === null) return undefined;
+  return {
+    growthRemedy: "Raise discovery.size to the number of replicas",
+    // Raft counts quorums among the initial members until it has applied the first entry. A changed
+    // `discovery.size` could therefore let two disjoint sets of replicas elect a leader, so a
+    // directory that has been used keeps the role that it had.
+    pinInitialMembers({ bootstrapIds, hasHistory }) {
+      if (bootstrapIds === undefined) return { members, join: join || hasHistory };
+      return deriveMembers({ ...discovery, size: bootstrapIds.length });
+    },
+  };
 }

@@ -1,4 +1,5 @@
 import {
+  aFunction,
   aPath,
   ChunkReader,
   checkArgument,
@@ -7,23 +8,20 @@ import {
   ifMissing,
 } from "@octopii/common";
 import type { File, FileSystem } from "@octopii/interfaces";
-import { emptyConfiguration, encodeConfiguration, type SnapshotMetadata } from "@octopii/raft";
-import { recoveringIndex } from "@octopii/raft/internal";
-import { WalLogStorage } from "@octopii/raft-server";
-import { AddressBook } from "@octopii/raft-server/internal";
-import {
-  createDataDirectory,
-  createSnapshotStorage,
-  openLog,
-  type StorageContext,
-} from "../disk/open-storage.js";
+import { RaftServerError } from "@octopii/raft-server";
+import { DataDirectory, restoreMember } from "@octopii/raft-server/internal";
+import { createDirectoryOwner } from "../disk/directory-owner.js";
 import { resolveNodeOptions } from "../options/resolve-options.js";
 import { skipOwnState } from "../replication/replicated-state-machine.js";
 import type { BackupInfo } from "../types/backup.js";
-import { CoreError, configurationError } from "../types/errors.js";
+import { configurationError } from "../types/errors.js";
 import type { NodeOptions } from "../types/node-options.js";
 import { invalidBackupError, readBackup, type VerifiedBackup } from "./backup-format.js";
-import { resolveStorageDependencies, type StorageDependencies } from "./recover-cluster.js";
+import {
+  resolveStorageDependencies,
+  type StorageContext,
+  type StorageDependencies,
+} from "./recover-cluster.js";
 
 /**
  * The new log starts beyond the indexes that the old cluster used after the backup, so that an
@@ -78,7 +76,8 @@ export async function* readBackupState(
  * The cluster ID is random. One derived from the backup would repeat in a second restore, and the
  * two logs could then be mixed.
  * @param options - The options that the node will start with.
- * @throws {CoreError} `BACKUP_INVALID`, `CONFIGURATION_INVALID` or `DIRECTORY_UNUSABLE`.
+ * @throws {CoreError} `BACKUP_INVALID` or `CONFIGURATION_INVALID`.
+ * @throws {RaftServerError} `DIRECTORY_UNUSABLE`.
  */
 export async function restoreBackup(
   path: string,
@@ -86,7 +85,7 @@ export async function restoreBackup(
   provided: StorageDependencies = {},
 ): Promise<BackupInfo> {
   checkArgument("restoreBackup()", "path", path, aPath);
-  checkDependencies("restoreBackup()", provided);
+  checkDependencies("restoreBackup()", provided, { openLog: aFunction });
   const config = resolveNodeOptions(options, true);
   if (config.join)
     throw configurationError([
@@ -96,25 +95,33 @@ export async function restoreBackup(
   const context = { config, dependencies };
   const onError = (cause: unknown): never => {
     const message = `Cannot restore into ${config.directory}: ${getErrorMessage(cause)}. Use an empty directory that this process can write.`;
-    throw new CoreError("OCTOPII_CORE_DIRECTORY_UNUSABLE", message, { cause });
+    throw new RaftServerError("OCTOPII_RAFT_SERVER_DIRECTORY_UNUSABLE", message, { cause });
   };
   await expectEmpty(context).catch(onError);
   return withBackup(path, dependencies.fileSystem, (backup) =>
     // A node or a second restore may have used the directory while the backup was being verified.
-    fillDirectory(context, backup, () => expectEmpty(context, "log")).catch(onError),
+    fillDirectory(context, backup, () => expectEmpty(context, ["log", "custom-log"])).catch(
+      onError,
+    ),
   );
 }
 
 /** Like {@link restoreBackup}, for a caller that has locked the directory and removed its data. */
-export async function restoreInto(context: StorageContext, path: string): Promise<void> {
+export async function restoreInto(
+  context: StorageContext & { readonly storageId: number },
+  path: string,
+): Promise<void> {
   await withBackup(path, context.dependencies.fileSystem, (one) => fillDirectory(context, one));
 }
 
 /** Throws if the data directory has an entry other than `own`, which the restore has created. */
-async function expectEmpty({ config, dependencies }: StorageContext, own?: string): Promise<void> {
+async function expectEmpty(
+  { config, dependencies }: StorageContext,
+  own: string[] = [],
+): Promise<void> {
   const names = await dependencies.fileSystem.readDirectory(config.directory).catch(ifMissing([]));
   // The root of a new ext4 volume has this entry.
-  const found = names.find((name) => name !== "lost+found" && name !== own);
+  const found = names.find((name) => name !== "lost+found" && !own.includes(name));
   if (found !== undefined) throw new Error(`it is not empty (it contains ${found})`);
 }
 
@@ -138,56 +145,16 @@ async function withBackup(
   }
 }
 
-/** Writes `node.json` last. Without it, a node quarantines the files and does not bootstrap. */
-async function fillDirectory(
-  context: StorageContext,
+function fillDirectory(
+  context: StorageContext & { readonly storageId?: number },
   backup: VerifiedBackup,
   onLocked?: () => Promise<void>,
 ): Promise<void> {
   const { info, term, checksum } = backup;
+  const owner = createDirectoryOwner(context.config, info.stateMachine ?? "");
+  const directory = new DataDirectory(context, owner, context.storageId);
   const index = info.index + skippedIndexes;
   const voters = context.config.members.map(({ id }) => id);
-  const metadata = { index, term, configuration: { ...emptyConfiguration, voters } };
-  const directory = createDataDirectory(context, info.stateMachine ?? "");
-  // The log's lock excludes a node or a second restore.
-  const wal = await openLog(context, directory, {});
-  try {
-    await onLocked?.();
-    await writeSnapshot(context, backup, metadata);
-    // The node votes only after the members have agreed on a cluster ID.
-    const hardState = {
-      currentTerm: term,
-      votedFor: 0,
-      commitIndex: index,
-      nonVotingUntilIndex: recoveringIndex,
-    };
-    await new WalLogStorage(wal).install(0, hardState, metadata);
-    await directory.recordRestore(wal.status().logId, checksum, voters.length);
-  } catch (error) {
-    // Report the original error, not a failure to close.
-    await wal.close().catch(() => undefined);
-    throw error;
-  }
-  await wal.close();
-}
-
-/** Copies the snapshot without the old members' addresses and removals. */
-async function writeSnapshot(
-  context: StorageContext,
-  backup: VerifiedBackup,
-  metadata: SnapshotMetadata,
-): Promise<void> {
-  const reader = new ChunkReader(backup.read());
-  await new AddressBook([]).restore(reader);
-  const addressBook = new AddressBook([]);
-  const data = encodeConfiguration(metadata.configuration);
-  addressBook.applyChanges([{ ...metadata, kind: "bootstrap", data }]);
-  const writer = await createSnapshotStorage(context).create(0, metadata);
-  try {
-    await writer.write(addressBook.encode());
-    for await (const chunk of reader.remaining()) await writer.write(chunk);
-    await writer.commit();
-  } finally {
-    await writer.abort();
-  }
+  const snapshot = { index, term, voters, checksum, chunks: backup.read() };
+  return restoreMember(context, directory, snapshot, onLocked);
 }

@@ -20,7 +20,7 @@ export interface StoredHistory extends History {
 /** @param getStatus - Returns undefined until Raft has started. */
 export function createHistory(
   snapshots: SnapshotStorage,
-  log: LogStorage,
+  log: Pick<LogStorage, "read">,
   maxReadBytes: number,
   getStatus: () => RaftStatus | undefined,
 ): StoredHistory {

@@ -1,14 +1,9 @@
 import type { Entry, Index, ResumePoint, SnapshotStorage, StoredLog } from "@octopii/raft";
+import { RaftServerError } from "@octopii/raft-server";
 import type { LogOutline } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
-import { CoreError } from "../types/errors.js";
 import type { Checkpointer, StoredCheckpoint } from "./checkpointer.js";
 import type { ReplicatedStateMachine } from "./replicated-state-machine.js";
-
-interface StateLoaderDependencies {
-  readonly snapshots: SnapshotStorage;
-  recordLog(lastIndex: number): Promise<void>;
-}
 
 /** Collects the skip entries and revocations in a log while it is loaded. */
 class LoggedSkips {
@@ -36,15 +31,15 @@ class LoggedSkips {
 export class StateLoader {
   /** Set by {@link load} if the node continues from a persisted state. */
   resumePoint: ResumePoint | null = null;
-  readonly #deps: StateLoaderDependencies;
+  readonly #snapshots: SnapshotStorage;
   readonly #skips = new LoggedSkips();
   readonly #membershipEntries: Entry[] = [];
   readonly #checkpointer: Checkpointer | null;
   #checkpoint: StoredCheckpoint | null = null;
 
-  constructor(deps: StateLoaderDependencies, checkpointer: Checkpointer | null) {
+  constructor(snapshots: SnapshotStorage, checkpointer: Checkpointer | null) {
     this.#checkpointer = checkpointer;
-    this.#deps = deps;
+    this.#snapshots = snapshots;
   }
 
   /** Returns the checkpoint to resume from, if any. Call it before the log is read. */
@@ -67,19 +62,15 @@ export class StateLoader {
     const checkpointer = this.#checkpointer;
     const checkpoint = this.#checkpoint;
     this.#checkpoint = null;
-    // Corruption must be found before the state machine has received a part of the snapshot.
-    const snapshotIndex = await this.#findSnapshot(log);
-    if (checkpoint === null && snapshotIndex > 0)
-      for await (const _ of this.#deps.snapshots.read(0, snapshotIndex));
     // The stored commit index may lag behind the checkpoint.
     const commitIndex = Math.max(log.hardState?.commitIndex ?? 0, checkpoint?.index ?? 0);
     for (const index of this.#skips.committedBy(commitIndex)) replicated.expectSkipped(index);
     for (const serialNumber of this.#skips.revoked) replicated.revoked.expect(serialNumber);
-    await this.#deps.recordLog(log.lastIndex);
     if (checkpointer === null) return;
     if (checkpoint === null) return replicated.initialize();
     await replicated.resume(checkpoint.state);
     checkpointer.resumeAt(checkpoint);
+    const snapshotIndex = await this.#findSnapshot(log);
     this.resumePoint = {
       index: checkpoint.index,
       membershipEntries: this.#membershipEntries,
@@ -91,14 +82,14 @@ export class StateLoader {
 
   /** Returns the index of the newest snapshot within the log; 0 for none. */
   async #findSnapshot({ lastIndex }: Pick<StoredLog, "lastIndex">): Promise<Index> {
-    const listed = await this.#deps.snapshots.list(0);
+    const listed = await this.#snapshots.list(0);
     return listed.findLast(({ index }) => index <= lastIndex)?.index ?? 0;
   }
 }
 
 /**
  * Whether the log continues from a checkpoint.
- * @throws {CoreError} `LOG_MISSING` if the checkpoint is ahead of the log. Only durable entries are
+ * @throws {RaftServerError} `LOG_MISSING` if the checkpoint is ahead of the log. Only durable entries are
  *   applied, so the log has lost data.
  */
 async function matchesLog(
@@ -108,7 +99,7 @@ async function matchesLog(
 ): Promise<boolean> {
   if (index > lastIndex) {
     const message = `The log ends at entry ${lastIndex}, but the state machine has persisted entry ${index}. Restore the log, or start the node so that the leader repairs it.`;
-    throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
+    throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
   }
   return index >= Math.max(snapshotIndex, compactedIndex) && (await readTerm(index)) === term;
 }

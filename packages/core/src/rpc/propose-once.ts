@@ -9,7 +9,7 @@ import { CoreError, findCommandError, isCoreError } from "../types/errors.js";
 import { isRejection, type Rejection } from "../types/state-machine.js";
 import { type Forwarder, getForwardedCaller, isForwarded } from "./forwarder.js";
 
-interface Parts extends Pick<Components, "group" | "bootstrapper" | "retryTimers"> {
+interface Parts extends Pick<Components, "group" | "bootstrap" | "retryTimers"> {
   readonly diskMonitor: DiskMonitor;
   readonly forwarder: Forwarder;
 }
@@ -20,7 +20,7 @@ interface Parts extends Pick<Components, "group" | "bootstrapper" | "retryTimers
  */
 export async function proposeOnce(
   { dependencies: { clock } }: Settings<"clock">,
-  { group, diskMonitor, bootstrapper, forwarder, retryTimers }: Parts,
+  { group, diskMonitor, bootstrap, forwarder, retryTimers }: Parts,
   data: Uint8Array,
   limits: AttemptLimits,
   context: RpcContext | undefined,
@@ -30,7 +30,7 @@ export async function proposeOnce(
   let isAppliedHere = false;
   const runHere = (left: AttemptLimits): Promise<Uint8Array> => {
     isAppliedHere = true;
-    return group.propose(isOpen(data) ? encodeOpenInCluster(bootstrapper.clusterId) : data, left);
+    return group.propose(isOpen(data) ? encodeOpenInCluster(bootstrap.clusterId) : data, left);
   };
   const startedAt = clock.now();
   const call = {

@@ -10,7 +10,7 @@ import type { Consistency } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
 import type { Forwarder } from "./forwarder.js";
 
-interface Parts extends Pick<Components, "group" | "bootstrapper"> {
+interface Parts extends Pick<Components, "group" | "bootstrap"> {
   readonly timekeeper: Timekeeper;
   readonly forwarder: Forwarder;
 }
@@ -39,9 +39,9 @@ export async function catchUpForQuery(
 }
 
 /** @throws {CoreError} `UNAVAILABLE` while the node waits to be bootstrapped or repaired. */
-export function expectRecovered({ group: { raft }, bootstrapper }: Parts): void {
+export function expectRecovered({ group: { raft }, bootstrap }: Parts): void {
   if (raft.isRecovering && raft.stoppedBy === null)
-    throw new CoreError("OCTOPII_UNAVAILABLE", bootstrapper.describeWait());
+    throw new CoreError("OCTOPII_UNAVAILABLE", bootstrap.describeWait());
 }
 
 /** Whether a query of this node would neither wait nor fail before it runs. */

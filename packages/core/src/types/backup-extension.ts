@@ -21,7 +21,7 @@ export interface ConfiguredBackup {
   prepare(host: BackupHost, signal: AbortSignal): Promise<void>;
   /**
    * Runs before a new cluster bootstraps, unless it was restored.
-   * @throws {CoreError} `DATA_DIRECTORY_MISMATCH` if the destination has a history, or
+   * @throws `DATA_DIRECTORY_MISMATCH` if the destination has a history, or
    *   `BACKUP_FAILED` if it cannot be read.
    */
   expectNoHistory(

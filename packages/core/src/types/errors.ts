@@ -48,12 +48,6 @@ export type CallErrorCode =
  * The codes of {@link CoreError}: those of {@link CallErrorCode}, and
  * - `OCTOPII_CORE_CONFIGURATION_INVALID`: Options or credentials are invalid. Remedy: Correct each
  *   of `details.problems`.
- * - `OCTOPII_CORE_DATA_DIRECTORY_MISMATCH`: The directory does not match the node, its cluster or
- *   its backup. Remedy: Check the path, the mount and the ID, then follow the message.
- * - `OCTOPII_CORE_DIRECTORY_UNUSABLE`: The data directory cannot be created, read or written.
- *   Remedy: Fix the system error in `cause`.
- * - `OCTOPII_CORE_LOG_MISSING`: Recovery found the log missing, replaced or quarantined, and
- *   changed nothing. Remedy: Follow the message, or use another survivor or a backup.
  * - `OCTOPII_CORE_ADDRESS_IN_USE`: Another program listens on the address. Remedy: Stop it, or
  *   change the port.
  * - `OCTOPII_CORE_CHANGE_REJECTED`: The membership change is invalid or not possible now. Remedy:
@@ -72,9 +66,6 @@ export type CallErrorCode =
 export type CoreErrorCode =
   | CallErrorCode
   | "OCTOPII_CORE_CONFIGURATION_INVALID"
-  | "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH"
-  | "OCTOPII_CORE_DIRECTORY_UNUSABLE"
-  | "OCTOPII_CORE_LOG_MISSING"
   | "OCTOPII_CORE_ADDRESS_IN_USE"
   | "OCTOPII_CORE_CHANGE_REJECTED"
   | "OCTOPII_CORE_TRANSFER_FAILED"

@@ -26,6 +26,7 @@ export interface AlarmChanged {
  * be added.
  */
 export type Alarm =
+  | OtherClusterAlarm
   | LogDivergedAlarm
   | StateDamagedAlarm
   | StateDivergedAlarm
@@ -37,6 +38,19 @@ export type Alarm =
   | BackupAlarm
   | StoreAlarm
   | TimeAlarm;
+
+/**
+ * The node keeps serving, because it cannot know which cluster is the right one. Clears 30 seconds
+ * after the last contact.
+ * - `otherCluster`: A node of another cluster with the same name has contacted this one, so both
+ *   may be acknowledging writes. Remedy: Stop the cluster that was created by mistake or replaced
+ *   by a recovery, and save any writes that only it has. Its nodes can join with empty directories.
+ */
+export interface OtherClusterAlarm {
+  readonly type: "otherCluster";
+  /** The cause and the remedy. */
+  readonly message: string;
+}
 
 /**
  * Two different entries were committed at one index.

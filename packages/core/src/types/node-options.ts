@@ -17,6 +17,9 @@ import type { ConfiguredBackup } from "./backup-extension.js";
  */
 export type TransportName = "auto" | "quic" | "tcp";
 
+/** The cluster name of a store's node that no option makes a member of a cluster. */
+export const singleNodeCluster = "development";
+
 /** A cluster member's ID and address. */
 export interface Member {
   readonly id: NodeId;
@@ -42,7 +45,8 @@ export interface DiscoveryOptions {
   readonly name: string;
   /**
    * The number of replicas that bootstrap the cluster, from 1 to 100. Replicas with higher ordinals
-   * join it. A replica ignores this once it has been a member.
+   * join it. With 1, the cluster accepts no second member: raise it, and restart the replica, before
+   * you add more. Any other change has no effect on a replica that has been a member.
    */
   readonly size: number;
   /**
@@ -112,7 +116,10 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
   readonly directory: string;
   /**
    * The initial members, including this node. The list must be the same on all of them. A node that
-   * joins later lists only itself and learns the others from the cluster.
+   * joins later lists the current members and itself.
+   *
+   * A node that lists only itself creates a cluster whenever its directory is empty. It therefore
+   * accepts no second member: to grow, list the new nodes too, and restart it.
    *
    * These addresses apply until `updateAddress` changes them, so initial members that move together
    * can restart with their new addresses. Required unless `discovery` is set.
@@ -126,7 +133,8 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
   /**
    * Set this on a node that joins an existing cluster. Given the address of any member, the node
    * asks to be added as a learner and retries until it succeeds. It does not ask if it is a member
-   * or was removed. With `true`, it waits for an operator to call `addLearner`. Default: false.
+   * or was removed. With `true`, it waits for an operator to call `addLearner`. `members` must list
+   * another node too. Default: false.
    */
   readonly join?: boolean | string;
   /**
@@ -223,19 +231,15 @@ export interface NodeConfig extends OwnConfig {
   readonly seedAddress: string | null;
   readonly address: string;
   readonly requestTimeoutMs: number;
-  /** How long a node must be without a leader before it accepts an unknown node as one. */
-  readonly nonMemberDelayMs: number;
   readonly logSegmentBytes: number;
   readonly logRetentionMs: number;
   readonly shippingLane: ShippingLaneOptions;
   readonly backup: ConfiguredBackup | null;
   readonly tickMs: number;
   readonly electionTimeoutMs: number;
-  readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
   readonly maxEntryBytes: number;
   readonly maxAppendBytes: number;
-  readonly maxInflightBytes: number;
   readonly maxQueuedProposals: number;
   readonly raft: RaftNodeOptions;
 }

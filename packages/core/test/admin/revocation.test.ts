@@ -1,7 +1,12 @@
 import { noopLogger } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
-import { asNode, createCluster, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import {
+  asNode,
+  createCluster,
+  listForJoin,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { createClient, keyValueClient, keyValueStore, type NodeOptions } from "../../src/index.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { encodeRevoke } from "../../src/protocol/envelope.js";
@@ -101,7 +106,7 @@ describe("revokeCertificate", () => {
     await run(node(leader).revokeCertificate("0ADA"));
     await run(node(leader).snapshot());
     await run(boot(follower));
-    await run(boot(4, { members: [{ id: 4, address: address(4) }], join: address(leader) }));
+    await run(boot(4, { members: listForJoin(4), join: address(leader) }));
     await world.runUntil(() => node(4).membership().length === 4);
     for (const id of [follower, 4]) {
       expect(await run(node(id).listRevokedCertificates())).toEqual(["0ADA"]);

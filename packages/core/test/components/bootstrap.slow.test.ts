@@ -1,9 +1,8 @@
-import type { Transport } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore } from "../../src/index.js";
-import { bytes, createIdentity, createTestNode } from "../support/nodes.js";
+import { bytes } from "../support/nodes.js";
 
 describe("bootstrap", () => {
   it.each([1, 2, 3])("waits for initial member %i and names it", async (late) => {
@@ -112,6 +111,7 @@ describe("bootstrap", () => {
     );
     await cluster.start(1);
     await cluster.write(3);
+    await cluster.startNode(1, { options: { members } });
     await cluster.join(2);
     await cluster.join(3);
     cluster.wipe(1);
@@ -119,72 +119,5 @@ describe("bootstrap", () => {
     await cluster.start(1);
     await cluster.expectAllWrites(1);
     expect(cluster.node(1).membership()).toHaveLength(3);
-  });
-});
-
-describe("the wiped first member of a cluster that has grown on one machine", () => {
-  /** Returns the world, and a function that starts the first member again. */
-  async function growAndWipe(
-    seed: number,
-    listenAddress = "localhost:7000",
-    cluster = "development",
-  ) {
-    const identify = (id: number) => ({ identity: { ...createIdentity(id).identity, cluster } });
-    const { world } = withWrites(createCluster(keyValueStore, { seed }));
-    let process = world.process("n1", identify(1));
-    const options = {
-      cluster,
-      members: [{ id: 1, address: "localhost:7000" }],
-      tickMs: 100,
-      listenAddress,
-    };
-    const first = createTestNode(process, 1, keyValueStore(), [], options);
-    await world.runUntilSettled(first.start());
-    await world.runUntilSettled(keyValueClient(first).put("k", bytes("old")));
-    for (const { id, address } of members.slice(1)) {
-      const own = { cluster, join: "localhost:7000", members: [{ id, address }], tickMs: 100 };
-      const host = world.process(`n${id}`, identify(id));
-      // Each simulated process has its own loopback interface.
-      const transport: Transport = {
-        listen: (listening) => host.transport.listen(listening),
-        connect: (to, dialing) => host.transport.connect(to.replace("localhost", "n1"), dialing),
-        close: () => host.transport.close(),
-      };
-      const node = createTestNode(host, id, keyValueStore(), [], own, { transport });
-      await world.runUntilSettled(node.start());
-      await world.runFor(1_000);
-      await world.runUntilSettled(first.promote(id));
-    }
-    process.crash();
-    process.disk.restore(new Map());
-    await world.runFor(5_000 + 7 * seed);
-    const restart = () => {
-      process.crash();
-      process = process.restart();
-      return createTestNode(process, 1, keyValueStore(), [], options);
-    };
-    return { world, restart };
-  }
-
-  it.each([1, 2, 3, 4])("stops, and is repaired at its next start (seed %i)", async (seed) => {
-    const { world, restart } = await growAndWipe(seed);
-    let node = restart();
-    await world.runUntilSettled(node.start());
-    await world.runFor(1_000);
-    expect(node.status().role).toBe("stopped");
-    node = restart();
-    await world.runUntilSettled(node.start());
-    expect(await world.runUntilSettled(keyValueClient(node).get("k"))).toEqual(bytes("old"));
-    expect(node.membership()).toHaveLength(3);
-  });
-
-  it.each([
-    ["0.0.0.0:7000", "development"],
-    ["localhost:7000", "test"],
-  ])("waits for the members if it listens on %s in the cluster %s", async (address, cluster) => {
-    const { world, restart } = await growAndWipe(1, address, cluster);
-    const node = restart();
-    await world.runUntilSettled(node.start());
-    expect(await world.runUntilSettled(keyValueClient(node).get("k"))).toEqual(bytes("old"));
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { listForJoin, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { getJoinState } from "../../src/features/start-joining/join-cluster.js";
 import { createNetworkFaults, keyValueClient, keyValueStore } from "../../src/index.js";
 import type { NetworkFaults } from "../../src/network/raft/network-faults.js";
@@ -85,7 +85,7 @@ describe("a joining node with a seed address", () => {
   it("stays removed after a restart, warns once, and can be added again", async () => {
     const cluster = await startCluster(keyValueStore, { seed: 100 });
     const { world, leader } = cluster;
-    const options = { join: address(1), members: [{ id: 4, address: address(4) }] };
+    const options = { join: address(1), members: listForJoin(4) };
     const { node } = createJoiningNode(cluster, 4, options);
     await world.runUntilSettled(node.start());
     await world.runUntil(() => node.membership().length === 4);
@@ -124,7 +124,7 @@ describe("a joining node with a seed address", () => {
     cutOff.heal();
     const alone = world.network.partition([`n${seedNode}`, "n4"], others);
     const { logger, warnings } = createRecordingLogger();
-    const options = { join: address(seedNode), members: [{ id: 4, address: address(4) }] };
+    const options = { join: address(seedNode), members: listForJoin(4) };
     const again = createTestNode(process.restart(), 4, keyValueStore(), [], options, { logger });
     await world.runUntilSettled(again.start());
     await world.runFor(5_000);
@@ -136,7 +136,7 @@ describe("a joining node with a seed address", () => {
   it("joins after a crash between its first start and being added", async () => {
     const cluster = await startCluster(keyValueStore, { seed: 102 });
     const { world, leader } = cluster;
-    const options = { join: address(1), members: [{ id: 4, address: address(4) }] };
+    const options = { join: address(1), members: listForJoin(4) };
     const host = world.process("n1");
     host.pause();
     const { node } = createJoiningNode(cluster, 4, options);
@@ -214,7 +214,7 @@ it("keeps polling and warns while a partitioned seed still lists the joining nod
   process.crash();
   process.disk.restore(new Map());
   await world.runUntilSettled(leader().remove(again));
-  const options = { join: address(seedNode), members: [{ id: again, address: address(again) }] };
+  const options = { join: address(seedNode), members: listForJoin(again) };
   const { warnings, logger } = createRecordingLogger();
   const node = createTestNode(process.restart(), again, keyValueStore(), [], options, { logger });
   await world.runUntilSettled(node.start());
@@ -238,7 +238,7 @@ it("warns if the joining node is unreachable, and joins once its address is fixe
   const options = {
     join: address(1),
     listenAddress: "n4:7000",
-    members: [{ id: 4, address: "nowhere:7000" }],
+    members: listForJoin(4, "nowhere:7000"),
   };
   const node = createTestNode(
     world.process("n4", createIdentity(4)),
@@ -274,7 +274,7 @@ it("warns once if the seed has halted, and still joins", async () => {
   const options = {
     join: address(1),
     listenAddress: address(4),
-    members: [{ id: 4, address: "nowhere:7000" }],
+    members: listForJoin(4, "nowhere:7000"),
   };
   await world.runUntilSettled(
     createTestNode(world.process("n4", createIdentity(4)), 4, keyValueStore(), [], options, {
@@ -299,7 +299,7 @@ it("does not warn while the joining node receives a slow snapshot", async () => 
   const { warnings, logger } = createRecordingLogger();
   const options = {
     join: address((leader().id % 3) + 1),
-    members: [{ id: 4, address: address(4) }],
+    members: listForJoin(4),
   };
   const node = createTestNode(
     world.process("n4", createIdentity(4)),

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { createCluster, members } from "../../../../tools/suite/simulated-cluster.js";
+import { createCluster, listForJoin, members } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { bytes, text } from "../support/nodes.js";
 
@@ -16,7 +16,9 @@ async function rejoinWipedNodes(seed: number) {
   const { world } = cluster;
   const first = await cluster.startNode(1);
   for (const { id, address } of others) {
-    await cluster.startNode(id, { options: { join: "n1:7000", members: [{ id, address }] } });
+    await cluster.startNode(id, {
+      options: { join: "n1:7000", members: listForJoin(id, address) },
+    });
     await world.runUntilSettled(first.addVoter(id, address));
   }
   const { put } = keyValueClient(first);

@@ -1,6 +1,11 @@
 import { createSimulation } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { createCluster, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import {
+  createCluster,
+  listForJoin,
+  members,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore, type Node, type NodeEvent } from "../../src/index.js";
 import {
@@ -25,7 +30,7 @@ describe("a voter that restarts without its data directory", () => {
     const address = `n${id}:7000`;
     const node = createTestNode(process.restart(), id, keyValueStore(), [], {
       join: `n${leader().id}:7000`,
-      members: [{ id, address }],
+      members: listForJoin(id, address),
     });
     await world.runUntilSettled(node.start());
     await world.runUntilSettled(leader().addVoter(id, address));
@@ -50,7 +55,7 @@ describe("a removed member that rejoined under its old ID with a new disk", () =
     process.crash();
     process.disk.restore(new Map());
     const events: NodeEvent[] = [];
-    const join = { join: `n${leader().id}:7000`, members: [{ id: rejoined, address }] };
+    const join = { join: `n${leader().id}:7000`, members: listForJoin(rejoined, address) };
     const node = createTestNode(process.restart(), rejoined, keyValueStore(), events, join);
     await world.runUntilSettled(node.start());
     await world.runUntilSettled(leader().addVoter(rejoined, address));
@@ -127,7 +132,7 @@ it("repairs a learner that restarts without its data directory", async () => {
   const events: NodeEvent[] = [];
   const rejoined = createTestNode(process.restart(), 4, keyValueStore(), events, {
     join: true,
-    members: [{ id: 4, address: "n4:7000" }],
+    members: listForJoin(4),
   });
   await world.runUntilSettled(rejoined.start());
   await world.runUntil(() => events.some(({ type }) => type === "recovered"));

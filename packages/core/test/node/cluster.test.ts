@@ -189,11 +189,11 @@ describe("node startup", () => {
       return world.runUntilSettled(node.start().catch((error: unknown) => error));
     };
     expect(await start1(2, "test")).toMatchObject({
-      code: "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH",
+      code: "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH",
       message: expect.stringContaining("belongs to node 1 of cluster test, not to node 2"),
     });
     expect(await start1(1, "other")).toMatchObject({
-      code: "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH",
+      code: "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH",
     });
     expect(world.process("n1").disk.durableImage()).toEqual(before);
   });

@@ -98,7 +98,10 @@ describe("an unusable data directory", () => {
     const node = createNode(identity, { stateMachine: keyValueStore(), transport });
     const error = await getOutcome(node.start());
     await rm(parent, { recursive: true });
-    expect(error).toMatchObject({ code: "OCTOPII_CORE_DIRECTORY_UNUSABLE", outcome: "failed" });
+    expect(error).toMatchObject({
+      code: "OCTOPII_RAFT_SERVER_DIRECTORY_UNUSABLE",
+      outcome: "failed",
+    });
     expect(String(error)).toMatch(
       new RegExp(`Cannot use the data directory ${directory}: .*\\. Use a directory`),
     );

@@ -1,5 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { getAddress, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import {
+  getAddress,
+  listForJoin,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
 import { keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { type Counter, counter, counterClient } from "../support/counter.js";
@@ -45,7 +49,7 @@ describe("Octopii's cluster scenarios", () => {
     await cluster.writeWithRetries(200);
     const leader = await cluster.agreeOnLeader();
     const address = getAddress(4);
-    await cluster.startNode(4, { options: { join: true, members: [{ id: 4, address }] } });
+    await cluster.startNode(4, { options: { join: true, members: listForJoin(4, address) } });
     const added = leader.addLearner(4, address);
     await cluster.writeWithRetries(200);
     await cluster.run(added);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import {
+  listForJoin,
   members,
   startCluster,
   type TestCluster,
@@ -114,7 +115,7 @@ describe("a node with another state machine", () => {
 
   it("stops instead of joining, and can join after a correction", async () => {
     const { world, leader } = await startCluster(() => createMachine("bank"));
-    const options = { members: [{ id: 4, address: "n4:7000" }], join: "n1:7000" };
+    const options = { members: listForJoin(4), join: "n1:7000" };
     const process = world.process("n4", createIdentity(4));
     const node = createTestNode(process, 4, counter(), [], options);
     const stops: unknown[] = [];
@@ -132,7 +133,7 @@ describe("a node with another state machine", () => {
   it("is refused by the members, and receives no entry", async () => {
     const { world, leader } = await startCluster(() => createMachine("bank"));
     const { warnings, logger } = createRecordingLogger();
-    const options = { members: [{ id: 4, address: "n4:7000" }], join: true };
+    const options = { members: listForJoin(4), join: true };
     const process = world.process("n4", createIdentity(4));
     const node = createTestNode(process, 4, counter(), [], options, { logger });
     await world.runUntilSettled(node.start());

@@ -8,7 +8,7 @@ import { createShippingLane } from "@octopii/shipping-lane";
 import { systemClock } from "@octopii/system";
 import type { World } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { listForJoin, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import {
   type Authorize,
   type Client,
@@ -359,7 +359,7 @@ describe("a removed node", () => {
   it("does not join with an empty directory, and logs the remedy", async () => {
     const { world, leader } = await start();
     const { logger, warnings } = createRecordingLogger();
-    const options = { join: address(1), members: [{ id: 5, address: address(5) }] };
+    const options = { join: address(1), members: listForJoin(5) };
     const process = world.process("n5", createIdentity(5));
     await world.runUntilSettled(
       createTestNode(process, 5, keyValueStore(), [], options, { logger }).start(),

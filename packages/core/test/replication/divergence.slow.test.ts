@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import {
+  listForJoin,
   members,
   startCluster,
   type TestCluster,
@@ -58,7 +59,7 @@ const restart = ({ startNode }: TestCluster, id: number, machine: StateMachine):
 
 async function join(cluster: TestCluster, seed: Node, machine: StateMachine): Promise<Node> {
   const { world, events } = cluster;
-  const options = { members: [{ id: 4, address: "n4:7000" }], join: seed.status().address };
+  const options = { members: listForJoin(4), join: seed.status().address };
   const process = world.process("n4", createIdentity(4));
   const node = createTestNode(process, 4, machine, events[0], options);
   await world.runUntilSettled(node.start());

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import {
+  listForJoin,
   members,
   startCluster,
   type TestCluster,
@@ -149,7 +150,7 @@ describe("a command that makes apply() throw an unexpected error", () => {
         createJournal(isFixed),
         [],
         {
-          members: [own],
+          members: listForJoin(own.id, own.address),
           join: true,
         },
       );

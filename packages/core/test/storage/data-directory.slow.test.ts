@@ -130,7 +130,7 @@ class Harness {
   }
 }
 
-const mismatch = "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH";
+const mismatch = "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH";
 const logFiles = (image: Image): string[] =>
   [...image.keys()].filter((name) => name.startsWith("/data/log/"));
 const fingerprint = expect.stringMatching(/^[0-9a-f]{64}$/);

@@ -1,5 +1,10 @@
 import type { SimulatedProcess } from "@octopii/testing";
-import { asNode, members, type TestCluster } from "../../../../tools/suite/simulated-cluster.js";
+import {
+  asNode,
+  listForJoin,
+  members,
+  type TestCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import {
   createNode,
   keyValueStore,
@@ -56,7 +61,7 @@ export function createJoiningNode(
   const own = { id, address: `n${id}:7000` };
   return {
     node: createTestNode(world.process(`n${id}`, createIdentity(id)), id, store, [], {
-      members: [own],
+      members: listForJoin(own.id, own.address),
       join: true,
       ...overrides,
     }),

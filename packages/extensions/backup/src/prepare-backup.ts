@@ -1,6 +1,6 @@
 import { settlesWithin } from "@octopii/common";
-import { CoreError } from "@octopii/core";
 import type { BackupHost } from "@octopii/core/embedding";
+import { RaftServerError } from "@octopii/raft-server";
 import { listHistories, readHead } from "./backup-objects.js";
 import { unreadableError } from "./list-backups.js";
 import { describeDestination, openDestination } from "./open-destination.js";
@@ -15,7 +15,7 @@ export const describeLostLease = (id: number, options: BackupConfig): string =>
 
 /**
  * Runs before a node opens its data directory. Restores it if `restoreIfEmpty` applies.
- * @throws {CoreError} `DATA_DIRECTORY_MISMATCH` if a restored node has taken over, or as
+ * @throws {RaftServerError} `DATA_DIRECTORY_MISMATCH` if a restored node has taken over, or as
  *   {@link restoreIfEmpty}.
  */
 export async function prepareBackup(
@@ -37,8 +37,8 @@ export async function prepareBackup(
       "Cannot check whether another node has taken over from the backup; starting anyway",
     );
   if ((await reading)?.head.displaced?.includes(storageId))
-    throw new CoreError(
-      "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH",
+    throw new RaftServerError(
+      "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH",
       describeLostLease(host.id, options),
     );
 }
@@ -57,8 +57,8 @@ export async function expectNoHistory(
   const newest = histories.at(-1);
   if (newest === undefined) return;
   const source = describeDestination(options);
-  throw new CoreError(
-    "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH",
+  throw new RaftServerError(
+    "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH",
     `The node has no data, but ${source} has a backup of cluster ${newest.cluster}. Check that the data volume is mounted. If the data is lost, empty the directory and run "octopii restore" with that destination. For a new cluster, choose another destination.`,
   );
 }

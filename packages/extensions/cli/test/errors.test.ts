@@ -1,18 +1,18 @@
-import { CoreError, type CoreErrorCode } from "@octopii/core";
+import { CoreError } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { describeError, getExitCode } from "../src/errors.js";
 
 describe("getExitCode", () => {
-  it.each<[CoreErrorCode, 1 | 2]>([
+  it.each<[string, 1 | 2]>([
     ["OCTOPII_CORE_CONFIGURATION_INVALID", 2],
-    ["OCTOPII_CORE_DATA_DIRECTORY_MISMATCH", 2],
-    ["OCTOPII_CORE_LOG_MISSING", 2],
+    ["OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH", 2],
+    ["OCTOPII_RAFT_SERVER_LOG_MISSING", 2],
     ["OCTOPII_IDENTITY_REJECTED", 2],
     ["OCTOPII_CORE_ADDRESS_IN_USE", 2],
     ["OCTOPII_UNAVAILABLE", 1],
     ["OCTOPII_TIMEOUT", 1],
   ])("maps %s to %i", (code, exitCode) => {
-    expect(getExitCode(new CoreError(code, "A sentence."))).toBe(exitCode);
+    expect(getExitCode(Object.assign(new Error("A sentence."), { code }))).toBe(exitCode);
   });
 
   it("maps errors from outside Octopii to 1", () => {
@@ -22,7 +22,7 @@ describe("getExitCode", () => {
 
 describe("describeError", () => {
   it("formats an expected error as one line", () => {
-    expect(describeError(new CoreError("OCTOPII_CORE_LOG_MISSING", "One\n  sentence."))).toBe(
+    expect(describeError(new CoreError("OCTOPII_CORE_ADDRESS_IN_USE", "One\n  sentence."))).toBe(
       "One sentence.",
     );
   });

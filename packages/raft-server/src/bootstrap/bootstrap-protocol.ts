@@ -1,6 +1,7 @@
 import { hashFnv1a } from "@octopii/common";
 import type { Clock, Logger, NodeId, Scheduler, Timer } from "@octopii/interfaces";
 import type { RaftNode } from "@octopii/raft";
+import type { BootstrapState } from "../directory/identity-file.js";
 import {
   KnownPeers,
   type KnownPeersDependencies,
@@ -14,24 +15,6 @@ import {
   findRepairReason,
   type RepairReason,
 } from "./decide-bootstrap.js";
-
-/** A node's durable place in its cluster. The host decides where it is stored. */
-export interface BootstrapState {
-  /** A random ID of the data directory. Peers use it to detect a replaced directory. */
-  readonly storageId: number;
-  /** A random ID chosen at bootstrap; 0 until the node has learned it. */
-  readonly clusterId: number;
-  /** Whether the node may have voted or acknowledged entries, with this or an earlier directory. */
-  readonly hasHistory: boolean;
-  /** The checksum of the backup that the directory was restored from, if any. */
-  readonly backup?: string;
-  /** The storage IDs of known peers, as `[nodeId, storageId]`, oldest first. */
-  readonly peers: readonly (readonly [NodeId, number])[];
-  /** On the node that bootstrapped the cluster, the initial members' storage IDs at that time. */
-  readonly bootstrapStorageIds: readonly (readonly [NodeId, number])[];
-  /** On an initial member that has bootstrapped or was restored, the number of initial members. */
-  readonly bootstrapSize?: number;
-}
 
 interface BootstrapOptions {
   readonly id: NodeId;
@@ -58,18 +41,16 @@ interface BootstrapHost
   redial(): void;
   /** Logs why the node does not vote yet. Called at intervals while it has no leader. */
   warnWaiting(): void;
-  /** Returns false while a node that is not an initial member may have data. Default: true. */
-  mayCreateCluster?(): boolean;
-  /** Called before the coordinator saves a new cluster. */
-  onCreatingCluster?(): void;
+  /** Returns false while a node that is not an initial member may have data. */
+  mayCreateCluster(): boolean;
   /** Called when the new cluster is durable, before the coordinator votes. */
-  onClusterCreated?(): void;
+  onClusterCreated(): void;
   /** Called for the first report of each initial member. */
-  onFirstReport?(peer: NodeId, report: StorageReport): void;
+  onFirstReport(peer: NodeId, report: StorageReport): void;
   /** Called when a report shows that this new node needs a leader to repair it. */
-  onRepairNeeded?(peer: NodeId, reason: RepairReason): void;
+  onRepairNeeded(peer: NodeId, reason: RepairReason): void;
   /** Called when the node may vote: at startup, after a bootstrap and after each repair. */
-  onVoting?(): void;
+  onVoting(): void;
 }
 
 /** The delay before the first warning of a waiting node, and the interval between warnings. */
@@ -98,6 +79,8 @@ export class BootstrapProtocol {
   #warnAt = 0;
   /** A bootstrap or a change of the storage ID is in progress. */
   #isBusy = false;
+  /** This node has decided to create a cluster, whose ID is not durable yet. */
+  #isCreatingCluster = false;
   #isClosed = false;
   #timer: Timer | null = null;
 
@@ -156,6 +139,7 @@ export class BootstrapProtocol {
     host.peers.start(
       new KnownPeers(this.#options.state.peers, {
         getIdentity: () => this.identity,
+        isCreatingCluster: () => this.#isCreatingCluster,
         getBootstrapStorageId: (id) => this.#getBootstrapStorageId(id),
         onReport: (id, report) => this.#onReport(id, report),
         onRestoringPeerRejected: () => host.onRestoringPeerRejected?.(),
@@ -208,7 +192,7 @@ export class BootstrapProtocol {
     if (this.#isClosed || node.stoppedBy !== null) return;
     if (!node.isRecovering && !this.#isBusy) {
       this.#record({ hasHistory: true });
-      return host.onVoting?.();
+      return host.onVoting();
     }
     host.redial();
     const [coordinator] = this.#options.initialIds;
@@ -225,26 +209,39 @@ export class BootstrapProtocol {
 
   #onReport(id: NodeId, report: StorageReport): void {
     if (this.#options.initialIds.includes(id)) {
-      if (!this.#reports.has(id)) this.#host.onFirstReport?.(id, report);
+      if (!this.#reports.has(id)) this.#host.onFirstReport(id, report);
       this.#reports.set(id, report);
     }
-    if (this.#identity.clusterId === 0) this.#record({ clusterId: report.clusterId });
+    if (this.#identity.clusterId === 0 && report.clusterId !== 0) {
+      this.#record({ clusterId: report.clusterId });
+      this.#recheckPeers();
+    }
     this.#bootstrapIfAllowed();
     const reason = findRepairReason(this.#view, id, report);
-    if (reason !== null && this.requireRepair()) this.#host.onRepairNeeded?.(id, reason);
+    if (reason !== null && this.requireRepair()) this.#host.onRepairNeeded(id, reason);
+  }
+
+  /**
+   * Two nodes may connect while neither has a cluster ID, and then end up in different clusters.
+   * A node that has learned its ID therefore repeats its handshakes, which closes such connections.
+   * It does so in the next turn, because a handshake may still be in progress in this one.
+   */
+  #recheckPeers(): void {
+    const { scheduler, peers } = this.#host;
+    scheduler.nextTurn(() => peers.refreshAll());
   }
 
   #bootstrapIfAllowed(): void {
     if (!this.isNew) return;
     const step = decideBootstrap(this.#view);
     if (step === "bootstrap") this.#run(() => this.#bootstrap());
-    if (step === "createCluster" && (this.#host.mayCreateCluster?.() ?? true))
+    if (step === "createCluster" && this.#host.mayCreateCluster())
       this.#run(() => this.#createCluster());
   }
 
   async #createCluster(): Promise<void> {
     const { initialIds, state } = this.#options;
-    this.#host.onCreatingCluster?.();
+    this.#isCreatingCluster = true;
     const { storageId } = this.#identity;
     const bootstrapStorageIds = initialIds.map(
       (id) => [id, this.#reports.get(id)?.storageId ?? storageId] as const,
@@ -252,20 +249,21 @@ export class BootstrapProtocol {
     // Copies of restored directories have the same storage IDs, but each set is another cluster.
     const salt = state.backup === undefined ? "" : ` ${this.#host.clock.wallTime()}`;
     const clusterId = hashFnv1a(bootstrapStorageIds.join(" ") + salt);
-    await this.#host.save({ clusterId, bootstrapStorageIds, bootstrapSize: initialIds.length });
+    await this.#host.save({ clusterId, bootstrapStorageIds, bootstrapIds: initialIds });
     if (this.#isClosed) return;
     this.#identity = { ...this.#identity, clusterId };
     this.#bootstrapStorageIds = bootstrapStorageIds;
-    this.#host.onClusterCreated?.();
+    this.#isCreatingCluster = false;
+    this.#recheckPeers();
+    this.#host.onClusterCreated();
     await this.#bootstrap();
   }
 
   async #bootstrap(): Promise<void> {
     // The cluster ID must be durable before the node votes.
-    await this.#host.save({
-      clusterId: this.#identity.clusterId,
-      bootstrapSize: this.#options.initialIds.length,
-    });
+    const { initialIds, state } = this.#options;
+    const bootstrapIds = state.bootstrapIds ?? initialIds;
+    await this.#host.save({ clusterId: this.#identity.clusterId, bootstrapIds });
     await this.#host.node.bootstrap();
     // From now on the coordinator's report must not admit this node again, even if its log is lost.
     this.#record({ hasHistory: true });

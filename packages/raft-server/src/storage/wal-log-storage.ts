@@ -27,7 +27,11 @@ const maxLoadEntries = 16_384;
 /** Superseded hard states are truncated once this many have accumulated. */
 const maxSuperseded = 1024;
 
-/** At `maxDiskBytes`, a WAL evicts entries, or lets a truncation overtake a waiting append. */
+/**
+ * Raft needs its writes to be durable, ordered, and kept until it truncates them. Other values of
+ * `sync` acknowledge before the fsync, and other values of `retention` delete entries. A WAL that
+ * reaches `maxDiskBytes` either evicts entries, or delays an append while a later truncation runs.
+ */
 const safeWalOptions = [
   ["sync", "always"],
   ["retention", "manual"],
@@ -35,9 +39,7 @@ const safeWalOptions = [
 ] as const;
 
 /** The part of a WAL that {@link WalLogStorage} uses. */
-export interface LogStorageWal extends Pick<WriteAheadLog, "appendBatch" | "bounds" | "read"> {
-  readonly config: Pick<WriteAheadLog["config"], "sync" | "retention" | "maxDiskBytes">;
-}
+export type LogStorageWal = Pick<WriteAheadLog, "appendBatch" | "bounds" | "read" | "config">;
 
 /** The indexes of a log that is being loaded. */
 export interface LogOutline extends Pick<StoredLog, "compactedIndex" | "lastIndex"> {
@@ -83,7 +85,7 @@ export class WalLogStorage implements LogStorage {
    */
   constructor(wal: LogStorageWal, observer: LoadObserver = {}) {
     for (const [name, safe] of safeWalOptions)
-      if (wal.config[name] !== safe)
+      if (wal.config !== undefined && wal.config[name] !== safe)
         throw new RangeError(
           `A WAL with ${name}: ${wal.config[name]} can lose Raft's entries or votes. Open it without that option.`,
         );
@@ -114,6 +116,10 @@ export class WalLogStorage implements LogStorage {
         maxBytes: maxLoadBytes,
         maxEntries: maxLoadEntries,
       });
+      if (records[0]?.index !== from)
+        throw new Error(
+          `The WAL's bounds() includes entry ${from}, but its read() did not return that entry first. Correct the WAL's implementation.`,
+        );
       for (const { index, payload } of records) {
         const entry = decodeEntry(index, payload);
         const { term } = entry;
@@ -152,9 +158,11 @@ export class WalLogStorage implements LogStorage {
     const maxEntries = Math.min(to - from + 1, maxLoadEntries);
     try {
       const records = await this.#wal.read(entryTopic(group), from, { maxEntries, maxBytes });
+      // A compaction may have dropped `from`. A log then rejects, or starts at a later entry.
+      if (records[0]?.index !== from) return [];
       return records.map(({ index, payload }) => decodeEntry(index, payload));
     } catch (error) {
-      if (getErrorCode(error) === "OCTOPII_WALRUS_TRUNCATED") return [];
+      if (from < this.#wal.bounds(entryTopic(group)).first) return [];
       if (getErrorCode(error) === "OCTOPII_WALRUS_CORRUPT") this.#observer.onCorrupt?.();
       throw error;
     }

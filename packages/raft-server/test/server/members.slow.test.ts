@@ -11,7 +11,9 @@ beforeAll(prepareWalrus);
 async function startCluster(ids: number[], seed = 1) {
   const cluster = createCluster(seed);
   const { world, getServer, findLeader } = cluster;
-  const start = (id: number, members = toMembers(...ids), machine?: StateMachine<number>) =>
+  // A single node must list another one before it can grow.
+  const listed = ids.length > 1 ? ids : [1, 9];
+  const start = (id: number, members = toMembers(...listed), machine?: StateMachine<number>) =>
     cluster.start(id, {}, { members, trailingEntries: 0 }, machine);
   async function onLeader(run: (leader: RaftServer<number>) => Promise<unknown>) {
     const leader = getServer((await findLeader())?.leaderId ?? 0);
@@ -21,8 +23,9 @@ async function startCluster(ids: number[], seed = 1) {
   async function compact() {
     for (const { node } of cluster.servers.values()) await world.runUntilSettled(node.snapshot());
   }
-  for (const id of ids) await start(id);
+  for (const id of ids) await start(id, toMembers(...ids));
   expect(await cluster.increment()).toBe(1);
+  if (listed !== ids) await start(1);
   return { ...cluster, start, onLeader, compact };
 }
 
@@ -32,7 +35,7 @@ it.each([false, true])("replaces and moves members, with compaction: %s", async 
   if (compacts) await compact();
   await start(4, toMembers(1, 4));
   await onLeader((leader) => leader.replaceMember(3, 4, "n4:7000"));
-  const moved = [{ id: 4, address: "n4:7001" }];
+  const moved = [...toMembers(1), { id: 4, address: "n4:7001" }];
   await start(4, moved);
   await onLeader((leader) => leader.updateAddress(4, "n4:7001"));
   expect(await increment()).toBe(2);
@@ -111,7 +114,9 @@ it("keeps the addresses of a state machine that resumes, and releases its view",
 });
 
 it("rejects an address that is taken or malformed", async () => {
-  const { addVoter, updateAddress } = (await startCluster([1])).getServer(1);
+  const cluster = await startCluster([1]);
+  await cluster.findLeader();
+  const { addVoter, updateAddress } = cluster.getServer(1);
   await expect(addVoter(2, "n1:7000")).rejects.toMatchObject({
     code: "OCTOPII_RAFT_CHANGE_REJECTED",
     details: { rejection: "addressConflict" },
@@ -124,8 +129,8 @@ it.each([1, 2, 3])("replaces every member despite faults, with seed %i", async (
   const cluster = await startCluster([1, 2, 3], seed);
   const { world, start, crash, increment, findLeader, getServer, servers } = cluster;
   const random = createRandom(seed);
-  // Each node knows only itself when it restarts, except the initial members.
-  const restart = (id: number) => start(id, id > 3 ? toMembers(id) : undefined);
+  // An added node lists only itself and node 1 when it restarts, and node 1 is gone by then.
+  const restart = (id: number) => start(id, id > 3 ? toMembers(1, id) : undefined);
   for (const id of [1, 2, 3]) {
     const added = id + 3;
     const members = toMembers(id + 1, added);

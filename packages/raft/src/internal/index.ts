@@ -12,8 +12,7 @@ export {
   maxConfigurationMembers,
 } from "../configuration/index.js";
 export { eagerIterator } from "../node/async-iterables.js";
-export { inconsistent } from "../node/load-node-start.js";
-export { resolveDependencies } from "../node/node-dependencies.js";
+export { findNewestSnapshot, replayMembership } from "../node/load-node-start.js";
 export { resolveRaftNodeOptions } from "../node/node-options.js";
 export { explainSnapshotError } from "../node/recover-group.js";
 export { recoveringIndex } from "../types.js";

@@ -158,7 +158,7 @@ export function inconsistent(
 }
 
 /** Returns the configuration after `entries`. Like a running node, it ignores invalid changes. */
-function replayMembership(initial: Configuration, entries: readonly Entry[]): Configuration {
+export function replayMembership(initial: Configuration, entries: readonly Entry[]): Configuration {
   return entries.reduce((configuration, entry) => {
     const outcome = applyEntry(configuration, entry);
     return outcome?.accepted === true ? outcome.membership.configuration : configuration;

@@ -1,6 +1,6 @@
 import type { Clock, Logger, Metrics, NodeId, Random, Scheduler } from "@octopii/interfaces";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import type { Configuration } from "../configuration/index.js";
+import type { Configuration, ConfigurationChange } from "../configuration/index.js";
 import type { LogStorage, PeerNetwork, SnapshotStorage, StateMachine } from "../interfaces.js";
 import type { TraceEvent } from "../trace.js";
 import type { Entry, GroupId, SnapshotMetadata } from "../types.js";
@@ -29,6 +29,11 @@ export interface RaftNodeDependencies<Result> {
    * can run then. Must not throw. Default: none.
    */
   readonly onTick?: () => void;
+  /**
+   * Called for each membership change that is requested on this node. Returns the error with which
+   * the call is rejected, or null to allow the change. Default: allows every change.
+   */
+  readonly findChangeError?: (change: ConfigurationChange) => Error | null;
 }
 
 /** {@link RaftNodeDependencies} with the defaults filled in. */

@@ -72,6 +72,7 @@ const dependencyRules = {
   network: withMethods("a network", "send", "sendSnapshot", "attach"),
   stateMachine: withMethods("a state machine", "apply"),
   onTick: aFunction,
+  findChangeError: aFunction,
   metrics: withMethods("a registry", "counter", "gauge", "histogram"),
 };
 

@@ -1,4 +1,4 @@
-import type { Feature, Settings } from "../../components/components.js";
+import type { Components, Feature, Settings } from "../../components/components.js";
 import type { Alarms } from "../../replication/alarms.js";
 import type { Alarm } from "../../types/events.js";
 import { MemoryMonitor } from "./memory-monitor.js";
@@ -7,16 +7,18 @@ const overloadRounds = 3;
 
 type Context = Settings<"logger" | "stateMachine" | "measureMemory" | "findAlarms">;
 
-/** Raises and clears the alarms about overload and memory, and those of the application. */
+/** Updates the alarms about overload, memory and other clusters, and the application's. */
 export class AlarmMonitor implements Feature {
   readonly #context: Context;
   readonly #alarms: Alarms;
+  readonly #bootstrap: Components["bootstrap"];
   readonly #memory: MemoryMonitor;
   /** The rounds until the alarm `overloaded` clears. */
   #overloadRounds = 0;
   #applicationAlarms: readonly Alarm[] = [];
 
-  constructor(context: Context, alarms: Alarms) {
+  constructor(context: Context, alarms: Alarms, bootstrap: Components["bootstrap"]) {
+    this.#bootstrap = bootstrap;
     this.#context = context;
     this.#alarms = alarms;
     this.#memory = new MemoryMonitor(alarms);
@@ -34,6 +36,15 @@ export class AlarmMonitor implements Feature {
     if (--this.#overloadRounds === 0) this.#alarms.clear("overloaded");
     this.#updateApplicationAlarms();
     this.#checkMemory();
+    this.#checkOtherClusters();
+  }
+
+  #checkOtherClusters(): void {
+    const nodes = this.#bootstrap.otherClusterNodes;
+    if (nodes.length === 0) return this.#alarms.clear("otherCluster");
+    const { id, cluster } = this.#context.config;
+    const message = `Node ${id} is not in the same cluster as node ${nodes.join(" and node ")}, although both clusters are named ${cluster}, so both may be acknowledging writes. Stop the cluster that was created by mistake or replaced by a recovery, and save any writes that only it has. Its nodes can then join with empty directories.`;
+    this.#alarms.raise({ type: "otherCluster", message });
   }
 
   #updateApplicationAlarms(): void {

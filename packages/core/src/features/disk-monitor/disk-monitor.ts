@@ -22,7 +22,7 @@ export const diskLowMethod: OneWayMethod<boolean> = defineOneWay(
 );
 
 type Context = Settings<"fileSystem" | "logger" | "polls" | "stateMachine">;
-type Parts = Pick<Components, "rpc" | "memberCalls" | "group" | "wal">;
+type Parts = Pick<Components, "rpc" | "memberCalls" | "group" | "walrus">;
 
 /**
  * Measures the disk once per round until Raft stops, and decides whether the data may grow. It
@@ -47,8 +47,8 @@ export class DiskMonitor {
   constructor(context: Context, parts: Parts) {
     this.#context = context;
     this.#parts = parts;
-    const { rpc, group, wal } = parts;
-    this.#reclaimer = new SpaceReclaimer(group.raft, wal);
+    const { rpc, group, walrus } = parts;
+    this.#reclaimer = new SpaceReclaimer(group.raft, walrus);
     rpc.router.onOneWay(diskLowMethod, (isLow, { peer: { nodeId, cluster } }) => {
       if (nodeId === null || (cluster ?? context.config.cluster) !== context.config.cluster) return;
       // Any node certificate can join as a learner, which must not be able to block writes.

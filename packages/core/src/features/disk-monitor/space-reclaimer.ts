@@ -12,14 +12,14 @@ const snapshotTimeoutMs = 60_000;
  */
 export class SpaceReclaimer {
   readonly #raft: RaftNode<unknown>;
-  readonly #wal: Components["wal"];
+  readonly #walrus: Components["walrus"];
   /** The size of the data at the last snapshot, and the smallest directory since. */
   #baseline: { dataBytes: number; directoryBytes: number } | null = null;
   #isBusy = false;
 
-  constructor(raft: RaftNode<unknown>, wal: Components["wal"]) {
+  constructor(raft: RaftNode<unknown>, walrus: Components["walrus"]) {
     this.#raft = raft;
-    this.#wal = wal;
+    this.#walrus = walrus;
   }
 
   /** Call it when there is space again, so that the next attempt starts with a snapshot. */
@@ -35,7 +35,8 @@ export class SpaceReclaimer {
     if (this.#isBusy) return;
     this.#isBusy = true;
     const spareBytes = (usage.freeBytes ?? 0) - reservedBytes;
-    if (this.#wal.status().liveBytes < spareBytes) await this.#wal.reclaim().catch(() => undefined);
+    if (this.#walrus !== null && this.#walrus.status().liveBytes < spareBytes)
+      await this.#walrus.reclaim().catch(() => undefined);
     if ((usage.dataBytes ?? 0) < spareBytes && this.#isSnapshotDue(usage, minFreeBytes)) {
       this.#baseline = { dataBytes: usage.dataBytes ?? 0, directoryBytes: usage.directoryBytes };
       await this.#raft.snapshot({ timeoutMs: snapshotTimeoutMs }, true).catch(() => undefined);

@@ -16,8 +16,8 @@ const probeDelayMs = { initial: 250, max: 2_000 };
 const warningDelayMs = { first: 10_000, next: 30_000 };
 
 /**
- * Probes the replicas until a leader contacts this node. Meanwhile it tells `Bootstrapper` whether
- * the cluster may be new, and asks a leader that does not list this node to add it. It runs once
+ * Probes the replicas until a leader contacts this node. Meanwhile it records whether the
+ * cluster may be new, and asks a leader that does not list this node to add it. It runs once
  * per start, so a replica that is removed while it runs stays removed.
  * @param onFailure - Receives the reason why the node has no cluster yet, and finally null.
  */
@@ -28,7 +28,7 @@ export async function findCluster(
   onFailure: (cause: string | null) => void,
 ): Promise<void> {
   const { clock, logger } = deps.context.dependencies;
-  const { bootstrapper, group } = deps.running;
+  const { bootstrap, creation, group } = deps.running;
   let warnAt = clock.now() + warningDelayMs.first;
   for (let delayMs = probeDelayMs.initial; ; delayMs = Math.min(2 * delayMs, probeDelayMs.max)) {
     await sleep(delayMs);
@@ -37,14 +37,15 @@ export async function findCluster(
     try {
       const results = await probeReplicas(deps, discovery.name);
       const others = listStatuses(results).filter(({ id }) => id !== discovery.id);
-      const isUsed = bootstrapper.isRestored || others.some(hasData);
+      const isUsed = bootstrap.isRestored || others.some(hasData);
       cause = isUsed ? null : (findRestored(others) ?? findGap(results, discovery));
-      bootstrapper.recordProbe(isUsed ? "used" : cause === null ? "empty" : "incomplete");
+      creation.recordProbe(!isUsed && cause === null);
+      if (isUsed) bootstrap.reportExistingCluster();
       // A leader that a restored node finds may belong to the old cluster.
-      if (!bootstrapper.isRestoring) await requestToJoin(deps, results);
+      if (!bootstrap.isRestoring) await requestToJoin(deps, results);
     } catch (error) {
       if (deps.signal.aborted) return;
-      bootstrapper.recordProbe("incomplete");
+      creation.recordProbe(false);
       cause = `Discovery through ${discovery.name} failed; retrying: ${getErrorMessage(error)}`;
     }
     onFailure(cause);

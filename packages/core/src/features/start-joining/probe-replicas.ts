@@ -11,7 +11,7 @@ const statusTimeoutMs = 3_000;
 /** The dependencies of the discovery functions. */
 export interface DiscoveryDependencies {
   readonly context: JoinSettings & Settings<"resolveHost">;
-  readonly running: JoinParts & Pick<Components, "bootstrapper" | "events">;
+  readonly running: JoinParts & Pick<Components, "bootstrap" | "creation" | "events">;
   readonly signal: AbortSignal;
 }
 

@@ -1,8 +1,8 @@
 import type { NodeId } from "@octopii/interfaces";
 import { type Index, listMembers, type SnapshotMetadata, type SnapshotWriter } from "@octopii/raft";
+import { isDamage } from "@octopii/raft-server/internal";
 import { cborCodec, defineStream, type StreamMethod } from "@octopii/rpc";
 import type { Components, Settings } from "../../components/components.js";
-import { isDamage } from "../../disk/open-storage.js";
 import { toRpcError } from "../../protocol/error-mapping.js";
 import { maxCallTimeoutMs } from "../../protocol/retry.js";
 import type { DivergenceDetector } from "../../replication/divergence/divergence-detector.js";

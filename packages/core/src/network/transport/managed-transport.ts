@@ -31,7 +31,7 @@ export class ManagedTransport {
   /** The serial number of the certificate that new connections use. */
   serialNumber: string;
   /** Receives the fingerprints of the trusted authorities after each rotation. */
-  onRotated: ((authorities: readonly string[] | null) => Promise<void>) | null = null;
+  onRotated: ((authorities: readonly string[]) => Promise<void>) | null = null;
   /** The credentials in use. */
   credentials: TlsCredentials;
   readonly #config: NodeConfig;
@@ -79,14 +79,14 @@ export class ManagedTransport {
     if (this.#isClosed) return;
     this.#expiryWatch.cancel();
     this.#expiryWatch = watchExpiry(credentials.certificate, this.#dependencies);
-    await this.onRotated?.(authorities);
+    if (authorities !== null) await this.onRotated?.(authorities);
   }
 
-  close(): Promise<void> {
+  /** Stops the watches of the certificates. The member closes the transport itself. */
+  stopWatching(): void {
     this.#isClosed = true;
     this.#fileWatch?.cancel();
     this.#expiryWatch.cancel();
-    return this.transport.close();
   }
 
   #validate(credentials: TlsCredentials): void {

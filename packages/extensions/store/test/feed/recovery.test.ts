@@ -2,6 +2,7 @@ import { recoverCluster } from "@octopii/core";
 import type { SimulatedProcess } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import {
+  listForJoin,
   members,
   startCluster,
   type TestCluster,
@@ -140,7 +141,7 @@ describe("recovery from a lost quorum", () => {
     const identity = { name: "n4", cluster: "test", nodeId: 4 };
     const joined = open(world.process("n4", { identity }), {
       ...getOptions(4),
-      members: [{ id: 4, address: "n4:7000" }],
+      members: listForJoin(4),
       join: "n1:7000",
     });
     await run(joined.start());

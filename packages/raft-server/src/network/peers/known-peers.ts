@@ -29,7 +29,9 @@ export interface KnownPeersDependencies {
   onReport(id: NodeId, report: StorageReport): void;
   /** Called when this node rejects a peer that was restored and waits for its bootstrap. */
   onRestoringPeerRejected?(): void;
-  /** Called for a peer whose cluster ID this node does not have, before it is accepted or not. */
+  /** Whether this node is saving a cluster ID of its own, which it does not report yet. */
+  isCreatingCluster?(): boolean;
+  /** Called when this node and a peer have different cluster IDs, whichever of them dialed. */
   onOtherCluster?(id: NodeId): void;
   /** Called with all records after each change. */
   save(records: readonly PeerRecord[]): void;
@@ -82,13 +84,27 @@ export class KnownPeers {
       this.#host.onRestoringPeerRejected?.();
       return "clusterIdMismatch";
     }
-    if (peer.clusterId !== 0 && peer.clusterId !== own.clusterId) this.#host.onOtherCluster?.(id);
+    this.compareClusters(id, peer);
+    // A node without a cluster ID accepts a peer of any cluster. One that is about to have its own
+    // ID must not, because the connection would then carry Raft messages between two clusters.
+    if (peer.clusterId !== 0 && this.#host.isCreatingCluster?.()) return "clusterIdMismatch";
     const field = own.clusterId === 0 && peer.clusterId === 0 ? "membersHash" : "clusterId";
     if (own[field] !== 0 && peer[field] !== 0 && own[field] !== peer[field])
       return "clusterIdMismatch";
     if (own.stateMachineHash !== peer.stateMachineHash) return "stateMachineMismatch";
     const replaced = this.#getStorageIds(id).slice(0, -1);
     return replaced.includes(peer.storageId) ? "storageIdMismatch" : "accept";
+  }
+
+  /** Reports a peer of another cluster. Call it also for a response that rejects this node. */
+  compareClusters(id: NodeId, peer: StorageIdentity): void {
+    if (this.isOtherCluster(peer)) this.#host.onOtherCluster?.(id);
+  }
+
+  /** Whether this node and the peer both have a cluster ID, and not the same one. */
+  isOtherCluster(peer: StorageIdentity): boolean {
+    const { clusterId } = this.#host.getIdentity();
+    return clusterId !== 0 && peer.clusterId !== 0 && peer.clusterId !== clusterId;
   }
 
   /** Records a report that {@link verify} accepted. */

@@ -259,9 +259,12 @@ export class PeerLink {
       if (connection !== this.#connection) return;
       this.#endRefresh();
       const { knownPeers } = this.#self;
-      if (response === null) connection.close(closeCodes.noResponse, "no handshake response");
-      else if (knownPeers.verify(this.peerId, response) === "accept")
-        knownPeers.record(this.peerId, response);
+      if (response === null)
+        return connection.close(closeCodes.noResponse, "no handshake response");
+      const verdict = knownPeers.verify(this.peerId, response);
+      if (verdict === "accept") knownPeers.record(this.peerId, response);
+      else if (knownPeers.isOtherCluster(response))
+        this.#drop(closeCodes.clusterIdMismatch, "cluster ID mismatch");
     };
     const noResponse = (): void => onResponse(null);
     this.#refreshTimer = this.#dependencies.scheduler.setTimer(handshakeTimeoutMs, noResponse);
@@ -362,7 +365,8 @@ export class PeerLink {
   #onResponse(attempt: Attempt, connection: Connection, response: Handshake | null): void {
     if (attempt !== this.#attempt) return;
     const rejection = handshakeErrors.find((error) => error === response?.kind);
-    if (rejection !== undefined) {
+    if (response !== null && rejection !== undefined) {
+      this.#self.knownPeers.compareClusters(this.peerId, response);
       this.#onRejected(attempt.address, rejection);
       return this.#rejectAttempt(rejection);
     }

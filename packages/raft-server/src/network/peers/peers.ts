@@ -143,6 +143,11 @@ export class Peers {
     this.#links.get(id)?.refresh();
   }
 
+  /** Requests the current report of every peer that is connected. */
+  refreshAll(): void {
+    for (const link of this.#links.values()) if (!link.isDisconnected) link.refresh();
+  }
+
   /** Routes the streams that the peer opens on a connection. */
   accept(connection: Connection): void {
     connection.onStream = (stream) => {

@@ -1,12 +1,13 @@
 import { getErrorMessage } from "@octopii/common";
 import { type GroupRecoveryInfo, isRaftError } from "@octopii/raft";
-import { FileSnapshotStorage, type RaftRecoveryInfo } from "@octopii/raft-server";
-import { type SalvagedGroup, salvageGroup } from "@octopii/raft-server/internal";
 import { type LogContents, repairWalrus } from "@octopii/walrus/tools";
-import { createSnapshotStorage, isDamage, type StorageContext } from "../disk/open-storage.js";
-import type { DataDirectory } from "../storage/directory/data-directory.js";
-import { readIdentity } from "../storage/directory/identity-file.js";
-import { CoreError } from "../types/errors.js";
+import type { DataDirectory } from "../directory/data-directory.js";
+import { readIdentity } from "../directory/identity-file.js";
+import { isDamage } from "../directory/open-log.js";
+import { createSnapshotStorage, type StorageContext } from "../directory/storage-context.js";
+import { RaftServerError } from "../errors.js";
+import { FileSnapshotStorage } from "../storage/file-snapshot-storage.js";
+import { type SalvagedGroup, type SalvagedGroupInfo, salvageGroup } from "./salvage-group.js";
 
 /** What a recovery found in damaged or quarantined files. */
 export interface SalvageInfo {
@@ -16,8 +17,8 @@ export interface SalvageInfo {
   readonly lastWrittenIndex: number;
   /**
    * One sentence for each unreadable region, missing file or unusable folder, which may have held
-   * further entries or replaced the last ones. Omits the regions and files
-   * that an earlier `octopii wal repair` reported.
+   * further entries or replaced the last ones. Omits the regions and files that an earlier repair
+   * of the WAL reported.
    */
   readonly otherLosses: readonly string[];
 }
@@ -58,7 +59,7 @@ export class NodeSalvage {
     }
     if (best === null) {
       const empty = `The log is empty, as are those in ${folders.join(", ")}. Use another survivor, or restore a backup.`;
-      throw new CoreError("OCTOPII_CORE_LOG_MISSING", problems.join(" ") || empty);
+      throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", problems.join(" ") || empty);
     }
     const otherLosses = [...best.salvage.otherLosses, ...problems];
     return { found: best.found, salvage: { ...best.salvage, otherLosses } };
@@ -84,7 +85,7 @@ export class NodeSalvage {
   async #repair(source: string, { dryRun }: { dryRun: boolean }) {
     const { fileSystem, random } = this.#context.dependencies;
     let group!: SalvagedGroup;
-    let found!: RaftRecoveryInfo;
+    let found!: SalvagedGroupInfo;
     const select = async (log: LogContents) => {
       group = await salvageGroup(log, this.#openSnapshots(source), this.#term);
       this.#term = group.currentTerm;
@@ -103,7 +104,10 @@ export class NodeSalvage {
     return new FileSnapshotStorage(`${source}/snapshots`, fileSystem, logger);
   }
 
-  /** The terms and indexes of different clusters cannot be compared. */
+  /**
+   * A quarantine folder may date from before a forced recovery or another bootstrap. Its terms and
+   * indexes then belong to another cluster, and a higher one does not mean more recent data.
+   */
   async #isOtherCluster(folder: string): Promise<boolean> {
     const identity = await readIdentity(this.#context.dependencies.fileSystem, folder);
     if (identity === null || identity === "corrupt") return false;

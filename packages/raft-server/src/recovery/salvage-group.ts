@@ -18,8 +18,13 @@ import {
   formatVersion,
   hardStateBytes,
   joinedHardStateBytes,
-} from "./entry-record.js";
-import { baseTopic, entryTopic, hardStateTopic, WalLogStorage } from "./wal-log-storage.js";
+} from "../storage/entry-record.js";
+import {
+  baseTopic,
+  entryTopic,
+  hardStateTopic,
+  WalLogStorage,
+} from "../storage/wal-log-storage.js";
 
 /** The result of {@link salvageGroup}: a WAL with only the three topics of the group. */
 export interface SalvagedGroup extends LogContents {
@@ -28,11 +33,11 @@ export interface SalvagedGroup extends LogContents {
   /** The newest snapshot, which the entries follow. */
   readonly snapshot: SnapshotMetadata | null;
   /** Runs `inspectGroup()` on these topics, and rejects like it. */
-  inspect(): Promise<RaftRecoveryInfo>;
+  inspect(): Promise<SalvagedGroupInfo>;
 }
 
 /** What a recovery from a damaged WAL keeps and loses. */
-export interface RaftRecoveryInfo extends GroupRecoveryInfo {
+export interface SalvagedGroupInfo extends GroupRecoveryInfo {
   /** The last index that the log is known to have reached. Entries after `lastIndex` are lost. */
   readonly lastWrittenIndex: Index;
   /** One sentence for each other possible loss, except those that an earlier repair reported. */
@@ -88,12 +93,11 @@ export async function salvageGroup(
     return range === undefined ? [] : log.read(range.name, from, options);
   };
   const storage = new WalLogStorage({
-    config: { sync: "always", retention: "manual", maxDiskBytes: null },
     bounds: (topic) => topics.find(({ name }) => name === topic) ?? { first: 1, next: 1 },
     read,
     appendBatch: () => Promise.reject(new TypeError("The view of a salvaged log is read-only.")),
   });
-  const inspect = async (): Promise<RaftRecoveryInfo> => {
+  const inspect = async (): Promise<SalvagedGroupInfo> => {
     const found = await inspectGroup({ storage, snapshots });
     const otherLosses =
       found.lastIndex < resumeAt ? [] : await describeReplacement(log, entries, found);

@@ -8,11 +8,19 @@ const maxFolders = 3;
 const movingMarker = "moving";
 /** Exists in a folder once the node has been repaired, so that its files are not the last copy. */
 const repairedMarker = "repaired";
+/** The folder of a log that the dependency `openLog` opens. All of its files are moved. */
+export const customLogFolder = "custom-log";
 /** The subdirectories whose files are moved. The log's lock files stay in place. */
 const subdirectories = ["log", "snapshots"];
 const isDataFile = (name: string): boolean => /\.(wal|mark|snapshot)$/.test(name);
 /** LMDB's files in `state`, which may hold rows that a damaged log has lost. */
 const isStateFile = (name: string): boolean => name.endsWith(".mdb");
+
+interface FolderOfFiles {
+  readonly path: string;
+  /** Whether a name in the folder is a file. */
+  readonly matches: (name: string) => boolean;
+}
 
 /**
  * Keeps a node's damaged files in `quarantine/1`, `quarantine/2` and so on, each laid out like a
@@ -40,6 +48,7 @@ export class Quarantine {
   async hasFiles(): Promise<boolean> {
     for (const name of subdirectories)
       if ((await this.#list(`${this.#directory}/${name}`)).some(isDataFile)) return true;
+    if ((await this.#listTree(this.#directory, customLogFolder)).length > 0) return true;
     return (await this.#listNumbers()).length > 0;
   }
 
@@ -77,6 +86,8 @@ export class Quarantine {
       await this.#move(`${this.#directory}/${name}`, `${folder}/${name}`, isDataFile);
     if ((await this.#list(`${this.#directory}/state`)).some(isStateFile))
       await this.#move(`${this.#directory}/state`, `${folder}/state`, isStateFile);
+    for (const { path, matches } of await this.#listTree(this.#directory, customLogFolder))
+      await this.#move(`${this.#directory}/${path}`, `${folder}/${path}`, matches);
     // After a crash, the data directory may already contain the new node.json.
     if (!(await this.#list(folder)).includes(identityFile))
       await this.#move(this.#directory, folder, (name) => name === identityFile);
@@ -99,6 +110,8 @@ export class Quarantine {
       const reused = all.find((one) => !unrepaired.includes(one)) ?? (all.at(-1) as string);
       for (const name of subdirectories) await this.#remove(`${reused}/${name}`, isDataFile);
       await this.#remove(`${reused}/state`, isStateFile);
+      for (const { path, matches } of await this.#listTree(reused, customLogFolder))
+        await this.#remove(`${reused}/${path}`, matches);
       await this.#remove(reused, (name) => name === identityFile || name === repairedMarker);
       await fileSystem.rename(reused, folder);
     }
@@ -108,6 +121,11 @@ export class Quarantine {
 
   async #move(from: string, to: string, matches: (name: string) => boolean): Promise<void> {
     for (const path of [from, to]) await this.#fileSystem.makeDirectory(path);
+    // A power failure would drop a new folder together with the files that were moved into it,
+    // unless its parents are durable.
+    const parts = to.slice(this.#root.length).split("/");
+    for (let depth = 2; depth < parts.length; depth++)
+      await this.#fileSystem.syncDirectory(this.#root + parts.slice(0, depth).join("/"));
     for (const name of (await this.#list(from)).filter(matches))
       await this.#fileSystem.rename(`${from}/${name}`, `${to}/${name}`);
     for (const path of [to, from]) await this.#fileSystem.syncDirectory(path);
@@ -123,6 +141,19 @@ export class Quarantine {
     const file = await this.#fileSystem.open(`${path}/${name}`, { mode: "create" });
     await file.close();
     await this.#fileSystem.syncDirectory(path);
+  }
+
+  /** Returns the folders at or below `path` that contain files, relative to `base`. */
+  async #listTree(base: string, path: string): Promise<FolderOfFiles[]> {
+    const folders: FolderOfFiles[] = [];
+    const files = new Set<string>();
+    for (const name of await this.#list(`${base}/${path}`)) {
+      const stats = await this.#fileSystem.stat(`${base}/${path}/${name}`, { followLinks: false });
+      if (stats.isDirectory) folders.push(...(await this.#listTree(base, `${path}/${name}`)));
+      else files.add(name);
+    }
+    if (files.size > 0) folders.push({ path, matches: (name) => files.has(name) });
+    return folders;
   }
 
   async #listNumbers(): Promise<number[]> {

@@ -1,17 +1,9 @@
-import {
-  getErrorMessage,
-  hashFnv1a,
-  ifMissing,
-  readU32,
-  readU64,
-  writeU32,
-  writeU64,
-} from "@octopii/common";
+import { getErrorMessage } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
-import type { BootstrapState } from "@octopii/raft-server/internal";
-import { CoreError, isCoreError } from "../../types/errors.js";
-import { stateMachineMismatchError } from "../../types/state-machine.js";
+import { isRaftServerError, RaftServerError } from "../errors.js";
+import { AppliedMarker } from "./applied-marker.js";
 import {
+  type BootstrapState,
   type DirectoryIdentity,
   identityFile,
   mismatchError,
@@ -19,52 +11,56 @@ import {
   writeIdentity,
 } from "./identity-file.js";
 import { Quarantine } from "./quarantine.js";
-
-/** `index u64, checksum u32`, little-endian. */
-const markerBytes = 12;
-
-/** A valid ID that no log has. */
-const noLogId = "0".repeat(32);
-
-/** The cluster name of a store's node that no option makes a member of a cluster. */
-export const singleNodeCluster = "development";
-
-/** The node that opens a data directory. */
-export interface DirectoryOwner {
-  readonly cluster: string;
-  readonly nodeId: NodeId;
-  /** Sorted fingerprints of the authorities it trusts; null if it has no credentials. */
-  readonly authorities: readonly string[] | null;
-  /** The state machine's name: empty if it has none, and null for a tool that runs none. */
-  readonly stateMachine: string | null;
-  /** The storage ID of a directory that is claimed or quarantined. */
-  readonly newStorageId: number;
-}
+import type { DirectoryOwner, StorageContext } from "./storage-context.js";
 
 /**
- * A node's data directory. Records which node owns it and which log it contains. The records reveal
- * a wrong directory or a missing log.
+ * A member's data directory. Raft assumes that a node keeps its votes and entries, but a volume can
+ * be mounted on the wrong node, and a log can be deleted or replaced by an older copy. The log
+ * cannot show that itself, so two files beside it record who owns the directory, which log it
+ * contains, and how far that log has reached.
  */
 export class DataDirectory {
   readonly quarantine: Quarantine;
   readonly #fileSystem: FileSystem;
   readonly #path: string;
-  #owner: DirectoryOwner;
+  #owner: DirectoryOwner & { readonly cluster: string; readonly nodeId: NodeId };
+  readonly #hasCustomLog: boolean;
+  /** The storage ID that the directory gets if it is claimed or quarantined. */
+  readonly #newStorageId: number;
   readonly #appliedMarker: AppliedMarker;
   #appliedIndex = 0;
   #identity: DirectoryIdentity | null = null;
   /** Serializes writes. */
   #written: Promise<unknown> = Promise.resolve();
 
-  constructor(fileSystem: FileSystem, path: string, user: DirectoryOwner) {
+  /**
+   * Performs no I/O.
+   * @param storageId - The ID of a new directory. Default: a random one.
+   */
+  constructor(
+    { config, dependencies }: StorageContext,
+    owner: DirectoryOwner = {},
+    storageId?: number,
+  ) {
+    const { fileSystem, clock, random } = dependencies;
     this.#fileSystem = fileSystem;
-    this.#path = path;
-    this.#owner = user;
-    this.#appliedMarker = new AppliedMarker(fileSystem, path);
-    this.quarantine = new Quarantine(fileSystem, path);
+    this.#path = config.directory;
+    this.#owner = { ...owner, cluster: config.cluster, nodeId: config.id };
+    this.#hasCustomLog = dependencies.openLog !== undefined;
+    // Peers detect a replaced directory by its new ID. A seeded `random` repeats its sequence after
+    // every restart, so the time is mixed in. The ID 0 is reserved for "unknown".
+    const randomId = (random.fork("disk").uint32() ^ Math.floor(clock.wallTime())) >>> 0;
+    this.#newStorageId = storageId ?? Math.max(1, randomId);
+    this.#appliedMarker = new AppliedMarker(fileSystem, config.directory);
+    this.quarantine = new Quarantine(fileSystem, config.directory);
   }
 
-  /** The directory of the WAL. */
+  /** The name of the owner's state machine; empty if it has none. */
+  get stateMachine(): string {
+    return this.#owner.stateMachine ?? "";
+  }
+
+  /** The directory of Walrus, and of the lock. */
   get logPath(): string {
     return `${this.#path}/log`;
   }
@@ -76,7 +72,7 @@ export class DataDirectory {
 
   /** The durable state. Valid after {@link check}. */
   get state(): BootstrapState {
-    const storageId = this.#owner.newStorageId;
+    const storageId = this.#newStorageId;
     return (
       this.#identity ?? {
         storageId,
@@ -91,29 +87,34 @@ export class DataDirectory {
   /**
    * Checks that the directory belongs to this node or is unclaimed. Writes nothing.
    * @returns A description of the damage, if the files must be quarantined; otherwise null.
-   * @throws {CoreError} `DATA_DIRECTORY_MISMATCH` or `DIRECTORY_UNUSABLE`.
+   * @throws {RaftServerError} `DATA_DIRECTORY_MISMATCH` or `DIRECTORY_UNUSABLE`.
    */
-  check(): Promise<string | null> {
-    return this.#check().catch((error: unknown) => this.#unusable(error));
-  }
-
-  async #check(): Promise<string | null> {
-    const identity = await readIdentity(this.#fileSystem, this.#path);
+  async check(): Promise<string | null> {
+    const onError = (error: unknown): never => this.#unusable(error);
+    const identity = await readIdentity(this.#fileSystem, this.#path).catch(onError);
     if (identity === "corrupt") return `${this.#path}/${identityFile} is corrupt.`;
     this.#identity = identity;
-    if (identity !== null) this.#checkOwner(identity);
-    if (identity?.hasHistory === true || identity?.backup !== undefined)
-      this.#checkStateMachine(identity.stateMachine);
+    if (identity !== null) {
+      const hasData = identity.hasHistory || identity.backup !== undefined;
+      const { cluster, nodeId, stateMachine } = identity;
+      this.#owner.check?.({ cluster, nodeId, stateMachine, hasData });
+      this.#checkOwner(identity);
+      this.#checkKindOfLog(identity);
+    }
+    return this.#findDamage().catch(onError);
+  }
+
+  async #findDamage(): Promise<string | null> {
     if (await this.quarantine.isInterrupted())
       return `Moving the damaged files of ${this.#path} was interrupted.`;
-    if (identity !== null || !(await this.quarantine.hasFiles())) return null;
+    if (this.#identity !== null || !(await this.quarantine.hasFiles())) return null;
     return `${this.#path} contains data but no ${identityFile}.`;
   }
 
   /**
    * Moves all data into the quarantine and durably records the loss. The log must be closed.
    * @returns The folder that holds the files.
-   * @throws {CoreError} `DIRECTORY_UNUSABLE`, also if another process has locked the log.
+   * @throws {RaftServerError} `DIRECTORY_UNUSABLE`, also if another process has locked the log.
    */
   async quarantineFiles(): Promise<string> {
     try {
@@ -123,8 +124,10 @@ export class DataDirectory {
         await lock.confirm();
         return await this.quarantine.moveFiles(() => {
           const { clusterId, peers, backup } = this.state;
-          // A node records its cluster ID before it votes, so this file shows if it has.
-          // A restored node must not bootstrap an empty cluster either.
+          // A node that may have voted must wait for a repair, and never bootstrap again. A node
+          // records its cluster ID before it votes, so only an intact node.json without one proves
+          // that it has not. A restored node has not voted either, but it would bootstrap an empty
+          // cluster in place of the backup's.
           const hasHistory =
             this.#identity?.hasHistory !== false || clusterId !== 0 || backup !== undefined;
           this.#identity = null;
@@ -155,14 +158,15 @@ export class DataDirectory {
   async record(logId: string): Promise<void> {
     const { authorities = null, log, stateMachine } = this.#identity ?? {};
     const isSame =
-      this.#owner.authorities === null || sameItems(this.#owner.authorities, authorities ?? []);
+      this.#owner.authorities === undefined ||
+      sameItems(this.#owner.authorities, authorities ?? []);
     const isRenamed = (this.#owner.stateMachine ?? stateMachine) !== stateMachine;
     if (log !== logId || !isSame || isRenamed) await this.#write({ log: logId });
   }
 
   /** Durably records rotated authorities, so that the node can restart with only those. */
-  async recordAuthorities(authorities: readonly string[] | null): Promise<void> {
-    if (authorities === null || sameItems(authorities, this.#identity?.authorities ?? [])) return;
+  async recordAuthorities(authorities: readonly string[]): Promise<void> {
+    if (sameItems(authorities, this.#identity?.authorities ?? [])) return;
     this.#owner = { ...this.#owner, authorities };
     await this.#write({});
   }
@@ -172,12 +176,12 @@ export class DataDirectory {
     return this.#appliedIndex;
   }
 
-  /** @throws {CoreError} `LOG_MISSING` if the log ends before an entry that was applied. */
+  /** @throws {RaftServerError} `LOG_MISSING` if the log ends before an entry that was applied. */
   async verifyLogEnd(lastIndex: number): Promise<void> {
     this.#appliedIndex = await this.#appliedMarker.read(this.logScope);
     if (lastIndex >= this.#appliedIndex) return;
     const message = `The log in ${this.logPath} ends at entry ${lastIndex}, but this node had applied entry ${this.#appliedIndex}. Restore the log, or start the node so that the leader repairs it.`;
-    throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
+    throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
   }
 
   /** Records, without an fsync, an index that is applied and durable in the log. */
@@ -192,18 +196,13 @@ export class DataDirectory {
 
   /** Makes this node the only member of a new cluster that is unrelated to the old members. */
   startNewCluster(): Promise<void> {
-    const clusterId = this.#owner.newStorageId;
+    const clusterId = this.#newStorageId;
     return this.update({ clusterId, hasHistory: true, peers: [], bootstrapStorageIds: [] });
   }
 
-  /** Makes the next start quarantine the files, and recover from whichever cluster dials it. */
-  disownLog(): Promise<void> {
-    return this.#write({ log: noLogId, clusterId: 0, hasHistory: true });
-  }
-
   /** Claims a directory whose log and snapshot come from the backup with this checksum. */
-  recordRestore(logId: string, backup: string, bootstrapSize: number): Promise<void> {
-    return this.#write({ log: logId, backup, bootstrapSize });
+  recordRestore(logId: string, backup: string, bootstrapIds: readonly NodeId[]): Promise<void> {
+    return this.#write({ log: logId, backup, bootstrapIds });
   }
 
   /** Durably changes the state. */
@@ -215,11 +214,11 @@ export class DataDirectory {
    * Builds the error for a log that is not the recorded one.
    * @param lostData - It is the recorded log, but a repair lost data.
    */
-  logMissingError(cause: unknown, lostData: boolean): CoreError {
+  logMissingError(cause: unknown, lostData: boolean): RaftServerError {
     const { cluster, nodeId } = this.#owner;
     const problem = lostData ? "lost data in a repair" : "is missing or is a different log";
     const message = `The log of node ${nodeId} of cluster ${cluster} in ${this.logPath} ${problem}. Restore it, or start the node so that the leader repairs it.`;
-    return new CoreError("OCTOPII_CORE_LOG_MISSING", message, { cause });
+    return new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message, { cause });
   }
 
   /** Resolves when all pending writes have finished. */
@@ -229,10 +228,10 @@ export class DataDirectory {
 
   /** Rethrows a file system error as `DIRECTORY_UNUSABLE`. */
   #unusable(error: unknown): never {
-    if (isCoreError(error)) throw error;
+    if (isRaftServerError(error)) throw error;
     const why = getErrorMessage(error);
     const message = `Cannot use the data directory ${this.#path}: ${why}. Use a directory that this process can create, read and write.`;
-    throw new CoreError("OCTOPII_CORE_DIRECTORY_UNUSABLE", message, { cause: error });
+    throw new RaftServerError("OCTOPII_RAFT_SERVER_DIRECTORY_UNUSABLE", message, { cause: error });
   }
 
   #checkOwner({ cluster, nodeId, authorities }: DirectoryIdentity): void {
@@ -240,12 +239,13 @@ export class DataDirectory {
     if (cluster !== user.cluster || nodeId !== user.nodeId) {
       const owner = `node ${nodeId} of cluster ${cluster}`;
       const wanted = `node ${user.nodeId} of cluster ${user.cluster}`;
-      const remedy = getOwnerRemedy(cluster, user.cluster);
-      throw mismatchError(`${this.#path} belongs to ${owner}, not to ${wanted}. ${remedy}`);
+      throw mismatchError(
+        `${this.#path} belongs to ${owner}, not to ${wanted}. Give each node its own directory.`,
+      );
     }
     if (
       authorities === undefined ||
-      user.authorities === null ||
+      user.authorities === undefined ||
       authorities.some((one) => user.authorities?.includes(one))
     )
       return;
@@ -254,16 +254,17 @@ export class DataDirectory {
     );
   }
 
-  #checkStateMachine(recorded: string | undefined): void {
-    const name = this.#owner.stateMachine;
-    if (name === null || recorded === undefined || name === recorded) return;
-    // An application may name its state machine later. The built-in ones have always had names.
-    if (recorded === "" && !name.startsWith("octopii.")) return;
-    throw stateMachineMismatchError(
-      `${this.#path} holds the data of`,
-      recorded || undefined,
-      name || undefined,
-      "Start the node with that state machine, or use another directory",
+  /**
+   * Walrus and a custom log use different folders. A start with the other kind would find no log
+   * and quarantine the directory, so one deploy could stop every member from voting.
+   */
+  #checkKindOfLog({ log, hasCustomLog }: DirectoryIdentity): void {
+    if (log === undefined || (hasCustomLog === true) === this.#hasCustomLog) return;
+    const problem = hasCustomLog
+      ? "has a custom log, which Walrus cannot read. Pass the dependency openLog that created it"
+      : "has a log of Walrus. Remove the dependency openLog";
+    throw mismatchError(
+      `${this.#path} ${problem}. To change the kind of log, replace the members one at a time.`,
     );
   }
 
@@ -276,6 +277,7 @@ export class DataDirectory {
       nodeId,
       ...(authorities !== undefined && { authorities }),
       ...(stateMachine !== undefined && { stateMachine }),
+      hasCustomLog: this.#hasCustomLog || undefined,
     };
     return this.#enqueue(async () => {
       const identity = { ...this.state, ...owner, ...changes };
@@ -291,61 +293,6 @@ export class DataDirectory {
   }
 }
 
-function getOwnerRemedy(recorded: string, wanted: string): string {
-  if (recorded === singleNodeCluster && wanted !== singleNodeCluster)
-    return 'It holds the data of a single node, so keep it. To move the data to a cluster, take a backup of the single node, and call restoreNode() on every member with an empty directory; see "Grow from one node to three" in the operations guide.';
-  if (wanted === singleNodeCluster && recorded !== singleNodeCluster)
-    return "A node with only a directory is a single node. To start the member, also set OCTOPII_ID, OCTOPII_CLUSTER, OCTOPII_MEMBERS and OCTOPII_CERTIFICATES.";
-  return "Give each node its own directory.";
-}
-
 function sameItems(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((item) => b.includes(item));
-}
-
-/**
- * The file `applied`, which holds a recent applied index. Applied entries are committed and
- * durable, so a log that ends before that index has lost data. The log reports corruption itself,
- * but an end that was cut off or zeroed, or an older copy of its files, looks like a crash.
- *
- * The file is never fsynced: an outdated, torn or missing marker only detects less. Its checksum
- * covers a `scope`, so that the marker of another log or cluster is ignored.
- */
-class AppliedMarker {
-  readonly #fileSystem: FileSystem;
-  readonly #path: string;
-
-  /** @param directory - The data directory. */
-  constructor(fileSystem: FileSystem, directory: string) {
-    this.#fileSystem = fileSystem;
-    this.#path = `${directory}/applied`;
-  }
-
-  /** Returns the recorded index, or 0 if there is no valid one. */
-  async read(scope: string): Promise<number> {
-    const file = await this.#fileSystem.open(this.#path, { mode: "read" }).catch(ifMissing(null));
-    if (file === null) return 0;
-    const bytes = new Uint8Array(markerBytes);
-    try {
-      await file.read(bytes, 0);
-    } finally {
-      await file.close();
-    }
-    const index = readU64(bytes, 0);
-    return readU32(bytes, 8) === hashFnv1a(`${scope} ${index}`) ? index : 0;
-  }
-
-  async write(scope: string, index: number): Promise<void> {
-    const bytes = new Uint8Array(markerBytes);
-    writeU64(bytes, 0, index);
-    writeU32(bytes, 8, hashFnv1a(`${scope} ${index}`));
-    const file =
-      (await this.#fileSystem.open(this.#path, { mode: "readWrite" }).catch(ifMissing(null))) ??
-      (await this.#fileSystem.open(this.#path, { mode: "create" }));
-    try {
-      await file.write([bytes], 0);
-    } finally {
-      await file.close();
-    }
-  }
 }

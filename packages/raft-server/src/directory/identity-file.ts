@@ -1,13 +1,30 @@
 import { hashFnv1a, ifMissing } from "@octopii/common";
 import type { FileSystem, NodeId } from "@octopii/interfaces";
-import type { BootstrapState } from "@octopii/raft-server/internal";
-import { CoreError } from "../../types/errors.js";
+import { RaftServerError } from "../errors.js";
 
 /** The file that records the owner of a data directory. */
 export const identityFile = "node.json";
 const formatVersion = 1;
 /** Enough for any valid file, even with the maximum number of authorities and peers. */
 const maxIdentityBytes = 64 * 1024;
+
+/** A node's durable place in its cluster. */
+export interface BootstrapState {
+  /** A random ID of the data directory. Peers use it to detect a replaced directory. */
+  readonly storageId: number;
+  /** A random ID chosen at bootstrap; 0 until the node has learned it. */
+  readonly clusterId: number;
+  /** Whether the node may have voted or acknowledged entries, with this or an earlier directory. */
+  readonly hasHistory: boolean;
+  /** The checksum of the backup that the directory was restored from, if any. */
+  readonly backup?: string;
+  /** The storage IDs of known peers, as `[nodeId, storageId]`, oldest first. */
+  readonly peers: readonly (readonly [NodeId, number])[];
+  /** On the node that bootstrapped the cluster, the initial members' storage IDs at that time. */
+  readonly bootstrapStorageIds: readonly (readonly [NodeId, number])[];
+  /** On an initial member that has bootstrapped or was restored, the initial members' IDs. */
+  readonly bootstrapIds?: readonly NodeId[];
+}
 
 /** The contents of `node.json`. */
 export interface DirectoryIdentity extends BootstrapState {
@@ -20,13 +37,15 @@ export interface DirectoryIdentity extends BootstrapState {
   readonly authorities?: readonly string[];
   /** The state machine's name at the last start; empty if it had none. */
   readonly stateMachine?: string;
-  /** The WAL's ID in hex; absent until the WAL exists. Once it is set, the node may have voted. */
+  /** The WAL's ID; absent until the WAL exists. Once it is set, the node may have voted. */
   readonly log?: string;
+  /** Present if the dependency `openLog` opens the log. */
+  readonly hasCustomLog?: true | undefined;
 }
 
 /**
  * Reads `node.json`. Returns null if it does not exist.
- * @throws {CoreError} `DATA_DIRECTORY_MISMATCH` if another release wrote it.
+ * @throws {RaftServerError} `DATA_DIRECTORY_MISMATCH` if another release wrote it.
  */
 export async function readIdentity(
   fileSystem: FileSystem,
@@ -72,8 +91,8 @@ export async function writeIdentity(
 }
 
 /** Creates a `DATA_DIRECTORY_MISMATCH` error. */
-export function mismatchError(message: string): CoreError {
-  return new CoreError("OCTOPII_CORE_DATA_DIRECTORY_MISMATCH", message);
+export function mismatchError(message: string): RaftServerError {
+  return new RaftServerError("OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH", message);
 }
 
 function parse(text: string): Record<string, unknown> | null {

@@ -12,18 +12,22 @@ const highest = { maxRecordBytes: 1024 ** 3, maxQueuedBytes: 2 * 1024 ** 3 };
  */
 export const maxSharedFrameBytes: number = walrusDefaults.maxRecordBytes / 2;
 
+/** The sizes of writes that a WAL accepts. */
+export interface LogLimits {
+  readonly maxRecordBytes: number;
+  readonly maxQueuedBytes: number;
+}
+
 /**
  * Sizes the WAL's limits to hold everything Raft may have in flight, because a rejected append
  * stops the node.
  */
-export function getLogLimits(
-  maxEntryBytes: number,
-  {
-    maxUncommittedBytes = raftDefaults.maxUncommittedBytes,
-    maxInflightBytes = raftDefaults.maxInflightBytes,
-    maxAppendBytes = raftDefaults.maxAppendBytes,
-  }: RaftNodeOptions,
-): { readonly maxRecordBytes: number; readonly maxQueuedBytes: number } {
+export function getLogLimits({
+  maxEntryBytes = raftDefaults.maxEntryBytes,
+  maxUncommittedBytes = raftDefaults.maxUncommittedBytes,
+  maxInflightBytes = raftDefaults.maxInflightBytes,
+  maxAppendBytes = raftDefaults.maxAppendBytes,
+}: RaftNodeOptions): LogLimits {
   const maxRecordBytes = Math.min(
     highest.maxRecordBytes,
     Math.max(walrusDefaults.maxRecordBytes, maxEntryBytes + recordOverheadBytes),

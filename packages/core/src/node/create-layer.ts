@@ -1,0 +1,76 @@
+import type { Transport } from "@octopii/interfaces";
+import type { MemberLayer, ReplicaStorage } from "@octopii/raft-server";
+import type { Rpc } from "@octopii/rpc";
+import { copyGroup } from "../backup/snapshot-backup.js";
+import type { ClusterCreation } from "../components/cluster-creation.js";
+import { createDirectoryOwner } from "../disk/directory-owner.js";
+import { ConnectionLimit } from "../network/transport/connection-limit.js";
+import { listen } from "../network/transport/listen.js";
+import { describeDiscovery } from "../options/discovery.js";
+import { RaftGroup } from "../replication/raft-group.js";
+import { singleNodeCluster } from "../types/node-options.js";
+import type { NodeContext } from "./node-context.js";
+
+interface Parts {
+  readonly transport: Transport;
+  readonly rpc: Rpc;
+  readonly creation: ClusterCreation;
+}
+
+/** Returns what a node adds to its member: sessions, clients, permissions and monitoring. */
+export function createLayer(
+  context: NodeContext,
+  { transport, rpc, creation }: Parts,
+): MemberLayer<RaftGroup> {
+  const { config, dependencies, permissions, lane, recorders } = context;
+  const { stateMachine, logger, polls } = dependencies;
+  const limit = new ConnectionLimit(config, logger);
+  return {
+    owner: createDirectoryOwner(config, stateMachine.name ?? ""),
+    openReplica: (storage) => openGroup(context, storage),
+    mayResume: stateMachine.persistence !== undefined,
+    listen: (onConnection) => listen(config, dependencies, transport, onConnection),
+    admit(connection, direction) {
+      if (!permissions.gate.admit(connection)) return false;
+      return direction === "outbound" || limit.admit(connection);
+    },
+    acceptStream: (stream, connection) =>
+      lane.acceptStream(stream, connection) || rpc.acceptStream(stream, connection),
+    mayCreateCluster: () => creation.mayCreateCluster(),
+    describeWait: (reason, bootstrap) => creation.describeWait(reason, bootstrap),
+    expectsNewCluster: config.cluster === singleNodeCluster,
+    discovery: describeDiscovery(config),
+    onSync: (durationMs) => recorders.recordFsync(durationMs),
+    polls,
+  };
+}
+
+/** Opens the node's Raft group on the member's storage, and forwards its events. */
+async function openGroup(context: NodeContext, storage: ReplicaStorage): Promise<RaftGroup> {
+  const { config, dependencies, events } = context;
+  const { stateMachine, clock, scheduler, logger, onEvent } = dependencies;
+  // A backup keeps a copy of a snapshot while it runs, and a crash may have left one behind.
+  await storage.snapshots.removeBelow(copyGroup, Infinity);
+  const groupDependencies = {
+    storage,
+    snapshots: context.recorders.measureSnapshots(storage.snapshots),
+    clock,
+    scheduler,
+    logger,
+    onTick: () => dependencies.polls.runDue(),
+  };
+  const group = await RaftGroup.open(config, stateMachine, groupDependencies, {
+    onEvent: (event) => {
+      if ((event.type === "role" || event.type === "leader") && event.leaderId !== 0)
+        context.retryTimers.wake();
+      context.recorders.observe(event);
+      context.commitTimer.observe(event);
+      events.observe(event);
+      onEvent?.(event);
+    },
+    onResumed: () => events.emit("replica:resumed"),
+  });
+  // The member starts its handshakes next, so the revocations must be in force by then.
+  context.permissions.attach(group);
+  return group;
+}

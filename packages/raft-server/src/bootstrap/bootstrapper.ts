@@ -1,0 +1,373 @@
+import { hashFnv1a } from "@octopii/common";
+import type { Clock, Logger, NodeId, Scheduler, Timer } from "@octopii/interfaces";
+import type { RaftNode } from "@octopii/raft";
+import type { DataDirectory } from "../directory/data-directory.js";
+import type { BootstrapState } from "../directory/identity-file.js";
+import { RaftServerError } from "../errors.js";
+import type { AddressBook } from "../membership/address-book.js";
+import type { MemberAddress, Peers } from "../network/peers/peers.js";
+import { BootstrapProtocol } from "./bootstrap-protocol.js";
+import type { RepairReason } from "./decide-bootstrap.js";
+
+/**
+ * Why a member does not vote yet.
+ * - `bootstrapping`: it is an initial member of a cluster that has not been created.
+ * - `joining`: it has the `join` option, and no leader has added it.
+ * - `neverAdded`: the cluster exists and does not know this node, which lacks the `join` option.
+ * - `recovering`: it has lost data, and needs a leader to repair it.
+ */
+export type WaitReason = "bootstrapping" | "joining" | "neverAdded" | "recovering";
+
+/** Describes a layer that derives `members` and `join`, and adds new nodes by itself. */
+export interface MemberDiscovery {
+  /** Says how to configure more than one initial member, as an instruction without a period. */
+  readonly growthRemedy: string;
+  /** Returns the options that apply to a data directory in this state. */
+  pinInitialMembers(
+    state: Pick<BootstrapState, "bootstrapIds" | "hasHistory">,
+  ): Pick<BootstrapConfig, "members" | "join">;
+}
+
+/** A layer's part in the creation of a cluster. */
+export interface BootstrapLayer {
+  /** Explains a wait in the terms of the layer's users, with its remedy. */
+  describeWait(reason: WaitReason, bootstrap: MemberBootstrap): string;
+  /**
+   * Returns false to delay a new, empty cluster, while its data may exist somewhere else. It is
+   * polled on the member that would create the cluster, once all the others are ready for that.
+   * Default: true.
+   */
+  mayCreateCluster?(): boolean;
+  /**
+   * Whether empty directories are routine, as in development. A new cluster is then logged at the
+   * level `info` instead of `warn`. Default: false.
+   */
+  readonly expectsNewCluster?: boolean;
+  readonly discovery?: MemberDiscovery | undefined;
+}
+
+/** A member's place in its cluster. */
+export interface MemberBootstrap {
+  /** A random ID that was chosen when the cluster was created; 0 until this node knows it. */
+  readonly clusterId: number;
+  /** A random ID of the data directory. */
+  readonly storageId: number;
+  /** Whether the directory was filled from a backup. */
+  readonly isRestored: boolean;
+  /** Whether the node was restored and still waits for the other restored members. */
+  readonly isRestoring: boolean;
+  /** Whether the node has lost data and has not been repaired yet. */
+  readonly isRecovering: boolean;
+  /** The initial members that this node needs before it can bootstrap. */
+  readonly waitingFor: readonly NodeId[];
+  /**
+   * The nodes of another cluster with the same name that were in contact with this node in the last
+   * 30 seconds. Ascending.
+   */
+  readonly otherClusterNodes: readonly NodeId[];
+  /** Explains why the node does not vote yet, with the remedy. */
+  describeWait(): string;
+  /**
+   * Reports that the layer has found a node with the cluster's data. If this node was about to
+   * create the cluster, it durably waits for a repair instead.
+   */
+  reportExistingCluster(): void;
+}
+
+/** The options that decide about a bootstrap. */
+export interface BootstrapConfig {
+  readonly id: NodeId;
+  readonly directory: string;
+  /** Ascending by ID. */
+  readonly members: readonly MemberAddress[];
+  readonly join: boolean;
+}
+
+interface Context {
+  readonly config: BootstrapConfig & {
+    readonly electionTimeoutMs: number;
+    readonly reconnectMaxMs: number;
+    readonly raft: { readonly tickMs: number };
+  };
+  readonly dependencies: {
+    readonly clock: Clock;
+    readonly scheduler: Scheduler;
+    readonly logger: Logger;
+  };
+}
+
+interface Parts {
+  readonly directory: DataDirectory;
+  readonly peers: Peers;
+  readonly raft: Omit<RaftNode<unknown>, "propose">;
+  readonly addressBook: AddressBook;
+}
+
+const replayPollMs = 2;
+/** A rejected peer dials again within seconds, so it is gone after this much silence. */
+const otherClusterTtlMs = 30_000;
+
+/** Runs the {@link BootstrapProtocol} on a member's data directory, and explains its waits. */
+export class Bootstrapper implements MemberBootstrap {
+  readonly #context: Context;
+  readonly #layer: BootstrapLayer;
+  readonly #parts: Parts;
+  /** Ascending; empty on a joining node. */
+  readonly #initialIds: readonly NodeId[];
+  readonly #protocol: BootstrapProtocol;
+  /** The time of the last handshake with each node of another cluster. */
+  readonly #otherClusterSeenAt = new Map<NodeId, number>();
+  /** The time before which this node creates no cluster. */
+  #postponedUntil = Number.NEGATIVE_INFINITY;
+  #timer: Timer | null = null;
+
+  constructor(context: Context, layer: BootstrapLayer, parts: Parts) {
+    const { config, dependencies } = context;
+    const { clock, scheduler, logger } = dependencies;
+    const { directory, peers, raft } = parts;
+    this.#context = context;
+    this.#layer = layer;
+    this.#parts = parts;
+    this.#initialIds = config.join ? [] : config.members.map(({ id }) => id);
+    this.#protocol = new BootstrapProtocol(
+      {
+        id: config.id,
+        initialIds: this.#initialIds,
+        state: directory.state,
+        stateMachineHash: hashFnv1a(directory.stateMachine),
+        pollMs: config.raft.tickMs,
+      },
+      {
+        node: raft,
+        peers,
+        clock,
+        scheduler,
+        logger,
+        save: (changes) => directory.update(changes),
+        redial: () => this.#redial(),
+        warnWaiting: () => logger.warn({ waitingFor: this.waitingFor }, this.describeWait()),
+        mayCreateCluster: () => this.#mayCreateCluster(),
+        onClusterCreated: () => this.#logCreation(),
+        onFirstReport: (peer, { membersHash }) => {
+          if (membersHash !== 0) this.#warnIfNotMember(peer);
+        },
+        onRepairNeeded: (peer, reason) => this.#onRepairNeeded(peer, reason),
+        onVoting: () => this.#onVoting(),
+        onRestoringPeerRejected: () => this.#postponeBootstrap(),
+        onOtherCluster: (peer) => this.recordOtherCluster(peer),
+      },
+    );
+  }
+
+  get clusterId(): number {
+    return this.#protocol.identity.clusterId;
+  }
+
+  get storageId(): number {
+    return this.#protocol.identity.storageId;
+  }
+
+  get isRestored(): boolean {
+    return this.#parts.directory.state.backup !== undefined;
+  }
+
+  get isRestoring(): boolean {
+    return this.#protocol.isRestoring;
+  }
+
+  get isRecovering(): boolean {
+    return this.#parts.raft.isRecovering && this.#protocol.identity.hasHistory;
+  }
+
+  get waitingFor(): NodeId[] {
+    return this.#protocol.waitingFor;
+  }
+
+  get otherClusterNodes(): NodeId[] {
+    const { clock } = this.#context.dependencies;
+    for (const [id, seenAt] of this.#otherClusterSeenAt)
+      if (clock.now() - seenAt > otherClusterTtlMs) this.#otherClusterSeenAt.delete(id);
+    return [...this.#otherClusterSeenAt.keys()].sort((a, b) => a - b);
+  }
+
+  /**
+   * Enables handshakes and dials the members.
+   * @throws {RaftServerError} `MEMBERS_MISMATCH` if the node was restored with other members.
+   */
+  start(): void {
+    if (this.isRestoring) this.#checkRestoredMembers();
+    this.#protocol.start();
+    this.#parts.peers.setMembers(this.#parts.addressBook.members());
+    if (this.#protocol.isNew && this.#initialIds.length > 1)
+      this.#context.dependencies.logger.info(
+        { waitingFor: this.waitingFor },
+        "Waiting for the other initial members",
+      );
+    this.watch();
+  }
+
+  /** Polls until the node may vote, and warns meanwhile. Call it when a recovery begins. */
+  watch(): void {
+    this.#timer?.cancel();
+    this.#protocol.watch();
+  }
+
+  reportExistingCluster(): void {
+    if (this.isRestored || !this.#isCoordinator || this.clusterId !== 0) return;
+    // The node with the data may be down after this node's next restart, and the cluster would then
+    // look new again. The finding is therefore recorded in the data directory.
+    if (this.#protocol.requireRepair()) this.#logRepair({});
+  }
+
+  describeWait(): string {
+    return this.#layer.describeWait(this.#waitReason, this);
+  }
+
+  close(): void {
+    this.#protocol.close();
+    this.#timer?.cancel();
+  }
+
+  get #waitReason(): WaitReason {
+    if (this.#wasNeverAdded) return "neverAdded";
+    if (this.isRecovering) return "recovering";
+    return this.#initialIds.length === 0 ? "joining" : "bootstrapping";
+  }
+
+  get #isCoordinator(): boolean {
+    return this.#initialIds[0] === this.#context.config.id;
+  }
+
+  /**
+   * Whether the cluster exists, and no peer has counted this node or seen it with another
+   * directory. A peer may have lost those records, so this only selects the advice. The node still
+   * does not vote.
+   */
+  get #wasNeverAdded(): boolean {
+    const { storageId, clusterId } = this.#protocol.identity;
+    const { lastIndex, leaderId } = this.#parts.raft.status();
+    if (clusterId === 0 || this.#protocol.reports.size === 0 || lastIndex > 0) return false;
+    if (this.#layer.discovery !== undefined || leaderId !== 0) return false;
+    return [...this.#protocol.reports.values()].every(
+      (one) => one.bootstrapStorageId === 0 && [0, storageId].includes(one.firstStorageId),
+    );
+  }
+
+  /**
+   * The handshake compares the configured members, but Raft counts quorums among those in the
+   * restored snapshot. If they differed, one cluster could have several leaders.
+   */
+  #checkRestoredMembers(): void {
+    const restored = this.#parts.raft.status().configuration.voters.toSorted((a, b) => a - b);
+    if (restored.join() === this.#initialIds.join()) return;
+    const { directory, join } = this.#context.config;
+    const found = join ? "joins an existing cluster" : `has the members ${this.#initialIds}`;
+    throw new RaftServerError(
+      "OCTOPII_RAFT_SERVER_MEMBERS_MISMATCH",
+      `${directory} was restored with the members ${restored}, but the node ${found}. Start it with the options of the restore, or empty the directory and restore again.`,
+    );
+  }
+
+  #mayCreateCluster(): boolean {
+    if (this.#context.dependencies.clock.now() < this.#postponedUntil) return false;
+    // A restore is an operator's order to create a cluster, although an earlier one has existed.
+    return this.isRestored || (this.#layer.mayCreateCluster?.() ?? true);
+  }
+
+  /**
+   * A restored peer that dials this empty node shows that the operator wants the backup's data, and
+   * has yet to restore this node. An empty cluster would take its place, so none is created for as
+   * long as that peer keeps dialing.
+   */
+  #postponeBootstrap(): void {
+    const { config, dependencies } = this.#context;
+    this.#postponedUntil =
+      dependencies.clock.now() + 2 * (config.reconnectMaxMs + config.electionTimeoutMs);
+  }
+
+  /**
+   * If every listed member has lost its directory, and no other member is reachable, the cluster
+   * looks new. This line lets an operator see that it was created again.
+   */
+  #logCreation(): void {
+    if (this.isRestored) return;
+    const level = this.#layer.expectsNewCluster ? "info" : "warn";
+    this.#context.dependencies.logger[level](
+      { members: this.#initialIds },
+      "Created a new cluster, because no listed member has data",
+    );
+  }
+
+  recordOtherCluster(peer: NodeId): void {
+    const { clock, logger } = this.#context.dependencies;
+    if (!this.otherClusterNodes.includes(peer))
+      logger.error(
+        { peer },
+        "A peer belongs to another cluster with the same name; stop one of the two clusters",
+      );
+    this.#otherClusterSeenAt.set(peer, clock.now());
+  }
+
+  #redial(): void {
+    const { peers, addressBook } = this.#parts;
+    for (const { id } of addressBook.members()) if (!peers.isRemoved(id)) peers.connectionTo(id);
+    // A handshake from before the cluster was created carried no cluster ID, and a peer sends no
+    // new report by itself. A node that lacks the ID therefore keeps requesting the reports.
+    if (this.clusterId === 0) peers.refreshAll();
+  }
+
+  #onVoting(): void {
+    const { logger } = this.#context.dependencies;
+    this.#timer?.cancel();
+    this.#campaignIfAlone();
+    this.#parts.directory.quarantine
+      .markRepaired()
+      .catch((error: unknown) => logger.warn({ error }, "Failed to update the data directory"));
+  }
+
+  /**
+   * The only voter has no leader to wait for, so it skips the election timeout. Raft does not
+   * campaign before it has applied its log, which may add voters, so this waits for the replay.
+   */
+  #campaignIfAlone(): void {
+    const { config, dependencies } = this.#context;
+    const { raft } = this.#parts;
+    const { leaderId, commitIndex, appliedIndex, configuration } = raft.status();
+    if (configuration.voters.join() !== `${config.id}` || leaderId !== 0) return;
+    if (raft.stoppedBy !== null) return;
+    if (appliedIndex >= commitIndex) raft.campaign();
+    else this.#timer = dependencies.scheduler.setTimer(replayPollMs, () => this.#campaignIfAlone());
+  }
+
+  #warnIfNotMember(peer: NodeId): void {
+    const { config, dependencies } = this.#context;
+    const { raft, peers } = this.#parts;
+    if (this.#layer.discovery !== undefined || raft.leaderId !== config.id) return;
+    if (raft.isMember(peer) || peers.isRemoved(peer)) return;
+    dependencies.logger.warn(
+      { peer },
+      "A node that is listed in members is not a member; start it with the join option to add it",
+    );
+  }
+
+  #onRepairNeeded(peer: NodeId, reason: RepairReason): void {
+    // With discovery, an operator may raise the number of initial members to add replicas. Each new
+    // one then takes itself for an initial member that was not counted, but it has lost nothing.
+    const isAdded =
+      this.#layer.discovery !== undefined && reason === "notCounted" && !this.#isCoordinator;
+    const { logger } = this.#context.dependencies;
+    if (isAdded) logger.info({ peer }, "The cluster exists already; joining it");
+    else this.#logRepair({ peer });
+  }
+
+  #logRepair(fields: { peer?: NodeId }): void {
+    this.#context.dependencies.logger.error(
+      { ...fields, directory: this.#context.config.directory },
+      // The only peer that has reported so far may have been wiped too, so the first message does
+      // not claim that this node is new.
+      this.#wasNeverAdded
+        ? "The cluster exists, but this peer does not know this node; if it was never a member, use the join option to add it"
+        : "The data directory is empty, but this node was a member before; recovering from the leader",
+    );
+  }
+}

@@ -1,0 +1,150 @@
+import { checkArgument, closeAll, getErrorCode, text, withMethods } from "@octopii/common";
+import type { WriteAheadLog } from "@octopii/interfaces";
+import { isRaftError } from "@octopii/raft";
+import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
+import { getLogLimits, type LogLimits } from "../storage/log-limits.js";
+import { hasHardState } from "../storage/wal-log-storage.js";
+import type { DataDirectory } from "./data-directory.js";
+import { mismatchError } from "./identity-file.js";
+import { customLogFolder } from "./quarantine.js";
+import type { OpenLog, StorageContext } from "./storage-context.js";
+
+/** A member's open log. It holds the lock that keeps other processes out of the data directory. */
+export interface OpenedLog {
+  readonly wal: WriteAheadLog;
+  /** The same object as `wal`, or null if the dependency `openLog` opened it. */
+  readonly walrus: Walrus | null;
+  close(): Promise<void>;
+}
+
+interface LogSettings {
+  /** Default: the limits for Raft's default options. */
+  readonly limits?: LogLimits;
+  /** Accepts a log that lost entries in a repair. Only for a forced recovery. */
+  readonly allowDataLoss?: boolean;
+  /** Verifies only the end of the log now, and other entries when they are read. */
+  readonly mayResume?: boolean | undefined;
+  readonly onSync?: ((durationMs: number) => void) | undefined;
+}
+
+/** The codes of errors that prove that stored data is corrupt or missing. */
+const damageCodes: ReadonlySet<unknown> = new Set([
+  "OCTOPII_WALRUS_CORRUPT",
+  "OCTOPII_RAFT_SERVER_LOG_MISSING",
+  "OCTOPII_RAFT_SNAPSHOT_CORRUPT",
+  "OCTOPII_RAFT_SNAPSHOT_MISSING",
+]);
+
+/** Whether an error from opening the storage proves damage. A failed I/O operation does not. */
+export function isDamage(error: unknown): boolean {
+  if (isRaftError(error, "OCTOPII_RAFT_STORAGE_INCONSISTENT"))
+    return error.details.missingMethod === undefined;
+  return damageCodes.has(getErrorCode(error));
+}
+
+/**
+ * Opens the log of a directory that has passed {@link DataDirectory.check}.
+ * @throws {RaftServerError} `LOG_MISSING` if it is not the log that the directory has recorded; or
+ *   the log's own error if it is corrupt or locked.
+ */
+export async function openLog(
+  context: StorageContext,
+  directory: DataDirectory,
+  settings: LogSettings = {},
+): Promise<OpenedLog> {
+  const limits = settings.limits ?? getLogLimits({});
+  const open = context.dependencies.openLog;
+  if (open !== undefined) return openCustomLog(context, directory, open, limits);
+  const walrus = await openWalrusLog(context, directory, { ...settings, limits });
+  return { wal: walrus, walrus, close: () => walrus.close() };
+}
+
+async function openWalrusLog(
+  { config, dependencies }: StorageContext,
+  directory: DataDirectory,
+  { limits, allowDataLoss, mayResume, onSync }: LogSettings,
+): Promise<Walrus> {
+  const { fileSystem, clock, scheduler, logger } = dependencies;
+  // A new log needs a unique ID, even if every start of every node uses the same random seed.
+  const random = dependencies.random.fork(`log ${config.id} ${Math.floor(clock.wallTime())}`);
+  const { logPath, expectedLogId } = directory;
+  const options = {
+    directory: logPath,
+    ...(config.logSegmentBytes !== undefined && { segmentBytes: config.logSegmentBytes }),
+    // "all" detects corruption before anything is modified.
+    verifyOnOpen: mayResume ? "tail" : "all",
+    ...limits,
+  } as const;
+  const open = (one: WalrusOptions): Promise<Walrus> =>
+    openWalrus(one, { fileSystem, clock, scheduler, random, logger, onSync });
+  try {
+    return await open(expectedLogId === null ? options : { ...options, expectedLogId });
+  } catch (error) {
+    if (!isWalrusError(error, "OCTOPII_WALRUS_WRONG_LOG")) throw error;
+    const lostData = error.details?.lostData === true;
+    // After a quarantine, the directory records the ID of a new, empty log. An operator may have
+    // copied the quarantined log back to recover from it, so a recovery accepts its other ID.
+    const isRestored =
+      error.details?.found !== null && (await directory.quarantine.listUnrepaired()).length > 0;
+    if (allowDataLoss && (lostData || isRestored)) return open(options);
+    throw directory.logMissingError(error, lostData);
+  }
+}
+
+/**
+ * Two processes on one directory would vote twice in a term. Walrus prevents that by locking its
+ * folder, but another log may take no lock. This function therefore takes Walrus's lock itself, and
+ * gives the other log a separate folder.
+ */
+async function openCustomLog(
+  { config, dependencies: { fileSystem } }: StorageContext,
+  directory: DataDirectory,
+  open: OpenLog,
+  limits: LogLimits,
+): Promise<OpenedLog> {
+  const path = `${config.directory}/${customLogFolder}`;
+  await fileSystem.makeDirectory(directory.logPath);
+  const lock = await fileSystem.lock(directory.logPath);
+  const closers = [() => lock.release()];
+  try {
+    await lock.confirm();
+    await fileSystem.makeDirectory(path);
+    await fileSystem.syncDirectory(config.directory);
+    const wal = await open({ directory: path, ...limits });
+    checkArgument("openLog()", "its result", wal, aLog);
+    closers.unshift(() => wal.close());
+    checkCustomLog(wal, directory, path, limits);
+    return { wal, walrus: null, close: () => closeAll(closers) };
+  } catch (error) {
+    // Report the original error, not a failure to close.
+    await closeAll(closers).catch(() => undefined);
+    throw error;
+  }
+}
+
+const aLog = withMethods("a write-ahead log", "appendBatch", "read", "bounds", "status", "close");
+
+function checkCustomLog(
+  wal: WriteAheadLog,
+  directory: DataDirectory,
+  path: string,
+  limits: LogLimits,
+): void {
+  const { logId } = wal.status();
+  checkArgument("openLog()", "status().logId", logId, text("an ID"));
+  // A log rejects an append that exceeds its limits, and a rejected append stops the node.
+  const { maxRecordBytes, maxQueuedBytes } = wal.config ?? limits;
+  if (maxRecordBytes < limits.maxRecordBytes || maxQueuedBytes < limits.maxQueuedBytes)
+    throw new RangeError(
+      `The WAL's limits are too low for Raft's. Open it with at least maxRecordBytes: ${limits.maxRecordBytes} and maxQueuedBytes: ${limits.maxQueuedBytes}.`,
+    );
+  const { expectedLogId } = directory;
+  if (expectedLogId !== null && expectedLogId !== logId)
+    throw directory.logMissingError(undefined, false);
+  // A new or quarantined directory has no log, so a log with a hard state keeps its data somewhere
+  // else. Raft would take that for intact storage, and vote without waiting for a repair.
+  if (expectedLogId === null && hasHardState(wal, 0))
+    throw mismatchError(
+      `openLog() returned a log with data, although ${path} is new or was quarantined. Keep the log's files in the directory that openLog() receives.`,
+    );
+}

@@ -1,0 +1,109 @@
+import type { Connection, NodeId, Stream } from "@octopii/interfaces";
+import type { PeerNetwork } from "@octopii/raft";
+import type { Bootstrapper } from "../bootstrap/bootstrapper.js";
+import type { ResolvedStorageDependencies } from "../directory/storage-context.js";
+import type { AddressBook } from "../membership/address-book.js";
+import { guardNetwork, SenderGuard } from "../membership/guard-network.js";
+import { fetchMemberList, memberListProtocol, sendMemberList } from "../membership/member-list.js";
+import { Peers } from "../network/peers/peers.js";
+import { TransportPeerNetwork } from "../network/transport-peer-network.js";
+import { getLogLimits, maxSharedFrameBytes } from "../storage/log-limits.js";
+import type { MemberDependencies, MemberLayer, Replica } from "./member.js";
+import type { MemberConfig } from "./member-options.js";
+
+/** A generous bound on the headers around the entries of a message. */
+const headerBytes = 64 * 1024;
+
+type Dependencies = MemberDependencies & ResolvedStorageDependencies;
+type Layer = Pick<MemberLayer<Replica>, "admit" | "acceptStream" | "polls">;
+
+/** The parts of a member that know its cluster. */
+interface Started {
+  readonly raft: Replica["raft"];
+  readonly addressBook: AddressBook;
+  readonly bootstrap: Pick<Bootstrapper, "clusterId" | "recordOtherCluster">;
+}
+
+/**
+ * A member's connections, and the network that Raft uses on them. The member listens before it
+ * opens its log, so no Raft message counts until {@link start}.
+ */
+export class MemberNetwork {
+  readonly peers: Peers;
+  /** Delivers only the messages that {@link SenderGuard} accepts. */
+  readonly guarded: PeerNetwork;
+  readonly #config: MemberConfig;
+  readonly #dependencies: Dependencies;
+  readonly #layer: Layer;
+  #raft: Replica["raft"] | null = null;
+  #guard: SenderGuard | null = null;
+
+  constructor(config: MemberConfig, dependencies: Dependencies, layer: Layer) {
+    this.#config = config;
+    this.#dependencies = dependencies;
+    this.#layer = layer;
+    const { transport, clock, scheduler, random, logger, wrapNetwork } = dependencies;
+    const peers = new Peers(
+      config,
+      { acceptStream: (stream, connection) => this.#acceptStream(stream, connection) },
+      {
+        transport,
+        clock,
+        scheduler,
+        polls: layer.polls ?? scheduler,
+        random: random.fork("reconnect"),
+        logger,
+        // Wait before warning, because members start and close at slightly different times.
+        warnAfterMs: 3_000,
+      },
+      { minMs: Math.min(100, config.reconnectMaxMs), maxMs: config.reconnectMaxMs },
+    );
+    const { maxEntryBytes, maxAppendBytes, maxInflightBytes } = config.raft;
+    const limits = {
+      // Other members may have higher limits than this one, or may have had them when they logged
+      // an entry. This node must still replicate it, so it accepts all that its log can store.
+      maxFrameBytes: getLogLimits(config.raft).maxRecordBytes,
+      maxBatchBytes: Math.min(maxEntryBytes + maxAppendBytes + headerBytes, maxSharedFrameBytes),
+      maxQueuedBytes: 2 * maxInflightBytes,
+    };
+    const network = new TransportPeerNetwork((id) => peers.connectionTo(id), limits, logger, clock);
+    peers.network = network;
+    peers.admit = (connection) => layer.admit(connection, "outbound");
+    this.peers = peers;
+    this.guarded = guardNetwork(wrapNetwork?.(network) ?? network, () => this.#guard);
+  }
+
+  /** Serves a connection that a peer has dialed, if the layer admits it. */
+  accept(connection: Connection): void {
+    if (this.#layer.admit(connection, "inbound")) this.peers.accept(connection);
+  }
+
+  start({ raft, addressBook, bootstrap }: Started): void {
+    const { peers } = this;
+    const { clock, scheduler } = this.#dependencies;
+    // An ordinary election is over within five election timeouts.
+    const nonMemberDelayMs = 5 * this.#config.electionTimeoutMs;
+    const isRemoved = (id: NodeId): boolean => addressBook.removed.has(id) && !raft.isMember(id);
+    peers.isRemoved = isRemoved;
+    this.#raft = raft;
+    this.#guard = new SenderGuard(nonMemberDelayMs, {
+      raft,
+      clock,
+      isRemoved,
+      hasCluster: () => bootstrap.clusterId !== 0,
+      onOtherLeader: (id) => bootstrap.recordOtherCluster(id),
+      fetchMembers: (id) => fetchMemberList(peers.connectionTo(id), scheduler, nonMemberDelayMs),
+    });
+  }
+
+  #acceptStream(stream: Stream, connection: Connection): boolean {
+    if (stream.protocol !== memberListProtocol)
+      return this.#layer.acceptStream?.(stream, connection) ?? false;
+    // Only the connection that passed the handshake is known to lead to a node of this cluster.
+    const { nodeId } = connection.peer;
+    const isLink = nodeId !== null && this.peers.connectionTo(nodeId) === connection;
+    const mayRead = isLink && !this.peers.isRemoved(nodeId);
+    sendMemberList(stream, mayRead ? this.#raft?.status() : undefined);
+    return true;
+  }
+}

@@ -1,0 +1,73 @@
+import { ChunkReader } from "@octopii/common";
+import { emptyConfiguration, encodeConfiguration, type SnapshotMetadata } from "@octopii/raft";
+import { recoveringIndex } from "@octopii/raft/internal";
+import type { DataDirectory } from "../directory/data-directory.js";
+import { openLog } from "../directory/open-log.js";
+import { createSnapshotStorage, type StorageContext } from "../directory/storage-context.js";
+import { AddressBook } from "../membership/address-book.js";
+import { WalLogStorage } from "../storage/wal-log-storage.js";
+
+/** A snapshot of another cluster, from which the log of a new one continues. */
+interface RestoredSnapshot extends Pick<SnapshotMetadata, "index" | "term"> {
+  /** The initial members of the new cluster, ascending. */
+  readonly voters: readonly number[];
+  /** Identifies the backup. Only members with the same checksum form a cluster. */
+  readonly checksum: string;
+  readonly chunks: AsyncIterable<Uint8Array>;
+}
+
+/**
+ * Fills an empty data directory for one initial member of a new cluster. It writes `node.json`
+ * last. After a crash, a node therefore finds data without that file, and quarantines the partial
+ * copy instead of creating a cluster from it.
+ * @param onLocked - Awaited before the first data is written, once the log's lock excludes a node
+ *   and a second restore.
+ */
+export async function restoreMember(
+  context: StorageContext,
+  directory: DataDirectory,
+  { index, term, voters, checksum, chunks }: RestoredSnapshot,
+  onLocked?: () => Promise<void>,
+): Promise<void> {
+  const metadata = { index, term, configuration: { ...emptyConfiguration, voters } };
+  const log = await openLog(context, directory);
+  try {
+    await onLocked?.();
+    await writeSnapshot(context, chunks, metadata);
+    // The node votes only after the members have agreed on a cluster ID.
+    const hardState = {
+      currentTerm: term,
+      votedFor: 0,
+      commitIndex: index,
+      nonVotingUntilIndex: recoveringIndex,
+    };
+    await new WalLogStorage(log.wal).install(0, hardState, metadata);
+    await directory.recordRestore(log.wal.status().logId, checksum, voters);
+  } catch (error) {
+    // Report the original error, not a failure to close.
+    await log.close().catch(() => undefined);
+    throw error;
+  }
+  await log.close();
+}
+
+/** Copies the snapshot without the old members' addresses and removals. */
+async function writeSnapshot(
+  context: StorageContext,
+  chunks: AsyncIterable<Uint8Array>,
+  metadata: SnapshotMetadata,
+): Promise<void> {
+  const reader = new ChunkReader(chunks);
+  await new AddressBook([]).restore(reader);
+  const addressBook = new AddressBook([]);
+  const data = encodeConfiguration(metadata.configuration);
+  addressBook.applyChanges([{ ...metadata, kind: "bootstrap", data }]);
+  const writer = await createSnapshotStorage(context).create(0, metadata);
+  try {
+    await writer.write(addressBook.encode());
+    for await (const chunk of reader.remaining()) await writer.write(chunk);
+    await writer.commit();
+  } finally {
+    await writer.abort();
+  }
+}
