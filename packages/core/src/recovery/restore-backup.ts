@@ -1,12 +1,4 @@
-import {
-  aFunction,
-  aPath,
-  ChunkReader,
-  checkArgument,
-  checkDependencies,
-  getErrorMessage,
-  ifMissing,
-} from "@octopii/common";
+import { aPath, ChunkReader, checkArgument, getErrorMessage, ifMissing } from "@octopii/common";
 import type { File, FileSystem } from "@octopii/interfaces";
 import { RaftServerError } from "@octopii/raft-server";
 import { DataDirectory, restoreMember } from "@octopii/raft-server/internal";
@@ -18,6 +10,7 @@ import { configurationError } from "../types/errors.js";
 import type { NodeOptions } from "../types/node-options.js";
 import { invalidBackupError, readBackup, type VerifiedBackup } from "./backup-format.js";
 import {
+  checkStorageDependencies,
   resolveStorageDependencies,
   type StorageContext,
   type StorageDependencies,
@@ -38,7 +31,7 @@ export async function verifyBackup(
   provided: StorageDependencies = {},
 ): Promise<BackupInfo> {
   checkArgument("verifyBackup()", "path", path, aPath);
-  checkDependencies("verifyBackup()", provided);
+  checkStorageDependencies("verifyBackup()", provided);
   return withBackup(path, resolveStorageDependencies(provided).fileSystem, () => undefined);
 }
 
@@ -51,7 +44,7 @@ export async function* readBackupState(
   provided: StorageDependencies = {},
 ): AsyncGenerator<Uint8Array, void, void> {
   checkArgument("readBackupState()", "path", path, aPath);
-  checkDependencies("readBackupState()", provided);
+  checkStorageDependencies("readBackupState()", provided);
   const file = await openBackup(path, resolveStorageDependencies(provided).fileSystem);
   try {
     const reader = new ChunkReader((await readBackup(file, path)).read());
@@ -85,7 +78,7 @@ export async function restoreBackup(
   provided: StorageDependencies = {},
 ): Promise<BackupInfo> {
   checkArgument("restoreBackup()", "path", path, aPath);
-  checkDependencies("restoreBackup()", provided, { openLog: aFunction });
+  checkStorageDependencies("restoreBackup()", provided);
   const config = resolveNodeOptions(options, true);
   if (config.join)
     throw configurationError([

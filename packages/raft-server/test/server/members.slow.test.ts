@@ -158,3 +158,20 @@ it.each([1, 2, 3])("replaces every member despite faults, with seed %i", async (
   for (const id of [4, 5, 6])
     expect([4, 5, 6].map(getServer(id).getAddress)).toEqual(["n4:7000", "n5:7000", "n6:7000"]);
 });
+
+it("refuses a second member of a single node through the Raft node too", async () => {
+  const { start, increment, getServer } = createCluster();
+  await start(1, {}, { members: toMembers(1) });
+  await increment();
+  const { node } = getServer(1);
+  const refusal = { details: { rejection: "singleNode" } };
+  await expect(node.addVoter(2)).rejects.toMatchObject(refusal);
+  await expect(node.addLearner(2)).rejects.toMatchObject(refusal);
+});
+
+it("refuses a state machine that resumes on an empty log", async () => {
+  const machine = { ...createCounter(), resume: () => ({ index: 5, membershipEntries: [] }) };
+  await expect(createCluster().start(1, {}, {}, machine)).rejects.toThrow(
+    "move the state machine's files away",
+  );
+});

@@ -1,0 +1,154 @@
+import { noopLogger } from "@octopii/common";
+import { type OpenLog, recoverRaftServer, startRaftServer } from "@octopii/raft-server";
+import { createSimulation, type SimulatedProcess } from "@octopii/testing";
+import { asNode, getAddress } from "../../../../tools/suite/simulated-cluster.js";
+import { createNode, type NodeDependencies, recoverCluster } from "../../src/index.js";
+
+export const kinds = ["startRaftServer", "createNode"] as const;
+export type Kind = (typeof kinds)[number];
+
+/** What both kinds of node can do. The state is the number of commands. */
+interface Running {
+  isLeader(): boolean;
+  isRecovering(): boolean;
+  isStopped(): boolean;
+  seesOtherCluster(): boolean;
+  increment(): Promise<number | undefined>;
+  add(id: number): Promise<unknown>;
+  remove(id: number): Promise<unknown>;
+  snapshot(): Promise<unknown>;
+  close(): Promise<void>;
+}
+
+const command = (): Uint8Array => Buffer.from("increment");
+const logSegmentBytes = 65_536;
+
+const createOptions = (id: number, listed: readonly number[], join: boolean) => ({
+  cluster: "test",
+  id,
+  directory: "/data",
+  members: listed.map((one) => ({ id: one, address: getAddress(one) })),
+  join,
+  trailingEntries: 0,
+});
+
+type Options = ReturnType<typeof createOptions>;
+type System = Required<
+  Pick<
+    NodeDependencies,
+    "fileSystem" | "clock" | "scheduler" | "random" | "transport" | "logger" | "openLog"
+  >
+>;
+
+const createSnapshots = (state: { count: number }) => ({
+  async *snapshot() {
+    yield Uint8Array.of(state.count);
+  },
+  async restore(chunks: AsyncIterable<Uint8Array>) {
+    for await (const chunk of chunks) state.count = chunk[0] ?? state.count;
+  },
+});
+
+async function startServer(options: Options, system: System): Promise<Running> {
+  const state = { count: 0 };
+  const apply = (commands: readonly unknown[]) => commands.map(() => ++state.count);
+  const stateMachine = { ...createSnapshots(state), apply };
+  const server = await startRaftServer(
+    { ...options, logSegmentBytes },
+    { ...system, stateMachine },
+  );
+  const { node } = server;
+  return {
+    isLeader: () => node.leaderId === options.id,
+    isRecovering: () => node.isRecovering,
+    isStopped: () => node.stoppedBy !== null,
+    seesOtherCluster: () => server.otherClusterNodes.length > 0,
+    increment: () => node.propose(command()),
+    add: (id) => server.addVoter(id, getAddress(id)),
+    remove: (id) => node.removeMember(id),
+    snapshot: () => node.snapshot(),
+    close: server.close,
+  };
+}
+
+async function startCoreNode(options: Options, system: System): Promise<Running> {
+  const state = { count: 0 };
+  const stateMachine = {
+    ...createSnapshots(state),
+    apply: () => Uint8Array.of(++state.count),
+    query: () => Uint8Array.of(state.count),
+  };
+  const node = createNode({ ...options, tuning: { logSegmentBytes } }, { ...system, stateMachine });
+  await node.start();
+  return {
+    isLeader: () => node.isLeader,
+    isRecovering: () => node.status().isRecovering,
+    isStopped: () => node.status().role === "stopped",
+    seesOtherCluster: () => node.status().alarms.some(({ type }) => type === "otherCluster"),
+    increment: async () => (await node.propose(command()))[0],
+    add: (id) => node.addVoter(id, getAddress(id)),
+    remove: (id) => node.remove(id),
+    snapshot: () => node.snapshot(),
+    close: () => node.close(),
+  };
+}
+
+/** Runs standalone servers or nodes of core behind one interface, so that one test covers both. */
+export function createMembers(kind: Kind, createLog?: (process: SimulatedProcess) => OpenLog) {
+  const world = createSimulation({ seed: 1 });
+  const settings = { kind, createLog };
+  const processes = new Map<number, SimulatedProcess>();
+  const running = new Map<number, Running>();
+  const logs: string[] = [];
+  const run = <T>(promise: Promise<T>) => world.runUntilSettled(promise, { withinMs: 60_000 });
+  const node = (id: number) => running.get(id) as Running;
+  const disk = (id: number) => (processes.get(id) as SimulatedProcess).disk;
+
+  function crash(id: number): void {
+    if (processes.get(id)?.state === "running") processes.get(id)?.crash();
+    running.delete(id);
+  }
+  function reboot(id: number): System {
+    crash(id);
+    const host = processes.get(id)?.restart() ?? world.process(`n${id}`, { identity: asNode(id) });
+    processes.set(id, host);
+    const log = (_: object, message: string): void => void logs.push(`${id} ${message}`);
+    const logger = { ...noopLogger, warn: log, error: log };
+    const { fileSystem, clock, scheduler, random, transport } = host;
+    const openLog = settings.createLog?.(host);
+    return { fileSystem, clock, scheduler, random, transport, logger, openLog };
+  }
+  /** Starts a node, after a power failure if it is running. */
+  async function start(id: number, listed = [1, 2, 3], join = false): Promise<void> {
+    const open = settings.kind === "createNode" ? startCoreNode : startServer;
+    running.set(id, await run(open(createOptions(id, listed, join), reboot(id))));
+  }
+  function recover(id: number) {
+    const { transport: _, ...system } = reboot(id);
+    if (kind === "createNode") return run(recoverCluster(createOptions(id, [id], false), system));
+    return run(recoverRaftServer({ cluster: "test", id, directory: "/data" }, system));
+  }
+  async function findLeaders(): Promise<number[]> {
+    await world.runFor(8_000);
+    return [...running.keys()].filter((id) => node(id).isLeader());
+  }
+  /** Writes once on every leader, and returns the counts that they acknowledge. */
+  async function write(): Promise<unknown[]> {
+    const leaders = await findLeaders();
+    return run(Promise.all(leaders.map((id) => node(id).increment())));
+  }
+  function wipe(id: number): void {
+    crash(id);
+    disk(id).restore(new Map());
+  }
+  /** Flips a byte in the first command of a node's log. */
+  function corrupt(id: number): void {
+    crash(id);
+    for (const [path, bytes] of disk(id).durableImage()) {
+      const at = Buffer.from(bytes).indexOf("increment");
+      if (at >= 0 && !path.includes("quarantine")) disk(id).flipByte(path, at);
+    }
+  }
+  const faults = { crash, wipe, corrupt };
+  return { world, settings, logs, run, node, disk, start, recover, findLeaders, write, ...faults };
+}
