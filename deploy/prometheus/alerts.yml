@@ -95,6 +95,15 @@ groups:
             Node {{ $labels.node }} of {{ $labels.cluster }} has the alarm {{ $labels.type }}.
           runbook: docs/operations.md#octopiireplicadiverged
 
+      - alert: OctopiiOtherCluster
+        expr: octopii_alarm_active{type="otherCluster"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Node {{ $labels.node }} has detected a second cluster named {{ $labels.cluster }}.
+          runbook: docs/operations.md#octopiiothercluster
+
       - alert: OctopiiDigestFailed
         expr: octopii_alarm_active{type="digestFailed"} == 1
         for: 5m

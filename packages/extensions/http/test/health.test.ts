@@ -102,16 +102,20 @@ describe("/livez and /readyz", () => {
     expect(await get("/readyz")).toMatch(new RegExp(`^${code} `));
   });
 
-  it.each(["jobsFailing", "jobsOverdue", "indexFailed", "deployStuck", "backupLate"] as const)(
-    "stay ready with %s, which the dashboard lists as a problem",
-    async (type) => {
-      const [{ node, get }] = await createHosts().start();
-      const alarms = [{ type, message: "Why." }];
-      vi.spyOn(node, "status").mockReturnValue({ ...node.status(), alarms });
-      expect(await get("/readyz")).toBe("200 ok\n");
-      expect(await get("/dashboard.json")).toContain(`"reason":"alarm","message":"${type}: Why."`);
-    },
-  );
+  it.each([
+    "jobsFailing",
+    "jobsOverdue",
+    "indexFailed",
+    "deployStuck",
+    "backupLate",
+    "otherCluster",
+  ] as const)("stay ready with %s, which the dashboard lists as a problem", async (type) => {
+    const [{ node, get }] = await createHosts().start();
+    const alarms = [{ type, message: "Why." }];
+    vi.spyOn(node, "status").mockReturnValue({ ...node.status(), alarms });
+    expect(await get("/readyz")).toBe("200 ok\n");
+    expect(await get("/dashboard.json")).toContain(`"reason":"alarm","message":"${type}: Why."`);
+  });
 
   it("stays ready with an alarm about time", async () => {
     const idle = { apply: () => new Uint8Array(), query: () => new Uint8Array() };
