@@ -59,7 +59,7 @@ async function recover({ config, yes, ignoreBackup, json }: RecoverOptions, io: 
     : (found ?? inspectNode(node)));
   const rejoin =
     discovery === undefined
-      ? "Start it, have others join with empty directories and new IDs"
+      ? "To add nodes, list it and all of them in members, on this node and on each new one. Start it, have them join with empty directories and new IDs"
       : "Stop every other replica and empty its directory, even if it was just replaced. Then start all replicas";
   const claim = backup
     ? ' It uploads no backup, and raises an alarm, until you run "octopii backup claim".'

@@ -40,7 +40,7 @@ export function addRestoreCommand(program: Command, { io }: CommandContext): voi
       }));
       const next =
         node.members?.length === 1
-          ? `Start it as the only node of cluster ${node.cluster}`
+          ? `Start it as the only node of cluster ${node.cluster}, before you list any other node in members`
           : "Restore the other initial members with the same backup and moment, then start all of them";
       const text = `Restored the ${describeBackup(info)} into ${node.directory}. ${next}.`;
       io.stdout.write(`${options.json ? JSON.stringify(info) : text}\n`);

@@ -20,6 +20,9 @@ Examples:
   octopii members promote 4
   octopii members remove 2
 
+A new node lists all members and itself in "members". A node that lists only
+itself accepts no second member: list the new nodes there too, and restart it.
+
 The cluster makes one change at a time, and rejects a change that would leave it
 without a quorum. Changes need a certificate with the admin role. A removed node
 has no rights until it is added again.

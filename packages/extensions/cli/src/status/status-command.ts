@@ -220,7 +220,7 @@ function describeFailures(row: NodeRow): string[] {
   if (isRecovering)
     lines.push(
       row.state === "non-member"
-        ? `Node ${row.id} is not a member. To add it, list only itself in members, set join to the address of a member, and restart it.`
+        ? `Node ${row.id} is not a member. To add it, list it and all current members in its members option, set join to the address of a member, and restart it.`
         : `Node ${row.id} is recovering from data loss. If the other voters cannot form a quorum, see "octopii recover".`,
     );
   if (waitingFor.length > 0)

@@ -66,13 +66,14 @@ async function startJoiningNode(address: string) {
   const path = (name: string): string => join(directory, name);
   writeFileSync(path("4.pem"), issued.certificate);
   writeFileSync(path("4.key"), issued.privateKey, { mode: 0o600 });
+  const current = (await members()).members.map((one) => ({ id: one.id, address: one.address }));
   const config = {
     cluster: "test",
     id: 4,
     join: true,
     tuning,
     directory: "node-4-data",
-    members: [{ id: 4, address }],
+    members: [...current, { id: 4, address }],
     certificate: "4.pem",
     privateKey: "4.key",
     authorities: "authority/authority.pem",

@@ -98,6 +98,18 @@ describe.each([
     const runClient = (line: string, output = "", code = 0) =>
       runPiped(`${line} --config client.json`, output, code);
 
+    const founder = startService("node --config node.json");
+    await founder.run.seen(/Node started/);
+    await runClient("members add 2 127.0.0.1:1", "List node 2 in members too", 1);
+    founder.stop();
+    await expectExit(founder.run);
+    configure("node", {
+      members: [
+        { id: 1, address },
+        { id: 2, address: "127.0.0.1:1" },
+      ],
+    });
+
     const node = startService("node --config node.json --inbox inbox");
     await node.run.seen(/Node started/);
     const tail = startService("wal tail data/log");
