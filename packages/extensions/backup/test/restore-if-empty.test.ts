@@ -1,6 +1,7 @@
 import { keyValueClient } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
+import { listForJoin } from "../../../../tools/suite/simulated-cluster.js";
 import { type BackupHead, encodeHead } from "../src/backup-head.js";
 import { readHead } from "../src/backup-objects.js";
 import { createOther } from "./support/create-other.js";
@@ -195,6 +196,11 @@ describe("restoreIfEmpty", () => {
 
   it("offers no lease once the node has another member", async () => {
     const cluster = await startSingle();
+    const refused = cluster.run(cluster.leader().addLearner(2, "n2:7000"));
+    await expect(refused).rejects.toThrow("configured as the only member");
+    const backup = { destination: cluster.destination };
+    await cluster.startNode(1, { options: { backup, members: listForJoin(2) } });
+    await cluster.elect();
     await cluster.run(cluster.leader().addLearner(2, "n2:7000"));
     await cluster.write(1);
     expect((await readHead(cluster.destination))?.head.lease).toBeNull();
