@@ -619,10 +619,10 @@ importers:
       '@octopii/transport-tcp':
         specifier: workspace:^
         version: link:../../packages/transport-tcp
+    devDependencies:
       '@octopii/walrus':
         specifier: workspace:^
         version: link:../../packages/walrus
-    devDependencies:
       tsx:
         specifier: 'catalog:'
         version: 4.23.15

@@ -66,7 +66,7 @@ async function checkSums(): Promise<void> {
 }
 
 async function loadLog(id: number) {
-  const wal = await openWalrus({ directory: join(cwd, `data/${id}`) });
+  const wal = await openWalrus({ directory: join(cwd, `data/${id}/log`) });
   try {
     return await new WalLogStorage(wal).load(0);
   } finally {
