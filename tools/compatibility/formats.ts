@@ -2,6 +2,7 @@ import type { Format } from "./fixture.js";
 import { certificates } from "./formats/certificates.js";
 import { coreClient, laneTransfer, rpcCalls, storeClient } from "./formats/conversations.js";
 import { coreDirectories } from "./formats/core-directories.js";
+import { memberList } from "./formats/member-list.js";
 import { memberMessages } from "./formats/member-messages.js";
 import { partialFile } from "./formats/partial-file.js";
 import { raftMessages } from "./formats/raft-messages.js";
@@ -23,6 +24,7 @@ export const formats: Readonly<Record<string, Format>> = {
   "core-directories": coreDirectories,
   "lane-transfer": laneTransfer,
   "lmdb-directory": lmdbDirectory,
+  "member-list": memberList,
   "member-messages": memberMessages,
   "partial-file": partialFile,
   "raft-messages": raftMessages,

@@ -21,6 +21,7 @@ import {
   registerService,
   unary,
 } from "../../../packages/rpc/src/index.js";
+import type { SimulatedProcess } from "../../../packages/testkit/testing/src/index.js";
 import { defineConversation } from "../conversation.js";
 import { decodeText, encodeText, type Format } from "../fixture.js";
 import { defineLedger, richValue } from "../ledger.js";
@@ -91,12 +92,16 @@ export const laneTransfer: Format = defineConversation(async (world, tap) => {
 });
 
 export const coreClient: Format = defineConversation(async (world, tap) => {
-  const node = createNode(getNodeOptions(1, 1), {
-    ...getDependencies(spawn(world, 1)),
-    stateMachine: keyValueStore(),
-  });
-  await node.start();
-  await keyValueClient(node).put("a", encodeText("first"));
+  const start = async (host: SimulatedProcess, size: number) => {
+    const dependencies = { ...getDependencies(host), stateMachine: keyValueStore() };
+    const node = createNode(getNodeOptions(1, size), dependencies);
+    await node.start();
+    return node;
+  };
+  const host = spawn(world, 1);
+  await keyValueClient(await start(host, 1)).put("a", encodeText("first"));
+  // A node that lists only itself would refuse the learner below, so it restarts listing both.
+  await keyValueClient(await start(host.restart(), 2)).get("a");
   const process = spawn(world, null);
   const client = createClient(
     { addresses },
