@@ -16,6 +16,8 @@ export interface Mutant {
    * they all pass, the package's other tests run too.
    */
   readonly tests?: readonly string[];
+  /** The `test` folder of another package, if its tests cover the file. Ends with a slash. */
+  readonly testFolder?: string;
   /**
    * The simulator profile expected to kill the mutant. `swarm` enables every fault; the others
    * focus on rare situations. Omitted if a whole cluster cannot expose the bug, for example because
@@ -29,9 +31,9 @@ export function getPackage({ file }: Mutant): string {
   return /([^/]+)\/src\//.exec(file)?.[1] ?? "";
 }
 
-/** Returns the test folder of the mutated package, relative to the repository. */
-export function getTestFolder({ file }: Mutant): string {
-  return file.replace(/\/src\/.*/, "/test/");
+/** Returns the folder of the tests that run for a mutant, relative to the repository. */
+export function getTestFolder({ file, testFolder }: Mutant): string {
+  return testFolder ?? file.replace(/\/src\/.*/, "/test/");
 }
 
 /** Returns the reasons why a mutant does not match the repository at `root`, if any. */

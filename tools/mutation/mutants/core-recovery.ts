@@ -4,7 +4,8 @@ import type { Mutant } from "../mutant.js";
 export const coreRecoveryMutants: readonly Mutant[] = [
   {
     name: "vote with an empty directory",
-    file: "packages/core/src/replication/raft-group.ts",
+    file: "packages/raft-server/src/member/open-replica.ts",
+    testFolder: "packages/core/test/",
     patches: [{ find: "recoverIfEmpty: true", replace: "recoverIfEmpty: false" }],
     tests: ["components/bootstrap"],
   },
@@ -38,15 +39,16 @@ export const coreRecoveryMutants: readonly Mutant[] = [
     tests: ["bootstrap/decide-bootstrap"],
   },
   {
-    name: "bootstrap a single initial member without listening",
-    file: "packages/core/src/components/bootstrapper.ts",
+    name: "add a second member to a node that lists only itself",
+    file: "packages/raft-server/src/bootstrap/single-node-rules.ts",
     patches: [
       {
-        find: "clock.now() >= this.#listenUntil",
-        replace: "clock.now() >= -this.#listenUntil",
+        find: "if (!this.#isAlone) return null;",
+        replace: "if (this.#config.id > 0) return null;",
       },
     ],
-    tests: ["components/bootstrap"],
+    testFolder: "packages/extensions/backup/test/",
+    tests: ["restore-if-empty"],
   },
   {
     name: "accept a directory that was replaced",
@@ -56,7 +58,8 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "forget the data loss after a quarantine",
-    file: "packages/core/src/storage/directory/data-directory.ts",
+    file: "packages/raft-server/src/directory/data-directory.ts",
+    testFolder: "packages/core/test/",
     patches: [
       {
         find: "{ clusterId, peers, hasHistory }",
@@ -67,7 +70,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
   },
   {
     name: "ignore the snapshot when salvaging a log",
-    file: "packages/raft-server/src/storage/salvage-group.ts",
+    file: "packages/raft-server/src/recovery/salvage-group.ts",
     patches: [
       {
         find: "const resumeAt = (snapshot?.index ?? 0) + 1;",

@@ -150,18 +150,19 @@ export const coreMutants: readonly Mutant[] = [
   },
   {
     name: "do not record the log id in the data directory",
-    file: "packages/core/src/replication/state-loader.ts",
+    file: "packages/raft-server/src/member/open-replica.ts",
+    testFolder: "packages/core/test/",
     patches: [
       {
-        find: "await this.#deps.recordLog(log.lastIndex);",
-        replace: "void this.#deps.recordLog;",
+        find: "await directory.record(wal.status().logId);",
+        replace: "void wal;",
       },
     ],
     tests: ["storage/quarantine"],
   },
   {
     name: "open another node's data directory",
-    file: "packages/core/src/storage/directory/data-directory.ts",
+    file: "packages/raft-server/src/directory/data-directory.ts",
     patches: [
       {
         find: "if (cluster !== user.cluster || nodeId !== user.nodeId) {",
