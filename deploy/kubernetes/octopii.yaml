@@ -70,6 +70,7 @@ spec:
             - name: OCTOPII_DISCOVERY_NAME
               value: octopii.$(POD_NAMESPACE).svc.cluster.local:7001
             # Keep this equal to the number of replicas. Changing it restarts the pods one by one.
+            # To grow from one replica, raise this and wait for the rollout before you scale.
             - { name: OCTOPII_DISCOVERY_SIZE, value: "3" }
             # [::] accepts IPv4 and IPv6, and also works on a machine without IPv6.
             - { name: OCTOPII_LISTEN_ADDRESS, value: "[::]:7001" }

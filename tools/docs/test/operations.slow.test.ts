@@ -59,8 +59,7 @@ async function prepare(directory: string): Promise<NodeJS.ProcessEnv> {
     writeFileSync(join(directory, `${name}.json`), JSON.stringify(config));
   };
   for (const id of ids) {
-    const membership =
-      id === 4 ? { members: members.slice(3), join: true } : { members: members.slice(0, 3) };
+    const membership = id === 4 ? { members, join: true } : { members: members.slice(0, 3) };
     write(`node-${id}`, `node-${id}`, { id, directory: `data-${id}`, ...membership });
   }
   write("client", "admin", { addresses: addresses.slice(0, 4) });
