@@ -30,6 +30,7 @@ const allowedImports = {
     lazy: ["certificates", "transport-quic", "transport-tcp"],
     npm: ["cbor-x", "@opentelemetry/api"],
   },
+  runtime: { npm: ["piscina"] },
   "shipping-lane": {},
   core: {
     packages: [
@@ -37,12 +38,13 @@ const allowedImports = {
       "raft-server",
       "walrus",
       "rpc",
+      "runtime",
       "shipping-lane",
       "certificates",
       "transport-quic",
       "transport-tcp",
     ],
-    npm: ["immer", "piscina", "sorted-btree"],
+    npm: ["immer", "sorted-btree"],
   },
   backup: { packages: ["core", "raft", "raft-server"], npm: ["@aws-sdk/client-s3", "age-encryption"] },
   store: {
@@ -124,7 +126,7 @@ const coreLayers = [
   ["machines"],
   ["replication"],
   ["protocol"],
-  ["storage", "network", "runtime"],
+  ["storage", "network"],
   ["types"],
 ];
 

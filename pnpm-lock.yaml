@@ -465,6 +465,9 @@ importers:
       '@octopii/rpc':
         specifier: workspace:*
         version: link:../packages/rpc
+      '@octopii/runtime':
+        specifier: workspace:*
+        version: link:../packages/runtime
       '@octopii/shipping-lane':
         specifier: workspace:*
         version: link:../packages/shipping-lane
@@ -670,9 +673,9 @@ importers:
 
   examples/runtime:
     dependencies:
-      '@octopii/core':
+      '@octopii/runtime':
         specifier: workspace:^
-        version: link:../../packages/core
+        version: link:../../packages/runtime
       piscina:
         specifier: 'catalog:'
         version: 5.3.2
@@ -841,6 +844,9 @@ importers:
       '@octopii/rpc':
         specifier: workspace:^
         version: link:../rpc
+      '@octopii/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       '@octopii/shipping-lane':
         specifier: workspace:^
         version: link:../shipping-lane
@@ -869,9 +875,6 @@ importers:
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testkit/testing
-      piscina:
-        specifier: 'catalog:'
-        version: 5.3.2
     linkDirectory: false
     publishDirectory: .cache/package
 
@@ -1369,6 +1372,27 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    linkDirectory: false
+    publishDirectory: .cache/package
+
+  packages/runtime:
+    dependencies:
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../interfaces
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../internal/common
+      '@octopii/system':
+        specifier: workspace:*
+        version: link:../internal/system
+      '@octopii/testing':
+        specifier: workspace:*
+        version: link:../testkit/testing
+      piscina:
+        specifier: 'catalog:'
+        version: 5.3.2
     linkDirectory: false
     publishDirectory: .cache/package
 

@@ -7,8 +7,5 @@ export default defineConfig({
     index: "src/index.ts",
     "client/index": "src/client/index.ts",
     "embedding/index": "src/embedding/index.ts",
-    "runtime/index": "src/runtime/index.ts",
-    // Emitted next to the shared chunks, where piscina-pool.ts expects to find it.
-    "piscina-worker": "src/runtime/piscina-worker.js",
   },
 });

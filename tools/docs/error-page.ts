@@ -15,7 +15,7 @@ export const alarmsPath = "packages/core/src/types/events.ts";
 const sections = {
   "All packages": "packages/interfaces/src/errors.ts",
   Core: "packages/core/",
-  Runtime: "packages/core/src/runtime/",
+  Runtime: "packages/runtime/",
   Store: "packages/extensions/store/",
   Coordination: "packages/extensions/coordination/",
   "Live queries": "packages/extensions/live/",

@@ -1,4 +1,4 @@
-import { createRuntime, defineWorkerTask, isRuntimeError } from "@octopii/core/runtime";
+import { createRuntime, defineWorkerTask, isRuntimeError } from "@octopii/runtime";
 
 const primes = new URL("./primes.ts", import.meta.url);
 const countPrimes = defineWorkerTask<typeof import("./primes.js").countPrimes>(

@@ -7,7 +7,6 @@ import {
   keyValueClient,
   keyValueStore,
 } from "../src/index.js";
-import { createRuntime } from "../src/runtime/index.js";
 
 const bytes = new Uint8Array(1);
 const transport = createMemoryTransport(createMemoryNetwork(createManualTime().scheduler), {
@@ -48,8 +47,6 @@ test.each<[string, () => unknown]>([
   ["node ID must be a positive integer, got 2n", () => client().promote(wrong(2n))],
   ["target must be a node, client or session", () => keyValueClient(wrong(keyValueStore()))],
   ["members must be an array", () => createNetworkFaults().partition(wrong(2))],
-  ["options.deadlineMs must be a number", () => createRuntime().close({ deadlineMs: wrong("5") })],
-  ["result of defineWorkerTask()", () => createRuntime().run(wrong(String), 1)],
 ])("rejects a wrong argument with: %s", async (message, call) => {
   await expect(async () => call()).rejects.toThrow(message);
 });

@@ -9,7 +9,7 @@ import { listPublicPackages } from "../../shared/workspace.js";
 /** With `declaration`, TypeScript must be able to import the inferred type of each export. */
 const program = `
 import { createNetworkFaults, defineStateMachine, type Node } from "@octopii/core";
-import { transferred } from "@octopii/core/runtime";
+import { transferred } from "@octopii/runtime";
 import { createMemoryLogStorage, createMemorySnapshotStorage } from "@octopii/raft/conformance";
 
 export const counter = defineStateMachine({

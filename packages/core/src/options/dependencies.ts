@@ -21,6 +21,7 @@ import type {
 } from "@octopii/interfaces";
 import type { OpenLog } from "@octopii/raft-server";
 import type { RpcRouter } from "@octopii/rpc";
+import { createRuntime, type Runtime, type TaskGroup } from "@octopii/runtime";
 import type { OfferHandler } from "@octopii/shipping-lane";
 import {
   nodeFileSystem,
@@ -32,9 +33,6 @@ import {
   systemScheduler,
 } from "@octopii/system";
 import type { MessageTap, NetworkFaults } from "../network/raft/network-faults.js";
-import { PollScheduler } from "../runtime/poll-scheduler.js";
-import { createRuntime, type Runtime } from "../runtime/runtime.js";
-import type { TaskGroup } from "../runtime/task-group.js";
 import type { BackupExtension } from "../types/backup-extension.js";
 import type { BaseDependencies } from "../types/base-dependencies.js";
 import { configurationError } from "../types/errors.js";
@@ -45,6 +43,7 @@ import {
   isStateMachineName,
   type StateMachine,
 } from "../types/state-machine.js";
+import { PollScheduler } from "./poll-scheduler.js";
 
 /** A time that an application derives from `clusterTime` and keeps in its state. */
 export interface ReplicatedTime {

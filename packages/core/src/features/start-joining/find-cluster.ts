@@ -1,5 +1,5 @@
 import { getErrorMessage } from "@octopii/common";
-import type { TaskContext } from "../../runtime/task.js";
+import type { TaskContext } from "@octopii/runtime";
 import type { DiscoveryConfig } from "../../types/node-options.js";
 import type { NodeStatus } from "../../types/status.js";
 import { findSeedError } from "./join-cluster.js";

@@ -1,9 +1,9 @@
 import { getErrorMessage } from "@octopii/common";
 import type { NodeId, PeerIdentity, Transport } from "@octopii/interfaces";
 import { listMembers, type RaftStatus } from "@octopii/raft";
+import type { TaskContext } from "@octopii/runtime";
 import { type Client, createClient } from "../../client/client.js";
 import type { Components, Settings } from "../../components/components.js";
-import type { TaskContext } from "../../runtime/task.js";
 import { isCoreError } from "../../types/errors.js";
 import { type Halt, stateMachineMismatchError } from "../../types/state-machine.js";
 import type { NodeStatus } from "../../types/status.js";

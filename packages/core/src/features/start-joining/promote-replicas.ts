@@ -1,7 +1,7 @@
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
+import type { TaskContext } from "@octopii/runtime";
 import { getReplica } from "../../options/discovery.js";
 import type { AdminRequest } from "../../protocol/admin-request.js";
-import type { TaskContext } from "../../runtime/task.js";
 import { CoreError } from "../../types/errors.js";
 import type { DiscoveryConfig } from "../../types/node-options.js";
 import { type DiscoveryDependencies, fetchStatus } from "./probe-replicas.js";

@@ -1,7 +1,7 @@
 import type { PeerIdentity } from "@octopii/interfaces";
+import type { TaskContext } from "@octopii/runtime";
 import type { Settings } from "../../components/components.js";
 import type { AdminRequest } from "../../protocol/admin-request.js";
-import type { TaskContext } from "../../runtime/task.js";
 import { findCluster } from "./find-cluster.js";
 import { joinCluster } from "./join-cluster.js";
 import type { DiscoveryDependencies } from "./probe-replicas.js";

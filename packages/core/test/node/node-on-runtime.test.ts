@@ -1,3 +1,4 @@
+import { createRuntime, type Runtime, type RuntimeEvent } from "@octopii/runtime";
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
@@ -8,7 +9,6 @@ import {
   type Node,
   type NodeDependencies,
 } from "../../src/index.js";
-import { createRuntime, type Runtime, type RuntimeEvent } from "../../src/runtime/index.js";
 import { bytes, createIdentity, text } from "../support/nodes.js";
 
 beforeAll(() => prepareWalrus());

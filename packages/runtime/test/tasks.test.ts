@@ -1,12 +1,7 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import {
-  createRuntime,
-  isRuntimeError,
-  type Runtime,
-  type RuntimeEvent,
-} from "../../src/runtime/index.js";
-import { getOutcome } from "../support/promises.js";
+import { createRuntime, isRuntimeError, type Runtime, type RuntimeEvent } from "../src/index.js";
+import { getOutcome } from "./support/get-outcome.js";
 
 interface Harness {
   readonly runtime: Runtime;

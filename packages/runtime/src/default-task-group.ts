@@ -12,8 +12,7 @@ import {
   rule,
   settlesWithin,
 } from "@octopii/common";
-import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
-import type { BaseDependencies } from "../types/base-dependencies.js";
+import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { RuntimeError } from "./errors.js";
 import { closeDeadlineMs, errorPolicies, type RuntimeConfig } from "./options.js";
 import {
@@ -47,7 +46,10 @@ const aWorkerTask = rule(
 );
 
 /** The dependencies that a runtime gives its groups. */
-export interface TaskGroupDependencies extends BaseDependencies {
+export interface TaskGroupDependencies {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
   readonly config: RuntimeConfig;
   readonly runs: WorkerRuns;
   /** The number of running tasks in all groups. */
