@@ -9,6 +9,7 @@ import { createRecordingLogger } from "../support/nodes.js";
 type Behavior = readonly [delayMs: number, code?: string, reason?: string];
 const refused: Behavior = [1, "CONNECT_REFUSED"];
 const silent: Behavior = [5_000, "UNREACHABLE"];
+const nonMember: Behavior = [20, "HANDSHAKE_FAILED", quicRefusals.nonMember];
 
 function setUp(network: { quic: Behavior; tcp: Behavior }) {
   const world = createSimulation({ seed: 1 });
@@ -74,6 +75,8 @@ it.each<[string, Behavior, Behavior, string, number]>([
     "quic_HANDSHAKE_FAILED",
     20,
   ],
+  ["TCP refuses a non-member", nonMember, refused, "tcp_CONNECT_REFUSED", 20],
+  ["a non-member's TCP is dropped", nonMember, silent, "tcp_UNREACHABLE", 5_000],
   ["the peer has only QUIC", [20], refused, "quic", 20],
   ["TCP is dropped", [2_000], silent, "quic", 2_000],
   ["the port is dead", silent, refused, "tcp_CONNECT_REFUSED", 253],
@@ -101,8 +104,7 @@ it("dials TCP directly for a minute, warns once, and then returns to QUIC", asyn
 });
 
 it("uses TCP without a warning as a non-member, and QUIC for the next dial as a member", async () => {
-  const quic: Behavior = [20, "HANDSHAKE_FAILED", quicRefusals.nonMember];
-  const network: { quic: Behavior; tcp: Behavior } = { quic, tcp: [10] };
+  const network: { quic: Behavior; tcp: Behavior } = { quic: nonMember, tcp: [10] };
   const { dial, wait, warnings } = setUp(network);
   expect(await dial()).toEqual(["tcp", 20]);
   network.quic = [20];

@@ -46,7 +46,8 @@ interface Route {
   isQuicSlow: boolean;
 }
 
-type Attempt = { readonly connection: Connection } | { readonly error: unknown };
+type Failure = { readonly error: unknown };
+type Attempt = { readonly connection: Connection } | Failure;
 
 const toAttempt = (dial: Promise<Connection>): Promise<Attempt> =>
   dial.then(
@@ -61,6 +62,16 @@ const isRejected = (attempt: Attempt): boolean =>
   hasCode(attempt, "OCTOPII_TRANSPORT_PEER_REJECTED");
 const hasReason = (attempt: Attempt, reason: string): boolean =>
   "error" in attempt && Object(attempt.error).details?.reason === reason;
+
+/** Selects the failure that explains why neither protocol connected. */
+function selectFailure(quic: Failure | null, tcp: Failure): Failure {
+  // A joining node is always refused over QUIC, so the operator needs to see why TCP failed.
+  if (quic === null || hasReason(quic, quicRefusals.nonMember)) return tcp;
+  if (isRejected(quic)) return quic;
+  if (isRejected(tcp)) return tcp;
+  // A response over QUIC says more than a refusal or a timeout of TCP.
+  return hasCode(quic, "OCTOPII_TRANSPORT_HANDSHAKE_FAILED") ? quic : tcp;
+}
 
 function discard(attempt: Attempt): void {
   if ("connection" in attempt) attempt.connection.close(0, "connection not needed");
@@ -168,12 +179,7 @@ export class DualDialer {
     }
     if (options.signal?.aborted) discard(tcp);
     options.signal?.throwIfAborted();
-    if ("error" in tcp) {
-      // A response over QUIC says more than a refusal or a timeout of TCP.
-      const hasResponded =
-        quic !== null && (isRejected(quic) || hasCode(quic, "OCTOPII_TRANSPORT_HANDSHAKE_FAILED"));
-      throw (hasResponded && (isRejected(quic) || !isRejected(tcp)) ? quic : tcp).error;
-    }
+    if ("error" in tcp) throw selectFailure(quic, tcp).error;
     const { connection } = tcp;
     // TCP is the normal route of a node that is joining or was removed.
     if (quic === null || !hasReason(quic, quicRefusals.nonMember))
