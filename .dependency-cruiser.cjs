@@ -33,17 +33,8 @@ const allowedImports = {
   runtime: { npm: ["piscina"] },
   "shipping-lane": {},
   core: {
-    packages: [
-      "raft",
-      "raft-server",
-      "walrus",
-      "rpc",
-      "runtime",
-      "shipping-lane",
-      "certificates",
-      "transport-quic",
-      "transport-tcp",
-    ],
+    packages: ["raft", "raft-server", "walrus", "rpc", "runtime", "shipping-lane", "certificates"],
+    lazy: ["transport-quic", "transport-tcp"],
     npm: ["immer", "sorted-btree"],
   },
   backup: { packages: ["core", "raft", "raft-server"], npm: ["@aws-sdk/client-s3", "age-encryption"] },
@@ -177,7 +168,7 @@ function createPackageRules(name) {
   if (lazy.length > 0) {
     rules.push({
       name: `lazy-${name}`,
-      comment: `${name} must run without its optional peers. Load them with import() on first use.`,
+      comment: `${name} must run without these packages. Load them with import() on first use.`,
       from,
       to: { path: matchSources(lazy), dynamic: false, dependencyTypesNot: typeImports },
     });

@@ -91,7 +91,7 @@ export async function startCluster(directory: string, isIsolated: boolean): Prom
   const credentials = { certificate, privateKey, authorities: authority.certificate };
   const admin = createClient(
     { addresses: nodes.map(({ address }) => address) },
-    { transport: createTransport({ transport: "tcp", credentials }) },
+    { transport: await createTransport({ transport: "tcp", credentials }) },
   );
   return {
     nodes,

@@ -72,7 +72,7 @@ it("keeps every deposit in SQLite through leader kills and a wiped node", {
   };
   await Promise.all([1, 2, 3].map(start));
   const credentials = await issueClient({ role: "admin" });
-  const transport = createTransport({ credentials, transport: "tcp" });
+  const transport = await createTransport({ credentials, transport: "tcp" });
   const client = createClient({ addresses, requestTimeoutMs: 60_000 }, { transport });
   onTestFinished(() => client.close());
   const bank = createBankClient(await client.openSession());

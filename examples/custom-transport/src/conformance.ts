@@ -37,7 +37,7 @@ async function createPeer({ name, nodeId, role, isForged, isForeign }: PeerReque
   const authorities = authority.certificate + (isForged ? forger : neighbor).certificate;
   const credentials = { ...issued, authorities };
   return {
-    transport: createTransport({
+    transport: await createTransport({
       ...limits,
       identify,
       ...options,

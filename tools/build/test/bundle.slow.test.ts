@@ -21,7 +21,7 @@ const credentials = { ...own, authorities: authority.certificate };
 const ignore = () => undefined;
 const warn = (_, message) => console.log(message);
 const logger = { trace: ignore, debug: ignore, info: ignore, warn, error: warn };
-const [server, client] = [1, 2].map(() => createTransport({ credentials, findRefusal: () => null }, { logger }));
+const [server, client] = await Promise.all([1, 2].map(() => createTransport({ credentials, findRefusal: () => null }, { logger })));
 const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: ignore });
 console.log((await client.connect(address, { timeoutMs: 20_000 })).peer.name);
 await Promise.all([client.close(), server.close()]);

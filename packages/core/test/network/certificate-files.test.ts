@@ -57,7 +57,7 @@ async function setUp() {
   const getServerName = async (authority: IssuedCertificate): Promise<string> => {
     const own = await issueClientCertificate(authority, { cluster, name: "ada" });
     const credentials = { ...own, authorities: authority.certificate };
-    const transport = createTransport({ credentials, transport: "tcp" });
+    const transport = await createTransport({ credentials, transport: "tcp" });
     try {
       return (await transport.connect(address)).peer.name;
     } finally {

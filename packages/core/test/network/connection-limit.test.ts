@@ -37,13 +37,13 @@ describe("maxClients", () => {
       const open = (
         own: { certificate: string; privateKey: string },
         transport: TransportName,
-      ): Transport =>
+      ): Promise<Transport> =>
         createTransport({
           transport,
           credentials: { ...own, authorities: authority.certificate },
           identify: identifyForCluster({ cluster }),
         });
-      const inner = open(
+      const inner = await open(
         await issueNodeCertificate(authority, { cluster, nodeId: 1, name: "n1" }),
         listening,
       );
@@ -66,7 +66,10 @@ describe("maxClients", () => {
       await node.start();
       const connect = async (role: ClientRole) => {
         const own = await issueClientCertificate(authority, { cluster, name: "app", role });
-        const client = createClient({ addresses: [address] }, { transport: open(own, dialing) });
+        const client = createClient(
+          { addresses: [address] },
+          { transport: await open(own, dialing) },
+        );
         onTestFinished(() => client.close());
         return client;
       };

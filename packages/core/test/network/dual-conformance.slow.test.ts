@@ -8,6 +8,7 @@ import {
   testTransport,
   testTransportArguments,
 } from "@octopii/testing/transport-conformance";
+import { createQuicTransport } from "@octopii/transport-quic";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { preparePeers } from "../../../internal/transport-common/test/support/peer-factory.js";
 import { steadyTime } from "../../../internal/transport-common/test/support/stalls.js";
@@ -53,7 +54,7 @@ describe.each(["QUIC", "TCP"])("the transport contract if %s wins", (winner) => 
           // A client never races two protocols.
           isTcp || readCertificate(own.credentials.certificate).nodeId !== null
             ? createDual(own, listening)
-            : createTransport({ ...own, transport: "quic" }),
+            : createQuicTransport(own),
         ),
         serverIdentity: { name: "n1", cluster: "reef", nodeId: 1 },
         clientIdentity: isTcp

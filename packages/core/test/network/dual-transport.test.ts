@@ -2,9 +2,13 @@ import { identifyForCluster } from "@octopii/certificates";
 import { TransportError } from "@octopii/common";
 import type { Connection, Scheduler, Transport } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
-import { createQuicTransport, quicTransportDefaults } from "@octopii/transport-quic";
-import { createTcpTransport } from "@octopii/transport-tcp";
-import { expect, it, onTestFinished, vi } from "vitest";
+import {
+  createQuicTransport,
+  type QuicTransportOptions,
+  quicTransportDefaults,
+} from "@octopii/transport-quic";
+import { createTcpTransport, type TcpTransportOptions } from "@octopii/transport-tcp";
+import { expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
 import { createTransport } from "../../src/index.js";
 import { createDual, issue, loadMissingEngine, occupyUdpPort } from "../support/dual.js";
 import { createRecordingLogger } from "../support/nodes.js";
@@ -26,9 +30,9 @@ async function listen(transport: Transport, at = "127.0.0.1:0") {
   return { address, accepted };
 }
 
-const dial = (transport: "quic" | "tcp", address: string, timeoutMs = timeout) =>
+const dial = async (transport: "quic" | "tcp", address: string, timeoutMs = timeout) =>
   track(
-    createTransport({ transport, credentials: transport === "quic" ? second : client }),
+    await createTransport({ transport, credentials: transport === "quic" ? second : client }),
   ).connect(address, { timeoutMs });
 
 it("sends datagrams that every QUIC path carries", () => {
@@ -36,7 +40,7 @@ it("sends datagrams that every QUIC path carries", () => {
 });
 
 it("serves QUIC and TCP on one port, and rotates the certificate of both", async () => {
-  const server = createTransport({ credentials: first, findRefusal });
+  const server = await createTransport({ credentials: first, findRefusal });
   const { address } = await listen(server);
   const getIds = async () => [
     (await dial("quic", address)).peer.nodeId,
@@ -50,22 +54,28 @@ it("serves QUIC and TCP on one port, and rotates the certificate of both", async
 });
 
 it("opens no QUIC port and dials only TCP without findRefusal", async () => {
-  const { address } = await listen(createTransport({ credentials: first }), await occupyUdpPort());
+  const { address } = await listen(
+    await createTransport({ credentials: first }),
+    await occupyUdpPort(),
+  );
   const both = await listen(createDual({ credentials: first }));
-  const dialer = track(createTransport({ credentials: client }));
+  const dialer = track(await createTransport({ credentials: client }));
   for (const target of [address, both.address])
     expect((await dialer.connect(target)).constructor.name).toBe("TcpConnection");
 });
 
 it("passes each option to QUIC, TCP or both", async () => {
+  expectTypeOf<
+    Omit<Parameters<typeof createTransport>[0], "identify" | "transport">
+  >().toEqualTypeOf<Omit<QuicTransportOptions & TcpTransportOptions, "identify">>();
   const own = { credentials: first, udpPayloadBytes: 1_400, maxFrameBytes: 2_048, findRefusal };
-  const dialer = track(createTransport({ ...own, serverName: "other.example" }));
+  const dialer = track(await createTransport({ ...own, serverName: "other.example" }));
   for (const transport of ["quic", "tcp"] as const) {
-    const { address } = await listen(createTransport({ transport, credentials: second }));
+    const { address } = await listen(await createTransport({ transport, credentials: second }));
     await vi.waitFor(() => expect(dialer.connect(address)).rejects.toThrow(/identity/), timeout);
   }
   for (const name of ["udpPayloadBytes", "maxFrameBytes", "typo"])
-    expect(() => createTransport({ ...own, [name]: 1 })).toThrow(name);
+    await expect(createTransport({ ...own, [name]: 1 })).rejects.toThrow(name);
 });
 
 it("tries another free port if the first is taken for TCP but not for QUIC", async () => {
@@ -77,10 +87,10 @@ it("tries another free port if the first is taken for TCP but not for QUIC", asy
 });
 
 it("fails to listen if the port is taken for QUIC or for TCP", async () => {
-  const tcp = await listen(createTransport({ transport: "tcp", credentials: first }));
+  const tcp = await listen(await createTransport({ transport: "tcp", credentials: first }));
   for (const address of [tcp.address, await occupyUdpPort()])
     await expect(
-      listen(createTransport({ credentials: first, findRefusal }), address),
+      listen(await createTransport({ credentials: first, findRefusal }), address),
     ).rejects.toMatchObject({
       cause: { code: "EADDRINUSE" },
     });
@@ -90,7 +100,7 @@ it("uses TCP and warns once if the native binary is missing", async () => {
   const { warnings, logger } = createRecordingLogger();
   const own = createDual({ credentials: first }, { logger, loadEngine: loadMissingEngine });
   await dial("tcp", (await listen(own)).address);
-  await own.connect((await listen(createTransport({ credentials: second }))).address);
+  await own.connect((await listen(await createTransport({ credentials: second }))).address);
   await own.replaceCredentials(second);
   expect(warnings).toEqual(["QUIC is unavailable; using TCP"]);
 });

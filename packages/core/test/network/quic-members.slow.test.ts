@@ -27,7 +27,7 @@ it("admits only current members to QUIC, and lets a node join over TCP", async (
   const [node] = (await real.start(create)) as [Node];
   const seed = real.addresses[0] as string;
   const dial = async (credentials: TlsCredentials, transport: "quic" | "auto" = "quic") => {
-    const dialer = createTransport({ credentials, transport });
+    const dialer = await createTransport({ credentials, transport });
     try {
       return await dialer.connect(seed, limits);
     } finally {

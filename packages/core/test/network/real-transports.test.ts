@@ -64,7 +64,7 @@ describe.each<[TransportName, TransportName, TransportName]>([
     const { nodes, authority, addresses } = await startOn(transports);
     await keyValueClient(last(nodes)).put("colour", bytes("green"), { timeoutMs: 10_000 });
     const own = await issueClientCertificate(authority, { cluster, name: "laptop" });
-    const clientTransport = createTransport({
+    const clientTransport = await createTransport({
       // Only a node with `quic` accepts a client over QUIC.
       transport: transports[1] === "quic" ? "quic" : "auto",
       credentials: toCredentials(own, authority),

@@ -31,7 +31,7 @@ describe.each([
     let days = 0;
     let skippedMs = 0;
     const keepAlives = new Set<() => void>();
-    const transport = createTransport(
+    const transport = await createTransport(
       { transport: kind, credentials: { ...own, authorities }, idleTimeoutMs },
       {
         clock: { ...createClock(() => days), now: () => systemClock.now() + skippedMs },

@@ -29,7 +29,7 @@ it("claims the destination of another cluster, and deletes only the earlier hist
       tickMs: 10,
     };
     const node = createStoreNode(coordinationStore, options, {
-      transport: createTransport({ credentials }),
+      transport: await createTransport({ credentials }),
     });
     await node.start();
     return node;

@@ -49,7 +49,10 @@ beforeAll(async () => {
   const options = { cluster, id: 1, members, directory: join(directory, "node") };
   const noop = (): void => undefined;
   const logger = { trace: noop, debug: noop, info: noop, warn: noop, error: noop };
-  node = createStoreNode(store, options, { transport: createTransport({ credentials }), logger });
+  node = createStoreNode(store, options, {
+    transport: await createTransport({ credentials }),
+    logger,
+  });
   await node.start();
 });
 afterAll(() => node.close());

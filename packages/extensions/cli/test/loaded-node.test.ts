@@ -79,7 +79,7 @@ it("shows a node as up if it drops a connection and is slow to accept the next",
 it("reports a node that has reached maxClients", async () => {
   const { configure } = await start("full", { maxClients: 1 });
   const config = configure();
-  const client = connectStore(readClientConfig(config));
+  const client = await connectStore(await readClientConfig(config));
   onTestFinished(() => client.close());
   await client.queries.kvGet("a");
   expect((await statusOfRunningNodes("--config", config)).stdout).toMatch(/\bfull\b/);

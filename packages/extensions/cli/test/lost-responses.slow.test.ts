@@ -68,7 +68,7 @@ describe("octopii members with a lost response", () => {
 
   /** Stubs all clients. The voters are 1, 2 and 3, and `laterVoters` after the first status. */
   async function stubClients(laterVoters = [1, 2, 3]) {
-    const client = connect(readClientConfig(node.config));
+    const client = await connect(await readClientConfig(node.config));
     await client.close();
     const prototype: Client = Object.getPrototypeOf(client);
     const createStatus = (ids: readonly number[]) => {
@@ -125,7 +125,7 @@ describe("octopii members with a lost response", () => {
     ["demote 3", "demote", { id: 3, membership: "learner" }],
     ["move 3 h:4", "updateAddress", { id: 3, membership: "voter", address: "h:4" }],
   ] as const)("finds out that a change was applied: %s", async (line, method, member) => {
-    const client = connect(readClientConfig(node.config));
+    const client = await connect(await readClientConfig(node.config));
     await client.close();
     const prototype: Client = Object.getPrototypeOf(client);
     const createStatus = (one: object, commitIndex: number) =>

@@ -28,9 +28,9 @@ function write(content: unknown): string {
   return path;
 }
 
-function collectProblems(read: () => unknown): readonly string[] {
+async function collectProblems(read: () => unknown): Promise<readonly string[]> {
   try {
-    read();
+    await read();
   } catch (error) {
     const { code, details } = error as CliError;
     expect(code).toBe("OCTOPII_CLI_INVALID_INPUT");
@@ -40,11 +40,11 @@ function collectProblems(read: () => unknown): readonly string[] {
 }
 
 describe("readNodeConfig", () => {
-  it("accepts discovery in place of id and members, but not beside them", () => {
+  it("accepts discovery in place of id and members, but not beside them", async () => {
     const discovery = { name: "shop.svc:7001", size: 3, hostname: "shop-1" };
     const replica = { ...good, id: undefined, members: undefined, discovery };
     expect(readNodeConfig(write(replica)).discovery).toEqual(discovery);
-    expect(collectProblems(() => readNodeConfig(write({ ...good, discovery })))).toEqual([
+    expect(await collectProblems(() => readNodeConfig(write({ ...good, discovery })))).toEqual([
       "id cannot be combined with discovery, which derives it",
       "members cannot be combined with discovery, which derives it",
     ]);
@@ -68,16 +68,16 @@ describe("readNodeConfig", () => {
     });
   });
 
-  it("accepts a certificate directory in place of the three paths", () => {
+  it("accepts a certificate directory in place of the three paths", async () => {
     const { certificate: _, privateKey: __, authorities, ...rest } = good;
     const shared = { ...rest, certificates: "tls" };
     expect(readNodeConfig(write(shared)).certificates).toBe(join(directory, "tls"));
-    expect(collectProblems(() => readNodeConfig(write({ ...shared, authorities })))).toEqual([
+    expect(await collectProblems(() => readNodeConfig(write({ ...shared, authorities })))).toEqual([
       "authorities cannot be combined with certificates",
     ]);
   });
 
-  it("reports every problem exactly once", () => {
+  it("reports every problem exactly once", async () => {
     const { directory: _, cluster: __, ...rest } = good;
     const path = write({
       ...rest,
@@ -90,7 +90,7 @@ describe("readNodeConfig", () => {
       tuning: { electionTicks: "many" },
       listenAddress: null,
     });
-    expect(collectProblems(() => readNodeConfig(path))).toEqual([
+    expect(await collectProblems(() => readNodeConfig(path))).toEqual([
       "directory must be a path, but it is missing",
       "certificate must be a path, but it is 7",
       `authorities: ${join(directory, "gone.crt")} does not exist`,
@@ -106,20 +106,20 @@ describe("readNodeConfig", () => {
 
   it.each([[3], [null], ["x"], [[1]], [[null]], [{ id: 1 }]])(
     "rejects %j as members",
-    (members) => {
-      const problems = collectProblems(() => readNodeConfig(write({ ...good, members })));
+    async (members) => {
+      const problems = await collectProblems(() => readNodeConfig(write({ ...good, members })));
       expect(problems).toHaveLength(1);
       expect(problems[0]).toMatch(/^members must be a list such as /);
     },
   );
 
-  it("rejects duplicate and invalid members", () => {
+  it("rejects duplicate and invalid members", async () => {
     const members = [
       good.members[0],
       { id: 2, address: "10.0.0.1:7001" },
       { id: 2, address: "nowhere" },
     ];
-    expect(collectProblems(() => readNodeConfig(write({ ...good, members })))).toEqual([
+    expect(await collectProblems(() => readNodeConfig(write({ ...good, members })))).toEqual([
       'members[1].address "10.0.0.1:7001" is listed twice',
       'members[2].address must be host:port, not "nowhere"',
       "members[2].id 2 is listed twice",
@@ -131,24 +131,24 @@ describe("readNodeConfig", () => {
     ['{\n  "id" 1\n}', "invalid JSON at line 2, column 8"],
     ["[]", "the file must contain a JSON object"],
     ["null", "the file must contain a JSON object"],
-  ])("rejects %j", (text, problem) => {
-    expect(collectProblems(() => readNodeConfig(write(text)))).toEqual([problem]);
+  ])("rejects %j", async (text, problem) => {
+    expect(await collectProblems(() => readNodeConfig(write(text)))).toEqual([problem]);
   });
 
-  it("rejects unreadable and oversized files", () => {
+  it("rejects unreadable and oversized files", async () => {
     expect(() => readNodeConfig(directory)).toThrow(
       /is a directory\. Pass the path of a JSON file/,
     );
     writeFileSync(join(directory, "large.crt"), "x".repeat(2 * 1024 * 1024));
     expect(
-      collectProblems(() => readNodeConfig(write({ ...good, certificate: "large.crt" }))),
+      await collectProblems(() => readNodeConfig(write({ ...good, certificate: "large.crt" }))),
     ).toEqual([
       `certificate: ${join(directory, "large.crt")} is too large (2097152 bytes; the limit is 1048576)`,
     ]);
     mkdirSync(join(directory, "folder"));
-    expect(collectProblems(() => readNodeConfig(write({ ...good, privateKey: "folder" })))).toEqual(
-      [`privateKey: ${join(directory, "folder")} is a directory`],
-    );
+    expect(
+      await collectProblems(() => readNodeConfig(write({ ...good, privateKey: "folder" }))),
+    ).toEqual([`privateKey: ${join(directory, "folder")} is a directory`]);
   });
 });
 
@@ -161,16 +161,16 @@ describe("readClientConfig", () => {
     authorities: "authority.crt",
   };
 
-  it("reads a valid configuration", () => {
-    expect(readClientConfig(write(client))).toMatchObject({
+  it("reads a valid configuration", async () => {
+    expect(await readClientConfig(write(client))).toMatchObject({
       cluster: "shop",
       addresses: ["10.0.0.1:7001"],
     });
   });
 
-  it("reports all problems together", () => {
+  it("reports all problems together", async () => {
     expect(
-      collectProblems(() =>
+      await collectProblems(() =>
         readClientConfig(
           write({
             ...client,
@@ -196,10 +196,10 @@ describe("transportOptions", () => {
   const { cluster, certificate, privateKey, authorities } = good;
   const client = { cluster, certificate, privateKey, authorities, addresses: ["10.0.0.1:7001"] };
 
-  it("is read from node and client configurations", () => {
+  it("is read from node and client configurations", async () => {
     const fields = { transportOptions: { udpPayloadBytes: 1_200 } };
     expect(readNodeConfig(write({ ...good, ...fields }))).toMatchObject(fields);
-    expect(readClientConfig(write({ ...client, ...fields }))).toMatchObject(fields);
+    expect(await readClientConfig(write({ ...client, ...fields }))).toMatchObject(fields);
   });
 
   it.each([
@@ -207,16 +207,16 @@ describe("transportOptions", () => {
     [{ credentials: {} }, "transportOptions.credentials is not an option"],
     [{ idleTimeoutMs: 1 }, "transportOptions.idleTimeoutMs must be an integer from 100"],
     [null, "transportOptions must be an object"],
-  ])("is rejected in a TCP client configuration if it is %j", (transportOptions, problem) => {
+  ])("is rejected in a TCP client configuration if it is %j", async (transportOptions, problem) => {
     const path = write({ ...client, transport: "tcp", transportOptions });
-    expect(collectProblems(() => readClientConfig(path))).toEqual([
+    expect(await collectProblems(() => readClientConfig(path))).toEqual([
       expect.stringContaining(problem),
     ]);
   });
 
-  it("is applied to the client's transport", () => {
-    const config = readClientConfig(write(client));
-    expect(() => connect({ ...config, transportOptions: { idleTimeoutMs: 1 } })).toThrow(
+  it("is applied to the client's transport", async () => {
+    const config = await readClientConfig(write(client));
+    await expect(connect({ ...config, transportOptions: { idleTimeoutMs: 1 } })).rejects.toThrow(
       /idleTimeoutMs/,
     );
   });

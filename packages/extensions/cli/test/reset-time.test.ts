@@ -17,7 +17,7 @@ it("clears the alarm of a single node whose clock was ahead", async () => {
   const members = [{ id: 1, address: `127.0.0.1:${(await reservePorts(1))[0]}` }];
   const config = await writeClient(directory, cluster, authority, members);
   const own = await issueNodeCertificate(authority, { cluster, nodeId: 1, name: "node-1" });
-  const transport = createTransport({
+  const transport = await createTransport({
     credentials: { ...own, authorities: authority.certificate },
   });
   let errorMs = 30 * 86_400_000;

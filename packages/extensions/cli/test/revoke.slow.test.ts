@@ -60,8 +60,8 @@ it.each(["auto", "quic", "tcp"] as const)(
   "revokes a client and a node over %s",
   async (transport) => {
     const { path, authority, members, nodes, certs } = await start(transport);
-    const config = readClientConfig(path("ada.json"));
-    const ada = connectStore(config);
+    const config = await readClientConfig(path("ada.json"));
+    const ada = await connectStore(config);
     onTestFinished(() => ada.close());
     const put = () =>
       ada.commands.kvPut({ key: "k", value: new Uint8Array(1) }, { timeoutMs: 30_000 });

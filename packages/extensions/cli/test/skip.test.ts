@@ -38,7 +38,7 @@ beforeAll(async () => {
   for (const { id } of members) {
     const own = await issueNodeCertificate(authority, { cluster, nodeId: id, name: `node-${id}` });
     const credentials = { ...own, authorities: authority.certificate };
-    const transport = createTransport({ credentials });
+    const transport = await createTransport({ credentials });
     // The default tick keeps the leader stable on a busy machine.
     const options = { cluster, id, members, directory: join(directory, `node-${id}`) };
     nodes.push(createNode(options, { stateMachine: fragileStore(), transport }));
@@ -54,7 +54,7 @@ const runCommand = (...args: string[]): ReturnType<typeof octopii> =>
   octopii(...args, "--config", config);
 
 it("shows the entry at which the nodes halted, skips it and resumes", async () => {
-  await using client = connect(readClientConfig(config));
+  await using client = await connect(await readClientConfig(config));
   const kv = keyValueClient(client);
   await kv.put("colour", Uint8Array.of(1));
   await expect(kv.put("poison", Uint8Array.of(1))).rejects.toThrow();

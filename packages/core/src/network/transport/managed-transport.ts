@@ -10,7 +10,7 @@ import type {
   TlsCredentials,
 } from "@octopii/interfaces";
 import type { BaseDependencies } from "../../types/base-dependencies.js";
-import { configurationError } from "../../types/errors.js";
+import { configurationError, isCoreError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
 import { watchExpiry } from "../certificates/certificate-files.js";
 import { findCredentialProblems, getAuthorityFingerprints } from "../certificates/credentials.js";
@@ -41,13 +41,23 @@ export class ManagedTransport {
   #expiryWatch: Timer;
 
   /** @throws {CoreError} `CONFIGURATION_INVALID` */
-  constructor(config: NodeConfig, dependencies: Dependencies) {
+  static async open(config: NodeConfig, dependencies: Dependencies): Promise<ManagedTransport> {
     const { credentials } = config;
     if (credentials === null) throw configurationError(["credentials are missing"]);
+    validateCredentials(config, credentials, dependencies);
+    const transport = await createDefaultTransport(config, credentials, dependencies);
+    return new ManagedTransport(transport, config, credentials, dependencies);
+  }
+
+  private constructor(
+    transport: RotatingTransport,
+    config: NodeConfig,
+    credentials: TlsCredentials,
+    dependencies: Dependencies,
+  ) {
     this.#config = config;
     this.#dependencies = dependencies;
-    this.#validate(credentials);
-    this.transport = createDefaultTransport(config, credentials, dependencies);
+    this.transport = transport;
     this.credentials = credentials;
     this.serialNumber = readCertificate(credentials.certificate).serialNumber;
     this.#expiryWatch = watchExpiry(credentials.certificate, dependencies);
@@ -70,7 +80,7 @@ export class ManagedTransport {
    * @throws {CoreError} `CONFIGURATION_INVALID`; the old ones stay in use.
    */
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
-    this.#validate(credentials);
+    validateCredentials(this.#config, credentials, this.#dependencies);
     const authorities = getAuthorityFingerprints(credentials.authorities);
     await this.transport.replaceCredentials(credentials);
     this.credentials = credentials;
@@ -88,23 +98,26 @@ export class ManagedTransport {
     this.#fileWatch?.cancel();
     this.#expiryWatch.cancel();
   }
+}
 
-  #validate(credentials: TlsCredentials): void {
-    const { cluster, id } = this.#config;
-    const problems = findCredentialProblems(credentials, cluster, id, this.#dependencies.clock);
-    if (problems.length > 0) throw configurationError(problems);
-  }
+function validateCredentials(
+  { cluster, id }: NodeConfig,
+  credentials: TlsCredentials,
+  { clock }: Dependencies,
+): void {
+  const problems = findCredentialProblems(credentials, cluster, id, clock);
+  if (problems.length > 0) throw configurationError(problems);
 }
 
 /** Creates the configured transport, with mutual TLS using the node's credentials. */
-function createDefaultTransport(
+async function createDefaultTransport(
   config: NodeConfig,
   credentials: TlsCredentials,
   dependencies: Dependencies,
-): RotatingTransport {
+): Promise<RotatingTransport> {
   const { clock, scheduler, random, logger, resolveHost } = dependencies;
   try {
-    return createTransport(
+    return await createTransport(
       {
         ...config.transportOptions,
         ...(config.transport === "auto" && { findRefusal: dependencies.findQuicRefusal }),
@@ -117,7 +130,7 @@ function createDefaultTransport(
     );
   } catch (error) {
     const invalid = (error as { details?: { problems?: string[] } }).details?.problems;
-    if (invalid === undefined) throw error;
+    if (invalid === undefined || isCoreError(error)) throw error;
     const name = typeof config.transport === "string" ? config.transport : "custom";
     throw configurationError(
       invalid.map((problem) => `transportOptions.${problem} (transport "${name}")`),

@@ -26,7 +26,7 @@ export async function checkRevocation(
   }: { readonly authority: IssuedCertificate; readonly authorities: string },
   { addresses = findAddresses(file), timeout }: RevocationFlags,
 ): Promise<void> {
-  const transport = readTransportConfig(file);
+  const transport = await readTransportConfig(file);
   file.check();
   if (addresses.length === 0)
     throw usageError(
@@ -34,7 +34,7 @@ export async function checkRevocation(
     );
   const subject = { cluster, name: "certs-rotate", role: "read-only", validityDays: 1 } as const;
   const credentials = { ...(await issueClientCertificate(authority, subject)), authorities };
-  const client = connect({ cluster, addresses, credentials, ...transport });
+  const client = await connect({ cluster, addresses, credentials, ...transport });
   try {
     const revoked = await runRead((limits) => client.listRevokedCertificates(limits), {
       timeoutMs: timeout && timeout * 1_000,

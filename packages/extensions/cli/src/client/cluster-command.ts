@@ -74,7 +74,7 @@ export function withAdmin<Result>(
 }
 
 async function withClient<Connection extends { close(): Promise<void> }, Result>(
-  open: (config: ClientConfig, timeoutMs: number | undefined) => Connection,
+  open: (config: ClientConfig, timeoutMs: number | undefined) => Promise<Connection>,
   command: Command,
   io: Io,
   run: (call: ClusterCall<Connection>) => Promise<Result>,
@@ -82,7 +82,7 @@ async function withClient<Connection extends { close(): Promise<void> }, Result>
   const options = command.optsWithGlobals<{ timeout?: number; json?: true }>();
   const timeoutMs = options.timeout === undefined ? undefined : options.timeout * 1_000;
   const config = await loadClientConfig(command);
-  const client = open(config, timeoutMs);
+  const client = await open(config, timeoutMs);
   try {
     return await run({ client, config, timeoutMs, json: options.json === true, io });
   } finally {

@@ -94,7 +94,7 @@ export async function loadClientConfig(command: Command): Promise<ClientConfig> 
     const isLocal = dev || source === "default";
     const found = directory ?? (isLocal && !addresses ? await findProjectNode() : undefined);
     if (found) return readDirectoryConfig(found);
-    const base = readClientConfig(isLocal ? defaultClientConfigPath : config, transport);
+    const base = await readClientConfig(isLocal ? defaultClientConfigPath : config, transport);
     return { ...base, ...(addresses && { addresses }) };
   }
   if (addresses === undefined) throw usageError("--certificates requires --addresses");
@@ -145,7 +145,10 @@ const idleTimeoutMs = 5_000;
  * `connectTimeoutMs`.
  * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
-export function readClientConfig(path: string, override?: TransportChoice): ClientConfig {
+export async function readClientConfig(
+  path: string,
+  override?: TransportChoice,
+): Promise<ClientConfig> {
   const known = [
     "cluster",
     "addresses",
@@ -169,7 +172,7 @@ export function readClientConfig(path: string, override?: TransportChoice): Clie
     file.problems.push(
       `addresses must be a list of host:port, but it is ${formatValue(addresses)}`,
     );
-  const transport = readTransportConfig(file, override);
+  const transport = await readTransportConfig(file, override);
   const connectTimeoutMs = file.get("connectTimeoutMs");
   if (
     connectTimeoutMs !== undefined &&
@@ -210,32 +213,35 @@ export function readClusterName(file: ConfigFile): string {
  * Creates a client that administers a cluster. The caller must close it.
  * @param requestTimeoutMs - For calls that take no timeout, such as a backup.
  */
-export function connect(config: ClientConfig, requestTimeoutMs?: number): Client {
-  const { options, dependencies } = toClientArguments(config);
+export async function connect(config: ClientConfig, requestTimeoutMs?: number): Promise<Client> {
+  const { options, dependencies } = await toClientArguments(config);
   return createClient({ ...options, ...(requestTimeoutMs && { requestTimeoutMs }) }, dependencies);
 }
 
 /** Creates a client for the store of `octopii node`. The caller must close it. */
-export function connectStore(config: ClientConfig): CoordinationClient {
-  const { options, dependencies } = toClientArguments(config);
+export async function connectStore(config: ClientConfig): Promise<CoordinationClient> {
+  const { options, dependencies } = await toClientArguments(config);
   return connectToStore({ ...options, name: coordinationStore.name }, dependencies);
 }
 
 /** Creates a client for any store. The caller must close it. */
-export function connectAdminClient(config: ClientConfig, requestTimeoutMs?: number): AdminClient {
-  const { options, dependencies } = toClientArguments(config);
+export async function connectAdminClient(
+  config: ClientConfig,
+  requestTimeoutMs?: number,
+): Promise<AdminClient> {
+  const { options, dependencies } = await toClientArguments(config);
   return connectAdmin({ ...options, ...(requestTimeoutMs && { requestTimeoutMs }) }, dependencies);
 }
 
-function toClientArguments(config: ClientConfig): {
+async function toClientArguments(config: ClientConfig): Promise<{
   options: ClientOptions;
   dependencies: ClientDependencies;
-} {
+}> {
   const { cluster, addresses, certificates, credentials, connectTimeoutMs, directory } = config;
   const options = { addresses, ...(connectTimeoutMs !== undefined && { connectTimeoutMs }) };
   if (directory !== undefined)
     return { options, dependencies: { transport: createOwnerTransport({ directory }) } };
-  const transport = createConfiguredTransport(config, {
+  const transport = await createConfiguredTransport(config, {
     credentials,
     identify: identifyForCluster({ cluster }),
     idleTimeoutMs,

@@ -25,10 +25,10 @@ const placeholders: TlsTransportOptions = {
  * Reads `transport` and `transportOptions`, and records their problems in `file`.
  * @param transport - The value of `--transport`, which overrides the file.
  */
-export function readTransportConfig(
+export async function readTransportConfig(
   file: ConfigFile,
   transport: TransportChoice = selectTransport(file),
-): TransportConfig {
+): Promise<TransportConfig> {
   const transportOptions = file.get("transportOptions") as TransportOptions | undefined;
   if (transportOptions === undefined) return { transport };
   const { credentials, identify, transport: _, ...allowed } = { ...transportOptions };
@@ -38,14 +38,14 @@ export function readTransportConfig(
     "transportOptions.",
   );
   try {
-    if (validator.isValid)
-      validator.include(
-        () => createConfiguredTransport({ transport, transportOptions }, placeholders),
-        (name) => `transportOptions.${name}`,
-      );
     validator.throwIfInvalid("transport");
+    await createConfiguredTransport({ transport, transportOptions }, placeholders);
   } catch (error) {
-    file.problems.push(...(error as { details: { problems: string[] } }).details.problems);
+    // Invalid options are a RangeError, unlike a missing package.
+    if (!(error instanceof RangeError)) throw error;
+    const { problems } = (error as RangeError & { details: { problems: string[] } }).details;
+    const prefix = validator.isValid ? "transportOptions." : "";
+    file.problems.push(...problems.map((problem) => prefix + problem));
   }
   return { transport, transportOptions };
 }
@@ -54,6 +54,6 @@ export function readTransportConfig(
 export function createConfiguredTransport(
   { transport = "auto", transportOptions }: TransportConfig,
   options: TlsTransportOptions,
-): RotatingTransport {
+): Promise<RotatingTransport> {
   return createTransport({ ...options, ...transportOptions, transport });
 }

@@ -48,8 +48,8 @@ export function addDashboardCommand(program: Command, { io }: CommandContext): v
 }
 
 async function serve(config: ClientConfig, address: string | undefined, io: Io): Promise<void> {
-  const client = connect(config);
-  const admin = connectAdminClient(config);
+  const client = await connect(config);
+  const admin = await connectAdminClient(config);
   const interruption = new Interruption("Interrupted.");
   const { signal } = interruption;
   try {

@@ -89,7 +89,7 @@ async function exportThroughBackup(
   run: Export,
 ): Promise<void> {
   const { progress, signal } = run;
-  const client = connect(call.config, call.timeoutMs);
+  const client = await connect(call.config, call.timeoutMs);
   try {
     const onProgress = (done: BackupProgress) => progress.update("Taking a backup", done);
     await client.backup(path, { signal, onProgress });

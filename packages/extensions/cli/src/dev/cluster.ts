@@ -175,7 +175,7 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
     const { members, updates } = await prepareCluster(layout, { cluster, nodes, basePort });
     if (updates !== null) options.onUpdate?.(updates);
     signal?.throwIfAborted();
-    const clientConfig = readClientConfig(layout.client.config);
+    const clientConfig = await readClientConfig(layout.client.config);
     const description = { name: cluster, directory: layout.directory, members };
     const app = appArguments && (await prepareApp(appArguments, layout, description, options.port));
     const watches = members.map(({ id, address }) => {
@@ -192,7 +192,7 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
     });
     const proxy =
       app && (await serveAppProxy(app.port, () => listServing(watches).map((id) => app.port + id)));
-    const dev = createCluster(description, clientConfig, watches, proxy, lock);
+    const dev = await createCluster(description, clientConfig, watches, proxy, lock);
     await startAll(dev, signal);
     return dev;
   } catch (error) {
@@ -246,15 +246,15 @@ async function startAll(cluster: DevCluster, signal: AbortSignal | undefined): P
   }
 }
 
-function createCluster(
+async function createCluster(
   description: Pick<DevCluster, "name" | "directory" | "members">,
   clientConfig: ClientConfig,
   watches: readonly NodeWatch[],
   proxy: HttpServer | null,
   lock: FileLock,
-): DevCluster {
-  const client = connect(clientConfig);
-  const store = connectStore(clientConfig);
+): Promise<DevCluster> {
+  const client = await connect(clientConfig);
+  const store = await connectStore(clientConfig);
   const report = (): NodeReport[] => watches.map((watch) => watch.report());
   const leader = (): number | null => findLeader(report())?.id ?? null;
   const getProcess = (id: number): NodeProcess => {
@@ -268,7 +268,7 @@ function createCluster(
     await lock.release();
   };
   let closing: Promise<void> | undefined;
-  return {
+  const cluster: DevCluster = {
     ...description,
     appUrl: proxy?.url ?? null,
     release: Date.now(),
@@ -305,4 +305,5 @@ function createCluster(
       return closing;
     },
   };
+  return cluster;
 }

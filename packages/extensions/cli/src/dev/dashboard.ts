@@ -19,7 +19,9 @@ export async function serveDashboard(
     await cluster.refresh();
     return cluster.report();
   });
-  const admin = connectAdminClient(readClientConfig(createLayout(cluster.directory).client.config));
+  const admin = await connectAdminClient(
+    await readClientConfig(createLayout(cluster.directory).client.config),
+  );
   const listening =
     address === undefined || isLocalAddress(address)
       ? serveDataDashboard(admin, handler, address)

@@ -36,7 +36,7 @@ export class NodeWatch {
    * Replaced on each restart, because the old client would wait on its connection to the dead
    * process.
    */
-  #client: Client | null = null;
+  #client: Promise<Client> | null = null;
   #timer: NodeJS.Timeout | null = null;
 
   constructor(process: NodeProcess, clientConfig: ClientConfig, onChange: () => void) {
@@ -65,7 +65,7 @@ export class NodeWatch {
     const client = this.#client;
     if (client === null) return;
     const status = await client
-      .status(this.process.address, { timeoutMs: responseTimeoutMs })
+      .then((opened) => opened.status(this.process.address, { timeoutMs: responseTimeoutMs }))
       .catch(() => null);
     if (this.#client !== client) return;
     this.#status = status;
@@ -102,6 +102,6 @@ export class NodeWatch {
     this.#client = null;
     this.#status = null;
     if (this.#timer !== null) clearTimeout(this.#timer);
-    await client?.close();
+    await client?.then((opened) => opened.close());
   }
 }

@@ -16,14 +16,14 @@ import { CliError, inputError } from "../errors.js";
  *   listener.
  * @throws `OCTOPII_CLI_INVALID_INPUT`, listing all problems.
  */
-export function openTransport(
+export async function openTransport(
   path: string,
   override: TransportChoice | undefined,
   { mustListen = false }: { readonly mustListen?: boolean } = {},
-): Transport {
+): Promise<Transport> {
   const file = openClientConfig(path, [...nodeConfigFields, "addresses", "connectTimeoutMs"]);
   const cluster = readClusterName(file);
-  const transport = readTransportConfig(file, override);
+  const transport = await readTransportConfig(file, override);
   const { certificates, credentials } = readCredentials(file);
   if (
     mustListen &&
@@ -33,7 +33,7 @@ export function openTransport(
     file.problems.push('certificate must be a node certificate (see "octopii certs issue --node")');
   }
   file.check();
-  const created = createConfiguredTransport(transport, {
+  const created = await createConfiguredTransport(transport, {
     credentials,
     identify: identifyForCluster({ cluster }),
   });

@@ -78,7 +78,7 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   const { config, listen, directory, stdout = false, json = false } = options;
   const { count = stdout ? 1 : Number.POSITIVE_INFINITY } = options;
   const inbox = { replace: options.replace ?? false, maxBytes: options.maxBytes ?? null };
-  const transport = openTransport(config, options.transport, { mustListen: true });
+  const transport = await openTransport(config, options.transport, { mustListen: true });
   const lane = createShippingLane();
   const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const line = new ProgressLine(io);

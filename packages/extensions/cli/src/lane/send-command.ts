@@ -77,7 +77,7 @@ async function send(
   io: Io,
 ): Promise<0 | 1> {
   for (const file of files) if (file !== "-") assertRegularFile(file);
-  const transport = openTransport(config, override);
+  const transport = await openTransport(config, override);
   const lane = createShippingLane({}, { maxBytesPerSecond });
   const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const { signal } = interruption;

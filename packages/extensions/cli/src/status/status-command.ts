@@ -82,7 +82,7 @@ async function queryAllNodes(config: ClientConfig): Promise<NodeResponse[]> {
   // The connect timeout exists to fail over to another member, but each query here is for one
   // specific node. Raise it, so that a slow handshake can use the time of both attempts.
   const connectTimeoutMs = Math.max(config.connectTimeoutMs ?? 0, 2 * responseTimeoutMs);
-  const client = connect({ ...config, connectTimeoutMs });
+  const client = await connect({ ...config, connectTimeoutMs });
   try {
     return await queryNodes(client, config.addresses, responseTimeoutMs);
   } finally {

@@ -282,7 +282,7 @@ describe("a node with a fatal error", () => {
 async function fillUntilFull(node: SingleNode, ended: Promise<unknown>): Promise<void> {
   const { connectStore } = await import("../../src/config/client-config.js");
   const credentials = { ...node.client, authorities: node.authority.certificate };
-  const client = connectStore({
+  const client = await connectStore({
     cluster: "lone",
     addresses: [`127.0.0.1:${node.port}`],
     credentials,

@@ -22,8 +22,8 @@ beforeAll(checkBuild);
 afterAll(closeBrowser);
 
 /** Writes continuously until the test ends. */
-function startWriting(directory: string): void {
-  const client = connectStore(readClientConfig(join(directory, "client.json")));
+async function startWriting(directory: string): Promise<void> {
+  const client = await connectStore(await readClientConfig(join(directory, "client.json")));
   const value = new TextEncoder().encode("hunter2");
   const put = () => void client.commands.kvPut({ key: "hunter2", value }).catch(() => undefined);
   const timer = setInterval(put, 25);
@@ -49,7 +49,7 @@ describe("the dashboard in Chromium", () => {
     const rows = run.output.stdout.matchAll(/ (\d+) +(?:up|unresponsive)$/gm);
     const pids = [...rows].slice(0, 3).map(([, pid]) => Number(pid));
     const url = /dashboard is at (http:\S+)/.exec(run.output.stdout)?.[1] ?? "";
-    startWriting(directory);
+    await startWriting(directory);
     const page = await open(url);
     await waitFor(page, "#health", "Healthy");
     await waitFor(page, "#throughput .figure", /[1-9]/);

@@ -73,7 +73,7 @@ beforeAll(async () => {
     return /http:\S+/.exec(run.output.stdout)?.[0] ?? "";
   };
   [url, readerUrl] = await Promise.all([serve("admin"), serve("read-write")]);
-  admin = connectAdminClient(readClientConfig(join(root, "admin.json")));
+  admin = await connectAdminClient(await readClientConfig(join(root, "admin.json")));
   await admin.command("seed", undefined);
 });
 

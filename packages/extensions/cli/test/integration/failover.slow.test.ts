@@ -48,8 +48,8 @@ async function expectEveryNodeToHoldEverything(): Promise<void> {
   await cluster.store.queries.kvGet("any", { timeoutMs: 30_000 });
   await eventually(hasConverged, "the nodes converge", 30_000);
   for (const { id, address } of cluster.members) {
-    await using node = connectStore({
-      ...readClientConfig(`${cluster.directory}/client.json`),
+    await using node = await connectStore({
+      ...(await readClientConfig(`${cluster.directory}/client.json`)),
       addresses: [address],
     });
     const keys: string[] = [];
@@ -103,8 +103,8 @@ describe("three nodes in separate processes", () => {
   it("complete a write that was forwarded to a dead leader, once", async () => {
     const leader = await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs });
     const follower = cluster.members.find(({ id }) => id !== leader);
-    await using client = connectStore({
-      ...readClientConfig(`${cluster.directory}/client.json`),
+    await using client = await connectStore({
+      ...(await readClientConfig(`${cluster.directory}/client.json`)),
       addresses: [follower?.address ?? ""],
     });
     const write = () =>

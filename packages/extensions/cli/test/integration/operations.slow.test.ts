@@ -125,8 +125,8 @@ describe("the administration commands", () => {
     expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
       membership: "voter",
     });
-    await using joined = connectStore({
-      ...readClientConfig(`${cluster.directory}/client.json`),
+    await using joined = await connectStore({
+      ...(await readClientConfig(`${cluster.directory}/client.json`)),
       addresses: [address],
     });
     expect(await joined.queries.kvGet("before")).toMatchObject({ value: "it came" });

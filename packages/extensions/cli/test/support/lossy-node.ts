@@ -36,7 +36,11 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
   const credentials = { ...own, authorities: authority.certificate };
   const connections = new Set<Connection>();
   let isGone = false;
-  const transport = trackConnections(createTransport({ credentials }), connections, () => isGone);
+  const transport = trackConnections(
+    await createTransport({ credentials }),
+    connections,
+    () => isGone,
+  );
   const members: readonly Member[] = [{ id: 1, address: `127.0.0.1:${port}` }];
   let changes = 0;
   let losses = 0;
@@ -62,7 +66,7 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
   );
   await node.start();
   const config = await writeClient(directory, cluster, authority, members);
-  const client = connectStore(readClientConfig(config));
+  const client = await connectStore(await readClientConfig(config));
   return {
     members,
     config,

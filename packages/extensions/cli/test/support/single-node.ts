@@ -61,7 +61,7 @@ export async function fill(node: SingleNode, values: number): Promise<void> {
   const run = start(["node", "--config", node.configure("good", {})]);
   await run.seen(/Node started/);
   const credentials = { ...node.client, authorities: node.authority.certificate };
-  const client = connectStore({
+  const client = await connectStore({
     cluster: "lone",
     addresses: [`127.0.0.1:${node.port}`],
     credentials,

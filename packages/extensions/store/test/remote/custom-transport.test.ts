@@ -53,7 +53,7 @@ it("applies roles, revocation and rotation on a custom transport", async () => {
   await expect(writer.commands.ping()).rejects.toThrow("revoked");
 
   await node.cluster.replaceCredentials(renewed);
-  const dialer = createTransport({ credentials: reading, transport });
+  const dialer = await createTransport({ credentials: reading, transport });
   onTestFinished(() => dialer.close());
   const { peer } = await dialer.connect(address);
   expect(peer.serialNumber).toBe(readCertificate(renewed.certificate).serialNumber);

@@ -23,7 +23,7 @@ export async function serveDirectory(
   // With a name of its own, a run that closes late cannot remove the socket of the next one.
   const name = `owner.${randomUUID().slice(0, 8)}.sock`;
   const path = resolve(directory, name);
-  const tcp = createTransport({ transport: "tcp", credentials: run.node }, dependencies);
+  const tcp = await createTransport({ transport: "tcp", credentials: run.node }, dependencies);
   const transport: Pick<Transport, "listen" | "close"> = {
     listen: (options) => tcp.listen(options),
     async close() {

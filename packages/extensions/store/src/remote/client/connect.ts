@@ -322,7 +322,7 @@ async function openTransport(
     return createOwnerTransport({ directory }, { ...logging, ...background });
   }
   const credentials = (options.credentials ?? (await loadCredentials(options))) as TlsCredentials;
-  const transport = createTransport({ transport: kind, credentials }, logging);
+  const transport = await createTransport({ transport: kind, credentials }, logging);
   if (options.credentials || options.dev || certificates === undefined) return transport;
   return withCertificateReload(transport, { certificates, credentials, ...logging });
 }

@@ -65,14 +65,21 @@ export function createOwnerTransport(
   dependencies: TransportDependencies = {},
 ): Transport {
   const directory = resolve(options.directory);
-  let inner: RotatingTransport | undefined;
+  let inner: Promise<RotatingTransport> | undefined;
   let isClosed = false;
   const dial: Transport["connect"] = async (_address, limits) => {
     const { address, credentials } = await readOwnerFile(directory);
     if (isClosed) throw new Error("the client is closed");
-    await inner?.replaceCredentials(credentials);
-    inner ??= createTransport({ transport: "tcp", credentials }, dependencies);
-    const transport = inner;
+    const isFirst = inner === undefined;
+    inner ??= createTransport({ transport: "tcp", credentials }, dependencies).catch(
+      (error: unknown) => {
+        // The next dial may read other credentials.
+        inner = undefined;
+        throw error;
+      },
+    );
+    const transport = await inner;
+    if (!isFirst) await transport.replaceCredentials(credentials);
     if (!socketName.test(address)) return transport.connect(address, limits);
     return withShortPath(join(directory, address), (path) => transport.connect(path, limits));
   };
@@ -86,7 +93,8 @@ export function createOwnerTransport(
     listen: () => Promise.reject(new Error("The transport of a data directory cannot listen.")),
     async close() {
       isClosed = true;
-      await inner?.close();
+      const transport = await inner?.catch(() => undefined);
+      await transport?.close();
     },
   };
 }
