@@ -95,7 +95,7 @@ const allowedInTests = ["testing", "certificates", "transport-quic", "transport-
 /** Test helpers that the tests of core and both transports import by path. */
 const transportTestSupport = "^packages/internal/transport-common/test/support/";
 
-/** Returns a package's folder. `internal/` has those that are bundled into the published ones. */
+/** Returns a package's folder. */
 const locate = (name) =>
   ["packages", "packages/extensions", "packages/testkit", "packages/internal"]
     .map((group) => `${group}/${name}`)
@@ -328,7 +328,7 @@ const rules = [
     comment: "An example may import only published packages, as a user would.",
     from: { path: "^examples/([^/]+)/" },
     to: {
-      path: "^(packages/internal|tools|bench|examples)/",
+      path: "^(packages/internal|packages/extensions/dashboard|tools|bench|examples)/",
       // Its test gets ports from these helpers, because parallel tests must not share any.
       pathNot: ["^examples/$1/", "^tools/suite/(reserve-ports|real-cluster)\\.ts$"],
     },

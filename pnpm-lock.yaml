@@ -1006,7 +1006,7 @@ importers:
         version: link:../../internal/common
       '@octopii/dashboard':
         specifier: workspace:*
-        version: link:../../internal/dashboard
+        version: link:../dashboard
       '@octopii/etcd':
         specifier: workspace:*
         version: link:../etcd
@@ -1051,6 +1051,24 @@ importers:
         version: link:../../testkit/testing
     linkDirectory: false
     publishDirectory: .cache/package
+
+  packages/extensions/dashboard:
+    devDependencies:
+      '@octopii/core':
+        specifier: workspace:*
+        version: link:../../core
+      '@octopii/store':
+        specifier: workspace:*
+        version: link:../store
+      esbuild:
+        specifier: 'catalog:'
+        version: 0.27.7
+      preact:
+        specifier: 'catalog:'
+        version: 11.3.0
+      uplot:
+        specifier: 'catalog:'
+        version: 1.6.32
 
   packages/extensions/etcd:
     dependencies:
@@ -1108,7 +1126,7 @@ importers:
         version: link:../../internal/common
       '@octopii/dashboard':
         specifier: workspace:*
-        version: link:../../internal/dashboard
+        version: link:../dashboard
       '@octopii/store':
         specifier: workspace:*
         version: link:../store
@@ -1241,24 +1259,6 @@ importers:
       '@octopii/interfaces':
         specifier: workspace:^
         version: link:../../interfaces
-
-  packages/internal/dashboard:
-    devDependencies:
-      '@octopii/core':
-        specifier: workspace:*
-        version: link:../../core
-      '@octopii/store':
-        specifier: workspace:*
-        version: link:../../extensions/store
-      esbuild:
-        specifier: 'catalog:'
-        version: 0.27.7
-      preact:
-        specifier: 'catalog:'
-        version: 11.3.0
-      uplot:
-        specifier: 'catalog:'
-        version: 1.6.32
 
   packages/internal/system:
     dependencies:
