@@ -23,5 +23,15 @@ export const base: Options = {
   ],
 };
 
-/** Options of the private packages. They bundle no other package, so they build in any order. */
-export const internal: Options = { ...base, noExternal: [], external: [/^@octopii\//] };
+/**
+ * Options of the private packages. Each module becomes its own file, because `sideEffects: false`
+ * lets a bundler omit only whole files. Within a file, it keeps every initializer that calls a
+ * function. No import is resolved, so these packages build in any order.
+ */
+export const internal: Options = {
+  ...base,
+  entry: ["src/**/*.ts"],
+  bundle: false,
+  splitting: false,
+  noExternal: [],
+};

@@ -29,4 +29,4 @@ const embedPages: Plugin = {
   },
 };
 
-export default defineConfig({ ...internal, entry: ["src/index.ts"], esbuildPlugins: [embedPages] });
+export default defineConfig({ ...internal, esbuildPlugins: [embedPages] });

@@ -103,38 +103,61 @@ export function arrayOf(item: Rule): Rule {
 }
 
 /** Accepts a value that is checked elsewhere. */
-export const anything: Rule = rule("any value", () => true);
-export const aString: Rule = rule("a string", (value) => typeof value === "string");
-export const aPath: Rule = rule("a path", (value) => typeof value === "string" && value !== "");
-export const aNumber: Rule = rule("a number", (value) => typeof value === "number");
-export const aFunction: Rule = rule("a function", (value) => typeof value === "function");
-export const aUint8Array: Rule = rule("a Uint8Array", types.isUint8Array);
-export const aSignal: Rule = rule(
+export const anything: Rule = /* @__PURE__ */ rule("any value", () => true);
+export const aString: Rule = /* @__PURE__ */ rule("a string", (value) => typeof value === "string");
+export const aPath: Rule = /* @__PURE__ */ rule(
+  "a path",
+  (value) => typeof value === "string" && value !== "",
+);
+export const aNumber: Rule = /* @__PURE__ */ rule("a number", (value) => typeof value === "number");
+export const aFunction: Rule = /* @__PURE__ */ rule(
+  "a function",
+  (value) => typeof value === "function",
+);
+export const aUint8Array: Rule = /* @__PURE__ */ rule("a Uint8Array", (value) =>
+  types.isUint8Array(value),
+);
+export const aSignal: Rule = /* @__PURE__ */ rule(
   "an AbortSignal",
   (value) => typeof (value as AbortSignal | null)?.throwIfAborted === "function",
 );
-export const aConnection: Rule = withMethods("a connection", "openStream");
-export const aStream: Rule = withMethods("a transport stream", "read", "write", "reset", "stop");
-export const aClock: Rule = withMethods("a clock", "now", "wallTime");
+export const aConnection: Rule = /* @__PURE__ */ withMethods("a connection", "openStream");
+export const aStream: Rule = /* @__PURE__ */ withMethods(
+  "a transport stream",
+  "read",
+  "write",
+  "reset",
+  "stop",
+);
+export const aClock: Rule = /* @__PURE__ */ withMethods("a clock", "now", "wallTime");
 
 /** The dependencies that all packages share. */
 export const systemRules: Readonly<
   Record<"clock" | "scheduler" | "random" | "logger" | "fileSystem", Rule>
 > = {
   clock: aClock,
-  scheduler: withMethods("a scheduler", "setTimer", "nextTurn"),
-  random: withMethods("a source of randomness", "bytes", "uint32"),
-  logger: withMethods("a logger", "trace", "debug", "info", "warn", "error"),
-  fileSystem: withMethods("a file system", "open"),
+  scheduler: /* @__PURE__ */ withMethods("a scheduler", "setTimer", "nextTurn"),
+  random: /* @__PURE__ */ withMethods("a source of randomness", "bytes", "uint32"),
+  logger: /* @__PURE__ */ withMethods("a logger", "trace", "debug", "info", "warn", "error"),
+  fileSystem: /* @__PURE__ */ withMethods("a file system", "open"),
 };
 
-export const anArray: Rule = rule("an array", Array.isArray);
+export const anArray: Rule = /* @__PURE__ */ rule("an array", (value) => Array.isArray(value));
 
 /** Accepts a `DuplexTransport`. */
-export const aDuplexTransport: Rule = withMethods("a custom transport", "dial", "listen");
+export const aDuplexTransport: Rule = /* @__PURE__ */ withMethods(
+  "a custom transport",
+  "dial",
+  "listen",
+);
 
 /** Accepts the `transport` option of a node or a client. */
-export const aTransportChoice: Rule = rule(
-  `one of auto, quic, tcp, or ${aDuplexTransport.expected}`,
+export const aTransportChoice: Rule = /* @__PURE__ */ rule(
+  /* @__PURE__ */ describeTransportChoice(),
   (value) => ["auto", "quic", "tcp"].includes(value as string) || aDuplexTransport.accepts(value),
 );
+
+/** A function, so that bundlers can omit the rule. They assume that reading a field has effects. */
+function describeTransportChoice(): string {
+  return `one of auto, quic, tcp, or ${aDuplexTransport.expected}`;
+}

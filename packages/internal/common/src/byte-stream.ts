@@ -10,7 +10,7 @@ interface StreamMethods {
 const ignore = (): void => undefined;
 
 /** Accepts an async iterable, which includes Node.js and web streams. */
-export const anAsyncIterable: Rule = rule(
+export const anAsyncIterable: Rule = /* @__PURE__ */ rule(
   "an async iterable, such as a readable stream",
   (value) => typeof Object(value)[Symbol.asyncIterator] === "function",
 );

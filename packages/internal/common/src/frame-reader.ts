@@ -3,7 +3,7 @@ import { freeBytes, freeIfMarked } from "./free-bytes.js";
 
 /** Each frame is preceded by its length: a little-endian u32 that does not count itself. */
 const prefixBytes = 4;
-const empty = new Uint8Array(0);
+const empty = /* @__PURE__ */ new Uint8Array(0);
 
 /** Returns the chunks of a frame, preceded by its length. The chunks are not copied. */
 export function addLengthPrefix(chunks: readonly Uint8Array[]): Uint8Array[] {

@@ -58,7 +58,7 @@ export const boolean: Rule = {
 };
 
 /** Accepts an object that can hold named values. */
-export const anObject: Rule = rule(
+export const anObject: Rule = /* @__PURE__ */ rule(
   "an object",
   (value) =>
     typeof value === "object" &&

@@ -8,9 +8,12 @@ import { defineError, getErrorCode } from "./errors.js";
 import { sanitizeText } from "./text.js";
 
 /** The error class of the built-in transports. */
-export const TransportError: CodedErrorClass<TransportErrorShape> = defineError("TransportError", {
-  details: {},
-});
+export const TransportError: CodedErrorClass<TransportErrorShape> = /* @__PURE__ */ defineError(
+  "TransportError",
+  {
+    details: {},
+  },
+);
 
 /** Whether `error` has one of `codes`. Also matches the errors of a custom transport. */
 export function hasTransportCode(error: unknown, ...codes: TransportErrorCode[]): boolean {

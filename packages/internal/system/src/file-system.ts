@@ -24,33 +24,38 @@ const quota = new ThreadQuota(Math.max(1, Math.floor(poolThreads / 2)));
  * socket in the directory between Linux containers. On Linux a terminated worker's lock is free. Up
  * to 16 unconfirmed claims of killed processes remain until a lock is confirmed.
  */
-export const nodeFileSystem: FileSystem = {
-  open: (path, options) =>
-    options.mayHang === true
-      ? quota.run(path, async () => quota.wrap(path, await openNodeFile(path, options)))
-      : openNodeFile(path, options),
-  stat: (path, options) =>
-    options?.mayHang === true
-      ? quota.run(path, () => statPath(path, options?.followLinks))
-      : statPath(path, options?.followLinks),
-  getSpace: async (path) => {
-    const { bsize, blocks, bavail, files: totalInodes, ffree: freeInodes } = await statfs(path);
-    return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, totalInodes, freeInodes };
-  },
-  readDirectory: async (path) => (await readdir(path)).sort(),
-  rename: (from, to) => rename(from, to),
-  link: (from, to) => link(from, to),
-  remove: (path) => unlink(path),
-  makeDirectory,
-  syncDirectory,
-  lock: lockDirectory,
-};
+export const nodeFileSystem: FileSystem = /* @__PURE__ */ createFileSystem((path, options) =>
+  options.mayHang === true
+    ? quota.run(path, async () => quota.wrap(path, await openNodeFile(path, options)))
+    : openNodeFile(path, options),
+);
 
 /**
  * Like {@link nodeFileSystem}, but file operations block the thread (see {@link openBlockingFile}).
  * Directory operations stay asynchronous.
  */
-export const blockingFileSystem: FileSystem = { ...nodeFileSystem, open: openBlockingFile };
+export const blockingFileSystem: FileSystem = /* @__PURE__ */ createFileSystem(openBlockingFile);
+
+function createFileSystem(openFile: FileSystem["open"]): FileSystem {
+  return {
+    open: openFile,
+    stat: (path, options) =>
+      options?.mayHang === true
+        ? quota.run(path, () => statPath(path, options?.followLinks))
+        : statPath(path, options?.followLinks),
+    getSpace: async (path) => {
+      const { bsize, blocks, bavail, files: totalInodes, ffree: freeInodes } = await statfs(path);
+      return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, totalInodes, freeInodes };
+    },
+    readDirectory: async (path) => (await readdir(path)).sort(),
+    rename: (from, to) => rename(from, to),
+    link: (from, to) => link(from, to),
+    remove: (path) => unlink(path),
+    makeDirectory,
+    syncDirectory,
+    lock: lockDirectory,
+  };
+}
 
 /**
  * Creates a directory and any missing parents, accessible only to their owner. Node's recursive

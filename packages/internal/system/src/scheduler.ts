@@ -9,16 +9,14 @@ const maxDelayMs = 2 ** 31 - 1;
  */
 export const systemScheduler: Scheduler = {
   setTimer: (delayMs, callback) => setTimer(delayMs, callback, false),
-  nextTurn: (callback) => {
-    setImmediate(callback);
-  },
+  nextTurn,
 };
 
 /** Like {@link systemScheduler}, but its timers do not keep the process alive. */
 export const backgroundScheduler: Scheduler = {
-  ...systemScheduler,
   isBackground: true,
   setTimer: (delayMs, callback) => setTimer(delayMs, callback, true),
+  nextTurn,
 };
 
 /** The monotonic and wall clocks of the process. */
@@ -33,4 +31,8 @@ function setTimer(delayMs: number, callback: () => void, isBackground: boolean) 
   const handle = setTimeout(callback, Math.min(delayMs, maxDelayMs));
   if (isBackground) handle.unref();
   return { cancel: () => clearTimeout(handle) };
+}
+
+function nextTurn(callback: () => void): void {
+  setImmediate(callback);
 }

@@ -2,8 +2,10 @@ import { types } from "node:util";
 import { TransportError } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 import { validateApplicationCode } from "./close.js";
-import { maxSendBufferBytes } from "./options.js";
 import { SendQueue } from "./send-queue.js";
+
+/** `write()` throws once a stream has more than this many unsent bytes. */
+export const maxSendBufferBytes: number = 16 * 1024 * 1024;
 
 /**
  * The operations that a stream calls on its connection. Only `call` runs application code

@@ -28,24 +28,6 @@ export const maxApplicationCode: number = 2 ** 32 - 1;
 /** The longest close reason in UTF-8. It must fit in one QUIC packet or TCP control frame. */
 export const maxReasonBytes = 512;
 
-/** Closes that either transport can initiate. */
-export const closes: Readonly<
-  Record<"transportClosed" | "dialAborted" | "idleTimeout" | "handshakeTimeout", ConnectionClose>
-> = {
-  transportClosed: {
-    by: "local",
-    code: transportCodes.transportClosed,
-    reason: "transport closed",
-  },
-  dialAborted: { by: "local", code: transportCodes.transportClosed, reason: "dial aborted" },
-  idleTimeout: { by: "timeout", code: transportCodes.idleTimeout, reason: "idle timeout" },
-  handshakeTimeout: {
-    by: "timeout",
-    code: transportCodes.idleTimeout,
-    reason: "handshake timeout",
-  },
-};
-
 /** @throws RangeError if `code` is outside the range available to applications. */
 export function validateApplicationCode(code: number): void {
   if (Number.isInteger(code) && code >= 0 && code <= maxApplicationCode) return;

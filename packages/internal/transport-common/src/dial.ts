@@ -7,7 +7,8 @@ import type {
   Timer,
 } from "@octopii/interfaces";
 import type { BaseConnection } from "./base-connection.js";
-import { closes, transportCodes } from "./close.js";
+import { transportCodes } from "./close.js";
+import { closes } from "./closes.js";
 import type { TransportContext } from "./context.js";
 
 /**

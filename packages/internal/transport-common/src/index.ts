@@ -10,6 +10,7 @@ export {
   BaseStream,
   isProtocolName,
   maxProtocolNameBytes,
+  maxSendBufferBytes,
   type StreamDirections,
   type StreamError,
   type StreamOwner,
@@ -18,7 +19,6 @@ export {
 export { BaseStreamTable, getStreamKind, type StreamKind } from "./base-stream-table.js";
 export { BaseTransport, isWildcard, parseSocketAddress } from "./base-transport.js";
 export {
-  closes,
   maxApplicationCode,
   maxReasonBytes,
   toRemoteClose,
@@ -26,6 +26,7 @@ export {
   truncateReason,
   validateApplicationCode,
 } from "./close.js";
+export { closes } from "./closes.js";
 export type { TransportContext } from "./context.js";
 export { validateCredentials } from "./credentials.js";
 export { createDialError, Dial } from "./dial.js";
@@ -41,5 +42,5 @@ export {
   type FramedStreamsOwner,
   FramedStreamTable,
 } from "./multiplexer/framed-streams.js";
-export { maxSendBufferBytes, resolveTransportOptions, sharedTable } from "./options.js";
+export { resolveTransportOptions, sharedTable } from "./options.js";
 export { SendQueue } from "./send-queue.js";

@@ -8,14 +8,12 @@ import {
   text,
 } from "@octopii/common";
 import type { TlsTransportConfig, TlsTransportOptions } from "@octopii/interfaces";
+import { maxSendBufferBytes } from "./base-stream.js";
 
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 const dayMs = 24 * 60 * 60 * 1000;
 const count = integer(1, 1_000_000);
-
-/** `write()` throws once a stream has more than this many unsent bytes. */
-export const maxSendBufferBytes: number = 16 * mebibyte;
 
 /** The options that both transports have. */
 export const sharedTable: OptionTable<TlsTransportConfig> = {

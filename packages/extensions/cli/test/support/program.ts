@@ -51,17 +51,15 @@ function isBuilt(dist: string): boolean {
     for (const [, chunk = ""] of readFileSync(join(dist, name), "utf8").matchAll(
       /(?:from |import\(?)"\.\/([^"]+)"/g,
     ))
-      reached.add(chunk);
+      reached.add(join(dirname(name), chunk));
   }
-  const maps = [...reached].map(
-    (name) => JSON.parse(readFileSync(join(dist, `${name}.map`), "utf8")) as SourceMap,
-  );
-  return maps.length > 0 && maps.every((map) => isCurrent(dist, map));
+  return reached.size > 0 && [...reached].every((name) => isCurrent(join(dist, `${name}.map`)));
 }
 
-function isCurrent(dist: string, { sources, sourcesContent }: SourceMap): boolean {
+function isCurrent(mapPath: string): boolean {
+  const { sources, sourcesContent } = JSON.parse(readFileSync(mapPath, "utf8")) as SourceMap;
   return sources.every((source, i) => {
-    const path = resolve(dist, source);
+    const path = resolve(dirname(mapPath), source);
     if (!path.includes("/packages/") || path.includes("/node_modules/")) return true;
     return existsSync(path) && readFileSync(path, "utf8") === sourcesContent[i];
   });
