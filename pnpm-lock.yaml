@@ -1265,6 +1265,10 @@ importers:
       '@octopii/interfaces':
         specifier: workspace:^
         version: link:../../interfaces
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
 
   packages/internal/transport-common:
     dependencies:

@@ -3,6 +3,7 @@ import { aFunction, checkDependencies, toHex } from "@octopii/common";
 import type { FileLock, Logger, Random, Scheduler } from "@octopii/interfaces";
 import {
   blockingFileSystem,
+  isRealFileSystem,
   nodeFileSystem,
   systemClock,
   systemRandom,
@@ -58,8 +59,9 @@ export async function openWalrus(
     dependencies.fileSystem ?? (given.blocking ? blockingFileSystem : nodeFileSystem);
   // Resolve the path now, because the working directory may change before later segments are
   // created. An injected file system has its own path rules.
-  const isRealFileSystem = fileSystem === nodeFileSystem || fileSystem === blockingFileSystem;
-  const config = isRealFileSystem ? { ...given, directory: resolve(given.directory) } : given;
+  const config = isRealFileSystem(fileSystem)
+    ? { ...given, directory: resolve(given.directory) }
+    : given;
   const context: OpenDependencies = {
     config,
     fileSystem,

@@ -1,4 +1,5 @@
 import type { Clock } from "@octopii/interfaces";
+import { shareAcrossCopies } from "./share-across-copies.js";
 
 /** The queueing delay that transfers may add to a connection: a quarter of a default Raft tick. */
 const targetDelayMs = 25;
@@ -74,7 +75,10 @@ class CongestionWindow {
   }
 }
 
-const windows = new WeakMap<object, CongestionWindow>();
+const windows = /* @__PURE__ */ shareAcrossCopies(
+  "congestionWindows.v1",
+  () => new WeakMap<object, CongestionWindow>(),
+);
 
 /** One transfer's share of the congestion window of its connection. */
 export class TransferWindow {

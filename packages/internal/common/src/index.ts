@@ -87,6 +87,7 @@ export { RejectionLog } from "./rejection-log.js";
 export { runDetached } from "./run-detached.js";
 export { Semaphore } from "./semaphore.js";
 export { settlesWithin } from "./settles-within.js";
+export { shareAcrossCopies } from "./share-across-copies.js";
 export { getParentDirectory, sanitizeText } from "./text.js";
 export { TimeShare } from "./time-share.js";
 export { getIdentityRejection, hasTransportCode, TransportError } from "./transport-error.js";

@@ -1,7 +1,14 @@
 import { AsyncResource } from "node:async_hooks";
+import { shareAcrossCopies } from "./share-across-copies.js";
 
-/** The async context in which this module was loaded. No application code runs in it directly. */
-const rootScope = /* @__PURE__ */ new AsyncResource("Octopii");
+/**
+ * The async context in which the first copy of this module was loaded. A later copy may be loaded
+ * during a request. No application code runs in this context directly.
+ */
+const rootScope = /* @__PURE__ */ shareAcrossCopies(
+  "rootScope.v1",
+  () => new AsyncResource("Octopii"),
+);
 
 /** Each run needs its own resource, because `enterWith()` modifies the current one. */
 const createScope = (): AsyncResource => new AsyncResource("OctopiiHandler");

@@ -1,6 +1,7 @@
 import { constants } from "node:fs";
 import { link, mkdir, open, readdir, rename, stat, statfs, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
+import { shareAcrossCopies } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { statPath } from "./file-system/attributes.js";
 import { openBlockingFile } from "./file-system/blocking-file.js";
@@ -10,7 +11,14 @@ import { openNodeFile } from "./file-system/node-file.js";
 import { ThreadQuota } from "./file-system/thread-quota.js";
 
 const poolThreads = Number(process.env.UV_THREADPOOL_SIZE) || 4;
-const quota = new ThreadQuota(Math.max(1, Math.floor(poolThreads / 2)));
+const quota = /* @__PURE__ */ shareAcrossCopies(
+  "threadQuota.v1",
+  () => new ThreadQuota(Math.max(1, Math.floor(poolThreads / 2))),
+);
+const realFileSystems = /* @__PURE__ */ shareAcrossCopies(
+  "realFileSystems.v1",
+  () => new WeakSet<FileSystem>(),
+);
 
 /**
  * The `FileSystem` implementation on `node:fs`.
@@ -37,7 +45,7 @@ export const nodeFileSystem: FileSystem = /* @__PURE__ */ createFileSystem((path
 export const blockingFileSystem: FileSystem = /* @__PURE__ */ createFileSystem(openBlockingFile);
 
 function createFileSystem(openFile: FileSystem["open"]): FileSystem {
-  return {
+  const fileSystem: FileSystem = {
     open: openFile,
     stat: (path, options) =>
       options?.mayHang === true
@@ -55,6 +63,13 @@ function createFileSystem(openFile: FileSystem["open"]): FileSystem {
     syncDirectory,
     lock: lockDirectory,
   };
+  realFileSystems.add(fileSystem);
+  return fileSystem;
+}
+
+/** Whether this is the {@link nodeFileSystem} or {@link blockingFileSystem} of any package. */
+export function isRealFileSystem(fileSystem: FileSystem): boolean {
+  return realFileSystems.has(fileSystem);
 }
 
 /**

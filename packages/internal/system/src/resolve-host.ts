@@ -3,6 +3,7 @@ import { Resolver } from "node:dns/promises";
 import { readFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
+import { shareAcrossCopies } from "@octopii/common";
 import type { ResolvedHost } from "@octopii/interfaces";
 
 /** The second try waits twice as long, so a name server has about 6 s to respond. */
@@ -12,8 +13,10 @@ const failureCodes: readonly unknown[] = ["ETIMEOUT", "ESERVFAIL", "ECANCELLED"]
 
 type Records = readonly [ResolvedHost, ...ResolvedHost[]];
 
-/** Resolves when the queued lookups of names that DNS fails on have ended. */
-let slowLookups: Promise<unknown> = Promise.resolve();
+/** `ended` resolves when the queued lookups of names that DNS fails on have ended. */
+const slowLookups = /* @__PURE__ */ shareAcrossCopies("slowLookups.v1", () => ({
+  ended: Promise.resolve<unknown>(undefined),
+}));
 
 /**
  * Normalizes an IPv6 address to the form that sockets report.
@@ -50,11 +53,11 @@ export async function systemResolveHost(host: string, signal?: AbortSignal): Pro
     throw Object.assign(new Error(message), { code: "EAI_AGAIN" });
   }
   // Another source, such as mDNS, may know the name. One lookup at a time leaves a thread free.
-  const result = slowLookups.then(() => {
+  const result = slowLookups.ended.then(() => {
     signal?.throwIfAborted();
     return lookUp(host);
   });
-  slowLookups = result.catch(() => undefined);
+  slowLookups.ended = result.catch(() => undefined);
   return result;
 }
 

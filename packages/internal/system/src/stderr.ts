@@ -1,11 +1,15 @@
 import { Console } from "node:console";
 import type { Writable } from "node:stream";
+import { shareAcrossCopies } from "@octopii/common";
 
 /** Node.js would queue any amount for a pipe whose reader has stopped. */
 const maxPendingBytes = 1024 * 1024;
 
 /** The number of dropped lines of each stream that is over the limit. */
-const droppedLines = new WeakMap<Writable, number>();
+const droppedLines = /* @__PURE__ */ shareAcrossCopies(
+  "droppedLogLines.v1",
+  () => new WeakMap<Writable, number>(),
+);
 let stderr: Console | undefined;
 
 /**

@@ -11,6 +11,7 @@ import {
   unlink,
 } from "node:fs/promises";
 import { dirname } from "node:path";
+import { shareAcrossCopies } from "@octopii/common";
 import type { FileLock } from "@octopii/interfaces";
 import { createSystemError, errnoCode } from "./callbacks.js";
 import { type Beacon, beaconPrefix, holdBeacon, probeBeacon, removeBeacon } from "./lock-beacon.js";
@@ -52,7 +53,10 @@ const maxChainLength = 64;
 /**
  * The directories that this process has locked. A second lock fails even if the files were removed.
  */
-const heldDirectories = new Set<string>();
+const heldDirectories = /* @__PURE__ */ shareAcrossCopies(
+  "heldDirectories.v1",
+  () => new Set<string>(),
+);
 
 /** Matches a file that was created or extended, but not written. */
 const blankText = /^\0*$/;

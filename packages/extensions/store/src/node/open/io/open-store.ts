@@ -1,5 +1,5 @@
 import { constants } from "node:os";
-import { anObject, checkArgument } from "@octopii/common";
+import { anObject, checkArgument, shareAcrossCopies } from "@octopii/common";
 import type { StoreDefinition } from "../../../definition/definition.js";
 import type { Store } from "../../../definition/store.js";
 import { checkRuntime } from "../../../remote/client/io/check-runtime.js";
@@ -68,11 +68,9 @@ export function openStore<D extends StoreDefinition>(
   checkArgument("openStore()", "options", options, anObject);
   checkArgument("openStore()", "dependencies", dependencies, anObject);
   // A process may have several bundled copies of this module. The first one serves them all.
-  const shared = globalThis as Record<symbol, typeof findOrCreate | undefined>;
-  const key = Symbol.for("octopii.openStore");
-  shared[key] ??= findOrCreate;
+  const findInFirstCopy = shareAcrossCopies("openStore.v1", () => findOrCreate);
   const application = { definition, options, dependencies };
-  const bundles = shared[key](application);
+  const bundles = findInFirstCopy(application);
   const isProduction = process.env.NODE_ENV === "production";
   const store = isProduction ? bundles.shared.store : bundles.load(openStore, application);
   return store as OpenedStore<D>;

@@ -1,0 +1,138 @@
+/** Other tests load one copy of each private package. These load several, as in production. */
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, relative } from "node:path";
+import { Writable } from "node:stream";
+import { pathToFileURL } from "node:url";
+import { build } from "tsup";
+import { afterAll, expect, it, onTestFinished, vi } from "vitest";
+import { findProgram } from "../../shared/find-program.js";
+import { repositoryRoot } from "../../shared/root.js";
+import { listPackages, locatePackage } from "../../shared/workspace.js";
+import { createRealCluster } from "../../suite/real-cluster.js";
+
+type Copy = typeof import("../../../packages/internal/common/src/index.js") &
+  typeof import("../../../packages/internal/system/src/index.js");
+
+const scratch = mkdtempSync(join(tmpdir(), "octopii-copies-"));
+afterAll(() => rmSync(scratch, { recursive: true }));
+
+const locate = (name: string): string => join(locatePackage(repositoryRoot, name), "dist/index.js");
+
+/** Bundles the built `common` and `system`, and loads that bundle. */
+async function loadCopy(): Promise<Copy> {
+  const outDir = mkdtempSync(join(scratch, "copy-"));
+  const source = join(outDir, "source.mjs");
+  const files = ["common", "system"].map((name) => JSON.stringify(locate(name)));
+  writeFileSync(source, files.map((file) => `export * from ${file};`).join("\n"));
+  await build({
+    config: false,
+    silent: true,
+    entry: { copy: source },
+    outDir,
+    outExtension: () => ({ js: ".mjs" }),
+    format: "esm",
+    target: "node20",
+  });
+  return import(pathToFileURL(join(outDir, "copy.mjs")).href);
+}
+
+const [first, second] = await Promise.all([loadCopy(), loadCopy()]);
+
+it("commits a write while files hang in a node's lane and a standalone one", async ({ skip }) => {
+  skip(findProgram("mkfifo") === null, "mkfifo is not installed.");
+  const { root, fork, issueNode } = await createRealCluster({ size: 2 });
+  const other = { id: 2, directory: join(root, "n2"), credentials: await issueNode(2) };
+  const child = await fork(
+    new URL("hung-files.mjs", import.meta.url),
+    1,
+    { root, second: other },
+    { execArgv: [], stdio: "inherit", env: { ...process.env, UV_THREADPOOL_SIZE: "4" } },
+  );
+  const [outcome] = await Promise.race([once(child, "message"), once(child, "exit")]);
+  expect(outcome).toEqual({ hungThreads: 2, write: "committed" });
+});
+
+it("divides a connection's congestion window among the transfers of all copies", () => {
+  const connection = {};
+  const snapshot = new first.TransferWindow(connection, first.systemClock);
+  snapshot.add(10_000);
+  expect(snapshot.isFull).toBe(false);
+  const file = new second.TransferWindow(connection, second.systemClock);
+  expect(snapshot.isFull).toBe(true);
+  file.close();
+  expect(snapshot.isFull).toBe(false);
+});
+
+it("refuses a directory that another copy holds, although its lock file is gone", async () => {
+  const directory = mkdtempSync(join(scratch, "locked-"));
+  const lock = await first.nodeFileSystem.lock(directory);
+  onTestFinished(() => lock.release());
+  rmSync(join(directory, "lock"));
+  await expect(second.nodeFileSystem.lock(directory)).rejects.toThrow("this process");
+});
+
+it("resolves a log's relative directory on the file system of another copy", async () => {
+  const { openWalrus } = await import(pathToFileURL(locate("walrus")).href);
+  const directory = join(scratch, "log");
+  const lock = vi.spyOn(first.nodeFileSystem, "lock");
+  onTestFinished(() => lock.mockRestore());
+  const options = { directory: relative(".", directory) };
+  const log = await openWalrus(options, { fileSystem: first.nodeFileSystem });
+  await log.close();
+  expect(lock.mock.calls[0]?.[0]).toBe(directory);
+});
+
+it("reports the dropped log lines of all copies once", () => {
+  const blocked = new Writable({ write: () => undefined });
+  blocked.write(new Uint8Array(2 ** 20));
+  const onResume = vi.fn();
+  for (const copy of [first, second]) copy.admitLogLine(blocked, onResume);
+  blocked.emit("drain");
+  expect(onResume.mock.calls).toEqual([[2]]);
+});
+
+it("frees a buffer that another copy has marked", async () => {
+  const path = join(locatePackage(repositoryRoot, "common"), "dist/free-bytes.js");
+  const { freeIfMarked } = await import(pathToFileURL(path).href);
+  const bytes = new Uint8Array(65_536);
+  first.markFreeable(bytes);
+  freeIfMarked(bytes);
+  expect(bytes.length).toBe(0);
+});
+
+/** The module variables that each copy has for itself, and why that is harmless. */
+const separateState = {
+  "common: closedPort": "Any closed port detaches a buffer.",
+  "common: empty": "It is constant.",
+  "common: listenersBySignal": "Each copy adds and removes its own event listener.",
+  "dashboard: pages": "The build replaces this cache with its content.",
+  "dashboard: root": "It is constant.",
+  "system: lastByte": "Its content is never read.",
+  "system: limits": "Each copy caches the same numbers.",
+  "system: next": "Each copy draws its own random numbers.",
+  "system: pool": "Each copy draws its own random numbers.",
+  "system: stderr": "Each console writes to the same stream.",
+  "transport-common: decoder": "It keeps nothing between calls.",
+  "transport-common: encoder": "It keeps nothing between calls.",
+};
+
+/** Matches a module's `let`, and its `const` that holds an instance or an empty collection. */
+const moduleState =
+  /^(?:export )?(?:let (\w+)|const (\w+)(?:: (?!Readonly)[^=]+)? =\s+(?:\/\*.*\*\/ )?(?:new |\[\]|\{\}|Symbol\())/gm;
+
+it("finds no module state in a private package that is neither shared nor listed", () => {
+  const found: string[] = [];
+  for (const { folder, directory, manifest } of listPackages(repositoryRoot)) {
+    if (!manifest.private) continue;
+    const files = readdirSync(join(directory, "src"), { recursive: true, encoding: "utf8" });
+    for (const file of files.filter((name) => name.endsWith(".ts"))) {
+      const source = readFileSync(join(directory, "src", file), "utf8");
+      for (const [, variable, constant] of source.matchAll(moduleState))
+        found.push(`${folder}: ${variable ?? constant}`);
+    }
+  }
+  const remedy = "Create the state with shareAcrossCopies(), or add it to separateState";
+  expect(found.sort(), remedy).toEqual(Object.keys(separateState));
+});
