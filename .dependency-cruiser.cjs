@@ -95,6 +95,12 @@ const allowedInTests = ["testing", "certificates", "transport-quic", "transport-
 /** Test helpers that the tests of core and both transports import by path. */
 const transportTestSupport = "^packages/internal/transport-common/test/support/";
 
+/** The files of tools/ that the tests of core and the components may import. */
+const helpersWithoutExtensions = [
+  "^tools/shared/[^/]+$",
+  "^tools/suite/(?!simulated-store-cluster|memory-destination)[^/]+$",
+];
+
 /** Returns a package's folder. */
 const locate = (name) =>
   ["packages", "packages/extensions", "packages/testkit", "packages/internal"]
@@ -255,6 +261,16 @@ const rules = [
     comment: "The packages at the top of packages/ must work without any extension.",
     from: { path: "^packages/[^/]+/(src|test)/" },
     to: { path: "^packages/extensions/" },
+  },
+  {
+    name: "no-extension-through-helpers",
+    comment: "The tests at the top of packages/ must not load an extension through a helper.",
+    // The helpers obey the same rule, which makes it transitive. `reachable` is twice as slow.
+    from: { path: ["^packages/[^/]+/test/", transportTestSupport, ...helpersWithoutExtensions] },
+    to: {
+      path: "^(packages/extensions|packages/testkit/simulator|tools|examples|bench)/",
+      pathNot: helpersWithoutExtensions,
+    },
   },
   ...Object.keys(allowedImports).flatMap(createPackageRules),
   ...coreRules,

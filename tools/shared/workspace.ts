@@ -33,6 +33,7 @@ export function readJson<T>(path: string): T {
 /** Lists the packages of the repository at `root`, sorted by folder. */
 export function listPackages(root: string): WorkspacePackage[] {
   return ["packages", "packages/extensions", "packages/testkit", "packages/internal"]
+    .filter((group) => existsSync(join(root, group)))
     .flatMap((group) =>
       readdirSync(join(root, group)).map((folder) => ({ folder, path: `${group}/${folder}` })),
     )

@@ -10,7 +10,7 @@ import { etcd } from "../../../packages/extensions/etcd/src/index.js";
 import { Handlers } from "../../../packages/extensions/store/src/execution/executor/handlers.js";
 import { defineStore } from "../../../packages/extensions/store/src/index.js";
 import { getAccess } from "../../../packages/extensions/store/src/remote/rpc/authorize-calls.js";
-import { createCluster } from "../simulated-cluster.js";
+import { createCluster } from "../simulated-store-cluster.js";
 
 /** Add a new command only after deciding who may call it. `audited` needs `read-write`. */
 const expected = {

@@ -1,5 +1,6 @@
 import { defineStore } from "@octopii/store";
-import { defaultTiming, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { defaultTiming } from "../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { adapters } from "../src/index.js";
 
 const application = defineStore({

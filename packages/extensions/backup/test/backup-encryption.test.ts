@@ -4,6 +4,7 @@ import { Decrypter, generateIdentity, identityToRecipient } from "age-encryption
 import { describe, expect, it, vi } from "vitest";
 import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { continuousBackup } from "../src/index.js";
 import { type BackupKeys, withEncryption } from "../src/io/encryption.js";
 
 const [privateKey, otherKey] = [await generateIdentity(), await generateIdentity()];
@@ -79,7 +80,11 @@ describe("the encryption of a backup", () => {
 
   it("keeps a node with an invalid key from starting", async () => {
     const backup = { destination: new MemoryDestination(), publicKey: null as never };
-    const start = async () => createCluster(keyValueStore, { options: { backup } }).start();
+    const start = async () =>
+      createCluster(keyValueStore, {
+        dependencies: { continuousBackup },
+        options: { backup },
+      }).start();
     await expect(start()).rejects.toThrow("backup.publicKey");
   });
 

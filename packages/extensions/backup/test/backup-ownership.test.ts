@@ -4,7 +4,7 @@ import { MemoryDestination } from "../../../../tools/suite/memory-destination.js
 import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
 import { decodeHead } from "../src/backup-head.js";
-import type { ContinuousBackupOptions } from "../src/index.js";
+import { type ContinuousBackupOptions, continuousBackup } from "../src/index.js";
 import { readBackups } from "./support/backups.js";
 
 /** Creates a cluster in a world of its own, whose time passes only while a test runs it. */
@@ -15,7 +15,9 @@ function create(
   backup: Partial<ContinuousBackupOptions> = {},
 ) {
   const options = { tickMs: 100, trailingEntries: 0, backup: { destination, ...backup } };
-  const cluster = withWrites(createCluster(keyValueStore, { seed, size, options }));
+  const cluster = withWrites(
+    createCluster(keyValueStore, { seed, size, dependencies: { continuousBackup }, options }),
+  );
   return {
     ...cluster,
     ...readBackups(cluster, destination),

@@ -4,6 +4,7 @@ import { MemoryDestination } from "../../../../tools/suite/memory-destination.js
 import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
 import { partBytes } from "../src/backup-objects.js";
+import { continuousBackup } from "../src/index.js";
 import { readBackups } from "./support/backups.js";
 
 describe.each([
@@ -25,7 +26,9 @@ describe.each([
       throw new Error("503 Slow Down");
     };
     const options = { tickMs: 100, backup: { destination } };
-    const cluster = withWrites(createCluster(keyValueStore, { size: 1, options }));
+    const cluster = withWrites(
+      createCluster(keyValueStore, { size: 1, dependencies: { continuousBackup }, options }),
+    );
     await cluster.start();
     await cluster.write(1);
     await cluster.world.runUntil(() => hasFailed);
@@ -57,7 +60,9 @@ it("continues a snapshot at the part that failed, even after a long outage", asy
   // Padding makes a snapshot of two parts without a large log.
   const createPadded = () => ({ ...keyValueStore(), snapshot: () => [new Uint8Array(partBytes)] });
   const options = { tickMs: 100, backup: { destination } };
-  const cluster = withWrites(createCluster(createPadded, { size: 1, options }));
+  const cluster = withWrites(
+    createCluster(createPadded, { size: 1, dependencies: { continuousBackup }, options }),
+  );
   await cluster.start();
   await cluster.write(1);
   await cluster.run(cluster.leader().snapshot());

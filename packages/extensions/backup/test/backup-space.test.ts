@@ -2,13 +2,16 @@ import { keyValueClient, keyValueStore } from "@octopii/core";
 import { expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
+import { continuousBackup } from "../src/index.js";
 
 const dataBytes = 400_000;
 const minFreeBytes = 2_000_000;
 
 it("raises an alarm before a continuous backup fills the data volume", async () => {
   const options = { minFreeBytes, backup: "/backups" };
-  const cluster = withWrites(await startCluster(keyValueStore, { size: 1, options }));
+  const cluster = withWrites(
+    await startCluster(keyValueStore, { size: 1, dependencies: { continuousBackup }, options }),
+  );
   const { world, run } = cluster;
   const node = cluster.node(1);
   await run(keyValueClient(node).put("large", new Uint8Array(dataBytes)));

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { MemoryDestination } from "../../../../tools/suite/memory-destination.js";
 import { createCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../tools/suite/writes.js";
+import { continuousBackup } from "../src/index.js";
 import { readBackups } from "./support/backups.js";
 import { start } from "./support/start-cluster.js";
 
@@ -48,7 +49,12 @@ describe("a continuous backup", () => {
       return { ...machine, apply };
     };
     const destination = new MemoryDestination();
-    const cluster = withWrites(createCluster(create, { options: { backup: { destination } } }));
+    const cluster = withWrites(
+      createCluster(create, {
+        dependencies: { continuousBackup },
+        options: { backup: { destination } },
+      }),
+    );
     const { world, run, leader } = cluster;
     await cluster.start();
     await cluster.write(1);
@@ -146,7 +152,9 @@ describe("a continuous backup", () => {
   });
 
   it("starts a history with the current state, not with an old snapshot", async () => {
-    const cluster = withWrites(createCluster(keyValueStore, { size: 1 }));
+    const cluster = withWrites(
+      createCluster(keyValueStore, { size: 1, dependencies: { continuousBackup } }),
+    );
     await cluster.start();
     await cluster.write(1);
     await cluster.run(cluster.leader().snapshot());
@@ -232,7 +240,10 @@ describe("a continuous backup", () => {
     { destination: "/b", restoreIfEmpty: true },
   ])("rejects the option %j", (value) => {
     const create = () =>
-      createCluster(keyValueStore).create(1, { options: { backup: value as never } });
+      createCluster(keyValueStore).create(1, {
+        dependencies: { continuousBackup },
+        options: { backup: value as never },
+      });
     expect(create).toThrow(expect.objectContaining({ code: "OCTOPII_CORE_CONFIGURATION_INVALID" }));
   });
 
@@ -245,7 +256,10 @@ describe("a continuous backup", () => {
 
   it("needs a state machine with snapshots", () => {
     const { apply, query } = keyValueStore();
-    const cluster = createCluster(() => ({ apply, query }), { options: { backup: "/b" } });
+    const cluster = createCluster(() => ({ apply, query }), {
+      dependencies: { continuousBackup },
+      options: { backup: "/b" },
+    });
     expect(() => cluster.create(1)).toThrow("backup needs a state machine with snapshot()");
   });
 

@@ -1,7 +1,8 @@
 import { defineStore } from "@octopii/store";
 import { describe, expect, it } from "vitest";
 import { makeBlockable } from "../../../../tools/suite/make-blockable.js";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { members } from "../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { coordination, createCoordinator } from "../src/index.js";
 import { connectCoordinator } from "./connect-coordinator.js";
 

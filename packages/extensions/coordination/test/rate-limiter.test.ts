@@ -1,6 +1,6 @@
 import { defineStore } from "@octopii/store";
 import { expect, it } from "vitest";
-import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { rateLimiter } from "../src/index.js";
 import type { RateLimiterOptions } from "../src/rate-limit/rate-limiter.js";
 import { connectCoordinator } from "./connect-coordinator.js";

@@ -1,11 +1,7 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
-import {
-  asClient,
-  getAddress,
-  getSystem,
-  startCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+import { asClient, getAddress, getSystem } from "../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, type Store, table } from "../src/index.js";
 import { testStore } from "../src/testing.js";
 

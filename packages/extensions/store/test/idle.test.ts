@@ -1,6 +1,7 @@
 import type { TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { defaultTiming, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { defaultTiming } from "../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { defineCounter } from "./remote/support.js";
 
 /**

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { members } from "../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { defineStore, memoryEngine, table } from "../src/index.js";
 
 const text = "x".repeat(1_000);

@@ -6,12 +6,8 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-node";
 import { afterAll, beforeEach, expect, it } from "vitest";
-import {
-  asClient,
-  getSystem,
-  members,
-  startCluster,
-} from "../../../../tools/suite/simulated-cluster.js";
+import { asClient, getSystem, members } from "../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, type Store, type Tracing } from "../src/index.js";
 import { openTelemetry } from "../src/opentelemetry/index.js";
 

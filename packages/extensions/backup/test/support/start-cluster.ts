@@ -2,7 +2,7 @@ import { keyValueStore, type NodeOptions } from "@octopii/core";
 import { MemoryDestination } from "../../../../../tools/suite/memory-destination.js";
 import { createCluster } from "../../../../../tools/suite/simulated-cluster.js";
 import { withWrites } from "../../../../../tools/suite/writes.js";
-import type { ContinuousBackupOptions } from "../../src/index.js";
+import { type ContinuousBackupOptions, continuousBackup } from "../../src/index.js";
 import { readBackups } from "./backups.js";
 
 /** Starts a simulated cluster with a continuous backup, and waits for the first upload. */
@@ -17,6 +17,7 @@ export async function start(
       size,
       options: { tickMs: 100, backup: { destination, ...backup }, ...options },
       dependencies: (id) => ({
+        continuousBackup,
         stateMachine: { ...keyValueStore(), digest: () => digests.get(id) ?? "" },
       }),
     }),

@@ -1,5 +1,6 @@
 import { defineStore, type StoreNodeOptions, table } from "@octopii/store";
-import { defaultTiming, startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { defaultTiming } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { etcd, type KeyValue } from "../../src/index.js";
 import { Backend } from "../../src/module/backend.js";
 import type { Bytes, EtcdOptions, RangeRequest, RequestOp } from "../../src/module/types.js";

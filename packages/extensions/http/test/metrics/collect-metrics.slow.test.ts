@@ -1,7 +1,8 @@
 import { defineStore, type StoreNodeOptions, table } from "@octopii/store";
 import { Counter, Registry, register } from "prom-client";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { createCluster, members } from "../../../../../tools/suite/simulated-cluster.js";
+import { members } from "../../../../../tools/suite/simulated-cluster.js";
+import { createCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { collectMetrics } from "../../src/index.js";
 import { descriptions } from "../../src/metrics/descriptions.js";
 import { collect, read } from "./support.js";

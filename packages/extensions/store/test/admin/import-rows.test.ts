@@ -1,11 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import {
-  asClient,
-  getSystem,
-  members,
-  startCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connectAdmin, type ImportBatch, type ImportRow } from "../../src/admin.js";
 import { defineStore, type Key, table } from "../../src/index.js";
 

@@ -2,13 +2,11 @@ import { downloadHistory, replayBackup } from "@octopii/backup";
 import { createClient } from "@octopii/core";
 import { expect, it } from "vitest";
 import { MemoryDestination } from "../../../../../tools/suite/memory-destination.js";
+import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
 import {
-  asClient,
-  type ClusterSettings,
-  getSystem,
-  members,
+  type StoreClusterSettings,
   startCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+} from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connectAdmin, createStoreMachine } from "../../src/admin.js";
 import { memoryEngine } from "../../src/data/engine/memory-engine.js";
 import { board } from "../feed/board.js";
@@ -18,7 +16,7 @@ const addresses = members.map(({ address }) => address);
 const unavailable = { code: "OCTOPII_STORE_REVISION_UNAVAILABLE" };
 
 /** Starts a cluster in which `secret` was in a snapshot and has been deleted. */
-async function start(options: ClusterSettings<typeof board>["options"] = {}, definition = board) {
+async function start(options: StoreClusterSettings["options"] = {}, definition = board) {
   const cluster = await startCluster(definition, { options });
   const { run, leader, world } = cluster;
   const write = (key: string, value: string | null) => run(leader().commands.write([[key, value]]));

@@ -1,10 +1,6 @@
 import type { SimulatedProcess } from "@octopii/testing";
-import {
-  asClient,
-  createCluster,
-  getSystem,
-  members,
-} from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
+import { createCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import type { TimerRetryOptions } from "../../src/definition/timers.js";
 import { connect, defineStore, type StoreDefinition } from "../../src/index.js";
 

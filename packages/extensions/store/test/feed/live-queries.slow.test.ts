@@ -1,6 +1,7 @@
 import { RangeIndex } from "@octopii/common";
 import { describe, expect, it, vi } from "vitest";
-import { asClient, startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { encodeKey } from "../../src/data/encoding/keys.js";
 import { decodeValue, encodeValue } from "../../src/data/encoding/values.js";
 import { encodeEntry } from "../../src/data/machine/entry.js";

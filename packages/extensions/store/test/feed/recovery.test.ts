@@ -1,12 +1,11 @@
 import { recoverCluster } from "@octopii/core";
 import type { SimulatedProcess } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
+import { listForJoin, members } from "../../../../../tools/suite/simulated-cluster.js";
 import {
-  listForJoin,
-  members,
   startCluster,
   type TestCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+} from "../../../../../tools/suite/simulated-store-cluster.js";
 import { createStoreNode, defineStore, type StoreNodeOptions, table } from "../../src/index.js";
 import { take } from "./board.js";
 

@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, expectTypeOf, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { defineStore, table } from "../../src/index.js";
 import { board, take } from "./board.js";
 

@@ -1,11 +1,7 @@
 import { noopLogger } from "@octopii/common";
 import { z } from "zod";
-import {
-  asClient,
-  getSystem,
-  members,
-  startCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import type { EnqueueOptions, JobSettings, WorkerOptions } from "../../src/definition/jobs.js";
 import {
   connect,

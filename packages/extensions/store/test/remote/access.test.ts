@@ -6,9 +6,11 @@ import {
   asNode,
   getAddress,
   getSystem,
+} from "../../../../../tools/suite/simulated-cluster.js";
+import {
   startCluster,
   type TestCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+} from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connectAdmin } from "../../src/admin.js";
 import { defineModule, defineStore, table } from "../../src/index.js";
 import { openConnection } from "../../src/remote/client/connect.js";

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { asClient, getSystem, startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore } from "../../src/index.js";
 
 const mebibyte = 1024 * 1024;

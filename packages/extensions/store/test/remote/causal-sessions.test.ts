@@ -1,10 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
-import {
-  asClient,
-  getAddress,
-  getSystem,
-  startCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient, getAddress, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, table } from "../../src/index.js";
 import { testStore } from "../../src/testing.js";
 

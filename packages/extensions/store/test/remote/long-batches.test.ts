@@ -1,12 +1,8 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { makeBlockable } from "../../../../../tools/suite/make-blockable.js";
-import {
-  asClient,
-  getSystem,
-  members,
-  startCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { Admission } from "../../src/execution/requests/admission.js";
 import type { Batch } from "../../src/execution/requests/batch.js";
 import { type RunCommand, runBatch } from "../../src/execution/requests/run-batch.js";

@@ -1,10 +1,6 @@
 import { expect, it } from "vitest";
-import {
-  asClient,
-  getSystem,
-  members,
-  startCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, table } from "../../src/index.js";
 
 const store = defineStore({

@@ -1,11 +1,9 @@
 import type { PeerIdentity } from "@octopii/interfaces";
+import { asClient, getAddress, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
 import {
-  asClient,
-  type ClusterSettings,
-  getAddress,
-  getSystem,
+  type StoreClusterSettings,
   startCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+} from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, type StoreNode, table } from "../../src/index.js";
 
 /** `hooks.onAdd` lets a test inject a fault after a command has run and before it commits. */
@@ -53,7 +51,7 @@ export function defineCounter(hooks: { onAdd?: () => void } = {}) {
 export type Counter = ReturnType<typeof defineCounter>;
 
 /** Starts three nodes of the counter, and waits until they execute commands. */
-export async function startCounter(settings?: ClusterSettings<Counter>) {
+export async function startCounter(settings?: StoreClusterSettings) {
   const hooks: { onAdd?: () => void } = {};
   const cluster = await startCluster(defineCounter(hooks), settings);
   const { world, nodes, getProcess } = cluster;

@@ -1,11 +1,7 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import {
-  asClient,
-  getSystem,
-  members,
-  startCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { validate } from "../../src/definition/validate.js";
 import {
   type ConnectOptions,

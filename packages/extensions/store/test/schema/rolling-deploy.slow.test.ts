@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { defineLedger, type Ledger, scale } from "./ledger.js";
 
 const rows = 30;

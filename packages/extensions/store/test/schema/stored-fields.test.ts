@@ -2,7 +2,7 @@ import type { StandardSchema } from "@octopii/rpc";
 import * as v from "valibot";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { ForeignFields } from "../../src/data/tables/foreign-fields.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";
 import { OverlayTransaction } from "../../src/execution/executor/transaction.js";

@@ -1,4 +1,4 @@
-import { startCluster } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import {
   type Database,
   defineStore,

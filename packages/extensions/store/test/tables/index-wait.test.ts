@@ -1,10 +1,6 @@
 import { expect, it } from "vitest";
-import {
-  asClient,
-  getSystem,
-  members,
-  startCluster,
-} from "../../../../../tools/suite/simulated-cluster.js";
+import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { connect, defineStore, type TableDefinition } from "../../src/index.js";
 import { byCity, createPeople, type Person, plain } from "./directory.js";
 
