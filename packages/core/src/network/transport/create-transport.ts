@@ -16,7 +16,6 @@ import type {
   TlsTransportOptions,
   TransportDependencies,
 } from "@octopii/interfaces";
-import { systemResolveHost } from "@octopii/system";
 import { configurationError } from "../../types/errors.js";
 import type { TransportName } from "../../types/node-options.js";
 import { DualTransport } from "./dual-transport.js";
@@ -74,12 +73,12 @@ export async function createTransport(
   const { createQuicTransport, loadNativeEngine, quicTransportDefaults } = await loadQuic();
   const quicOptions = omitForeign(all, quicTransportDefaults, tcpTransportDefaults);
   const tcpOptions = omitForeign(all, tcpTransportDefaults, quicTransportDefaults);
-  // Each package bundles its own default resolver, with its own limit on slow lookups.
-  const { clock, scheduler, random, logger, resolveHost = systemResolveHost } = dependencies;
-  const shared = { clock, scheduler, random, logger, resolveHost } as TransportDependencies;
-  const tcp = createTcpTransport(tcpOptions, shared);
+  const tcp = createTcpTransport(tcpOptions, dependencies);
   // Also validates the options of QUIC, which nodes and clients may share.
-  const quic = createQuicTransport({ ...quicOptions, identify: rejectClients(identify) }, shared);
+  const quic = createQuicTransport(
+    { ...quicOptions, identify: rejectClients(identify) },
+    dependencies,
+  );
   if (options.findRefusal === undefined) return tcp;
   return new DualTransport({ ...dependencies, quic, tcp, loadEngine: loadNativeEngine });
 }
