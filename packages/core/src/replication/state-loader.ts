@@ -89,8 +89,8 @@ export class StateLoader {
 
 /**
  * Whether the log continues from a checkpoint.
- * @throws {RaftServerError} `LOG_MISSING` if the checkpoint is ahead of the log. Only durable entries are
- *   applied, so the log has lost data.
+ * @throws {RaftServerError} `LOG_MISSING` if the checkpoint is ahead of the log. Only durable
+ *   entries are applied, so the log has lost data.
  */
 async function matchesLog(
   { index, term }: StoredCheckpoint,

@@ -45,8 +45,8 @@ export interface DiscoveryOptions {
   readonly name: string;
   /**
    * The number of replicas that bootstrap the cluster, from 1 to 100. Replicas with higher ordinals
-   * join it. With 1, the cluster accepts no second member: raise it, and restart the replica, before
-   * you add more. Any other change has no effect on a replica that has been a member.
+   * join it. With 1, the cluster accepts no second member: raise it, and restart the replica,
+   * before you add more. Any other change has no effect on a replica that has been a member.
    */
   readonly size: number;
   /**

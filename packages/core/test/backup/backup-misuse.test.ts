@@ -19,7 +19,7 @@ const restoreOptions = { id: 1, cluster: "test", directory: "/new", members: mem
 
 it.each([
   [{ members }, "has the members 1,2,3"],
-  [{ members: members.slice(0, 1), join: "n2:7000" }, "joins an existing cluster"],
+  [{ members, join: "n2:7000" }, "joins an existing cluster"],
 ])("does not start a restored node with other members (%#)", async (options, found) => {
   const { cluster, world, run } = await start();
   await run(cluster.node(1).backup("/a.backup"));
@@ -29,7 +29,7 @@ it.each([
     await cluster.startNode(1, { options: { ...restoreOptions, ...changes } });
   };
   await expect(startNode(options)).rejects.toMatchObject({
-    code: "OCTOPII_CORE_CONFIGURATION_INVALID",
+    code: "OCTOPII_RAFT_SERVER_MEMBERS_MISMATCH",
     message: expect.stringContaining(`restored with the members 1, but the node ${found}`),
   });
   await startNode({});

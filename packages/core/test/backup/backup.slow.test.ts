@@ -167,7 +167,7 @@ describe("a restore", () => {
       expect(node.clusterId).toBe(first.clusterId);
     }
     expect([0, leader.clusterId]).not.toContain(first.clusterId);
-    const joining = { members: getMembers([8], "r"), join: "r7:7000" };
+    const joining = { members: getMembers([7, 8], "r"), join: "r7:7000" };
     const joined = createTestNode(
       world.process("r8", createIdentity(8)),
       8,
@@ -275,7 +275,7 @@ describe("a restore", () => {
     const restore = (changes: object) =>
       run(restoreBackup("/in.backup", { ...options, ...changes }, host));
     await expect(restore({})).rejects.toThrow("it is not empty");
-    await expect(restore({ directory: "/data", join: true })).rejects.toThrow("joins an existing");
+    await expect(restore({ directory: "/data", members: getMembers([1, 2], "r"), join: true })).rejects.toThrow("joins an existing");
     expect(await run(host.fileSystem.readDirectory("/"))).toEqual(["in.backup"]);
   });
 

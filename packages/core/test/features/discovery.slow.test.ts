@@ -97,14 +97,39 @@ describe("bootstrap through DNS", () => {
     set.stop(1, 2, 3);
     set.start(1, 1);
     await set.world.runFor(3_000);
+    expect(set.logs.join()).toMatch(/1 refused .*Raise discovery.size/);
     expect(set.clusterIds.size).toBe(0);
+    set.start(2, 1);
     set.start(1, 2, 3);
     await set.expectVoters(1, 2, 3);
+  });
+
+  it("grows from a size of one only after the size was raised", async () => {
+    const set = new ReplicaSet(4);
+    set.start(1, 1, 2, 3);
+    await set.world.runFor(15_000);
+    await set.expectVoters(1);
+    await set.write(1);
+    expect(set.logs.join("\n")).toMatch(/^2 warn .*Raise discovery.size.*restart node 1/m);
+    set.start(3, 1);
+    await set.expectVoters(1, 2, 3);
+    await set.expectOneCluster();
   });
 });
 
 describe("replaced volumes", () => {
-  it.each([1, 3, 5])("repairs the first replica, restarted with size %i", async (size) => {
+  it("stops the first replica if it is restarted with size 1", async () => {
+    const set = await startSet(1, [1, 2, 3]);
+    set.wipe(1);
+    set.start(1, 1);
+    await set.world.runFor(10_000);
+    expect(set.node(1).status().role).toBe("stopped");
+    set.start(3, 1);
+    await set.expectVoters(1, 2, 3);
+    await set.expectOneCluster();
+  });
+
+  it.each([2, 3, 5])("repairs the first replica, restarted with size %i", async (size) => {
     const set = await startSet(size, [1, 2, 3]);
     set.wipe(1);
     await set.world.runFor(2_000);
@@ -258,7 +283,7 @@ describe("restore", () => {
     await set.expectOneCluster();
   });
 
-  it.each([1, 5])("ignores a size that changes from 3 to %i before the start", async (size) => {
+  it.each([2, 5])("ignores a size that changes from 3 to %i before the start", async (size) => {
     const set = await startSet(12, [1, 2, 3]);
     await set.restore(await set.backup(1), 3, 1, 2, 3);
     set.start(size, 1, 2, 3);
@@ -359,9 +384,16 @@ it.each(seeds)("forms one cluster under random starts, DNS and wipes, seed %i", 
     }
     set.isHidden = () => false;
   };
-  const size = [1, 3, 3, 5][pick(4)] ?? 3;
+  let size = [1, 3, 3, 5][pick(4)] ?? 3;
   // Only replicas that cannot hold a quorum's data lose their volumes.
   await disturb(() => size, size === 1 ? [] : [2 + pick(4)]);
+  if (size === 1) {
+    // A cluster of one accepts the other replicas once its member has a larger size.
+    set.start(1, ...five.filter((id) => !set.nodes.has(id)));
+    await set.expectVoters(1);
+    size = 5;
+    set.start(size, 1);
+  }
   set.start(size, ...five.filter((id) => !set.nodes.has(id)));
   await set.expectVoters(...five);
   await set.write(1 + pick(5));

@@ -49,7 +49,7 @@ describe("a joining node with a seed address", () => {
     process.kill();
     const again = createTestNode(process.restart(), 4, keyValueStore(), [], {
       ...options,
-      members: [{ id: 4, address: address(4) }],
+      members: listForJoin(4),
     });
     await world.runUntilSettled(again.start());
     await world.runFor(3_000);
@@ -238,7 +238,11 @@ it("warns if the joining node is unreachable, and joins once its address is fixe
   const options = {
     join: address(1),
     listenAddress: "n4:7000",
-    members: listForJoin(4, "nowhere:7000"),
+    // A leader that the node lists would reach it over the connection that the node dials.
+    members: [
+      { id: cluster.follower().id, address: address(cluster.follower().id) },
+      { id: 4, address: "nowhere:7000" },
+    ],
   };
   const node = createTestNode(
     world.process("n4", createIdentity(4)),

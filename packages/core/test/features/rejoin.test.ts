@@ -14,7 +14,9 @@ const overrides = { tuning: { maxAppendBytes: 1_000, maxInflightMessages: 1 } };
 async function rejoinWipedNodes(seed: number) {
   const cluster = createCluster(keyValueStore, { seed, size: 1, options: overrides });
   const { world } = cluster;
-  const first = await cluster.startNode(1);
+  await cluster.start(1);
+  await cluster.elect();
+  const first = await cluster.startNode(1, { options: { members } });
   for (const { id, address } of others) {
     await cluster.startNode(id, {
       options: { join: "n1:7000", members: listForJoin(id, address) },

@@ -115,9 +115,11 @@ it.each<[string, (session: number) => Uint8Array[]]>([
   const id = Number(Buffer.from((await run(send(encodeOpen()))) as Uint8Array));
   const sent = createEntries(id).map(send);
   const client = stack.client(leader());
-  const calls = [client.pop(), client.push("b")].map(settle);
+  const popped = settle(client.pop());
   await run(Promise.all(sent));
-  expect(await run(Promise.all(calls))).toEqual(["OCTOPII_CORE_REJECTED", 1]);
+  expect(await run(popped)).toBe("OCTOPII_CORE_REJECTED");
+  // The pop is retried, so a concurrent push could overtake it.
+  expect(await run(client.push("b"))).toBe(1);
   await world.runFor(500);
   for (const node of nodes)
     expect(await run(stack.client(node).all(undefined, { consistency: "stale" }))).toEqual(["b"]);

@@ -93,7 +93,7 @@ describe("a node that was bootstrapped as a separate cluster", () => {
     });
     const { world, leader } = cluster;
     const own = { id: 4, address: "n4:7000" };
-    const { node, store } = createJoiningNode(cluster, 4, { join: false });
+    const { node, store } = createJoiningNode(cluster, 4, { join: false, members: [own] });
     await world.runUntilSettled(node.start());
     await world.runUntil(() => node.isLeader);
     await world.runUntilSettled(keyValueClient(node).put("whose", bytes("mine")));

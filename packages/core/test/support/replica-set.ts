@@ -1,5 +1,6 @@
 import type { PeerIdentity, ResolveHost, Transport } from "@octopii/interfaces";
 import { createSimulation, type World } from "@octopii/testing";
+import { isRaftServerError } from "@octopii/raft-server";
 import { expect } from "vitest";
 import {
   createNode,
@@ -91,7 +92,10 @@ export class ReplicaSet {
         },
       );
       this.nodes.set(id, node);
-      void node.start();
+      void node.start().catch((error: unknown) => {
+        if (!isRaftServerError(error, "OCTOPII_RAFT_SERVER_MEMBERS_MISMATCH")) throw error;
+        this.logs.push(`${id} refused ${error.message}`);
+      });
     }
   }
 
