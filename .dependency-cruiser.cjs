@@ -37,7 +37,10 @@ const allowedImports = {
     lazy: ["transport-quic", "transport-tcp"],
     npm: ["immer", "sorted-btree"],
   },
-  backup: { packages: ["core", "raft", "raft-server"], npm: ["@aws-sdk/client-s3", "age-encryption"] },
+  backup: {
+    packages: ["core", "raft", "raft-server"],
+    npm: ["@aws-sdk/client-s3", "age-encryption"],
+  },
   store: {
     packages: ["backup", "core", "rpc", "certificates", "testing"],
     inTests: ["walrus"],
@@ -109,21 +112,16 @@ const locate = (name) =>
 
 /** The folders of packages/core/src, top layer first. A folder may import only lower layers. */
 const coreLayers = [
-  ["embedding"],
   ["node"],
-  ["admin", "backup"],
   ["rpc"],
-  ["features"],
-  ["recovery"],
-  ["leadership", "disk"],
-  ["components"],
-  ["permissions", "monitoring", "options"],
-  // Below the features, because a joining node uses the client to reach the cluster.
-  ["client"],
-  ["machines"],
+  ["storage"],
+  ["cluster"],
+  // The client is below cluster/, because a joining node uses it to reach the members.
+  ["permissions", "monitoring", "client"],
+  ["options", "machines"],
   ["replication"],
   ["protocol"],
-  ["storage", "network"],
+  ["network"],
   ["types"],
 ];
 
@@ -197,15 +195,10 @@ const coreRules = [
   }),
   {
     name: "core-independent-features",
-    comment: "Features of core must not import each other. Connect them in start-features.ts.",
-    from: { path: "^packages/core/src/features/([^/]+)" },
-    to: { path: "^packages/core/src/features/", pathNot: "^packages/core/src/features/$1/" },
-  },
-  {
-    name: "core-feature-entry",
-    comment: "Import a feature of core through the file that has the name of its folder.",
-    from: { path: "^packages/core/src/", pathNot: "^packages/core/src/features/" },
-    to: { path: "^packages/core/src/features/[^/]+/", pathNot: "/features/([^/]+)/\\1\\.ts$" },
+    comment:
+      "The folders of cluster/ must not import each other. Connect them in start-features.ts.",
+    from: { path: "^packages/core/src/cluster/([^/]+)" },
+    to: { path: "^packages/core/src/cluster/", pathNot: "^packages/core/src/cluster/$1/" },
   },
   {
     name: "core-known-folder",
@@ -213,7 +206,7 @@ const coreRules = [
     from: {},
     to: {
       path: "^packages/core/src/",
-      pathNot: `^packages/core/src/(index\\.ts$|${anyOf(coreLayers.flat())}/)`,
+      pathNot: `^packages/core/src/((index|embedding)\\.ts$|${anyOf(coreLayers.flat())}/)`,
     },
   },
   {

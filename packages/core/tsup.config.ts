@@ -6,6 +6,6 @@ export default defineConfig({
   entry: {
     index: "src/index.ts",
     "client/index": "src/client/index.ts",
-    "embedding/index": "src/embedding/index.ts",
+    embedding: "src/embedding.ts",
   },
 });

@@ -3,7 +3,7 @@
  * tests of core load this file, so it imports no extension: see simulated-store-cluster.ts.
  */
 
-import type { EmbeddedNodeDependencies } from "../../packages/core/src/embedding/index.js";
+import type { EmbeddedNodeDependencies } from "../../packages/core/src/embedding.js";
 import {
   createNode,
   type Node,

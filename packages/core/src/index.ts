@@ -17,7 +17,6 @@ export {
   type ClientOptions,
   createClient,
 } from "./client/client.js";
-export type { NodeLane } from "./components/node-lane.js";
 export { type KeyValueClient, keyValueClient } from "./machines/key-value/key-value-client.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";
 export {
@@ -26,7 +25,8 @@ export {
   type StateMachineDefinition,
 } from "./machines/typed/define-state-machine.js";
 export type { NodeEvents } from "./monitoring/node-event-emitter.js";
-export { createNetworkFaults, type NetworkFaults } from "./network/raft/network-faults.js";
+export { createNetworkFaults, type NetworkFaults } from "./network/network-faults.js";
+export type { NodeLane } from "./network/node-lane.js";
 export { createTransport } from "./network/transport/create-transport.js";
 export { createNode } from "./node/create-node.js";
 export { closeOnSignal } from "./node/io/close-on-signal.js";
@@ -35,13 +35,13 @@ export type { Node } from "./node/node.js";
 export type { NodeDependencies } from "./options/dependencies.js";
 export { isRetryable } from "./protocol/error-mapping.js";
 export type { Session } from "./protocol/session.js";
+export type { LogEntry } from "./replication/log-entries.js";
+export { restoreBackup, verifyBackup } from "./storage/backup/restore-backup.js";
 export {
   inspectNode,
   type RecoveryInfo,
   recoverCluster,
-} from "./recovery/recover-cluster.js";
-export { restoreBackup, verifyBackup } from "./recovery/restore-backup.js";
-export type { LogEntry } from "./replication/log-entries.js";
+} from "./storage/directory/recover-cluster.js";
 export type { BackupInfo } from "./types/backup.js";
 export type { CallOptions, Consistency, QueryOptions, Replicated } from "./types/call-options.js";
 export { CoreError, type CoreErrorCode, isCoreError } from "./types/errors.js";

@@ -1,8 +1,7 @@
 /** What members send to each other apart from Raft messages. */
 
-import { idleMethod } from "../../../packages/core/src/features/busy-leader.js";
-import { diskLowMethod } from "../../../packages/core/src/features/disk-monitor/disk-monitor.js";
-import { handoverMethod } from "../../../packages/core/src/leadership/handover.js";
+import { idleMethod } from "../../../packages/core/src/cluster/leadership/busy-leader.js";
+import { handoverMethod } from "../../../packages/core/src/cluster/leadership/handover.js";
 import {
   revokedCode,
   revokedWhileOpenCode,
@@ -13,6 +12,7 @@ import { adminMethod } from "../../../packages/core/src/protocol/admin-request.j
 import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/envelope.js";
 import { leaderMethod, serialNumbersMethod } from "../../../packages/core/src/protocol/methods.js";
 import { encodeForwarded, getForwardedCaller } from "../../../packages/core/src/rpc/forwarder.js";
+import { diskLowMethod } from "../../../packages/core/src/storage/space/disk-monitor.js";
 import {
   handlerTotalsMethod,
   inputLimitMethod,

@@ -7,7 +7,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
     file: "packages/raft-server/src/member/open-replica.ts",
     testFolder: "packages/core/test/",
     patches: [{ find: "recoverIfEmpty: true", replace: "recoverIfEmpty: false" }],
-    tests: ["components/bootstrap"],
+    tests: ["cluster/bootstrap"],
   },
   {
     name: "bootstrap without a report from every initial member",

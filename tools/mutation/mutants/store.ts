@@ -158,7 +158,7 @@ export const storeMutants: readonly Mutant[] = [
   },
   {
     name: "let the latest clock set the store time",
-    file: "packages/core/src/features/timekeeper/cluster-clock.ts",
+    file: "packages/core/src/cluster/time/cluster-clock.ts",
     patches: [
       { find: "const index = ranges.length >> 1;", replace: "const index = 0;" },
       { find: "sort((a, b) => a - b)[index] ?? Infinity", replace: "at(99) ?? Infinity" },

@@ -1,13 +1,13 @@
 import type { Transport } from "@octopii/interfaces";
 import type { MemberLayer, ReplicaStorage } from "@octopii/raft-server";
 import type { Rpc } from "@octopii/rpc";
-import { copyGroup } from "../backup/snapshot-backup.js";
-import type { ClusterCreation } from "../components/cluster-creation.js";
-import { createDirectoryOwner } from "../disk/directory-owner.js";
+import type { ClusterCreation } from "../cluster/membership/cluster-creation.js";
 import { ConnectionLimit } from "../network/transport/connection-limit.js";
 import { listen } from "../network/transport/listen.js";
 import { describeDiscovery } from "../options/discovery.js";
 import { RaftGroup } from "../replication/raft-group.js";
+import { copyGroup } from "../storage/backup/snapshot-backup.js";
+import { createDirectoryOwner } from "../storage/directory/directory-owner.js";
 import { singleNodeCluster } from "../types/node-options.js";
 import type { NodeContext } from "./node-context.js";
 

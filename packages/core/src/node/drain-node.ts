@@ -1,6 +1,10 @@
 import type { PendingWork } from "@octopii/common";
-import type { Settings } from "../components/components.js";
-import { Handover, type HandoverParts, type HandoverSettings } from "../leadership/handover.js";
+import {
+  Handover,
+  type HandoverParts,
+  type HandoverSettings,
+} from "../cluster/leadership/handover.js";
+import type { Settings } from "../options/settings.js";
 import type { Forwarder } from "../rpc/forwarder.js";
 
 /**

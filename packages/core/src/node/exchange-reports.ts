@@ -1,13 +1,14 @@
 import type { NodeId } from "@octopii/interfaces";
 import { listMembers } from "@octopii/raft";
 import { cborCodec, defineOneWay, type OneWayMethod } from "@octopii/rpc";
-import type { Components, Feature } from "../components/components.js";
-import type { BusyLeaderRelief } from "../features/busy-leader.js";
-import type { StateChecker } from "../features/state-checker/state-checker.js";
-import type { Timekeeper, TimeReport } from "../features/timekeeper/timekeeper.js";
+import type { StateChecker } from "../cluster/consistency/state-checker.js";
+import type { BusyLeaderRelief } from "../cluster/leadership/busy-leader.js";
+import type { Timekeeper, TimeReport } from "../cluster/time/timekeeper.js";
 import type { HashReport } from "../replication/divergence/divergence-detector.js";
 import type { BackupReport } from "../types/backup.js";
+import type { Feature } from "../types/feature.js";
 import type { NodeConfig } from "../types/node-options.js";
+import type { Components } from "./components.js";
 
 /** The message that each member sends to the others once per round. */
 export interface MemberReport {

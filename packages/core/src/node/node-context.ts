@@ -1,9 +1,9 @@
 import type { ShippingLane } from "@octopii/shipping-lane";
-import type { Components } from "../components/components.js";
 import type { CommitTimer } from "../monitoring/commit-timer.js";
 import type { Recorders } from "../monitoring/recorders.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
 import type { NodeConfig } from "../types/node-options.js";
+import type { Components } from "./components.js";
 import type { EmbeddedNode } from "./node.js";
 import type { Features } from "./start-features.js";
 

@@ -14,8 +14,8 @@ import type {
   RpcMetadata,
   StreamMethod,
 } from "@octopii/rpc";
-import type { NodeLane } from "../components/node-lane.js";
 import type { NodeEvents } from "../monitoring/node-event-emitter.js";
+import type { NodeLane } from "../network/node-lane.js";
 import type { ClusterAdmin } from "../protocol/cluster-admin.js";
 import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";

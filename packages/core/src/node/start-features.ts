@@ -1,15 +1,17 @@
-import { type Components, type Feature, roundMs, type Settings } from "../components/components.js";
-import { AlarmMonitor } from "../features/alarm-monitor/alarm-monitor.js";
-import { BusyLeaderRelief } from "../features/busy-leader.js";
-import { DiskMonitor } from "../features/disk-monitor/disk-monitor.js";
-import { expireLog } from "../features/expire-log.js";
-import { RemovalDetector } from "../features/removal-detector.js";
-import { type Joining, startJoining } from "../features/start-joining/start-joining.js";
-import { StateChecker } from "../features/state-checker/state-checker.js";
-import { Timekeeper } from "../features/timekeeper/timekeeper.js";
-import { UnfitLeaderRelief } from "../features/unfit-leader.js";
+import { StateChecker } from "../cluster/consistency/state-checker.js";
+import { BusyLeaderRelief } from "../cluster/leadership/busy-leader.js";
+import { UnfitLeaderRelief } from "../cluster/leadership/unfit-leader.js";
+import { RemovalDetector } from "../cluster/membership/removal-detector.js";
+import { type Joining, startJoining } from "../cluster/membership/start-joining.js";
+import { Timekeeper } from "../cluster/time/timekeeper.js";
+import { AlarmMonitor } from "../monitoring/alarm-monitor.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
+import type { Settings } from "../options/settings.js";
+import { DiskMonitor } from "../storage/space/disk-monitor.js";
+import { expireLog } from "../storage/space/expire-log.js";
 import type { BackupReport } from "../types/backup.js";
+import { type Feature, roundMs } from "../types/feature.js";
+import type { Components } from "./components.js";
 import { exchangeReports } from "./exchange-reports.js";
 
 /** The features that the node's calls and status use. */

@@ -32,7 +32,7 @@ import {
   systemResolveHost,
   systemScheduler,
 } from "@octopii/system";
-import type { MessageTap, NetworkFaults } from "../network/raft/network-faults.js";
+import type { MessageTap, NetworkFaults } from "../network/network-faults.js";
 import type { BackupExtension } from "../types/backup-extension.js";
 import type { BaseDependencies } from "../types/base-dependencies.js";
 import { configurationError } from "../types/errors.js";

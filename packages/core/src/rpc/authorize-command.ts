@@ -1,7 +1,8 @@
 import type { PeerIdentity } from "@octopii/interfaces";
-import type { Components, Settings } from "../components/components.js";
+import type { Settings } from "../options/settings.js";
 import { attachedPeers } from "../permissions/attached-peers.js";
 import { audit } from "../permissions/audit.js";
+import type { Permissions } from "../permissions/permissions.js";
 import type { CommandCall } from "../types/command-call.js";
 import { CoreError } from "../types/errors.js";
 import { getForwardedCaller, isForwarded } from "./forwarder.js";
@@ -11,7 +12,7 @@ const loggedCommands = new WeakMap<PeerIdentity, Set<string>>();
 
 /** Implements `EmbeddedNode.authorizeCommand`. */
 export function authorizeCommand(
-  { permissions, dependencies }: Settings<"logger"> & Pick<Components, "permissions">,
+  { permissions, dependencies }: Settings<"logger"> & { readonly permissions: Permissions },
   { context: rpc, access, command, details }: CommandCall,
 ): void {
   const context = rpc && attachedPeers.has(rpc.peer) ? undefined : rpc;

@@ -1,9 +1,13 @@
 import type { NodeId, PeerIdentity, Timer } from "@octopii/interfaces";
 import { isRpcError, type Method, type RpcContext, type RpcMetadata } from "@octopii/rpc";
-import type { Components, Settings } from "../components/components.js";
+import type { NodeEventEmitter } from "../monitoring/node-event-emitter.js";
+import type { ConnectedPeers } from "../network/node-lane.js";
+import type { Settings } from "../options/settings.js";
 import { attachedPeers } from "../permissions/attached-peers.js";
+import type { MemberCalls } from "../protocol/member-calls.js";
 import { type AttemptLimits, maxRetryDelayMs } from "../protocol/retry.js";
 import { RetryTimers } from "../protocol/retry-timers.js";
+import type { RaftGroup } from "../replication/raft-group.js";
 import { CoreError } from "../types/errors.js";
 
 /**
@@ -20,7 +24,13 @@ const maxInFlightCalls = 4_000;
 const maxReservedCalls = 64;
 
 type Context = Settings<"clock" | "scheduler">;
-type Parts = Pick<Components, "group" | "peers" | "memberCalls" | "events" | "retryTimers">;
+interface Parts {
+  readonly group: RaftGroup;
+  readonly peers: ConnectedPeers;
+  readonly memberCalls: MemberCalls;
+  readonly events: NodeEventEmitter;
+  readonly retryTimers: RetryTimers;
+}
 
 /** One attempt of a call that only the leader can run. */
 export interface LeaderCall<Request, Response> {

@@ -1,15 +1,21 @@
+import type { RaftMember } from "@octopii/raft-server";
 import type { RpcContext } from "@octopii/rpc";
-import type { Components, Settings } from "../components/components.js";
-import type { DiskMonitor } from "../features/disk-monitor/disk-monitor.js";
+import type { Settings } from "../options/settings.js";
 import { decodeEnvelope, encodeOpenInCluster, isOpen } from "../protocol/envelope.js";
 import { toCallerError } from "../protocol/error-mapping.js";
 import { proposeMethod } from "../protocol/methods.js";
 import { type AttemptLimits, RetryContext, RetryState } from "../protocol/retry.js";
+import type { RetryTimers } from "../protocol/retry-timers.js";
+import type { RaftGroup } from "../replication/raft-group.js";
+import type { DiskMonitor } from "../storage/space/disk-monitor.js";
 import { CoreError, findCommandError, isCoreError } from "../types/errors.js";
 import { isRejection, type Rejection } from "../types/state-machine.js";
 import { type Forwarder, getForwardedCaller, isForwarded } from "./forwarder.js";
 
-interface Parts extends Pick<Components, "group" | "bootstrap" | "retryTimers"> {
+interface Parts {
+  readonly group: RaftGroup;
+  readonly bootstrap: RaftMember["bootstrap"];
+  readonly retryTimers: RetryTimers;
   readonly diskMonitor: DiskMonitor;
   readonly forwarder: Forwarder;
 }

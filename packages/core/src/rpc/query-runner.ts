@@ -1,16 +1,19 @@
 import { andThen, orAborted } from "@octopii/common";
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
+import type { RaftMember } from "@octopii/raft-server";
 import type { RpcContext } from "@octopii/rpc";
-import type { Components } from "../components/components.js";
-import type { Timekeeper } from "../features/timekeeper/timekeeper.js";
+import type { Timekeeper } from "../cluster/time/timekeeper.js";
 import type { AttemptLimits } from "../protocol/retry.js";
+import type { RaftGroup } from "../replication/raft-group.js";
 import { readIndexForClient } from "../replication/read-index.js";
 import type { ReplicatedStateMachine } from "../replication/replicated-state-machine.js";
 import type { Consistency } from "../types/call-options.js";
 import { CoreError } from "../types/errors.js";
 import type { Forwarder } from "./forwarder.js";
 
-interface Parts extends Pick<Components, "group" | "bootstrap"> {
+interface Parts {
+  readonly group: RaftGroup;
+  readonly bootstrap: RaftMember["bootstrap"];
   readonly timekeeper: Timekeeper;
   readonly forwarder: Forwarder;
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createNetworkFaults, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
-import type { NetworkFaults } from "../../src/network/raft/network-faults.js";
+import type { NetworkFaults } from "../../src/network/network-faults.js";
 import { bytes, text } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
 

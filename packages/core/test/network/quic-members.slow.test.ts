@@ -43,7 +43,10 @@ it("admits only current members to QUIC, and lets a node join over TCP", async (
   const joiner = create({
     id: 3,
     cluster: "test",
-    members: [{ id: 1, address: seed }, { id: 3, address: `127.0.0.1:${(await reservePorts(1))[0]}` }],
+    members: [
+      { id: 1, address: seed },
+      { id: 3, address: `127.0.0.1:${(await reservePorts(1))[0]}` },
+    ],
     directory: join(real.root, "n3"),
     join: seed,
     credentials,

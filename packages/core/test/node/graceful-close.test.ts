@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { defaultTiming, members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
-import type { EmbeddedNodeDependencies } from "../../src/embedding/index.js";
+import type { EmbeddedNodeDependencies } from "../../src/embedding.js";
 import { createClient, keyValueClient, keyValueStore } from "../../src/index.js";
 import { adminIdentity, bytes } from "../support/nodes.js";
 

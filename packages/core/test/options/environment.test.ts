@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
-import { nodeOptionNames } from "../../src/embedding/index.js";
+import { nodeOptionNames } from "../../src/embedding.js";
 import { createNode, keyValueStore, readEnvironment } from "../../src/index.js";
 
 function read(variables: Record<string, string>) {

@@ -34,7 +34,12 @@ describe("a node whose own name resolves to loopback", () => {
     ["[::]:7000", "it is alone", {}, alone("n1:7000")],
     ["[::]:7000", "another has only IPv6", { ...remote, n3: "fd00::3" }, {}],
     ["n1:7000", "the others are local", local, {}],
-    ["n1:7000", "only its seed resolves, and is local", { seed: "127.0.0.2" }, { join: "seed:7000" }],
+    [
+      "n1:7000",
+      "only its seed resolves, and is local",
+      { seed: "127.0.0.2" },
+      { join: "seed:7000" },
+    ],
     ["localhost:7000", "that is its address", {}, alone("localhost:7000")],
     ["127.0.0.1:7000", "that is its address", {}, alone("127.0.0.1:7000")],
     ["proxy:7000", "that is its listenAddress", remote, { listenAddress: "proxy:7000" }],
@@ -97,7 +102,10 @@ describe.each(["quic", "tcp"] as const)("a node on %s", (transport) => {
   });
 
   it("names a mistyped seed in the caller's error", async () => {
-    const members = [{ id: 1, address: `127.0.0.1:${await reservePort()}` }, { id: 2, address: "db2:7000" }];
+    const members = [
+      { id: 1, address: `127.0.0.1:${await reservePort()}` },
+      { id: 2, address: "db2:7000" },
+    ];
     const node = await create(1, {}, { members, join: "typo:7000" });
     await node.start();
     const propose = () => node.propose(Uint8Array.of(1), { timeoutMs: 100 });

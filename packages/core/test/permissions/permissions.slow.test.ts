@@ -20,7 +20,7 @@ import {
   type NodeDependencies,
   recoverCluster,
 } from "../../src/index.js";
-import type { NetworkFaults } from "../../src/network/raft/network-faults.js";
+import type { NetworkFaults } from "../../src/network/network-faults.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { encodeSkip } from "../../src/protocol/envelope.js";
 import { proposeMethod } from "../../src/protocol/methods.js";

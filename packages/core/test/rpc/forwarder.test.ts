@@ -2,7 +2,7 @@ import { cborCodec, createRouter, defineMethod, type RpcContext, textCodec } fro
 import { describe, expect, it } from "vitest";
 import { startCluster, type TestCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { toRpcError } from "../../src/client/index.js";
-import type { EmbeddedNode } from "../../src/embedding/index.js";
+import type { EmbeddedNode } from "../../src/embedding.js";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../../src/index.js";
 import { adminMethod } from "../../src/protocol/admin-request.js";
 import { counter, counterClient } from "../support/counter.js";

@@ -1,6 +1,6 @@
 import type { PeerIdentity, ResolveHost, Transport } from "@octopii/interfaces";
-import { createSimulation, type World } from "@octopii/testing";
 import { isRaftServerError } from "@octopii/raft-server";
+import { createSimulation, type World } from "@octopii/testing";
 import { expect } from "vitest";
 import {
   createNode,

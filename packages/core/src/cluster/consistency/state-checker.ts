@@ -1,0 +1,59 @@
+import type { NodeId } from "@octopii/interfaces";
+import {
+  DivergenceDetector,
+  type HashReport,
+} from "../../replication/divergence/divergence-detector.js";
+import type { Feature } from "../../types/feature.js";
+import { type RepairParts, type RepairSettings, StateRepairer } from "./state-repairer.js";
+
+/** Compares this replica's state with those of the other members, and repairs it if it can. */
+export class StateChecker implements Feature {
+  readonly repairer: Pick<StateRepairer, "runRound" | "stop" | "close">;
+  readonly #context: RepairSettings;
+  readonly #group: RepairParts["group"];
+  readonly #detector: DivergenceDetector;
+
+  constructor(context: RepairSettings, parts: RepairParts) {
+    this.#context = context;
+    this.#group = parts.group;
+    this.#detector = new DivergenceDetector(context.config.id, parts.group.alarms);
+    this.repairer = new StateRepairer(context, parts, this.#detector);
+  }
+
+  runRound(): void {
+    const { raft, stateMachine, alarms } = this.#group;
+    this.repairer.runRound();
+    const failure = stateMachine.sampleDigest();
+    if (failure === null) alarms.clear("digestFailed");
+    else if (!alarms.get("digestFailed")) {
+      const message = `digest() failed: ${failure}. The state of this node is not compared with other replicas until you fix it.`;
+      alarms.raise({ type: "digestFailed", message });
+    }
+    this.#detector.updateAlarm(raft.status().configuration);
+  }
+
+  /** Returns null while this replica has no state to compare. */
+  createReport(member: NodeId): HashReport | null {
+    const own = this.#group.stateMachine.getHashes();
+    return own && { ...own, hasMajority: this.#detector.outvotes(member) };
+  }
+
+  receive(member: NodeId, hashes: HashReport): void {
+    const own = this.#group.stateMachine.getHashes();
+    if (own === null) return;
+    this.#detector.compare(own, member, hashes);
+    this.#detector.updateAlarm(this.#group.raft.status().configuration);
+  }
+
+  /** Whether a majority of the voters has confirmed this node's state at an applied index. */
+  isConfirmed(index: number): boolean {
+    const { raft, stateMachine, alarms } = this.#group;
+    const own = stateMachine.getHashes();
+    if (own === null) return false;
+    const [, lastCommandIndex = 0] = own.results.at(-1) ?? [];
+    const hasDigest =
+      this.#context.dependencies.stateMachine.digest !== undefined && !alarms.get("digestFailed");
+    const { configuration } = raft.status();
+    return this.#detector.isConfirmed(configuration, Math.min(index, lastCommandIndex), hasDigest);
+  }
+}

@@ -1,0 +1,198 @@
+import type { NodeId } from "@octopii/interfaces";
+import { type Index, listMembers, type SnapshotMetadata, type SnapshotWriter } from "@octopii/raft";
+import type { FileSnapshotStorage } from "@octopii/raft-server";
+import { isDamage } from "@octopii/raft-server/internal";
+import { cborCodec, defineStream, type Rpc, type StreamMethod } from "@octopii/rpc";
+import type { NodeEventEmitter } from "../../monitoring/node-event-emitter.js";
+import type { Settings } from "../../options/settings.js";
+import { toRpcError } from "../../protocol/error-mapping.js";
+import type { MemberCalls } from "../../protocol/member-calls.js";
+import { maxCallTimeoutMs } from "../../protocol/retry.js";
+import type { DivergenceDetector } from "../../replication/divergence/divergence-detector.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { CoreError } from "../../types/errors.js";
+
+/** Takes a snapshot at or after an index. Streams its metadata, then its bytes. */
+const stateMethod: StreamMethod<Index, SnapshotMetadata | Uint8Array> = defineStream(
+  "octopii.state",
+  {
+    request: cborCodec<Index>(),
+    response: cborCodec<SnapshotMetadata | Uint8Array>(),
+    cancelOnClose: true,
+  },
+);
+
+/** More attempts within `attemptWindowMs` mean that the cause is still there. */
+const maxAttempts = 5;
+const attemptWindowMs = 3_600_000;
+/** Fits in an RPC message, however small `maxEntryBytes` is. */
+const maxMessageBytes = 32 * 1024;
+
+export type RepairSettings = Settings<"clock" | "logger" | "stateMachine">;
+export interface RepairParts {
+  readonly group: RaftGroup;
+  readonly memberCalls: MemberCalls;
+  readonly rpc: Rpc;
+  readonly snapshots: FileSnapshotStorage;
+  readonly events: NodeEventEmitter;
+}
+
+/**
+ * Repairs the state of a state machine with `integrity`, while the node keeps voting and
+ * replicating. The state is rebuilt from the node's snapshot and log. If those are corrupt, or may
+ * hold a state that the majority does not have, another member's snapshot is copied first.
+ */
+export class StateRepairer {
+  readonly #detector: DivergenceDetector;
+  readonly #context: RepairSettings;
+  readonly #parts: RepairParts;
+  readonly #closing = new AbortController();
+  #attemptTimes: number[] = [];
+  /** The members to copy a snapshot from, in order. Empty if this node's own is usable. */
+  #sources: NodeId[] = [];
+  #repairing: Promise<void> | null = null;
+  #isExhausted = false;
+
+  constructor(context: RepairSettings, parts: RepairParts, detector: DivergenceDetector) {
+    this.#context = context;
+    this.#parts = parts;
+    this.#detector = detector;
+    parts.rpc.router.handleStream(stateMethod, (requests, { signal }) =>
+      this.#serve(requests, signal),
+    );
+    parts.events.emitter.on("alarm", () => this.#repairIfDamaged());
+  }
+
+  /** Call it once per round of hash reports. */
+  runRound(): void {
+    const { integrity } = this.#context.dependencies.stateMachine;
+    if (integrity === undefined) return;
+    const { stateMachine } = this.#parts.group;
+    if (stateMachine.getHashes() !== null) {
+      this.#isExhausted = false;
+      const outvoting = this.#detector.listOutvoting();
+      // A difference that returns after every repair comes from the code, as in a rolling deploy.
+      this.#sources = this.#hasAttemptsLeft() ? outvoting : [];
+      if (this.#sources.length === 0) integrity.scrub();
+      else stateMachine.damage.report("it differs from that of a majority of the voters");
+    }
+    this.#repairIfDamaged();
+  }
+
+  /** Starts no more repairs. Closing the group aborts the running one. */
+  stop(): void {
+    this.#closing.abort();
+  }
+
+  /** Resolves when the last repair has ended. */
+  async close(): Promise<void> {
+    await this.#repairing;
+  }
+
+  #repairIfDamaged(): void {
+    const { raft, stateMachine } = this.#parts.group;
+    const isRunning = raft.stoppedBy === null && !this.#closing.signal.aborted;
+    if (stateMachine.damage.description === null || !isRunning) return;
+    this.#detector.reset();
+    this.#repairing ??= this.#repair().finally(() => {
+      this.#repairing = null;
+    });
+  }
+
+  /** Makes one attempt. The next round makes another if the state is still damaged. */
+  async #repair(): Promise<void> {
+    const { config, dependencies } = this.#context;
+    const { raft, stateMachine, history } = this.#parts.group;
+    if (this.#isExhausted || !this.#hasAttemptsLeft()) return this.#stopRepairing();
+    if (this.#sources.length > 0 && !(await this.#copySnapshot())) return;
+    const { snapshotIndex } = history;
+    if (snapshotIndex > history.appliedIndex || this.#closing.signal.aborted) return;
+    if (stateMachine.damage.description === null) return;
+    this.#countAttempt();
+    try {
+      await stateMachine.repair();
+    } catch (error) {
+      if (history.snapshotIndex !== snapshotIndex) return;
+      this.#sources = listMembers(raft.status().configuration).filter((id) => id !== config.id);
+      if (!isDamage(error) || this.#sources.length === 0) return raft.fail(error);
+      dependencies.logger.error({ error }, "Cannot rebuild the state from this node's files");
+    }
+    // Raft would still send its older snapshot to followers. It logs a failure itself.
+    if (stateMachine.damage.description === null && snapshotIndex > raft.status().snapshotIndex)
+      raft.snapshot().catch(() => undefined);
+  }
+
+  /** @returns False if it failed. The next call then tries the next member. */
+  async #copySnapshot(): Promise<boolean> {
+    const { memberCalls, snapshots, group } = this.#parts;
+    const { logger } = this.#context.dependencies;
+    const { signal } = this.#closing;
+    const source = this.#sources.shift() as NodeId;
+    this.#sources.push(source);
+    let writer: SnapshotWriter | undefined;
+    let index = 0;
+    try {
+      const minIndex = group.history.snapshotIndex;
+      for await (const message of memberCalls.streamNow(source, stateMethod, [minIndex], signal)) {
+        if (message instanceof Uint8Array) await writer?.write(message);
+        else {
+          index = message.index;
+          writer = await snapshots.create(0, message);
+        }
+      }
+      await writer?.commit();
+    } catch (error) {
+      if (!signal.aborted) logger.warn({ error, source }, "Failed to copy a member's snapshot");
+      // Waiting for a member costs nothing, but a transfer does.
+      if (index > 0) this.#countAttempt();
+      return false;
+    } finally {
+      await writer?.abort();
+    }
+    logger.info({ source, index }, "Copied a member's snapshot");
+    group.history.copiedIndex = index;
+    this.#sources = [];
+    return true;
+  }
+
+  async *#serve(
+    requests: AsyncIterable<Index>,
+    signal: AbortSignal,
+  ): AsyncGenerator<SnapshotMetadata | Uint8Array, void, void> {
+    const { group, snapshots } = this.#parts;
+    try {
+      for await (const minIndex of requests) {
+        group.expectWorking();
+        group.expectMajorityState();
+        const metadata = await group.raft.snapshot({ timeoutMs: maxCallTimeoutMs, signal });
+        if (metadata.index < minIndex) {
+          const message = `Node ${this.#context.config.id} has not applied entry ${minIndex} yet. Retry later.`;
+          throw new CoreError("OCTOPII_UNAVAILABLE", message);
+        }
+        yield metadata;
+        for await (const chunk of snapshots.read(0, metadata.index))
+          for (let at = 0; at < chunk.length; at += maxMessageBytes)
+            yield chunk.subarray(at, at + maxMessageBytes);
+      }
+    } catch (error) {
+      throw toRpcError(error);
+    }
+  }
+
+  #countAttempt(): void {
+    this.#attemptTimes.push(this.#context.dependencies.clock.now());
+  }
+
+  #hasAttemptsLeft(): boolean {
+    const since = this.#context.dependencies.clock.now() - attemptWindowMs;
+    this.#attemptTimes = this.#attemptTimes.filter((time) => time > since);
+    return this.#attemptTimes.length < maxAttempts;
+  }
+
+  #stopRepairing(): void {
+    this.#isExhausted = true;
+    const { alarms, stateMachine } = this.#parts.group;
+    const message = `The node serves no calls, because ${stateMachine.damage.description}. It made ${maxAttempts} repairs within an hour, and makes no more. Check its disk and memory, then restart it with an empty data directory. If it is the only node, restart it on its own directory.`;
+    alarms.raise({ type: "stateDamaged", message });
+  }
+}

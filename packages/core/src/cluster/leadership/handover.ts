@@ -1,0 +1,174 @@
+import { settlesWithin } from "@octopii/common";
+import type { NodeId } from "@octopii/interfaces";
+import { cborCodec, defineMethod, type Method, type Rpc, voidCodec } from "@octopii/rpc";
+import type { ConnectedPeers } from "../../network/node-lane.js";
+import type { Settings } from "../../options/settings.js";
+import type { MemberCalls } from "../../protocol/member-calls.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import type { Alarm } from "../../types/events.js";
+
+/** Returns whether the receiving member can take over the leadership. */
+export const handoverMethod: Method<void, boolean> = defineMethod("octopii.handover", {
+  request: voidCodec,
+  response: cborCodec<boolean>(),
+});
+
+/** How often a wait checks whether it can still succeed. Success itself ends it immediately. */
+const checkIntervalMs = 5;
+/** How long to wait for a more up-to-date voter once another has responded. */
+const maxPreferenceMs = 20;
+
+/** A member with one of these alarms declines the leadership. */
+const disqualifyingAlarms: readonly Alarm["type"][] = ["stateDamaged", "snapshotSlow"];
+
+/** Whether this node is able to apply commands now. */
+export function canApply({ stateMachine, alarms }: RaftGroup): boolean {
+  return stateMachine.halt === null && !disqualifyingAlarms.some((type) => alarms.get(type));
+}
+
+/** @param isWilling - Whether this node stays up and has elections enabled. */
+export function serveHandover(
+  { rpc, group }: { readonly rpc: Rpc; readonly group: RaftGroup },
+  isWilling: () => boolean,
+): void {
+  const { raft } = group;
+  rpc.router.handle(
+    handoverMethod,
+    () => isWilling() && !raft.isRecovering && !raft.status().isDiverged && canApply(group),
+  );
+}
+
+export type HandoverSettings = Settings<"clock" | "scheduler" | "logger">;
+export interface HandoverParts {
+  readonly group: RaftGroup;
+  readonly memberCalls: MemberCalls;
+  readonly peers: ConnectedPeers;
+}
+
+interface HandoverOptions {
+  /**
+   * Whether a voter may become the leader. It must settle in bounded time, and a rejection means
+   * no. Default: the voter's response to {@link handoverMethod}.
+   */
+  readonly isEligible?: (voter: NodeId) => boolean | Promise<boolean>;
+  /** Called before each transfer. */
+  readonly onTransfer?: (target: NodeId) => void;
+  /** Default: three election timeouts, and at most half of `closeTimeoutMs`. */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * One attempt to move the leadership to the most up-to-date eligible voter, whatever the reason.
+ * Each step ends at a shared deadline, or as soon as too few members are connected for it to
+ * succeed. None rejects. Source: Raft thesis §3.10.
+ */
+export class Handover {
+  readonly deadline: number;
+  readonly #context: HandoverSettings;
+  readonly #parts: HandoverParts;
+  readonly #options: HandoverOptions;
+  readonly #tried = new Set<NodeId>();
+  /** The choice that {@link prepare} has started. */
+  #firstChoice: Promise<NodeId | null> | null = null;
+
+  constructor(context: HandoverSettings, parts: HandoverParts, options: HandoverOptions = {}) {
+    const { electionTimeoutMs, closeTimeoutMs } = context.config;
+    const { timeoutMs = Math.min(3 * electionTimeoutMs, closeTimeoutMs / 2) } = options;
+    this.#context = context;
+    this.#parts = parts;
+    this.#options = options;
+    this.deadline = context.dependencies.clock.now() + timeoutMs;
+  }
+
+  /** Chooses the successor now, so that {@link run} starts without a round trip. */
+  async prepare(): Promise<void> {
+    if (this.#canTransfer()) this.#firstChoice = this.#chooseSuccessor();
+    await this.#firstChoice;
+  }
+
+  /** Tries each eligible voter in turn, for as long as this node leads. */
+  async run(): Promise<void> {
+    const { raft } = this.#parts.group;
+    const { logger } = this.#context.dependencies;
+    while (this.#canTransfer()) {
+      const target = await (this.#firstChoice ?? this.#chooseSuccessor());
+      this.#firstChoice = null;
+      if (target === null || !this.#canTransfer()) break;
+      this.#tried.add(target);
+      this.#options.onTransfer?.(target);
+      const transfer = raft.transferLeadership(target).then(
+        () => logger.info({ target }, "Leadership handed over"),
+        (error: unknown) => {
+          if (raft.status().role === "leader" && this.isConnected(target))
+            logger.warn({ error, target }, "Leadership handover failed");
+        },
+      );
+      await this.wait(transfer, () => this.hasQuorum() && this.isConnected(target));
+    }
+  }
+
+  /** Waits until the deadline at most, and returns whether `work` has settled. */
+  async wait(work: Promise<unknown>, canSucceed: () => boolean): Promise<boolean> {
+    const { clock, scheduler } = this.#context.dependencies;
+    const { raft } = this.#parts.group;
+    while (clock.now() < this.deadline && raft.stoppedBy === null && canSucceed())
+      if (await settlesWithin(work, checkIntervalMs, scheduler)) return true;
+    return false;
+  }
+
+  isConnected(member: NodeId): boolean {
+    return member !== this.#context.config.id && this.#parts.peers.connectionTo(member) !== null;
+  }
+
+  hasQuorum(): boolean {
+    const { voters } = this.#parts.group.raft.status().configuration;
+    const reachable = voters.filter((id) => id === this.#context.config.id || this.isConnected(id));
+    return reachable.length > voters.length / 2;
+  }
+
+  #canTransfer(): boolean {
+    const { leaderId, stoppedBy } = this.#parts.group.raft;
+    return leaderId === this.#context.config.id && stoppedBy === null && this.hasQuorum();
+  }
+
+  async #chooseSuccessor(): Promise<NodeId | null> {
+    const { configuration, progress } = this.#parts.group.raft.status();
+    const candidates = progress
+      .filter(({ id }) => configuration.voters.includes(id) && !this.#tried.has(id))
+      .filter(({ id }) => this.isConnected(id))
+      .sort((a, b) => b.matchIndex - a.matchIndex);
+    if (candidates.length === 0) return null;
+    const able = new Set<NodeId>();
+    const probes = candidates.map(async ({ id, matchIndex }) => {
+      if (!(await this.#isEligible(id))) return;
+      able.add(id);
+      return matchIndex;
+    });
+    const { clock } = this.#context.dependencies;
+    let preferUntil = Number.POSITIVE_INFINITY;
+    const isDecided = new Promise<unknown>((resolve) => {
+      void Promise.all(probes).then(resolve);
+      for (const probe of probes)
+        void probe.then((matchIndex) => {
+          if (matchIndex === undefined) return;
+          if (matchIndex === candidates[0]?.matchIndex) resolve(null);
+          preferUntil = Math.min(preferUntil, clock.now() + maxPreferenceMs);
+        });
+    });
+    await this.wait(isDecided, () => clock.now() < preferUntil);
+    if (clock.now() >= this.deadline) return null;
+    return candidates.find(({ id }) => able.has(id))?.id ?? null;
+  }
+
+  async #isEligible(voter: NodeId): Promise<boolean> {
+    const { isEligible } = this.#options;
+    const timeoutMs = this.#context.config.electionTimeoutMs / 2;
+    try {
+      if (isEligible !== undefined) return await isEligible(voter);
+      return await this.#parts.memberCalls.callNow(voter, handoverMethod, undefined, { timeoutMs });
+    } catch {
+      // A voter that does not respond cannot lead, even if it is connected.
+      return false;
+    }
+  }
+}

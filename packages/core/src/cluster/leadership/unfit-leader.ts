@@ -1,0 +1,62 @@
+import type { NodeId } from "@octopii/interfaces";
+import type { Index } from "@octopii/raft";
+import type { NodeEventEmitter } from "../../monitoring/node-event-emitter.js";
+import { statusMethod } from "../../protocol/methods.js";
+import { isImpaired } from "../../replication/storage-alarms.js";
+import type { Feature } from "../../types/feature.js";
+import {
+  canApply,
+  Handover,
+  type HandoverParts,
+  type HandoverSettings,
+  handoverMethod,
+} from "./handover.js";
+
+interface Parts extends HandoverParts {
+  readonly events: NodeEventEmitter;
+}
+
+/**
+ * Moves the leadership away from a node that cannot apply commands, take a snapshot or read its
+ * log. Without a fitter voter the node keeps leading, so that an operator can still skip an entry.
+ */
+export class UnfitLeaderRelief implements Feature {
+  readonly #context: HandoverSettings;
+  readonly #parts: Parts;
+  #isRunning = false;
+
+  constructor(context: HandoverSettings, parts: Parts) {
+    this.#context = context;
+    this.#parts = parts;
+    parts.events.emitter.on("alarm", () => this.runRound());
+  }
+
+  runRound(): void {
+    const { group } = this.#parts;
+    if (this.#isRunning || group.raft.leaderId !== this.#context.config.id) return;
+    const isApplying = canApply(group);
+    if (isApplying && !isImpaired(group.alarms.list())) return;
+    this.#isRunning = true;
+    const own = { isApplying, appliedIndex: group.history.appliedIndex };
+    const isEligible = (voter: NodeId): Promise<boolean> => this.#isFitter(voter, own);
+    void new Handover(this.#context, this.#parts, { isEligible }).run().then(() => {
+      this.#isRunning = false;
+    });
+  }
+
+  /** @param own - This node's condition when the handover began. */
+  async #isFitter(
+    voter: NodeId,
+    own: { readonly isApplying: boolean; readonly appliedIndex: Index },
+  ): Promise<boolean> {
+    const { group, memberCalls } = this.#parts;
+    const options = { timeoutMs: this.#context.config.electionTimeoutMs / 2 };
+    const status = await memberCalls.callNow(voter, statusMethod, undefined, options);
+    // A transfer refuses proposals while its target catches up, which this node may never achieve.
+    if (status.lastIndex < own.appliedIndex) return false;
+    // A voter that has not reached the failing entry may still halt there too.
+    if (status.appliedIndex < (group.stateMachine.halt?.index ?? 0)) return false;
+    if (own.isApplying && isImpaired(status.alarms)) return false;
+    return memberCalls.callNow(voter, handoverMethod, undefined, options);
+  }
+}

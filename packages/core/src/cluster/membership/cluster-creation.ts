@@ -1,0 +1,100 @@
+import { getErrorMessage, sleep } from "@octopii/common";
+import type { MemberLayer, RaftMember } from "@octopii/raft-server";
+import type { ResolvedDependencies } from "../../options/dependencies.js";
+import type { ConfiguredBackup } from "../../types/backup-extension.js";
+import type { NodeConfig } from "../../types/node-options.js";
+
+type Dependencies = Pick<
+  ResolvedDependencies,
+  "clock" | "scheduler" | "logger" | "stateMachine" | "fileSystem" | "random"
+>;
+type WaitReason = Parameters<MemberLayer<never>["describeWait"]>[0];
+
+const backupRecheckMs = 5_000;
+
+/**
+ * Delays a new cluster while its data may exist somewhere else, and explains a node's waits.
+ *
+ * A member creates a cluster once all initial members are empty. They may all have been wiped, and
+ * an empty cluster would then hide the loss. A node knows two more places to look: the replicas
+ * that `discovery` finds, of which one may have joined later and kept the data, and the destination
+ * of the continuous backup.
+ */
+export class ClusterCreation {
+  readonly #config: NodeConfig;
+  readonly #dependencies: Dependencies;
+  /** The time before which no cluster is created. Set when the member has opened its storage. */
+  #listenUntil = Number.POSITIVE_INFINITY;
+  #areReplicasEmpty = false;
+  #backupCheck: "notStarted" | "running" | "passed" = "notStarted";
+  /** Why the continuous backup rules out a new cluster. */
+  #backupProblem: string | null = null;
+  readonly #closed = new AbortController();
+
+  constructor(config: NodeConfig, dependencies: Dependencies) {
+    this.#config = config;
+    this.#dependencies = dependencies;
+  }
+
+  /**
+   * A DNS server may not list a running replica yet, so a probe can miss it. That replica dials its
+   * members, so a node with `discovery` also listens for two election timeouts.
+   */
+  startListening(): void {
+    this.#listenUntil = this.#dependencies.clock.now() + 2 * this.#config.electionTimeoutMs;
+  }
+
+  /** Records whether the last probe reached every replica that DNS lists, and found no data. */
+  recordProbe(areReplicasEmpty: boolean): void {
+    this.#areReplicasEmpty = areReplicasEmpty;
+  }
+
+  /**
+   * The first call that gets that far starts the check of the backup. Only a member that is about
+   * to create a cluster calls this, so one that joins or is repaired never depends on the backup.
+   */
+  mayCreateCluster(): boolean {
+    const { discovery, backup } = this.#config;
+    const hasListened = this.#dependencies.clock.now() >= this.#listenUntil;
+    if (discovery !== null && !(this.#areReplicasEmpty && hasListened)) return false;
+    if (backup === null) return true;
+    if (this.#backupCheck === "notStarted") void this.#checkBackup(backup);
+    return this.#backupCheck === "passed";
+  }
+
+  /** Explains why the node does not vote yet, with the remedy. */
+  describeWait(reason: WaitReason, { clusterId, waitingFor }: RaftMember["bootstrap"]): string {
+    const { id, directory, discovery } = this.#config;
+    if (reason === "neverAdded")
+      return `Node ${id} is not a member: the cluster already exists, and listing a node in members does not add it. Keep members as it is, set join to the address of a member, restart the node, and run "octopii members promote ${id}".`;
+    if (reason === "recovering")
+      return `Node ${id} is recovering from data loss and needs a leader to repair it. If the other voters cannot form a quorum without it, see "octopii recover". Any damaged files are in ${directory}/quarantine.`;
+    if (reason === "joining" && discovery !== null)
+      return `Node ${id} has not joined the cluster yet. It joins when a replica of ${discovery.name} is the leader.`;
+    if (reason === "joining")
+      return `Node ${id} has not joined the cluster yet. Wait, or add it with "octopii members add".`;
+    if (this.#backupProblem !== null && clusterId === 0)
+      return `Node ${id} does not bootstrap a new cluster until its backup destination proves to be empty, and keeps checking. ${this.#backupProblem}`;
+    if (waitingFor.length === 0) return `Node ${id} is bootstrapping the cluster. Retry shortly.`;
+    const option = discovery === null ? "members option" : "discovery.size";
+    return `Node ${id} is waiting for node ${waitingFor.join(" and node ")} to bootstrap the cluster. Start every initial member with the same ${option}. If the cluster existed before and has lost its quorum, see "octopii recover".`;
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  async #checkBackup(backup: ConfiguredBackup): Promise<void> {
+    const dependencies = this.#dependencies;
+    this.#backupCheck = "running";
+    try {
+      await backup.expectNoHistory(dependencies, this.#closed.signal);
+      this.#backupProblem = null;
+      this.#backupCheck = "passed";
+    } catch (error) {
+      this.#backupProblem = getErrorMessage(error);
+      await sleep(dependencies.scheduler, backupRecheckMs, this.#closed.signal);
+      this.#backupCheck = "notStarted";
+    }
+  }
+}

@@ -1,0 +1,199 @@
+import { getErrorMessage } from "@octopii/common";
+import type { NodeId, PeerIdentity, Transport } from "@octopii/interfaces";
+import { listMembers, type RaftStatus } from "@octopii/raft";
+import type { TaskContext } from "@octopii/runtime";
+import { type Client, createClient } from "../../client/client.js";
+import type { Settings } from "../../options/settings.js";
+import type { Permissions } from "../../permissions/permissions.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { isCoreError } from "../../types/errors.js";
+import { type Halt, stateMachineMismatchError } from "../../types/state-machine.js";
+import type { NodeStatus } from "../../types/status.js";
+
+export type JoinSettings = Settings<"clock" | "scheduler" | "random" | "logger" | "stateMachine">;
+export interface JoinParts {
+  readonly group: RaftGroup;
+  readonly transport: Transport;
+  readonly permissions: Permissions;
+}
+
+/** The first and the longest delay between polls of the seed member. */
+const pollDelayMs = { initial: 500, max: 10_000 };
+
+/**
+ * Stop after the seed has listed this node as a member this many times in a row while its log is
+ * still empty. One response is not enough, because a seed that was just partitioned may be stale.
+ * Polling indefinitely would undo a later removal of this node.
+ */
+const maxListings = 4;
+
+/** Log a warning after this many inconclusive responses in a row (about 15 seconds). */
+const maxInconclusivePolls = 6;
+
+/**
+ * Asks the seed member to add this node as a learner, and retries until it is a member. Does
+ * nothing for a node that is already a member or was removed, so a restart does not undo a removal.
+ * @param onFailure - Receives the cause after each failed poll, and null after a response.
+ */
+export async function joinCluster(
+  context: JoinSettings,
+  running: JoinParts,
+  seedAddress: string,
+  { signal, sleep }: TaskContext,
+  onFailure: (cause: string | null) => void,
+): Promise<void> {
+  const { config, dependencies } = context;
+  const { logger } = dependencies;
+  const { raft } = running.group;
+  const client = createNodeClient(context, running, seedAddress);
+  let listings = 0;
+  let inconclusivePolls = 0;
+  let wasHalted = false;
+  /** The seed's commit index in its previous response. */
+  let committed: number | null = null;
+  try {
+    for (
+      let delayMs = pollDelayMs.initial;
+      raft.stoppedBy === null && !listMembers(raft.status().configuration).includes(config.id);
+    ) {
+      try {
+        const status = await client.status(seedAddress, { signal });
+        onFailure(null);
+        const mismatch = findSeedError(status, dependencies.stateMachine.name);
+        if (mismatch !== null) return raft.fail(mismatch);
+        if (status.halted !== null && !wasHalted)
+          logger.warn({ seedAddress }, haltedMessage(seedAddress, status.halted));
+        wasHalted = status.halted !== null;
+        let state = getJoinState(status, committed, config.id, raft.status());
+        committed = status.commitIndex;
+        if (state === "absent") {
+          await client.addLearner(config.id, config.address, { signal });
+          state = "listed";
+        }
+        if (state === "removed") logger.warn({ seedAddress }, removedMessage(config));
+        listings = state === "listed" ? listings + 1 : 0;
+        if (listings === maxListings) logger.warn({ seedAddress }, notContactedMessage(config));
+        inconclusivePolls = state === "unknown" ? inconclusivePolls + 1 : 0;
+        if (inconclusivePolls === maxInconclusivePolls)
+          logger.warn({ seedAddress }, staleSeedMessage(seedAddress));
+        if (state === "member" || state === "removed" || listings === maxListings) return;
+      } catch (error) {
+        if (signal.aborted) return;
+        if (isCoreError(error) && error.details.role === "removed")
+          return logger.warn({ seedAddress }, removedMessage(config));
+        const cause = `Failed to join the cluster through ${seedAddress}; retrying: ${getErrorMessage(error)}`;
+        logger.warn({ seedAddress, error }, cause);
+        onFailure(cause);
+      }
+      await sleep(delayMs);
+      delayMs = Math.min(2 * delayMs, pollDelayMs.max);
+    }
+  } finally {
+    onFailure(null);
+    await client.close();
+  }
+}
+
+/**
+ * Creates a client of one address. It borrows the node's transport and does not close it. A dial
+ * fails if the peer's certificate is revoked.
+ * @param onDialed - Receives the identity in the certificate of each admitted peer.
+ */
+export function createNodeClient(
+  { dependencies: { clock, scheduler, random, logger } }: JoinSettings,
+  { transport, permissions }: JoinParts,
+  address: string,
+  onDialed?: (peer: PeerIdentity) => void,
+): Client {
+  const shared: Transport = {
+    async connect(target, options) {
+      const connection = await transport.connect(target, options);
+      const { peer } = connection;
+      if (!permissions.gate.admit(connection))
+        throw new Error(
+          `The certificate of ${peer.name} at ${target} is revoked. Give the node a new one.`,
+        );
+      onDialed?.(peer);
+      return connection;
+    },
+    resolve: async (target) => transport.resolve?.(target) ?? [target],
+    listen: transport.listen.bind(transport),
+    close: () => Promise.resolve(),
+  };
+  return createClient(
+    { addresses: [address] },
+    { transport: shared, clock, scheduler, random: random.fork("joining"), logger },
+  );
+}
+
+/**
+ * Derives this node's membership state from the seed's status:
+ * - `member`: it is listed, and has a log or knows a leader.
+ * - `listed`: it is listed, but no leader has contacted it yet.
+ * - `absent`: it has never been a member and should ask to be added.
+ * - `removed`: it was a member and has been removed.
+ * - `unknown`: the seed's status may be stale.
+ * @param committed - The seed's commit index in its previous response; null on the first poll.
+ */
+export function getJoinState(
+  {
+    members,
+    leaderId,
+    appliedIndex,
+    commitIndex,
+  }: Pick<NodeStatus, "members" | "leaderId" | "appliedIndex" | "commitIndex">,
+  committed: number | null,
+  id: NodeId,
+  own: Pick<RaftStatus, "lastIndex" | "leaderId">,
+): "member" | "listed" | "removed" | "absent" | "unknown" {
+  // A seed that has just started or is partitioned is stale. Under load it always lags its current
+  // commit index, so compare with the previous one.
+  const isCurrent = leaderId !== 0 && appliedIndex >= (committed ?? commitIndex);
+  if (members.some((member) => member.id === id)) {
+    // The log stays empty while the leader is still sending a large snapshot.
+    if (own.lastIndex > 0 || own.leaderId !== 0) return "member";
+    return isCurrent ? "listed" : "unknown";
+  }
+  if (own.lastIndex === 0) return "absent";
+  // Only members receive log entries, so this node was a member.
+  return isCurrent && appliedIndex >= own.lastIndex ? "removed" : "unknown";
+}
+
+function removedMessage({
+  id,
+  address,
+}: {
+  readonly id: number;
+  readonly address: string;
+}): string {
+  return `This node appears to have been removed from the cluster and will not rejoin. To add it back, run "octopii members add ${id} ${address}" or call addLearner().`;
+}
+
+function notContactedMessage({
+  id,
+  address,
+}: {
+  readonly id: number;
+  readonly address: string;
+}): string {
+  return `Node ${id} is a cluster member, but the leader has not contacted it. Check that the other members can reach ${address}. If they have another address for it, call updateAddress() or run "octopii members add ${id} ${address}".`;
+}
+
+/** Returns an error if a member runs another state machine than `own`. */
+export function findSeedError(
+  { address, stateMachine }: NodeStatus,
+  own: string | undefined,
+): Error | null {
+  const name = stateMachine ?? undefined;
+  if (name === own) return null;
+  const remedy = "Start the node with the cluster's state machine";
+  return stateMachineMismatchError(`Cannot join: ${address} runs`, name, own, remedy);
+}
+
+function haltedMessage(seedAddress: string, { index, reason }: Halt): string {
+  return `Joining through a halted member: ${seedAddress} has halted at entry ${index}: ${reason}`;
+}
+
+function staleSeedMessage(seedAddress: string): string {
+  return `Still waiting to join the cluster: ${seedAddress} has no leader or has not applied its committed entries, so its member list may be stale. If "octopii status" does not show it recovering, join through another member.`;
+}

@@ -1,0 +1,149 @@
+import type { NodeId } from "@octopii/interfaces";
+import { listMembers } from "@octopii/raft";
+import type { Settings } from "../../options/settings.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { CoreError } from "../../types/errors.js";
+import type { Feature } from "../../types/feature.js";
+import { type ClockReport, ClusterClock } from "./cluster-clock.js";
+
+/** The part of a member's report that concerns time. */
+export interface TimeReport extends ClockReport {
+  /** Whether the receiver should report at once, instead of in its next round. */
+  readonly wantsReply: boolean;
+}
+
+type TimekeeperContext = Settings<"clock" | "scheduler" | "replicatedTime">;
+
+/** A difference from the cluster time above this raises an alarm. Half of it clears the alarm. */
+const maxSkewMs = 5_000;
+/** How long to wait for the voters that have not reported, or whose clocks could break a tie. */
+const maxWaitMs = 250;
+
+const clockSkewMessage = (id: NodeId, skewMs: number): string =>
+  `The wall clock of node ${id} is ${formatDuration(skewMs)} ${skewMs > 0 ? "ahead of" : "behind"} the time of the cluster, which follows a majority of the voters. Check time synchronization (NTP) on this machine, then on the others.`;
+
+const timeAheadMessage = (aheadMs: number): string =>
+  `The store's time is ${formatDuration(aheadMs)} ahead of the clocks of the voters, so timers that are set to a date fire early. If the clocks are correct now, run "octopii reset-time".`;
+
+/** Maintains a node's cluster time, and the alarms about time. */
+export class Timekeeper implements Feature {
+  readonly #context: TimekeeperContext;
+  readonly #group: Pick<RaftGroup, "raft" | "alarms">;
+  readonly #send: (member: NodeId, report: TimeReport) => void;
+  readonly #clock: ClusterClock;
+  #leaderId: NodeId = 0;
+  /** Set while this node waits for the reports that it has requested. */
+  #request: { readonly done: Promise<void>; finish(): void } | null = null;
+  /** Whether the clock has settled, or has had the time to, since it was last interrupted. */
+  #hasWaited = false;
+
+  constructor(
+    context: TimekeeperContext,
+    group: Pick<RaftGroup, "raft" | "alarms">,
+    send: (member: NodeId, report: TimeReport) => void,
+  ) {
+    this.#context = context;
+    this.#group = group;
+    this.#send = send;
+    this.#clock = new ClusterClock(context.config.id, context.dependencies.clock);
+  }
+
+  /** See `Node.clusterTime`. */
+  now(): number | null {
+    const time = this.#clock.now();
+    if (this.#clock.takeInterruption()) {
+      this.#hasWaited = false;
+      void this.#requestReports();
+    }
+    if (this.#hasWaited) return time;
+    // A leader keeps waiting, because a lease that it renews at an outdated time expires early.
+    const isLeader = this.#group.raft.leaderId === this.#context.config.id;
+    return this.#request !== null || (isLeader && !this.#clock.isCurrent) ? null : time;
+  }
+
+  /** Whether the cluster time is current, or the application does not need it. */
+  isCurrent(): boolean {
+    if (this.#context.dependencies.replicatedTime === null) return true;
+    if (this.#group.raft.leaderId !== this.#leaderId) this.#readGroup();
+    this.now();
+    return this.#hasWaited && this.#clock.isCurrent;
+  }
+
+  /**
+   * Returns a promise if the application needs the cluster time and that is not current. Getting
+   * it takes one round trip.
+   * @throws {CoreError} `UNAVAILABLE` if too few voters respond.
+   */
+  waitUntilCurrent(): Promise<void> | undefined {
+    if (this.isCurrent()) return undefined;
+    return this.#requestReports().then(() => {
+      if (this.#clock.isCurrent) return;
+      const message = "Too few voters have reported their clocks to this node. Retry.";
+      throw new CoreError("OCTOPII_UNAVAILABLE", message);
+    });
+  }
+
+  createReport(member: NodeId, wantsReply = false): TimeReport {
+    return { ...this.#clock.createReport(member), wantsReply };
+  }
+
+  receive(member: NodeId, report: TimeReport): void {
+    this.#readGroup();
+    this.#clock.receive(member, report);
+    if (report.wantsReply) this.#send(member, this.createReport(member));
+    if (this.#clock.isSettled) this.#request?.finish();
+  }
+
+  runRound(): void {
+    this.#readGroup();
+    const skewMs = this.#clock.measureSkew();
+    if (skewMs === null) return;
+    const { config, dependencies } = this.#context;
+    this.#updateAlarm("clockSkew", Math.abs(skewMs), () => clockSkewMessage(config.id, skewMs));
+    const aheadMs = dependencies.replicatedTime?.measureLead() ?? 0;
+    this.#updateAlarm("timeAhead", aheadMs, () => timeAheadMessage(aheadMs));
+  }
+
+  /** An active alarm keeps its message, because each new one would be logged. */
+  #updateAlarm(type: "clockSkew" | "timeAhead", errorMs: number, describe: () => string): void {
+    const { alarms } = this.#group;
+    if (errorMs < maxSkewMs / 2) alarms.clear(type);
+    else if (errorMs > maxSkewMs && alarms.get(type) === undefined)
+      alarms.raise({ type, message: describe() });
+  }
+
+  /** Returns the members. */
+  #readGroup(): readonly NodeId[] {
+    const { configuration, leaderId } = this.#group.raft.status();
+    this.#leaderId = leaderId;
+    this.#clock.setGroup({ voters: configuration.voters, leaderId });
+    return listMembers(configuration);
+  }
+
+  #requestReports(): Promise<void> {
+    if (this.#request !== null) return this.#request.done;
+    const members = this.#readGroup();
+    this.#hasWaited = this.#clock.isSettled;
+    if (this.#hasWaited || this.#group.raft.stoppedBy !== null) return Promise.resolve();
+    const { config, dependencies } = this.#context;
+    let resolve: () => void;
+    const done = new Promise<void>((settle) => (resolve = settle));
+    const finish = (): void => {
+      timer.cancel();
+      this.#request = null;
+      this.#hasWaited = this.#clock.isCurrent;
+      resolve();
+    };
+    const timer = dependencies.scheduler.setTimer(maxWaitMs, finish);
+    this.#request = { done, finish };
+    for (const member of members)
+      if (member !== config.id) this.#send(member, this.createReport(member, true));
+    return done;
+  }
+}
+
+function formatDuration(ms: number): string {
+  const seconds = Math.abs(ms) / 1_000;
+  if (seconds >= 86_400) return `${(seconds / 86_400).toFixed(1)} days`;
+  return seconds >= 3_600 ? `${(seconds / 3_600).toFixed(1)} hours` : `${Math.round(seconds)} s`;
+}

@@ -1,0 +1,28 @@
+/**
+ * The hooks for a layer that is built on a node, as `@octopii/store` is. An application with its
+ * own state machine needs only `@octopii/core`.
+ *
+ * @packageDocumentation
+ */
+
+export { writeFile } from "./client/write-backup.js";
+export type { MessageTap } from "./network/network-faults.js";
+export { createEmbeddedNode } from "./node/create-node.js";
+export type { EmbeddedNode } from "./node/node.js";
+export type { EmbeddedNodeDependencies } from "./options/dependencies.js";
+export { nodeOptionNames } from "./options/resolve-options.js";
+export { historyMethod } from "./protocol/methods.js";
+export { BackupReplica, type ReplicaSource } from "./storage/backup/backup-replica.js";
+export { readBackupState } from "./storage/backup/restore-backup.js";
+export type { StorageDependencies } from "./storage/directory/recover-cluster.js";
+export type { BackupMoment, BackupProgress } from "./types/backup.js";
+export type {
+  BackedUpNode,
+  BackupExtension,
+  BackupHost,
+  ConfiguredBackup,
+  RunningBackup,
+} from "./types/backup-extension.js";
+export { configurationError } from "./types/errors.js";
+export type { NodeTuning, TransportOptions } from "./types/node-options.js";
+export type { EmbeddedStateMachine, StateIntegrity } from "./types/state-machine.js";

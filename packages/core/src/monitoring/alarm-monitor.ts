@@ -1,0 +1,74 @@
+import type { RaftMember } from "@octopii/raft-server";
+import type { Settings } from "../options/settings.js";
+import type { Alarms } from "../replication/alarms.js";
+import type { Alarm } from "../types/events.js";
+import type { Feature } from "../types/feature.js";
+import { MemoryMonitor } from "./memory-monitor.js";
+
+const overloadRounds = 3;
+
+type Context = Settings<"logger" | "stateMachine" | "measureMemory" | "findAlarms">;
+
+/** Updates the alarms about overload, memory and other clusters, and the application's. */
+export class AlarmMonitor implements Feature {
+  readonly #context: Context;
+  readonly #alarms: Alarms;
+  readonly #bootstrap: RaftMember["bootstrap"];
+  readonly #memory: MemoryMonitor;
+  /** The rounds until the alarm `overloaded` clears. */
+  #overloadRounds = 0;
+  #applicationAlarms: readonly Alarm[] = [];
+
+  constructor(context: Context, alarms: Alarms, bootstrap: RaftMember["bootstrap"]) {
+    this.#bootstrap = bootstrap;
+    this.#context = context;
+    this.#alarms = alarms;
+    this.#memory = new MemoryMonitor(alarms);
+    this.runRound();
+  }
+
+  /** See `EmbeddedNode.reportOverload`. */
+  reportOverload(cause: string): void {
+    const message = `Node ${this.#context.config.id} receives more calls than it can run. ${cause}`;
+    this.#overloadRounds = overloadRounds;
+    this.#alarms.raise({ type: "overloaded", message });
+  }
+
+  runRound(): void {
+    if (--this.#overloadRounds === 0) this.#alarms.clear("overloaded");
+    this.#updateApplicationAlarms();
+    this.#checkMemory();
+    this.#checkOtherClusters();
+  }
+
+  #checkOtherClusters(): void {
+    const nodes = this.#bootstrap.otherClusterNodes;
+    if (nodes.length === 0) return this.#alarms.clear("otherCluster");
+    const { id, cluster } = this.#context.config;
+    const message = `Node ${id} is not in the same cluster as node ${nodes.join(" and node ")}, although both clusters are named ${cluster}, so both may be acknowledging writes. Stop the cluster that was created by mistake or replaced by a recovery, and save any writes that only it has. Its nodes can then join with empty directories.`;
+    this.#alarms.raise({ type: "otherCluster", message });
+  }
+
+  #updateApplicationAlarms(): void {
+    const { findAlarms, logger } = this.#context.dependencies;
+    try {
+      const found = findAlarms();
+      for (const { type } of this.#applicationAlarms)
+        if (!found.some((alarm) => alarm.type === type)) this.#alarms.clear(type);
+      for (const alarm of found) this.#alarms.raise(alarm);
+      this.#applicationAlarms = found;
+    } catch (error) {
+      logger.warn({ error }, "Health check failed");
+    }
+  }
+
+  #checkMemory(): void {
+    const { stateMachine, measureMemory, logger } = this.#context.dependencies;
+    if (stateMachine.persistence !== undefined || stateMachine.getDataBytes === undefined) return;
+    try {
+      this.#memory.check(stateMachine.getDataBytes(), measureMemory);
+    } catch (error) {
+      logger.debug({ error }, "Failed to measure the memory");
+    }
+  }
+}

@@ -1,0 +1,160 @@
+import { describeCause } from "@octopii/common";
+import type { NodeId, PeerIdentity } from "@octopii/interfaces";
+import type { Membership } from "@octopii/raft-server";
+import type { RpcContext } from "@octopii/rpc";
+import {
+  Handover,
+  type HandoverParts,
+  type HandoverSettings,
+} from "../../cluster/leadership/handover.js";
+import type { Joining } from "../../cluster/membership/start-joining.js";
+import type { Timekeeper } from "../../cluster/time/timekeeper.js";
+import type { Settings } from "../../options/settings.js";
+import { type AuditedCall, audit } from "../../permissions/audit.js";
+import type { Permissions } from "../../permissions/permissions.js";
+import {
+  type AdminRequest,
+  adminMethod,
+  findAdminRequestError,
+  isIdempotent,
+} from "../../protocol/admin-request.js";
+import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.js";
+import type { RunningBackup } from "../../types/backup-extension.js";
+import { CoreError, isCoreError } from "../../types/errors.js";
+import { type Forwarder, getForwardedCaller } from "../forwarder.js";
+import { type RevocationParts, revokeOnLeader } from "./revoke-certificate.js";
+import { runOnLeader } from "./run-on-leader.js";
+
+const argumentNames: readonly string[] = ["id", "newId", "address", "index", "serialNumber"];
+
+interface Context extends Settings<"logger" | "replicatedTime"> {
+  readonly permissions: Permissions;
+}
+
+interface Parts extends RevocationParts {
+  readonly membership: Membership;
+  readonly timekeeper: Timekeeper;
+  readonly forwarder: Forwarder;
+}
+
+/** The parts of a node that {@link runAdminRequest} uses. */
+interface AdminDependencies {
+  readonly node: Context;
+  /** Null until the node has started. */
+  readonly joining: Joining | null;
+  readonly backup: RunningBackup | undefined;
+  /** @throws {CoreError} `CLOSED`, or `UNAVAILABLE` while the node waits for its data. */
+  expectReady(): Parts;
+}
+
+/**
+ * Checks the caller's permission, writes an audit record, and runs an admin operation on the
+ * leader. The leader checks a forwarded one again, because a follower's membership may be stale.
+ * @param context - The RPC that carries the request; undefined if it comes from this process.
+ */
+export async function runAdminRequest(
+  { node, joining, backup, expectReady }: AdminDependencies,
+  request: AdminRequest,
+  retries: RetryContext,
+  context?: RpcContext,
+): Promise<unknown> {
+  const { logger } = node.dependencies;
+  const problem = findAdminRequestError(request);
+  if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
+  const { type: operation, ...rest } = request;
+  // A peer can add any field to a request.
+  const known = Object.entries(rest).filter(
+    ([name, value]) => argumentNames.includes(name) && String(value).length <= 300,
+  );
+  const sender = context?.peer;
+  // The sender is responsible until it is known that it may name another caller.
+  let call: AuditedCall = { operation, arguments: Object.fromEntries(known), caller: sender };
+  let isAudited = false;
+  try {
+    const caller = context && node.permissions.getCaller(context.peer, getForwardedCaller(context));
+    if (caller !== sender) call = { ...call, caller, via: sender };
+    const attempt = (limits: AttemptLimits): Promise<unknown> => {
+      const ready = expectReady();
+      if (caller !== undefined) node.permissions.checkAdminRequest(caller, request);
+      if (!isAudited) audit(logger, "allowed", call);
+      isAudited = true;
+      const runHere = (left: AttemptLimits) =>
+        request.type === "claimBackup"
+          ? claimBackup(backup, ready, left)
+          : runChange(node, ready, request, caller, left);
+      return ready.forwarder.run(
+        { method: adminMethod, request, runHere, context, onLeaderChange: "wait" },
+        limits,
+      );
+    };
+    const run = (): Promise<unknown> => retries.run(attempt, new RetryState(isIdempotent(request)));
+    if (context === undefined || caller === undefined || joining === null) return await run();
+    return await joining.withReadmission(caller, request, context.signal, run);
+  } catch (error) {
+    const isDenied = isCoreError(error, "OCTOPII_PERMISSION_DENIED");
+    audit(logger, isDenied ? "denied" : "failed", call, error);
+    throw error;
+  }
+}
+
+/** Implements `EmbeddedNode.handOver`. Each transfer is audited, as an operator's is. */
+export function handOver(
+  context: HandoverSettings,
+  parts: HandoverParts,
+  isEligible: (voter: NodeId) => boolean,
+  notify: (target: NodeId) => void,
+): Promise<void> {
+  const onTransfer = (id: NodeId): void => {
+    notify(id);
+    const call = { operation: "transferLeadership", arguments: { id }, caller: undefined };
+    audit(context.dependencies.logger, "allowed", call);
+  };
+  return new Handover(context, parts, { isEligible, onTransfer, timeoutMs: Infinity }).run();
+}
+
+function runChange(
+  node: Context,
+  running: Parts,
+  request: Exclude<AdminRequest, { type: "claimBackup" }>,
+  caller: PeerIdentity | undefined,
+  limits: AttemptLimits,
+): Promise<void> {
+  if (request.type === "resetTime") return resetTime(node, running, limits);
+  if (request.type === "revoke")
+    return revokeOnLeader(running, request.serialNumber, caller, limits);
+  // A member's request may be queued behind its own removal, and must not undo that.
+  const membersOnly =
+    request.type === "addLearner" &&
+    request.id === caller?.nodeId &&
+    running.group.raft.isMember(request.id);
+  return runOnLeader(running, request, { ...limits, ...(membersOnly && { membersOnly }) });
+}
+
+async function claimBackup(
+  backup: RunningBackup | undefined,
+  { group }: Parts,
+  limits: AttemptLimits,
+): Promise<unknown> {
+  await group.raft.readIndex(limits);
+  if (backup !== undefined) return backup.claim(limits);
+  const message = "The leader has no continuous backup. Give every node the option backup.";
+  throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+}
+
+async function resetTime(
+  { dependencies: { replicatedTime } }: Context,
+  { group, timekeeper }: Parts,
+  limits: AttemptLimits,
+): Promise<void> {
+  if (replicatedTime === null) {
+    const message = "This cluster does not run a store, so it has no time to reset.";
+    throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+  }
+  await group.raft.readIndex(limits);
+  await timekeeper.waitUntilCurrent();
+  await replicatedTime.reset().catch((cause: unknown) => {
+    const outcome = Object(cause).outcome === "failed" ? "failed" : "unknown";
+    const message = `The leader could not reset the time: ${describeCause(cause)}. Retry.`;
+    throw new CoreError("OCTOPII_UNAVAILABLE", message, { outcome, cause });
+  });
+}

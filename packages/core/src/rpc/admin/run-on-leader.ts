@@ -1,0 +1,157 @@
+import type { NodeId } from "@octopii/interfaces";
+import { type Index, listMembers, type RaftNode, type RaftStatus } from "@octopii/raft";
+import type { Membership } from "@octopii/raft-server";
+import type { AdminRequest } from "../../protocol/admin-request.js";
+import { encodeSkip } from "../../protocol/envelope.js";
+import type { MemberCalls } from "../../protocol/member-calls.js";
+import { statusMethod } from "../../protocol/methods.js";
+import { unwrapResult } from "../../replication/apply-result.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import type { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
+import type { CallOptions } from "../../types/call-options.js";
+import { CoreError } from "../../types/errors.js";
+
+/**
+ * How long to wait for another member's status, so that a member that is down does not block a
+ * skip.
+ */
+const statusTimeoutMs = 1_000;
+
+/** The deadline and cancellation of one step. */
+interface Limits {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Runs an admin operation on the leader. On any other node it fails, usually with Raft's
+ * `NOT_LEADER`.
+ */
+export async function runOnLeader(
+  leader: LeaderContext,
+  request: Exclude<AdminRequest, { type: "revoke" | "resetTime" | "claimBackup" }>,
+  limits: Limits,
+): Promise<void> {
+  if (request.type === "skip") return skipOnLeader(leader, request.index, limits);
+  const { membership } = leader;
+  const { raft } = leader.group;
+  const { id } = request;
+  switch (request.type) {
+    case "addLearner":
+    case "addVoter":
+    case "updateAddress":
+      return membership[request.type](id, request.address, limits);
+    case "replace":
+      return membership.replaceMember(id, request.newId, request.address, limits);
+    case "promote":
+      return promote(raft, id, limits);
+    case "demote":
+      await raft.addLearner(id, { ...limits, membersOnly: true });
+      return;
+    case "remove":
+      await raft.removeMember(id, limits);
+      return;
+    case "transfer":
+      return transfer(raft, id, limits);
+  }
+}
+
+async function promote(raft: RaftNode<unknown>, id: NodeId, limits: Limits): Promise<void> {
+  if (await isAlreadyDone(raft, ({ configuration }) => configuration.voters.includes(id), limits))
+    return;
+  await raft.addVoter(id, { ...limits, membersOnly: true });
+}
+
+async function transfer(raft: RaftNode<unknown>, target: NodeId, limits: Limits): Promise<void> {
+  if (
+    await isAlreadyDone(
+      raft,
+      ({ id, transferTarget }) => id === target && transferTarget === 0,
+      limits,
+    )
+  )
+    return;
+  await raft.transferLeadership(target, limits);
+}
+
+/**
+ * Whether this node is the leader and the operation is already in effect. A quorum confirms the
+ * leadership first, because this node may have been deposed.
+ */
+async function isAlreadyDone(
+  raft: RaftNode<unknown>,
+  isDone: (status: RaftStatus) => boolean,
+  limits: Limits,
+): Promise<boolean> {
+  const appearsDone = (status: RaftStatus): boolean => status.role === "leader" && isDone(status);
+  if (!appearsDone(raft.status())) return false;
+  await raft.readIndex(limits);
+  return appearsDone(raft.status());
+}
+
+/** The components that the leader needs to run an admin operation. */
+interface LeaderContext {
+  readonly group: RaftGroup;
+  readonly membership: Membership;
+  readonly memberCalls: MemberCalls;
+}
+
+/**
+ * Appends a skip entry for `index`. The leader must have halted at that entry, and no reachable
+ * member may have applied it: if one member can apply it, the others can be fixed to do so, and no
+ * command needs to be lost.
+ */
+async function skipOnLeader(
+  leader: LeaderContext,
+  index: Index,
+  limits: CallOptions & { readonly timeoutMs: number },
+): Promise<void> {
+  const { raft, stateMachine } = leader.group;
+  const { id, role, configuration } = raft.status();
+  if (role !== "leader")
+    throw new CoreError(
+      "OCTOPII_UNAVAILABLE",
+      "Only the leader can skip an entry, and no leader is known.",
+    );
+  if (stateMachine.hasSkipped(index)) return;
+  if (stateMachine.halt?.index !== index)
+    throw rejectedError(
+      `the leader, node ${id}, has not halted at entry ${index}${describeHalt(stateMachine)}`,
+    );
+  const others = listMembers(configuration).filter((member) => member !== id);
+  const applied = await Promise.all(
+    others.map((member) => fetchAppliedIndex(leader, member, limits)),
+  );
+  const healthy = others.filter((_, i) => (applied[i] as Index) >= index);
+  if (healthy.length > 0) {
+    throw rejectedError(
+      `node ${healthy.join(" and ")} applied entry ${index} successfully. Find out how the halted nodes differ, then restart them`,
+    );
+  }
+  unwrapResult(await raft.propose(encodeSkip(index), limits));
+}
+
+function describeHalt({ halt }: ReplicatedStateMachine): string {
+  return halt === null ? "" : `, but at entry ${halt.index}`;
+}
+
+const rejectedError = (why: string): CoreError =>
+  new CoreError("OCTOPII_CORE_CHANGE_REJECTED", `Cannot skip the entry: ${why}.`);
+
+/** Returns the member's applied index, or 0 if it does not respond. */
+async function fetchAppliedIndex(
+  { memberCalls }: LeaderContext,
+  member: NodeId,
+  { timeoutMs, signal }: CallOptions,
+): Promise<Index> {
+  const options = {
+    timeoutMs: Math.min(statusTimeoutMs, timeoutMs ?? statusTimeoutMs),
+    ...(signal !== undefined && { signal }),
+  };
+  try {
+    return (await memberCalls.callNow(member, statusMethod, undefined, options)).appliedIndex;
+  } catch {
+    signal?.throwIfAborted();
+    return 0;
+  }
+}

@@ -1,0 +1,98 @@
+import { raftDefaults } from "@octopii/raft";
+import type { RaftMember } from "@octopii/raft-server";
+import { readIdentity } from "@octopii/raft-server/internal";
+import type { Timekeeper } from "../../cluster/time/timekeeper.js";
+import { encodeNonce } from "../../protocol/envelope.js";
+import type { BackupReport } from "../../types/backup.js";
+import type { BackedUpNode, BackupHost } from "../../types/backup-extension.js";
+import type { StorageContext } from "../directory/recover-cluster.js";
+import { expectSpaceForFile } from "../space/expect-space.js";
+import { restoreIfEmpty } from "./restore-if-empty.js";
+import {
+  openOldestSnapshot,
+  openSnapshotBackup,
+  type SnapshotParts,
+  type SnapshotSettings,
+  takeSnapshot,
+  waitForConfirmation,
+} from "./snapshot-backup.js";
+
+export type BackupSettings = SnapshotSettings & StorageContext & Pick<BackedUpNode, "dependencies">;
+export interface BackupParts extends SnapshotParts {
+  readonly bootstrap: RaftMember["bootstrap"];
+  readonly wal: RaftMember["wal"];
+  readonly timekeeper: Timekeeper;
+  readonly backup: BackupReport;
+}
+
+/** Runs the steps of a continuous backup that precede the opening of the data directory. */
+export async function prepareBackup(context: BackupSettings, signal: AbortSignal): Promise<void> {
+  const { config, dependencies } = context;
+  const { id, cluster, backup, directory } = config;
+  // Ignore an unreadable file here, because opening the directory reports it later.
+  const read = () =>
+    readIdentity(dependencies.fileSystem, directory).catch(() => "corrupt" as const);
+  const host: BackupHost = {
+    id,
+    cluster,
+    dependencies,
+    async readStorageId() {
+      const identity = await read();
+      return identity === null || identity === "corrupt" ? 0 : identity.storageId;
+    },
+    restoreIfEmpty: (write) => restoreIfEmpty(context, write),
+  };
+  await backup?.prepare(host, signal);
+  // No member can dial a port that the system chooses, so this node is certain to bootstrap. It
+  // fails at once, which leaves the directory empty for a restore.
+  const isAlone =
+    config.members.length === 1 && !config.join && config.listenAddress.endsWith(":0");
+  if (isAlone && (await read()) === null) await backup?.expectNoHistory(dependencies, signal);
+}
+
+/** Returns the view that a continuous backup has of a started node. */
+export function createBackedUpNode(context: BackupSettings, running: BackupParts): BackedUpNode {
+  const { config, dependencies } = context;
+  const { group, backup, bootstrap, timekeeper, wal } = running;
+  const { maxCatchUpBytes = raftDefaults.maxCatchUpBytes } = config.raft;
+  return {
+    id: config.id,
+    cluster: config.cluster,
+    dependencies,
+    get clusterId() {
+      return bootstrap.clusterId;
+    },
+    get storageId() {
+      return bootstrap.storageId;
+    },
+    get isStopped() {
+      return group.raft.stoppedBy !== null;
+    },
+    get isApplying() {
+      return group.stateMachine.halt === null && group.stateMachine.damage.description === null;
+    },
+    report: backup,
+    nonces: group.stateMachine.nonces,
+    proposeNonce: (entry, signal) => group.raft.propose(encodeNonce(entry), { signal }),
+    readIndex: (signal) => group.raft.readIndex({ signal }),
+    status: () => group.raft.status(),
+    getClusterTime: () => timekeeper.now(),
+    readEntries: (from, to) => group.history.read(from, to),
+    // Stop retaining at `maxCatchUpBytes`, because a gap in the backup is better than a full disk.
+    retainLog: (index) =>
+      group.raft.retainLog(wal.status().liveBytes < maxCatchUpBytes ? index : Infinity),
+    expectConsistentLog: () => group.expectConsistentLog(),
+    expectMajorityState: () => group.expectMajorityState(),
+    takeSnapshot: (signal) => takeSnapshot(context, running, signal),
+    openSnapshot: (moment) => openSnapshotBackup(context, running, moment),
+    openOldestSnapshot: (time) => openOldestSnapshot(context, running, time),
+    waitForConfirmation: (index, signal) =>
+      waitForConfirmation(context, running, { index }, signal),
+    expectSpace: (directory, bytes) => expectSpaceForFile(context, directory, bytes),
+    setAlarm(message) {
+      if (message === null) group.alarms.clear("backupLate");
+      else group.alarms.raise({ type: "backupLate", message });
+    },
+    fail: (error) => group.raft.fail(error),
+  };
+}

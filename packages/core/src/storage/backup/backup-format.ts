@@ -1,0 +1,134 @@
+import { getErrorCode, getErrorMessage, integer, readU32, toHex, writeU32 } from "@octopii/common";
+import type { File } from "@octopii/interfaces";
+import type { SnapshotMetadata } from "@octopii/raft";
+import {
+  checksumBytes,
+  chunkOverheadBytes,
+  encodeSnapshotFile,
+  readSnapshotChunks,
+  readSnapshotHeader,
+  type SnapshotError,
+} from "@octopii/raft-server/internal";
+import type { BackupInfo } from "../../types/backup.js";
+import { CoreError } from "../../types/errors.js";
+
+/**
+ * A backup is a snapshot file (see snapshot-format.ts) with one more chunk at the start:
+ * `OCTOBKUP`, this version as a little-endian u32, and the {@link Manifest} as JSON.
+ */
+const formatVersion = 1;
+const magic = "OCTOBKUP";
+const manifestOffset = magic.length + 4;
+/** The range of an ECMAScript time value. */
+const maxDateMs = 8.64e15;
+/** Leaves room for the indexes that a restore skips, and for later entries and terms. */
+const maxIndexOrTerm = 2 ** 52;
+
+/** The first chunk of a backup. */
+export type Manifest = Pick<BackupInfo, "cluster" | "stateMachine" | "createdAt">;
+
+/** A backup that is being produced. The consumer must read `chunks` to the end or close it. */
+export interface EncodedBackup {
+  readonly info: BackupInfo;
+  readonly chunks: AsyncIterableIterator<Uint8Array>;
+}
+
+/**
+ * Encodes a snapshot as a backup.
+ * @param snapshot - The size of its file, and the chunks that are read from that file.
+ */
+export function encodeBackup(
+  manifest: Manifest,
+  metadata: SnapshotMetadata,
+  snapshot: { readonly fileBytes: number; readonly chunks: AsyncIterable<Uint8Array> },
+): EncodedBackup {
+  const first = encodeManifest(manifest);
+  const bytes = snapshot.fileBytes + first.length + chunkOverheadBytes;
+  return {
+    info: { ...manifest, index: metadata.index, bytes },
+    chunks: encodeSnapshotFile(metadata, first, snapshot.chunks),
+  };
+}
+
+export function encodeManifest(manifest: Manifest): Uint8Array {
+  const bytes = new TextEncoder().encode(`${magic}\0\0\0\0${JSON.stringify(manifest)}`);
+  writeU32(bytes, magic.length, formatVersion);
+  return bytes;
+}
+
+/** Reads a backup once. Each of its `chunks` is verified before it is yielded. */
+export async function streamBackup(
+  file: Pick<File, "read">,
+  path: string,
+): Promise<{ manifest: Manifest; metadata: SnapshotMetadata; chunks: AsyncIterable<Uint8Array> }> {
+  const { metadata } = await readSnapshotHeader(file, path);
+  const chunks = readSnapshotChunks(file, path);
+  const manifest = decodeManifest((await chunks.next()).value ?? new Uint8Array(0));
+  return { manifest, metadata, chunks };
+}
+
+/** A backup whose checksums have all been verified. */
+export interface VerifiedBackup {
+  readonly info: BackupInfo;
+  readonly term: number;
+  /** Differs between any two backups with different contents. */
+  readonly checksum: string;
+  /** Reads the snapshot's data, and verifies it again. */
+  read(): AsyncIterable<Uint8Array>;
+}
+
+/**
+ * Reads and verifies a whole backup file.
+ * @throws {CoreError} `BACKUP_INVALID`.
+ */
+export async function readBackup(file: File, path: string): Promise<VerifiedBackup> {
+  try {
+    const { index, term } = (await readSnapshotHeader(file, path)).metadata;
+    if (Math.max(index, term) > maxIndexOrTerm)
+      throw new Error(`its index ${index} or term ${term} is out of range`);
+    let manifest: Manifest | undefined;
+    for await (const chunk of readSnapshotChunks(file, path)) manifest ??= decodeManifest(chunk);
+    manifest ??= decodeManifest(new Uint8Array(0));
+    const bytes = await file.size();
+    const checksum = new Uint8Array(checksumBytes);
+    await file.read(checksum, bytes - checksumBytes);
+    async function* read(): AsyncGenerator<Uint8Array, void, void> {
+      const chunks = readSnapshotChunks(file, path);
+      await chunks.next();
+      yield* chunks;
+    }
+    return { info: { ...manifest, index, bytes }, term, checksum: toHex(checksum), read };
+  } catch (error) {
+    throw invalidBackupError(path, error);
+  }
+}
+
+function decodeManifest(chunk: Uint8Array): Manifest {
+  const decoder = new TextDecoder();
+  if (decoder.decode(chunk.subarray(0, magic.length)) !== magic)
+    throw new Error("it is a node's snapshot, not a backup");
+  const version = readU32(chunk, magic.length);
+  if (version !== formatVersion)
+    throw new Error(`it has format ${version}, but this release reads format ${formatVersion}`);
+  const { cluster, stateMachine, createdAt } = Object(
+    JSON.parse(decoder.decode(chunk.subarray(manifestOffset))),
+  );
+  const isValid =
+    typeof cluster === "string" &&
+    !/\p{C}/u.test(cluster) &&
+    (stateMachine === null || typeof stateMachine === "string") &&
+    integer(0, maxDateMs).accepts(createdAt);
+  if (!isValid) throw new Error("its manifest is invalid");
+  return { cluster, stateMachine, createdAt };
+}
+
+/** Creates the `BACKUP_INVALID` error for a failure to open or read a backup. */
+export function invalidBackupError(path: string, cause: unknown): CoreError {
+  if (getErrorCode(cause) !== "OCTOPII_RAFT_SNAPSHOT_CORRUPT") {
+    const message = `Cannot read the backup ${path}: ${getErrorMessage(cause).replace(/\.$/, "")}. Check the path and the release, or use another backup.`;
+    return new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { cause, details: { path } });
+  }
+  const { offset, problem } = (cause as SnapshotError).details;
+  const message = `The backup ${path} is corrupt at offset ${offset}: ${problem}. Use another copy or an earlier backup.`;
+  return new CoreError("OCTOPII_CORE_BACKUP_INVALID", message, { details: { path, offset } });
+}

@@ -1,0 +1,153 @@
+import { aPath, ChunkReader, checkArgument, getErrorMessage, ifMissing } from "@octopii/common";
+import type { File, FileSystem } from "@octopii/interfaces";
+import { RaftServerError } from "@octopii/raft-server";
+import { DataDirectory, restoreMember } from "@octopii/raft-server/internal";
+import { resolveNodeOptions } from "../../options/resolve-options.js";
+import { skipOwnState } from "../../replication/replicated-state-machine.js";
+import type { BackupInfo } from "../../types/backup.js";
+import { configurationError } from "../../types/errors.js";
+import type { NodeOptions } from "../../types/node-options.js";
+import { createDirectoryOwner } from "../directory/directory-owner.js";
+import {
+  checkStorageDependencies,
+  resolveStorageDependencies,
+  type StorageContext,
+  type StorageDependencies,
+} from "../directory/recover-cluster.js";
+import { invalidBackupError, readBackup, type VerifiedBackup } from "./backup-format.js";
+
+/**
+ * The new log starts beyond the indexes that the old cluster used after the backup, so that an
+ * index that a client of the old cluster has seen does not name another entry.
+ */
+const skippedIndexes = 2 ** 32;
+
+/**
+ * Reads a whole backup and verifies its checksums.
+ * @throws {CoreError} `BACKUP_INVALID` if it is unreadable, truncated or corrupt.
+ */
+export async function verifyBackup(
+  path: string,
+  provided: StorageDependencies = {},
+): Promise<BackupInfo> {
+  checkArgument("verifyBackup()", "path", path, aPath);
+  checkStorageDependencies("verifyBackup()", provided);
+  return withBackup(path, resolveStorageDependencies(provided).fileSystem, () => undefined);
+}
+
+/**
+ * Verifies a backup, and then yields the bytes that the state machine's `snapshot()` produced.
+ * @throws {CoreError} as {@link verifyBackup}.
+ */
+export async function* readBackupState(
+  path: string,
+  provided: StorageDependencies = {},
+): AsyncGenerator<Uint8Array, void, void> {
+  checkArgument("readBackupState()", "path", path, aPath);
+  checkStorageDependencies("readBackupState()", provided);
+  const file = await openBackup(path, resolveStorageDependencies(provided).fileSystem);
+  try {
+    const reader = new ChunkReader((await readBackup(file, path)).read());
+    await skipOwnState(reader);
+    yield* reader.remaining();
+  } finally {
+    await file.close();
+  }
+}
+
+/**
+ * Fills an empty data directory from a backup, for one initial member of a new cluster. Call it for
+ * each of them with the same backup, then start them as usual. The cluster name, IDs and addresses
+ * may differ from the old ones.
+ *
+ * The members bootstrap with a new cluster ID once all of them run. They reject nodes of the old
+ * cluster, of another backup, and of an earlier restore of this backup.
+ *
+ * `BACKUP_INVALID` and a directory that is not empty are reported before anything is written. After
+ * any other failure or a crash, empty the directory and call this function again.
+ *
+ * The cluster ID is random. One derived from the backup would repeat in a second restore, and the
+ * two logs could then be mixed.
+ * @param options - The options that the node will start with.
+ * @throws {CoreError} `BACKUP_INVALID` or `CONFIGURATION_INVALID`.
+ * @throws {RaftServerError} `DIRECTORY_UNUSABLE`.
+ */
+export async function restoreBackup(
+  path: string,
+  options: NodeOptions,
+  provided: StorageDependencies = {},
+): Promise<BackupInfo> {
+  checkArgument("restoreBackup()", "path", path, aPath);
+  checkStorageDependencies("restoreBackup()", provided);
+  const config = resolveNodeOptions(options, true);
+  if (config.join)
+    throw configurationError([
+      `node ${config.id} joins an existing cluster, so start it with an empty directory and restore only the initial members`,
+    ]);
+  const dependencies = resolveStorageDependencies(provided);
+  const context = { config, dependencies };
+  const onError = (cause: unknown): never => {
+    const message = `Cannot restore into ${config.directory}: ${getErrorMessage(cause)}. Use an empty directory that this process can write.`;
+    throw new RaftServerError("OCTOPII_RAFT_SERVER_DIRECTORY_UNUSABLE", message, { cause });
+  };
+  await expectEmpty(context).catch(onError);
+  return withBackup(path, dependencies.fileSystem, (backup) =>
+    // A node or a second restore may have used the directory while the backup was being verified.
+    fillDirectory(context, backup, () => expectEmpty(context, ["log", "custom-log"])).catch(
+      onError,
+    ),
+  );
+}
+
+/** Like {@link restoreBackup}, for a caller that has locked the directory and removed its data. */
+export async function restoreInto(
+  context: StorageContext & { readonly storageId: number },
+  path: string,
+): Promise<void> {
+  await withBackup(path, context.dependencies.fileSystem, (one) => fillDirectory(context, one));
+}
+
+/** Throws if the data directory has an entry other than `own`, which the restore has created. */
+async function expectEmpty(
+  { config, dependencies }: StorageContext,
+  own: string[] = [],
+): Promise<void> {
+  const names = await dependencies.fileSystem.readDirectory(config.directory).catch(ifMissing([]));
+  // The root of a new ext4 volume has this entry.
+  const found = names.find((name) => name !== "lost+found" && !own.includes(name));
+  if (found !== undefined) throw new Error(`it is not empty (it contains ${found})`);
+}
+
+const openBackup = (path: string, fileSystem: FileSystem): Promise<File> =>
+  fileSystem.open(path, { mode: "read", mayHang: true }).catch((error) => {
+    throw invalidBackupError(path, error);
+  });
+
+async function withBackup(
+  path: string,
+  fileSystem: FileSystem,
+  use: (backup: VerifiedBackup) => Promise<void> | undefined,
+): Promise<BackupInfo> {
+  const file = await openBackup(path, fileSystem);
+  try {
+    const backup = await readBackup(file, path);
+    await use(backup);
+    return backup.info;
+  } finally {
+    await file.close();
+  }
+}
+
+function fillDirectory(
+  context: StorageContext & { readonly storageId?: number },
+  backup: VerifiedBackup,
+  onLocked?: () => Promise<void>,
+): Promise<void> {
+  const { info, term, checksum } = backup;
+  const owner = createDirectoryOwner(context.config, info.stateMachine ?? "");
+  const directory = new DataDirectory(context, owner, context.storageId);
+  const index = info.index + skippedIndexes;
+  const voters = context.config.members.map(({ id }) => id);
+  const snapshot = { index, term, voters, checksum, chunks: backup.read() };
+  return restoreMember(context, directory, snapshot, onLocked);
+}

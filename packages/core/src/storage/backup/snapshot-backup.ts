@@ -1,0 +1,106 @@
+import { emptyConfiguration } from "@octopii/raft";
+import { encodeSnapshotFile } from "@octopii/raft-server/internal";
+import type { StateChecker } from "../../cluster/consistency/state-checker.js";
+import type { Settings } from "../../options/settings.js";
+import { maxCallTimeoutMs } from "../../protocol/retry.js";
+import type { RetryTimers } from "../../protocol/retry-timers.js";
+import type { BackupMoment } from "../../types/backup.js";
+import {
+  expectSpaceForSnapshot,
+  type SpaceParts,
+  type SpaceSettings,
+} from "../space/expect-space.js";
+import { type EncodedBackup, encodeBackup, encodeManifest } from "./backup-format.js";
+
+export type SnapshotSettings = SpaceSettings & Settings<"clock">;
+export interface SnapshotParts extends SpaceParts {
+  readonly retryTimers: RetryTimers;
+  readonly stateChecker: StateChecker;
+}
+
+/** The group of the snapshot storage that holds the temporary snapshots of backups. */
+export const copyGroup = 1;
+
+/** Members exchange hashes once a second. */
+export const confirmationTimeoutMs = 5_000;
+
+/** Takes a snapshot of everything that has been applied, and returns its index. */
+export async function takeSnapshot(
+  context: SnapshotSettings,
+  running: SnapshotParts,
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  const { raft } = running.group;
+  const { appliedIndex } = raft.status();
+  // `snapshotStallMs` limits each chunk, and a slow capture raises an alarm.
+  const limits = { timeoutMs: maxCallTimeoutMs, ...(signal && { signal }) };
+  await expectSpaceForSnapshot(context, running);
+  let { index } = await raft.snapshot(limits);
+  // The call may have joined a snapshot that began before the last write.
+  while (index < appliedIndex) ({ index } = await raft.snapshot(limits));
+  return index;
+}
+
+/**
+ * Encodes one of the node's snapshots as a backup.
+ * @throws {RaftError} `SNAPSHOT_MISSING` if a newer one replaces it before the first chunk is read.
+ */
+export async function openSnapshotBackup(
+  { config, dependencies }: SnapshotSettings,
+  { snapshots }: SnapshotParts,
+  { index, time }: Pick<BackupMoment, "index" | "time">,
+  group = 0,
+): Promise<EncodedBackup> {
+  const stateMachine = dependencies.stateMachine.name ?? null;
+  const listed = await snapshots.list(group);
+  const fileBytes = await snapshots.getFileBytes(group, index);
+  const metadata = listed.find((one) => one.index === index);
+  if (metadata === undefined) throw new Error(`the snapshot at entry ${index} has been replaced`);
+  const manifest = { cluster: config.cluster, stateMachine, createdAt: time };
+  return encodeBackup(manifest, metadata, { fileBytes, chunks: snapshots.read(group, index) });
+}
+
+/** Encodes the oldest state that the node's log continues as a backup. */
+export async function openOldestSnapshot(
+  { config, dependencies }: SnapshotSettings,
+  { group, snapshots }: SnapshotParts,
+  time: number,
+): Promise<{ index: number; chunks: AsyncIterable<Uint8Array> }> {
+  const stored = await snapshots.list(0);
+  const { compactedIndex } = group.raft.status();
+  const empty = { index: 0, term: 0, configuration: emptyConfiguration };
+  const [base] = [empty, ...stored]
+    .filter(({ index }) => index >= compactedIndex)
+    .sort((a, b) => a.index - b.index);
+  if (base === undefined) throw new Error("its snapshot has just been replaced");
+  const stateMachine = dependencies.stateMachine.name ?? null;
+  const manifest = encodeManifest({ cluster: config.cluster, stateMachine, createdAt: time });
+  const state = base === empty ? getEmptyState() : snapshots.read(0, base.index);
+  return { index: base.index, chunks: encodeSnapshotFile(base, manifest, state) };
+}
+
+/** A snapshot file needs a chunk of state, although the replay reads none at index 0. */
+async function* getEmptyState(): AsyncGenerator<Uint8Array, void, void> {
+  yield Uint8Array.of(0);
+}
+
+/**
+ * Waits until a majority of the voters has confirmed the state at an index. The absence of an alarm
+ * is not enough: it comes late, and a restart clears it.
+ * @returns False after a timeout.
+ * @throws {CoreError} `UNAVAILABLE` if a majority has another state.
+ */
+export async function waitForConfirmation(
+  { config, dependencies }: SnapshotSettings,
+  { group, stateChecker, retryTimers }: SnapshotParts,
+  { index }: Pick<BackupMoment, "index">,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const deadline = dependencies.clock.now() + confirmationTimeoutMs;
+  for (;;) {
+    group.expectMajorityState();
+    if (stateChecker.isConfirmed(index)) return true;
+    if (dependencies.clock.now() >= deadline) return false;
+    await retryTimers.sleep(config.tickMs, signal);
+  }
+}

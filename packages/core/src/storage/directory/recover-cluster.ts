@@ -1,0 +1,105 @@
+import { adaptLogger, aFunction, checkDependencies, noopLogger } from "@octopii/common";
+import { type RaftRecoveryInfo, recoverRaftServer } from "@octopii/raft-server";
+import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import { loadCertificates } from "../../network/certificates/certificate-files.js";
+import type { NodeDependencies } from "../../options/dependencies.js";
+import { resolveNodeOptions } from "../../options/resolve-options.js";
+import type { Settings } from "../../options/settings.js";
+import type { NodeOptions } from "../../types/node-options.js";
+import { createDirectoryOwner } from "./directory-owner.js";
+
+/**
+ * The log that {@link recoverCluster} would keep from a stopped node. Among several surviving
+ * nodes, choose the one with the highest `lastTerm`, then the highest `lastIndex`.
+ */
+export type RecoveryInfo = RaftRecoveryInfo;
+
+/** The options and dependencies for opening a node's files. */
+export type StorageContext = Settings<keyof StorageDependencies>;
+
+/** The dependencies of the functions that work on the files of a stopped node. */
+export type StorageDependencies = Pick<
+  NodeDependencies,
+  "fileSystem" | "clock" | "scheduler" | "random" | "logger" | "openLog"
+>;
+
+/**
+ * Reports what {@link recoverCluster} would keep from a stopped node. Use it to choose among
+ * surviving nodes.
+ * @throws as {@link recoverCluster}.
+ */
+export function inspectNode(
+  options: NodeOptions,
+  provided: StorageDependencies = {},
+): Promise<RecoveryInfo> {
+  return recoverNode(options, provided, { dryRun: true });
+}
+
+/**
+ * Recovers a cluster that has permanently lost its quorum, by making this stopped node its only
+ * member. The node keeps everything its log and snapshots still contain. Start it as usual
+ * afterwards, and add other nodes with new IDs and empty directories. With `discovery`, the other
+ * replicas keep their IDs: stop all of them, and empty their directories before they start again.
+ *
+ * A corrupt or quarantined log is repaired. The node keeps the entries up to the first gap that its
+ * snapshot does not cover. The damaged files stay in the quarantine or in `log/repair-backup-N`.
+ *
+ * This breaks Raft's guarantees:
+ * - Entries stored only on the lost disks are gone, even if they were acknowledged, and
+ *   unacknowledged commands may take effect. A continuous backup may have them: unlike
+ *   `octopii recover`, this function does not compare the node with it.
+ * - Old members are rejected if they return, but a quorum of them would form a separate cluster.
+ *   Make sure they never run again.
+ * - Restart programs that had open sessions, because the cluster may reuse the ID of a lost
+ *   session.
+ *
+ * The errors below leave the data unchanged. After any other failure, call this function again.
+ * @returns The log that was kept.
+ * @throws {CoreError} `CONFIGURATION_INVALID`.
+ * @throws {RaftServerError} `DATA_DIRECTORY_MISMATCH`, or `LOG_MISSING` if the node never had a log
+ *   or its quarantined files are unusable.
+ * @throws {RaftError} `STORAGE_INCONSISTENT` if the remaining data is unusable or a snapshot is
+ *   corrupt.
+ * @throws {WalrusError} if the log is locked by a running node.
+ */
+export function recoverCluster(
+  options: NodeOptions,
+  provided: StorageDependencies = {},
+): Promise<RecoveryInfo> {
+  return recoverNode(options, provided, { dryRun: false });
+}
+
+/** @throws TypeError for an unknown or invalid dependency. */
+export function checkStorageDependencies(call: string, provided: StorageDependencies): void {
+  checkDependencies(call, provided, { openLog: aFunction });
+}
+
+/** Fills in the defaults. */
+export function resolveStorageDependencies(
+  provided: StorageDependencies,
+): StorageContext["dependencies"] {
+  return {
+    fileSystem: provided.fileSystem ?? nodeFileSystem,
+    clock: provided.clock ?? systemClock,
+    scheduler: provided.scheduler ?? systemScheduler,
+    random: provided.random ?? systemRandom,
+    logger: adaptLogger(provided.logger ?? noopLogger),
+    openLog: provided.openLog,
+  };
+}
+
+async function recoverNode(
+  options: NodeOptions,
+  provided: StorageDependencies,
+  { dryRun }: { dryRun: boolean },
+): Promise<RecoveryInfo> {
+  checkStorageDependencies("Recovery", provided);
+  const config = resolveNodeOptions(options, true);
+  const dependencies = resolveStorageDependencies(provided);
+  const owner = createDirectoryOwner(await loadCertificates(config, dependencies.fileSystem));
+  const { cluster, id, directory, logSegmentBytes } = config;
+  return recoverRaftServer(
+    { cluster, id, directory, logSegmentBytes, owner, dryRun },
+    dependencies,
+  );
+}

@@ -1,0 +1,201 @@
+import type { FileSystem, NodeId } from "@octopii/interfaces";
+import { listMembers } from "@octopii/raft";
+import type { RaftMember } from "@octopii/raft-server";
+import { cborCodec, defineOneWay, type OneWayMethod, type Rpc } from "@octopii/rpc";
+import type { Settings } from "../../options/settings.js";
+import { decodeEnvelope } from "../../protocol/envelope.js";
+import type { MemberCalls } from "../../protocol/member-calls.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { CoreError } from "../../types/errors.js";
+import { roundMs } from "../../types/feature.js";
+import type { DiskUsage } from "../../types/status.js";
+import { getMinFreeBytes } from "./expect-space.js";
+import { SpaceReclaimer } from "./space-reclaimer.js";
+
+/** A report expires, so that a voter that is down does not block writes. */
+const reportRounds = 5;
+/** How often the directory is listed while the log does not change. Only the status shows it. */
+const idleListingRounds = 60;
+/** Far more than a node creates in a round. At most a tenth of the file system's inodes. */
+const minFreeInodes = 1_000;
+
+/** Whether the sender's disk is low. Sent every round while it is, and once afterwards. */
+export const diskLowMethod: OneWayMethod<boolean> = defineOneWay(
+  "octopii.disk-low",
+  cborCodec<boolean>(),
+);
+
+type Context = Settings<"fileSystem" | "logger" | "polls" | "stateMachine">;
+interface Parts {
+  readonly rpc: Rpc;
+  readonly memberCalls: MemberCalls;
+  readonly group: RaftGroup;
+  readonly walrus: RaftMember["walrus"];
+}
+
+/**
+ * Measures the disk once per round until Raft stops, and decides whether the data may grow. It
+ * keeps its own timer, so that a disk that hangs delays no other feature.
+ *
+ * Space is checked before a proposal, because replicas must apply every committed entry alike. A
+ * low disk is reported outside the log, which it may be unable to write. The quota counts only the
+ * state machine's data, because the files do not shrink when data is deleted.
+ */
+export class DiskMonitor {
+  usage: DiskUsage | null = null;
+  readonly #context: Context;
+  readonly #parts: Parts;
+  readonly #reclaimer: SpaceReclaimer;
+  /** The other voters that are low on space, with the rounds until their reports expire. */
+  readonly #lowVoters = new Map<NodeId, number>();
+  #isLow = false;
+  #logPosition = "";
+  /** The rounds since the log changed. */
+  #idleRounds = 0;
+
+  constructor(context: Context, parts: Parts) {
+    this.#context = context;
+    this.#parts = parts;
+    const { rpc, group, walrus } = parts;
+    this.#reclaimer = new SpaceReclaimer(group.raft, walrus);
+    rpc.router.onOneWay(diskLowMethod, (isLow, { peer: { nodeId, cluster } }) => {
+      if (nodeId === null || (cluster ?? context.config.cluster) !== context.config.cluster) return;
+      // Any node certificate can join as a learner, which must not be able to block writes.
+      if (isLow === true && this.#isVoter(nodeId)) this.#lowVoters.set(nodeId, reportRounds);
+      else this.#lowVoters.delete(nodeId);
+    });
+    void this.#runRound();
+  }
+
+  /** See `Node.getNoSpaceReason`. */
+  getNoSpaceReason(pendingBytes: number): string | null {
+    const overQuota = this.#checkQuota(pendingBytes);
+    if (overQuota !== null) return overQuota;
+    if (this.#isLow) return describeLowDisk(this.#context.config.id);
+    if (this.#lowVoters.size === 0) return null;
+    return describeLowDisk(Math.min(...this.#lowVoters.keys()));
+  }
+
+  /** @throws {CoreError} `NO_SPACE` if space is short and the entry may grow the data. */
+  checkEntry(data: Uint8Array): void {
+    const reason = this.getNoSpaceReason(0);
+    if (reason === null) return;
+    const envelope = decodeEnvelope(data);
+    const { stateMachine } = this.#context.dependencies;
+    if ("command" in envelope && stateMachine.mayGrow?.(envelope.command) !== false)
+      throw new CoreError("OCTOPII_NO_SPACE", reason);
+  }
+
+  /** Raises the alarm at once, so that no command is rejected without it. Returns its message. */
+  #checkQuota(pendingBytes: number): string | null {
+    const { maxDataBytes } = this.#context.config;
+    if (maxDataBytes === null) return null;
+    const dataBytes = this.#context.dependencies.stateMachine.getDataBytes?.() ?? 0;
+    if (dataBytes + pendingBytes < maxDataBytes) return null;
+    const message = `The data has reached the quota of ${maxDataBytes} bytes, so writes that grow it are rejected. Delete data, or raise maxDataBytes on every node.`;
+    this.#parts.group.alarms.raise({ type: "quotaExceeded", message });
+    return message;
+  }
+
+  #isVoter(id: NodeId): boolean {
+    return this.#parts.group.raft.status().configuration.voters.includes(id);
+  }
+
+  async #runRound(): Promise<void> {
+    const { raft, alarms } = this.#parts.group;
+    const { polls, logger } = this.#context.dependencies;
+    if (raft.stoppedBy !== null) return;
+    for (const [id, rounds] of this.#lowVoters) {
+      if (rounds > 1) this.#lowVoters.set(id, rounds - 1);
+      else this.#lowVoters.delete(id);
+    }
+    try {
+      if (this.#checkQuota(0) === null) alarms.clear("quotaExceeded");
+      const { usage, totalInodes } = await this.#measure();
+      this.usage = usage;
+      if (raft.stoppedBy === null) this.#checkFreeSpace(usage, totalInodes);
+    } catch (error) {
+      logger.debug({ error }, "Failed to measure the disk");
+    }
+    if (raft.stoppedBy === null) polls.setTimer(roundMs, () => void this.#runRound());
+  }
+
+  async #measure(): Promise<{ usage: DiskUsage; totalInodes: number }> {
+    const { directory, maxDataBytes } = this.#context.config;
+    const { fileSystem, stateMachine } = this.#context.dependencies;
+    const directoryBytes =
+      (this.#isListingDue() ? undefined : this.usage?.directoryBytes) ??
+      (await measureDirectory(fileSystem, directory));
+    const space = await fileSystem.getSpace?.(directory).catch(() => undefined);
+    // Some network file systems report a size of 0.
+    const { freeBytes = null, totalBytes = null } = space?.totalBytes ? space : {};
+    const dataBytes = stateMachine.getDataBytes?.() ?? null;
+    const { totalInodes = 0, freeInodes: reported = -1 } = space ?? {};
+    const freeInodes = totalInodes > 0 && reported >= 0 ? reported : null;
+    const usage = { directoryBytes, freeBytes, totalBytes, freeInodes, dataBytes, maxDataBytes };
+    return { usage, totalInodes };
+  }
+
+  #isListingDue(): boolean {
+    const { durableIndex, snapshotIndex, compactedIndex } = this.#parts.group.raft.status();
+    const position = `${durableIndex} ${snapshotIndex} ${compactedIndex}`;
+    this.#idleRounds = position === this.#logPosition ? this.#idleRounds + 1 : 0;
+    this.#logPosition = position;
+    // Checkpoints and the removal of files follow a change of the log, hence the second round.
+    return this.#isLow || this.#idleRounds <= 1 || this.#idleRounds % idleListingRounds === 0;
+  }
+
+  #checkFreeSpace(usage: DiskUsage, totalInodes: number): void {
+    const { config, dependencies } = this.#context;
+    const { group, memberCalls } = this.#parts;
+    const minFreeBytes = getMinFreeBytes(config, usage.totalBytes ?? 0);
+    const wasLow = this.#isLow;
+    const minInodes = config.minFreeBytes === 0 ? 0 : Math.min(minFreeInodes, totalInodes / 10);
+    const lacksBytes = usage.freeBytes !== null && usage.freeBytes < minFreeBytes;
+    this.#isLow = lacksBytes || (usage.freeInodes !== null && usage.freeInodes < minInodes);
+    if (this.#isLow) {
+      group.alarms.raise({ type: "diskLow", message: describeLowDisk(config.id) });
+      // Reclaiming creates files before it removes any.
+      if (lacksBytes && usage.freeInodes !== 0 && dependencies.stateMachine.snapshot !== undefined)
+        void this.#reclaimer.run(usage, minFreeBytes);
+    } else {
+      group.alarms.clear("diskLow");
+      this.#reclaimer.reset();
+    }
+    if (!this.#isLow && !wasLow) return;
+    for (const member of listMembers(group.raft.status().configuration))
+      if (member !== config.id) memberCalls.notify(member, diskLowMethod, this.#isLow, {});
+  }
+}
+
+const describeLowDisk = (id: NodeId): string =>
+  `Node ${id} has less free disk space than minFreeBytes, or too few inodes (see df -i), so writes that grow the data are rejected. Free or add space on that node, or delete data.`;
+
+/** These limits end the walk if the directory contains a symbolic link loop or foreign files. */
+const maxDepth = 4;
+const maxEntries = 10_000;
+
+/**
+ * Returns the total size of the files below `root`. Runs one operation at a time, so that it never
+ * delays the log in the thread pool. Skips entries that are removed meanwhile or are unreadable.
+ * @throws the file system's error if `root` cannot be listed.
+ */
+async function measureDirectory(fileSystem: FileSystem, root: string): Promise<number> {
+  let entries = 0;
+  const measure = async (directory: string, depth: number): Promise<number> => {
+    let bytes = 0;
+    for (const name of await fileSystem.readDirectory(directory)) {
+      if (++entries > maxEntries) break;
+      const path = `${directory}/${name}`;
+      try {
+        const { isFile, size } = await fileSystem.stat(path);
+        if (isFile) bytes += size;
+        else if (depth < maxDepth) bytes += await measure(path, depth + 1);
+      } catch {
+        // Also a socket, which is neither a file nor a directory.
+      }
+    }
+    return bytes;
+  };
+  return measure(root, 1);
+}

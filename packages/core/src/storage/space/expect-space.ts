@@ -1,0 +1,86 @@
+import type { FileSnapshotStorage } from "@octopii/raft-server";
+import type { Settings } from "../../options/settings.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import { CoreError } from "../../types/errors.js";
+
+const defaultMinFreeBytes = 256 * 1024 * 1024;
+/** Kept free beside a snapshot or a rewritten log, because a full disk fails the next append. */
+export const reservedBytes: number = 128 * 1024;
+
+export type SpaceSettings = Settings<"fileSystem" | "stateMachine">;
+export interface SpaceParts {
+  readonly group: RaftGroup;
+  readonly snapshots: FileSnapshotStorage;
+}
+
+/** Returns the `minFreeBytes` option, or its default for a file system of `totalBytes`. */
+export const getMinFreeBytes = (config: SpaceSettings["config"], totalBytes: number): number =>
+  config.minFreeBytes ?? Math.min(defaultMinFreeBytes, totalBytes / 10);
+
+/** Returns null if the size is unknown. Some network file systems report a size of 0. */
+async function getSpace({ dependencies }: SpaceSettings, directory: string) {
+  const space = await dependencies.fileSystem.getSpace?.(directory).catch(() => undefined);
+  return space?.totalBytes ? space : null;
+}
+
+async function estimateSnapshotBytes(
+  { dependencies }: SpaceSettings,
+  { group, snapshots }: SpaceParts,
+): Promise<number> {
+  const { snapshotIndex } = group.raft.status();
+  const lastBytes = snapshotIndex === 0 ? 0 : await snapshots.getFileBytes(0, snapshotIndex);
+  return Math.max(lastBytes, dependencies.stateMachine.getDataBytes?.() ?? 0);
+}
+
+/** Whether another snapshot would still fit if the node kept its current one beside a new one. */
+export async function hasSpaceForTwoSnapshots(
+  context: SpaceSettings,
+  running: SpaceParts,
+): Promise<boolean> {
+  const { config } = context;
+  const space = await getSpace(context, config.directory);
+  if (space === null) return true;
+  const bytes = await estimateSnapshotBytes(context, running);
+  return 2 * bytes + getMinFreeBytes(config, space.totalBytes) + reservedBytes <= space.freeBytes;
+}
+
+/**
+ * A snapshot that filled the data volume would make the next append fail, which stops the node. A
+ * snapshot may use part of `minFreeBytes`, so that small data can be backed up from a low disk.
+ * @throws {CoreError} `BACKUP_FAILED`.
+ */
+export async function expectSpaceForSnapshot(
+  context: SpaceSettings,
+  running: SpaceParts,
+  purpose: "backup" | "purge" = "backup",
+): Promise<void> {
+  const { config } = context;
+  const space = await getSpace(context, config.directory);
+  const { appliedIndex, snapshotIndex } = running.group.raft.status();
+  if (space === null || snapshotIndex >= appliedIndex) return;
+  const bytes = await estimateSnapshotBytes(context, running);
+  const marginBytes = Math.min(bytes, getMinFreeBytes(config, space.totalBytes));
+  const neededBytes = Math.ceil(bytes + marginBytes + reservedBytes);
+  if (neededBytes <= space.freeBytes) return;
+  const message = `Node ${config.id} needs ${neededBytes} free bytes in ${config.directory} to take the snapshot for a ${purpose}, but has ${space.freeBytes}. Free disk space${purpose === "backup" ? ", or back up another member" : ""}.`;
+  throw new CoreError("OCTOPII_CORE_BACKUP_FAILED", message);
+}
+
+/** Throws unless a file of `bytes` fits into `directory` and leaves the node its `minFreeBytes`. */
+export async function expectSpaceForFile(
+  context: SpaceSettings,
+  directory: string,
+  bytes: number,
+): Promise<void> {
+  const space = await getSpace(context, directory);
+  if (space === null) return;
+  // File systems have no portable identity. Mistaking another one for the data volume is safe.
+  const dataSpace = await getSpace(context, context.config.directory);
+  const isDataVolume = dataSpace?.totalBytes === space.totalBytes;
+  const marginBytes = isDataVolume ? getMinFreeBytes(context.config, space.totalBytes) : 0;
+  const neededBytes = Math.ceil(bytes + marginBytes);
+  if (neededBytes > space.freeBytes)
+    throw new Error(
+      `it needs ${neededBytes} free bytes, but the file system has ${space.freeBytes}`,
+    );
+}

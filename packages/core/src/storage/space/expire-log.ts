@@ -1,0 +1,58 @@
+import { ifMissing } from "@octopii/common";
+import type { Settings } from "../../options/settings.js";
+import { hasSpaceForTwoSnapshots } from "./expect-space.js";
+import { type PurgeParts, type PurgeSettings, purgeLog } from "./purge-log.js";
+
+const maxCheckIntervalMs = 60 * 60 * 1000;
+
+/**
+ * Keeps entries from staying in the log for longer than `logRetentionMs`, until the node closes.
+ * Twice in that time, it takes a snapshot and purges the log up to the snapshot before it, so that
+ * the last half of the period can still be replayed. The time is that of an empty file, so that it
+ * survives restarts. An idle node writes nothing.
+ */
+export function expireLog(
+  context: PurgeSettings & Settings<"scheduler" | "logger">,
+  running: PurgeParts,
+): void {
+  const { directory, logRetentionMs } = context.config;
+  const { clock, scheduler, fileSystem, logger, stateMachine } = context.dependencies;
+  if (stateMachine.snapshot === undefined) return;
+  const { raft } = running.group;
+  const path = `${directory}/unpurged-since`;
+  const intervalMs = Math.min(maxCheckIntervalMs, logRetentionMs / 16);
+  let purgedIndex = 0;
+  const mark = async (): Promise<void> => {
+    const file = await fileSystem.open(path, { mode: "create" });
+    try {
+      // The file system's own clock may differ from the one that `check` reads.
+      await file.setAttributes({ modifiedAtMs: clock.wallTime() });
+    } finally {
+      await file.close();
+    }
+  };
+  const check = async (): Promise<void> => {
+    if (raft.status().appliedIndex <= purgedIndex) return;
+    const marker = await fileSystem.stat(path).catch(ifMissing(null));
+    if (marker === null) return mark();
+    // A time far ahead comes from a wrong clock, and must not postpone the purge indefinitely.
+    if (Math.abs(clock.wallTime() - marker.modifiedAtMs) < logRetentionMs / 2) return;
+    const keepsPrevious = await hasSpaceForTwoSnapshots(context, running);
+    purgedIndex = await purgeLog(
+      context,
+      running,
+      { timeoutMs: maxCheckIntervalMs },
+      keepsPrevious,
+    );
+    await fileSystem.remove(path);
+    if (raft.status().appliedIndex > purgedIndex) await mark();
+  };
+  const schedule = (): void => {
+    if (raft.stoppedBy !== null) return;
+    scheduler.setTimer(intervalMs, () => void check().catch(warn).then(schedule));
+  };
+  const warn = (error: unknown): void => {
+    if (raft.stoppedBy === null) logger.warn({ error }, "Failed to purge the log; retrying later");
+  };
+  schedule();
+}

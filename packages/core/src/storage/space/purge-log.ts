@@ -1,0 +1,96 @@
+import type { RaftMember } from "@octopii/raft-server";
+import { entryTopic } from "@octopii/raft-server/internal";
+import type { Settings } from "../../options/settings.js";
+import type { AttemptLimits } from "../../protocol/retry.js";
+import type { RetryTimers } from "../../protocol/retry-timers.js";
+import type { BackupReport } from "../../types/backup.js";
+import { CoreError, configurationError } from "../../types/errors.js";
+import { expectSpaceForSnapshot, type SpaceParts, type SpaceSettings } from "./expect-space.js";
+
+const pollMs = 50;
+
+export type PurgeSettings = SpaceSettings & Settings<"clock">;
+export interface PurgeParts extends SpaceParts {
+  readonly wal: RaftMember["wal"];
+  readonly walrus: RaftMember["walrus"];
+  readonly retryTimers: RetryTimers;
+  readonly backup: BackupReport;
+}
+
+/**
+ * Runs {@link purgeLog} for an operator, who relies on the deleted values being gone afterwards.
+ * @throws {CoreError} `CONFIGURATION_INVALID` with a custom log, whose files it cannot rewrite.
+ */
+export async function purgeLogOnRequest(
+  context: PurgeSettings,
+  running: PurgeParts,
+  limits: AttemptLimits,
+): Promise<number> {
+  if (running.walrus === null)
+    throw configurationError([
+      `purging the log needs Walrus, but node ${context.config.id} has the dependency openLog. Take a snapshot, and erase the dropped entries with that log's own tools`,
+    ]);
+  return purgeLog(context, running, limits);
+}
+
+/**
+ * Removes every committed entry and every older snapshot from this node's files, so that they hold
+ * no value that has been deleted. Waits until a continuous backup has those entries.
+ * @param keepsPrevious - Keeps the node's current snapshot and the log after it. A new snapshot is
+ *   still taken, so that the next call removes them.
+ * @returns The last index that was removed.
+ * @throws {CoreError} `TIMEOUT`, `UNAVAILABLE`, or `BACKUP_FAILED` if a snapshot does not fit.
+ */
+export async function purgeLog(
+  context: PurgeSettings,
+  running: PurgeParts,
+  limits: AttemptLimits,
+  keepsPrevious = false,
+): Promise<number> {
+  const { config, dependencies } = context;
+  const { group, wal, walrus, snapshots, backup, retryTimers } = running;
+  const { raft } = group;
+  const deadline = dependencies.clock.now() + limits.timeoutMs;
+  const waitUntil = async (isDone: () => Promise<boolean> | boolean, cause: string) => {
+    while (!(await isDone())) {
+      if (dependencies.clock.now() + 2 * pollMs >= deadline)
+        throw new CoreError("OCTOPII_TIMEOUT", `Node ${config.id} kept its log: ${cause}.`);
+      await retryTimers.sleep(pollMs, limits.signal);
+    }
+  };
+  const snapshotsPath = `${config.directory}/snapshots`;
+  const hasOnlySnapshotsFrom = async (index: number): Promise<boolean> => {
+    const current = (await snapshots.list(0)).filter((snapshot) => snapshot.index >= index);
+    // A superseded snapshot is not listed, but its file stays until its last reader has finished.
+    const names = await dependencies.fileSystem.readDirectory(snapshotsPath);
+    return names.filter((name) => name.endsWith(".snapshot")).length === current.length;
+  };
+  const committed = await raft.readIndex(limits);
+  const index = keepsPrevious ? raft.status().snapshotIndex : committed;
+  if (config.backup !== null) {
+    await waitUntil(
+      () => backup.refusal !== null || (backup.position?.index ?? 0) >= index,
+      `the continuous backup lacks entry ${index}. Check the destination, and retry`,
+    );
+    raft.retainLog(index);
+  }
+  await expectSpaceForSnapshot(context, running, "purge");
+  const compaction = keepsPrevious ? "previous" : "unretained";
+  // A call may join a snapshot that began before `committed`.
+  for (let taken = 0; taken < committed; ) taken = (await raft.snapshot(limits, compaction)).index;
+  await waitUntil(
+    async () => wal.bounds(entryTopic(0)).first > index && (await hasOnlySnapshotsFrom(index)),
+    "a member that is catching up or a backup is reading it. Retry when that has finished",
+  );
+  // Another log decides by itself when the entries that were dropped leave its files.
+  if (walrus === null) return index;
+  const { lastSegment } = walrus.status();
+  await walrus.sync();
+  await walrus.reclaim(true);
+  // Otherwise a power loss could bring the removed files back.
+  for (const path of [snapshotsPath, walrus.status().directory])
+    await dependencies.fileSystem.syncDirectory(path);
+  if (walrus.status().firstSegment > lastSegment) return index;
+  const message = `Node ${config.id} could not rewrite its log files. Its log messages name the cause. Fix that, and retry.`;
+  throw new CoreError("OCTOPII_UNAVAILABLE", message);
+}

@@ -1,0 +1,55 @@
+import type { RaftNode } from "@octopii/raft";
+import type { RaftMember } from "@octopii/raft-server";
+import type { DiskUsage } from "../../types/status.js";
+import { reservedBytes } from "./expect-space.js";
+
+/** A snapshot that takes longer still completes, and still compacts the log. */
+const snapshotTimeoutMs = 60_000;
+
+/**
+ * Frees space on a low disk. Deleted data stays in the log and in the last snapshot until a new
+ * snapshot replaces them, which the usual thresholds would not trigger while writes are rejected.
+ */
+export class SpaceReclaimer {
+  readonly #raft: RaftNode<unknown>;
+  readonly #walrus: RaftMember["walrus"];
+  /** The size of the data at the last snapshot, and the smallest directory since. */
+  #baseline: { dataBytes: number; directoryBytes: number } | null = null;
+  #isBusy = false;
+
+  constructor(raft: RaftNode<unknown>, walrus: RaftMember["walrus"]) {
+    this.#raft = raft;
+    this.#walrus = walrus;
+  }
+
+  /** Call it when there is space again, so that the next attempt starts with a snapshot. */
+  reset(): void {
+    this.#baseline = null;
+  }
+
+  /**
+   * Removes compacted entries from the disk, and takes a snapshot if one is due. The WAL and Raft
+   * log their own failures.
+   */
+  async run(usage: DiskUsage, minFreeBytes: number): Promise<void> {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    const spareBytes = (usage.freeBytes ?? 0) - reservedBytes;
+    if (this.#walrus !== null && this.#walrus.status().liveBytes < spareBytes)
+      await this.#walrus.reclaim().catch(() => undefined);
+    if ((usage.dataBytes ?? 0) < spareBytes && this.#isSnapshotDue(usage, minFreeBytes)) {
+      this.#baseline = { dataBytes: usage.dataBytes ?? 0, directoryBytes: usage.directoryBytes };
+      await this.#raft.snapshot({ timeoutMs: snapshotTimeoutMs }, true).catch(() => undefined);
+    }
+    this.#isBusy = false;
+  }
+
+  #isSnapshotDue(usage: DiskUsage, minFreeBytes: number): boolean {
+    const dataBytes = usage.dataBytes ?? 0;
+    if (this.#raft.status().appliedIndex === 0) return false;
+    const baseline = this.#baseline;
+    if (baseline === null || dataBytes < baseline.dataBytes * 0.9) return true;
+    baseline.directoryBytes = Math.min(baseline.directoryBytes, usage.directoryBytes);
+    return usage.directoryBytes > baseline.directoryBytes + minFreeBytes / 4;
+  }
+}
