@@ -133,7 +133,11 @@ async function readAddressBook({ snapshot, entries }: StoredMembership): Promise
   const book = new AddressBook([]);
   if (snapshot !== null) {
     const reader = new ChunkReader(snapshot);
-    await book.restore(reader).finally(() => reader.end());
+    try {
+      await book.restore(reader);
+    } finally {
+      await reader.end();
+    }
   }
   book.applyChanges(entries);
   return book;
