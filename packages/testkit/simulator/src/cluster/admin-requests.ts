@@ -1,10 +1,12 @@
-import type { Node } from "@octopii/core";
 import { type Configuration, listMembers } from "@octopii/raft";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
+import type { SimulatedNode } from "./simulated-node.js";
 
 /** An admin request and its postcondition. */
 export interface AdminRequest {
-  send(node: Node): Promise<unknown>;
+  /** The node that the request adds, if any. */
+  readonly addedId?: number | undefined;
+  send(node: SimulatedNode): Promise<unknown>;
   /**
    * Checks the postcondition.
    * @param result - the value that `send` resolved with.
@@ -31,6 +33,7 @@ export class AdminRequests {
     return this.#change(
       (node) => node.addLearner(id, address),
       (configuration) => listMembers(configuration).includes(id),
+      id,
     );
   }
 
@@ -45,6 +48,7 @@ export class AdminRequests {
     return this.#change(
       (node) => node.addVoter(id, address),
       ({ voters }) => voters.includes(id),
+      id,
     );
   }
 
@@ -60,6 +64,7 @@ export class AdminRequests {
       (node) => node.replaceMember(old, id, address),
       (configuration) =>
         configuration.voters.includes(id) && !listMembers(configuration).includes(old),
+      id,
     );
   }
 
@@ -68,7 +73,7 @@ export class AdminRequests {
    */
   transfer(id: number): AdminRequest {
     let requestTerm = 0;
-    const send = (node: Node): Promise<void> => {
+    const send = (node: SimulatedNode): Promise<void> => {
       requestTerm = node.status().term;
       return node.transferLeadership(id);
     };
@@ -92,12 +97,13 @@ export class AdminRequests {
 
   /** Satisfied if the change took effect on any node, even if a later change has undone it. */
   #change(
-    send: (node: Node) => Promise<void>,
+    send: (node: SimulatedNode) => Promise<void>,
     isDone: (configuration: Configuration) => boolean,
+    addedId?: number,
   ): AdminRequest {
     const since = this.#oracle.configuration.index;
     const tookEffect = (): boolean =>
       this.#oracle.configurationsSince(since).some(({ configuration }) => isDone(configuration));
-    return { send, tookEffect };
+    return { send, tookEffect, addedId };
   }
 }

@@ -84,7 +84,7 @@ export class Clients {
     const { clients, remoteClients, operations } = this.#deps.plan;
     this.#pauseMs = Math.max(pauseMs.underFaults, (minDurationMs * clients) / operations);
     for (let number = 1; number <= clients; number++)
-      this.#clients.push(this.#client(number, number <= remoteClients));
+      this.#clients.push(this.#client(number, this.canConnect && number <= remoteClients));
     const { source } = this.#deps.service;
     if (typeof source !== "function") this.#workers.start(source.workerProcesses ?? 0);
     this.#startClients();
@@ -132,6 +132,25 @@ export class Clients {
     await Promise.all([...this.#remotes, this.#workers].map((remote) => remote.close()));
   }
 
+  /** Whether the service has remote clients, and nodes that forward calls to the leader. */
+  get canConnect(): boolean {
+    const { source } = this.#deps.service;
+    return typeof source === "function" || source.connect !== undefined;
+  }
+
+  /**
+   * Picks one of `members` to call in-process. If nodes do not forward calls, it usually picks the
+   * leader that this member names instead. Returns null if there is no member or it is down.
+   */
+  pickTarget(members: readonly SimulatedMember[], random: SeededRandom): Target | null {
+    if (members.length === 0) return null;
+    let member = random.pick(members);
+    if (!this.canConnect && random.chance(4, 5))
+      member = this.#deps.fleet.find(member.node?.status().leaderId ?? 0) ?? member;
+    if (member.service === null) return null;
+    return { cluster: member.service, member, timeoutMs: operationTimeoutMs };
+  }
+
   /** Creates a client on its own machine, with the addresses of all members. */
   connect(name: string, random: SeededRandom): Client | Endpoint {
     const process = this.#deps.world.process(name, {
@@ -147,7 +166,9 @@ export class Clients {
     const { transport, clock, scheduler } = process;
     const timing = { requestTimeoutMs: remoteTimeoutMs, connectTimeoutMs: 500 };
     const { source } = this.#deps.service;
-    return (typeof source === "function" ? createClient : source.connect)(
+    const connect = typeof source === "function" ? createClient : source.connect;
+    if (connect === undefined) throw new Error("the service has no remote clients");
+    return connect(
       { addresses, ...timing },
       { transport, clock, scheduler, random: process.random, logger: noopLogger },
     );
@@ -163,7 +184,7 @@ export class Clients {
       operations.run(
         operations.recorder.newProcess(),
         input,
-        pickTarget(members, random),
+        this.pickTarget(members, random),
         random,
         () => this.#active--,
       );
@@ -207,9 +228,11 @@ export class Clients {
         this.#active--;
         return;
       }
-      // With no node running, operations would fail immediately and test nothing.
-      if (!this.#deps.fleet.members.some(({ isStarted }) => isStarted))
-        return this.#scheduleBurst(client, 1);
+      // With no node running, operations would fail immediately and test nothing. So would they
+      // without a leader, on nodes that do not forward calls.
+      const mayServe = ({ isStarted, node }: SimulatedMember): boolean =>
+        isStarted && (this.canConnect || node?.isLeader === true);
+      if (!this.#deps.fleet.members.some(mayServe)) return this.#scheduleBurst(client, 1);
       // Bursts that pile up during an election would make the history too expensive to check.
       const room = Math.max(1, this.#deps.plan.maxBurst - this.#open);
       this.#burst(client, Math.min(wanted, room, this.#limit - this.started));
@@ -241,7 +264,7 @@ export class Clients {
         ended();
         continue;
       }
-      target ??= pickTarget(this.#healed ?? this.#serving(random), random);
+      target ??= this.pickTarget(this.#healed ?? this.#serving(random), random);
       operations.run(
         client.idle.pop() ?? operations.recorder.newProcess(),
         input,
@@ -286,14 +309,3 @@ export const createRemoteTarget = (cluster: Client | Endpoint): Target => ({
   member: null,
   timeoutMs: operationTimeoutMs,
 });
-
-/** Picks one of `members` to call in-process. Returns null if there is none or it is down. */
-export function pickTarget(
-  members: readonly SimulatedMember[],
-  random: SeededRandom,
-): Target | null {
-  const member = members.length === 0 ? null : random.pick(members);
-  return member === null || member.service === null
-    ? null
-    : { cluster: member.service, member, timeoutMs: operationTimeoutMs };
-}

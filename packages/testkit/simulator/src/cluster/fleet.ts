@@ -1,4 +1,4 @@
-import type { Member, NodeStatus } from "@octopii/core";
+import type { Member } from "@octopii/core";
 import { nodeOptionNames } from "@octopii/core/embedding";
 import type { SeededRandom, World } from "@octopii/testing";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
@@ -13,6 +13,7 @@ import {
   type MemberSetup,
   SimulatedMember,
 } from "./simulated-member.js";
+import type { SimulatedStatus } from "./simulated-node.js";
 
 /** The dependencies shared by all machines of a {@link Fleet}. */
 export interface FleetDependencies {
@@ -55,17 +56,16 @@ export class Fleet {
   }
 
   /**
-   * Starts a new machine with an empty disk, which waits to be added to the cluster.
-   * @param known - the members that it is configured with.
+   * Adds a machine with an empty disk, without starting it.
+   * @param known - the members that it lists besides itself.
    */
-  join(known: readonly Member[]): SimulatedMember {
+  add(known: readonly Member[], join: boolean): SimulatedMember {
     const id = this.members.length + 1;
     const member = this.#make(id, {
       members: [...known, { id, address: getAddress(id) }],
-      join: true,
+      join,
     });
     this.members.push(member);
-    member.start();
     return member;
   }
 
@@ -89,8 +89,8 @@ export class Fleet {
   }
 
   /** Returns the running node that considers itself leader, choosing the highest term. */
-  leader(): { member: SimulatedMember; status: NodeStatus } | null {
-    let newest: { member: SimulatedMember; status: NodeStatus } | null = null;
+  leader(): { member: SimulatedMember; status: SimulatedStatus } | null {
+    let newest: { member: SimulatedMember; status: SimulatedStatus } | null = null;
     for (const member of this.members) {
       const status =
         member.process.state === "running" && member.isUp ? member.node?.status() : undefined;

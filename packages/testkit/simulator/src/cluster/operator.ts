@@ -1,12 +1,19 @@
-import { isCoreError, type MemberStatus, type NodeStatus } from "@octopii/core";
+import { isCoreError } from "@octopii/core";
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { SeededRandom } from "@octopii/testing";
 import type { FaultAtlas } from "../nemesis/fault-atlas.js";
-import { type ChangeKind, isMembershipChange } from "../plan/kinds.js";
+import {
+  isMembershipChange,
+  isRestart,
+  type RequestKind,
+  type RestartKind,
+} from "../plan/kinds.js";
 import { isKept } from "../plan/plan.js";
 import { type AdminRequest, AdminRequests } from "./admin-requests.js";
+import type { Deployment } from "./deployment.js";
 import type { RunContext } from "./fleet.js";
 import type { SimulatedMember } from "./simulated-member.js";
+import type { ListedMember, SimulatedStatus } from "./simulated-node.js";
 
 /** Longer than any call may take on a running node. */
 const deadlineMs = 2_500;
@@ -16,7 +23,8 @@ const maxPending = 3;
 /**
  * A simulated operator who changes the membership, transfers leadership and takes snapshots while
  * faults are injected. It decides from `node.status()` alone, as a real operator would, also after
- * a call with an unknown outcome. Every reported success is checked against the oracle.
+ * a call with an unknown outcome. Every reported success is checked against the oracle. The
+ * steps that restart a node go to the {@link Deployment}.
  */
 export class Operator {
   /** Requests sent (`KIND`) and completed (`KIND done`). */
@@ -27,6 +35,7 @@ export class Operator {
   readonly #scheduler: Scheduler;
 
   readonly #atlas: FaultAtlas;
+  readonly #deployment: Deployment;
   readonly #source: SeededRandom;
   readonly #delays: SeededRandom;
   #random: SeededRandom;
@@ -39,12 +48,13 @@ export class Operator {
   #timer: Timer | null = null;
   #pending = 0;
 
-  constructor(run: RunContext, atlas: FaultAtlas) {
+  constructor(run: RunContext, atlas: FaultAtlas, deployment: Deployment) {
     const { world, plan, oracle } = run;
     this.#run = run;
     this.#scheduler = world.scheduler();
 
     this.#atlas = atlas;
+    this.#deployment = deployment;
     this.#source = world.random.fork("churn");
     this.#delays = this.#source.fork("delays");
     this.#random = this.#source;
@@ -89,6 +99,9 @@ export class Operator {
     const isLearnerDue = this.#learnersWanted > 0;
     if (!isLearnerDue && this.#run.plan.changes.length === 0) return;
     const kind = isLearnerDue ? "learner" : this.#random.pick(this.#run.plan.changes);
+    this.#deployment.trackRepairs();
+    if (isRestart(kind)) return this.#restart(kind);
+    if (isMembershipChange(kind) && this.#deployment.isRepairing) return;
     // Occasionally send the request to a node that may not be the leader.
     const target =
       canRunOnAnyNode(kind) || this.#random.chance(1, 12)
@@ -96,12 +109,19 @@ export class Operator {
         : leader.member;
     const request = this.#draw(kind, leader.status);
     if (request === null || target.node === null) return;
-    if (isLearnerDue) this.#learnersWanted--;
+    // A node that lists only itself rejects the learner, which then remains due.
+    if (isLearnerDue && !target.listsOnlyItself) this.#learnersWanted--;
     this.#send(kind, request, target);
   }
 
+  #restart(kind: RestartKind): void {
+    if (!this.#deployment.restartAny(kind, this.#random, this.#pending === 0)) return;
+    this.#count(kind);
+    this.#count(`${kind} done`);
+  }
+
   /** Replaces a member that has lost its log with a new machine. */
-  #repair({ member, status }: { member: SimulatedMember; status: NodeStatus }): boolean {
+  #repair({ member, status }: { member: SimulatedMember; status: SimulatedStatus }): boolean {
     const lost = this.#run.plan.repairs
       ? status.members.find(({ id }) => this.#atlas.lost.has(id))
       : undefined;
@@ -111,7 +131,7 @@ export class Operator {
     return joining !== null;
   }
 
-  #draw(kind: ChangeKind, { members }: NodeStatus): AdminRequest | null {
+  #draw(kind: RequestKind, { members }: SimulatedStatus): AdminRequest | null {
     const voters = members.filter(({ membership }) => membership === "voter");
     // Occasionally try an invalid change on the only voter.
     const isLone = voters.length < 2 && !this.#random.chance(1, 10);
@@ -140,13 +160,13 @@ export class Operator {
     return replaced && this.#requests.replace(replaced.id, joining);
   }
 
-  #drawRemoval(members: readonly MemberStatus[]): AdminRequest | null {
+  #drawRemoval(members: readonly ListedMember[]): AdminRequest | null {
     return members.length === 0 ? null : this.#requests.remove(this.#random.pick(members).id);
   }
 
   /** Picks a machine to add: an unused one, a new one or, if `orLearner`, an existing learner. */
   #pickJoiningNode(
-    members: readonly MemberStatus[],
+    members: readonly ListedMember[],
     orLearner: boolean,
     extra: number = 0,
   ): SimulatedMember | null {
@@ -162,12 +182,12 @@ export class Operator {
       const known = members.flatMap(({ id, address }) =>
         address === null ? [] : [{ id, address }],
       );
-      return this.#run.fleet.join(known);
+      return this.#deployment.addMachine(known, this.#random);
     }
     return usable.length === 0 ? null : this.#random.pick(usable);
   }
 
-  #send(kind: ChangeKind | "repair", request: AdminRequest, member: SimulatedMember): void {
+  #send(kind: RequestKind | "repair", request: AdminRequest, member: SimulatedMember): void {
     const { node } = member;
     if (node === null) return;
     const sentAt = this.#run.world.now();
@@ -208,13 +228,17 @@ export class Operator {
             "operator",
             `${kind} request on ${member.host} failed with an error that is not a CoreError: ${String(error)}`,
           );
-        finish();
+        const mustRestart = isCoreError(error) && error.details.rejection === "singleNode";
+        const { addedId } = request;
+        // Responses to clients may be pending in this turn, and are checked against this node.
+        if (finish() && mustRestart && addedId !== undefined)
+          this.#scheduler.nextTurn(() => this.#deployment.prepareGrowth(member, addedId));
       },
     );
   }
 
   /** Records the members that a leader lists. */
-  #recordMembers({ members, appliedIndex }: NodeStatus): void {
+  #recordMembers({ members, appliedIndex }: SimulatedStatus): void {
     for (const { id } of members)
       this.#seenAt.set(id, Math.max(appliedIndex, this.#seenAt.get(id) ?? 0));
   }
@@ -223,7 +247,7 @@ export class Operator {
    * Retires every member that a leader listed earlier and no longer lists. Call only after a change
    * has succeeded: only then is it safe to shut down a removed node.
    */
-  #retireRemoved(status: NodeStatus): void {
+  #retireRemoved(status: SimulatedStatus): void {
     const { role, appliedIndex } = status;
     if (role !== "leader") return;
     this.#recordMembers(status);
@@ -251,4 +275,4 @@ export class Operator {
   }
 }
 
-const canRunOnAnyNode = (kind: ChangeKind): boolean => kind === "campaign" || kind === "snapshot";
+const canRunOnAnyNode = (kind: RequestKind): boolean => kind === "campaign" || kind === "snapshot";

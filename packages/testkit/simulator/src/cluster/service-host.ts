@@ -1,15 +1,17 @@
 import type {
   ClientOptions,
-  Node,
   NodeDependencies,
+  NodeEvent,
   NodeOptions,
   Replicated,
   StateMachine,
 } from "@octopii/core";
 import type { ClientDependencies } from "@octopii/core/client";
-import type { Scheduler } from "@octopii/interfaces";
-import type { SeededRandom } from "@octopii/testing";
+import type { MessageTap } from "@octopii/core/embedding";
+import type { Logger, Scheduler } from "@octopii/interfaces";
+import type { SeededRandom, SimulatedProcess } from "@octopii/testing";
 import type { Calls } from "./calls.js";
+import type { SimulatedNode } from "./simulated-node.js";
 
 /** A node or client of a service that has its own API in place of `propose` and `query`. */
 export interface Endpoint {
@@ -20,29 +22,42 @@ export interface Endpoint {
 
 /** A node of such a service. */
 export interface HostedNode extends Endpoint {
-  /** The core node, which faults, admin requests and oracles use. */
-  readonly cluster: Node;
+  /** The node that faults, admin requests and oracles use. */
+  readonly cluster: SimulatedNode;
   /** Damages the rows of a store. `flip` returns whether it did. */
   readonly rowRot?: { flip(random: SeededRandom): boolean; heal(): void };
   start(): Promise<void>;
 }
 
-/** Creates the nodes and clients of a service that is built on top of core. */
+/** The simulated environment of a node, and the hooks through which the oracles observe it. */
+export interface HostDependencies
+  extends Pick<SimulatedProcess, "clock" | "scheduler" | "random" | "fileSystem" | "transport">,
+    Pick<NodeDependencies, "onOffer"> {
+  readonly logger: Logger;
+  readonly onEvent: (event: NodeEvent) => void;
+  readonly onMessage?: MessageTap;
+}
+
+/** Creates the nodes and clients of a service that is built on core or on a standalone server. */
 export interface ServiceHost {
   /** How many further clients run no operations, in processes that have faults. Default: 0. */
   readonly workerProcesses?: number;
   /**
-   * @param observe - must wrap the service's state machine before the core node receives it.
+   * @param observe - must wrap the service's state machine before the node receives it.
    * @param endProcess - kills the node's process, which a supervisor then restarts. Returns false
    *   if the process was already dead.
    */
   createNode(
     options: NodeOptions,
-    dependencies: Omit<NodeDependencies, "stateMachine">,
+    dependencies: HostDependencies,
     observe: (machine: StateMachine) => StateMachine,
     endProcess: () => boolean,
   ): HostedNode;
-  connect(options: ClientOptions, dependencies: ClientDependencies): Endpoint;
+  /**
+   * Omitted if calls do not cross the network. All clients then call nodes in-process, and find the
+   * leader themselves.
+   */
+  connect?(options: ClientOptions, dependencies: ClientDependencies): Endpoint;
 }
 
 /** A state machine factory for core's nodes, or a service that creates its own nodes. */

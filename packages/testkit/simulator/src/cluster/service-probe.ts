@@ -2,7 +2,7 @@ import type { Client } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, World } from "@octopii/testing";
 import type { SimulatedService } from "../service/service.js";
-import { type Clients, createRemoteTarget, pickTarget } from "./clients.js";
+import { type Clients, createRemoteTarget } from "./clients.js";
 import { type Completion, type Operations, show, type Target } from "./operations.js";
 import type { Endpoint } from "./service-host.js";
 import type { SimulatedMember } from "./simulated-member.js";
@@ -52,7 +52,7 @@ export class ServiceProbe {
    */
   start(members: readonly SimulatedMember[], streamName: string): void {
     const random = this.#deps.world.random.fork(streamName);
-    this.#remote ??= this.#deps.clients.connect("probe", random);
+    if (this.#deps.clients.canConnect) this.#remote ??= this.#deps.clients.connect("probe", random);
     this.#write(this.#createRequest("a write", members, random), random, () => {
       for (const input of this.#deps.service.workload.finalReads?.() ?? [])
         this.#read(this.#createRequest(show(input), members, random), input, random);
@@ -82,7 +82,9 @@ export class ServiceProbe {
     const member = remote !== null && random.chance(1, 2) ? null : random.pick(members);
     const where = member === null ? "over the network" : `through ${member.host}`;
     const target = (): Target | null =>
-      member === null ? remote && createRemoteTarget(remote) : pickTarget([member], random);
+      member === null
+        ? remote && createRemoteTarget(remote)
+        : this.#deps.clients.pickTarget([member], random);
     const request = { what: `${what} ${where}`, target, why: "no response" };
     this.#unserved.add(request);
     return request;

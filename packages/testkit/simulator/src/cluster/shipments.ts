@@ -126,7 +126,7 @@ export class Shipments {
     const able = this.#deps.fleet.members.filter(({ isUp }) => isUp);
     if (able.length < 2) return;
     const [sender, receiver] = this.#random.shuffle(able);
-    if (sender === undefined || receiver === undefined || sender.node === null) return;
+    if (sender === undefined || receiver === undefined || !sender.node?.shippingLane) return;
     // Sometimes exceed the per-connection limit, so that transfers are queued.
     for (let left = this.#random.chance(1, 8) ? 4 : 1; left > 0; left--)
       this.#sendNew(sender, receiver);
@@ -149,12 +149,13 @@ export class Shipments {
 
   #attempt(shipment: Shipment): void {
     const { name, content, sender, receiver } = shipment;
-    if (sender.node === null) return;
+    const lane = sender.node?.shippingLane;
+    if (lane === undefined) return;
     // Check now, before this attempt overwrites the result of the previous one.
     this.#check(shipment);
     shipment.startedAt = this.#deps.world.now();
     shipment.outcome = "open";
-    sender.node.shippingLane.sendBytes(receiver.id, content, { name }).then(
+    lane.sendBytes(receiver.id, content, { name }).then(
       () => this.#done(shipment),
       (error: unknown) => {
         const hasOutcome = isLaneError(error) || isCoreError(error);

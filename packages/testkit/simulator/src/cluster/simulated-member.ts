@@ -7,7 +7,6 @@ import {
   type Node,
   type NodeEvent,
   type NodeOptions,
-  type NodeStatus,
   type StateMachine,
 } from "@octopii/core";
 import type { MessageTap } from "@octopii/core/embedding";
@@ -18,6 +17,7 @@ import { isStoreError } from "@octopii/store";
 import type { DiskOptions, SeededRandom, SimulatedProcess, World } from "@octopii/testing";
 import { watchCall, withApply } from "../service/guarded-machine.js";
 import type { HostedNode, NodeSource } from "./service-host.js";
+import type { SimulatedNode, SimulatedStatus } from "./simulated-node.js";
 
 const clusterName = "simulated";
 
@@ -57,7 +57,7 @@ export interface MemberObserver {
   event(id: number, event: NodeEvent): void;
   sent(message: Message): void;
   /** The node has started and has not processed anything yet. */
-  started(id: number, status: NodeStatus): void;
+  started(id: number, status: SimulatedStatus): void;
   startFailed(id: number, error: unknown): void;
   closeFailed(id: number, error: unknown): void;
   /** A peer offers the member a file. */
@@ -66,6 +66,12 @@ export interface MemberObserver {
 
 /** The options of a member's node. */
 export type MemberSetup = Omit<NodeOptions, "id" | "cluster" | "directory">;
+
+/** The options that the operator edits. */
+export interface MemberOptions {
+  readonly members: readonly Member[];
+  readonly join: boolean;
+}
 
 /** Returns further options for a node that starts in `process`. */
 export type GetOptions = (process: SimulatedProcess) => Pick<MemberSetup, "backup" | "tuning">;
@@ -79,9 +85,9 @@ interface NodeOverrides {
   readonly onMessage?: MessageTap;
 }
 
-/** A core node, and the object that starts, closes and serves it. */
+/** A node, and the object that starts, closes and serves it. */
 interface Instance {
-  readonly node: Node;
+  readonly node: SimulatedNode;
   readonly service: Node | HostedNode;
 }
 
@@ -108,11 +114,14 @@ export class SimulatedMember {
   readonly exitListeners: Set<() => void> = new Set();
   /** Called with each event of the member's node, and each Raft message that it sends. */
   readonly listeners: Set<(eventOrMessage: NodeEvent | Message) => void> = new Set();
+  /** The options that {@link configure} has replaced, oldest first. */
+  readonly earlierOptions: MemberOptions[] = [];
   readonly #world: World;
   readonly #setup: MemberSetup;
   readonly #observer: MemberObserver;
   readonly #source: NodeSource;
   readonly #getOptions: GetOptions;
+  #options: MemberOptions;
   #process: SimulatedProcess;
   #instance: Instance | null = null;
   #disturbedAt = 0;
@@ -134,6 +143,7 @@ export class SimulatedMember {
     this.host = getHost(id);
     this.#world = world;
     this.#setup = setup;
+    this.#options = { members: setup.members ?? [], join: setup.join === true };
     this.#observer = observer;
     this.#source = source;
     this.#getOptions = getOptions;
@@ -150,8 +160,25 @@ export class SimulatedMember {
     return getAddress(this.id);
   }
 
+  get options(): MemberOptions {
+    return this.#options;
+  }
+
+  get listsOnlyItself(): boolean {
+    return this.#options.members.length === 1;
+  }
+
+  /** Sets the options of the next start. */
+  configure(options: MemberOptions): void {
+    if (options === this.#options) return;
+    this.earlierOptions.push(this.#options);
+    this.#options = options;
+    const ids = options.members.map(({ id }) => id).join(" ");
+    this.#world.note(this.host, "member:options", `members ${ids}, join ${options.join}`);
+  }
+
   /** The node, if its process lives; it may still be starting. */
-  get node(): Node | null {
+  get node(): SimulatedNode | null {
     return this.#process.state === "dead" ? null : (this.#instance?.node ?? null);
   }
 
@@ -304,7 +331,10 @@ export class SimulatedMember {
    * Creates a node that has this member's ID but not its data. The observer does not see its
    * events. The member's process must be dead.
    */
-  createImpostor(onEvent: (event: NodeEvent) => void): { node: Node; process: SimulatedProcess } {
+  createImpostor(onEvent: (event: NodeEvent) => void): {
+    node: SimulatedNode;
+    process: SimulatedProcess;
+  } {
     const process = this.#process.restart();
     this.#process = process;
     this.#instance = null;
@@ -397,6 +427,7 @@ export class SimulatedMember {
     const { onMessage = this.#observer.onMessage } = overrides;
     const options = {
       ...this.#setup,
+      ...this.#options,
       ...further,
       ...timing,
       listenAddress,

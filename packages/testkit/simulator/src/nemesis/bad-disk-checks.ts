@@ -1,7 +1,8 @@
-import type { Node, NodeEvent } from "@octopii/core";
+import type { NodeEvent } from "@octopii/core";
 import type { NetworkFault, SimulatedProcess } from "@octopii/testing";
 import type { RunContext } from "../cluster/fleet.js";
 import { getHost, type SimulatedMember } from "../cluster/simulated-member.js";
+import type { SimulatedNode } from "../cluster/simulated-node.js";
 import { getCauseCodes, isInjectedDiskError } from "./expected-errors.js";
 
 /** How long a checked node may run during the fault phase. */
@@ -22,7 +23,7 @@ export interface BadDiskCheck {
   readonly what: string;
   /** Called while the machine is off, just before the node starts. */
   prepare?(): void;
-  started(node: Node): Verdict;
+  started(node: SimulatedNode): Verdict;
   /** Called if the node failed to start or stopped. */
   failed(error: unknown): Verdict;
 }

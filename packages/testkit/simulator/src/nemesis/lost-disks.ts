@@ -5,7 +5,7 @@ import type { BadDiskCheck, Verdict } from "./bad-disk-checks.js";
 import { getCauseCodes, isExpectedError } from "./expected-errors.js";
 import type { FaultContext, Injection } from "./fault.js";
 
-const logMissing = "OCTOPII_CORE_LOG_MISSING";
+const logMissing = "OCTOPII_RAFT_SERVER_LOG_MISSING";
 /**
  * Errors for corruption that shows as an inconsistency: the directory refers to another log, or a
  * snapshot is ahead of a log that lost its last synced write.

@@ -75,7 +75,7 @@ function expectStartFailure(
   original: DiskImage,
 ): void {
   const { id } = member;
-  const code = "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH";
+  const code = "OCTOPII_RAFT_SERVER_DATA_DIRECTORY_MISMATCH";
   member.process.disk.restore(disk);
   let isOver = false;
   const finish = (): void => {

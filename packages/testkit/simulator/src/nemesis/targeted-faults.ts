@@ -1,6 +1,7 @@
-import { isCoreError, type Node } from "@octopii/core";
+import { isCoreError } from "@octopii/core";
 import { getClientHost } from "../cluster/clients.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
+import type { SimulatedNode } from "../cluster/simulated-node.js";
 import { getStack } from "../oracles/violation.js";
 import type { targetedFaults as kinds } from "../plan/kinds.js";
 import type { FaultAction, FaultContext, Injection } from "./fault.js";
@@ -125,7 +126,7 @@ function staleTail(context: FaultContext, { onHit }: Injection): boolean {
 async function callNode(
   context: FaultContext,
   { node, process, host }: SimulatedMember,
-  call: (node: Node) => unknown,
+  call: (node: SimulatedNode) => unknown,
 ): Promise<void> {
   try {
     if (node !== null && process.state === "running") await call(node);

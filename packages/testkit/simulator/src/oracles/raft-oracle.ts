@@ -45,6 +45,10 @@ export class RaftOracle {
   readonly #durability: DurabilityChecker;
   readonly #sent: SentMessageChecker;
   #settledIndex: Index = 0;
+  /** The highest index at which any node has appended a membership change. */
+  #lastChangeIndex: Index = 0;
+  /** The highest index that any node has applied. */
+  #appliedIndex: Index = 0;
 
   /**
    * @param initial - the configuration of the initial members.
@@ -77,6 +81,11 @@ export class RaftOracle {
   get isSettled(): boolean {
     const { index, configuration } = this.configuration;
     return this.#settledIndex >= index && configuration.votersOutgoing.length === 0;
+  }
+
+  /** Whether the configuration is settled, and no log holds a change that may still take effect. */
+  get isMembershipFinal(): boolean {
+    return this.isSettled && this.#appliedIndex >= this.#lastChangeIndex;
   }
 
   /** Whether `node` has emitted any event. */
@@ -206,12 +215,15 @@ export class RaftOracle {
 
   #append(replica: ObservedReplica, entry: Entry): void {
     this.#log.append(replica, entry);
+    if (entry.kind === "configuration")
+      this.#lastChangeIndex = Math.max(this.#lastChangeIndex, entry.index);
     this.#durability.appended(replica, entry);
     this.#sent.appended(replica, entry);
   }
 
   #apply(replica: ObservedReplica, entry: Entry): void {
     this.#log.apply(replica, entry);
+    this.#appliedIndex = Math.max(this.#appliedIndex, entry.index);
     this.#durability.applied(replica, entry);
   }
 }

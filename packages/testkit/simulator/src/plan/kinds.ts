@@ -101,7 +101,17 @@ export const faultKinds: readonly FaultKind[] = [
 /** Admin requests that do not change the membership. */
 export const nonMembershipChanges = ["transfer", "campaign", "snapshot"] as const;
 
-export type ChangeKind =
+/** Operator steps that restart a node with other options or no data. Not among `changeKinds`. */
+export const restartKinds = ["wipe", "updateOptions", "revertOptions", "omitJoin"] as const;
+
+export type RestartKind = (typeof restartKinds)[number];
+
+export type ChangeKind = RequestKind | RestartKind;
+
+export const isRestart = (kind: ChangeKind): kind is RestartKind =>
+  (restartKinds as readonly string[]).includes(kind);
+
+export type RequestKind =
   | "learner"
   | "voter"
   | "demote"
@@ -123,7 +133,7 @@ export const changeKinds: readonly ChangeKind[] = [
 export const causesDataLoss = (kind: FaultKind): boolean =>
   [...dataLossFaults, ...repairableFaults, "staleBackup"].includes(kind);
 
-/** Whether a request changes the membership. */
+/** Whether a step changes the membership, or what a node knows about it. */
 export const isMembershipChange = (kind: ChangeKind): boolean =>
   !(nonMembershipChanges as readonly string[]).includes(kind);
 

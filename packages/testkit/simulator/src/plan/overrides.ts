@@ -5,6 +5,7 @@ import {
   faultKinds,
   filterCompatibleChanges,
   isMembershipChange,
+  restartKinds,
   storeFaults,
 } from "./kinds.js";
 import { type ClusterPlan, type KeptSteps, noBackgroundFaults, type PlanTuning } from "./plan.js";
@@ -36,10 +37,12 @@ export function applyOverrides(drawn: ClusterPlan, given: Partial<ClusterPlan>):
     ...defined(given),
   };
   const { spares, learners, faults, changes } = plan;
+  // A single node must restart to accept a learner, which would disturb a run without faults.
+  const staysAlone = plan.nodes === 1 && faults.length === 0 && given.learners === undefined;
   return {
     ...plan,
     spares: given.spares ?? Math.max(spares, given.learners ?? 0),
-    learners: Math.min(learners, given.spares ?? learners),
+    learners: staysAlone ? 0 : Math.min(learners, given.spares ?? learners),
     changes: filterCompatibleChanges(faults, changes),
     ...reconcileClocks(plan.maxClockSkew, drawn.tuning, given),
   };
@@ -207,7 +210,8 @@ function validateValues(given: Partial<ClusterPlan>): OptionValidator {
     if (![...faultKinds, ...storeFaults].includes(kind))
       validator.add("faults", `has the unknown kind ${kind}`);
   for (const kind of listed(given.changes))
-    if (!changeKinds.includes(kind)) validator.add("changes", `has the unknown kind ${kind}`);
+    if (![...changeKinds, ...restartKinds].includes(kind))
+      validator.add("changes", `has the unknown kind ${kind}`);
   for (const [name, kept] of Object.entries(given.keep ?? {}))
     if (kept !== null && !Array.isArray(kept))
       validator.add(`keep.${name}`, `must be an array, or null for all, not ${String(kept)}`);

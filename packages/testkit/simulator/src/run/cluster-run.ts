@@ -3,6 +3,7 @@ import type { Configuration } from "@octopii/raft";
 import { createSimulation, isTestingError, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { Clients } from "../cluster/clients.js";
+import { Deployment } from "../cluster/deployment.js";
 import { Fleet } from "../cluster/fleet.js";
 import { Operations } from "../cluster/operations.js";
 import { Operator } from "../cluster/operator.js";
@@ -69,6 +70,7 @@ class ClusterRun {
   readonly ledger: WriteLedger;
   readonly guard: ServiceGuard | undefined;
   readonly fleet: Fleet;
+  readonly deployment: Deployment = new Deployment(this);
   readonly nemesis: Nemesis;
   readonly operations: Operations;
   readonly clients: Clients;
@@ -114,7 +116,7 @@ class ClusterRun {
     this.nemesis = new Nemesis(this);
     this.nemesis.onInject = (kind, host, durationMs) =>
       tracer?.emit(host, `inject:${kind}`, durationMs);
-    this.#operator = new Operator(this, this.nemesis.atlas);
+    this.#operator = new Operator(this, this.nemesis.atlas, this.deployment);
     const { ledger, guard, violate, record } = this;
     this.operations = new Operations({
       world,

@@ -1,7 +1,7 @@
-import type { MemberStatus, NodeStatus } from "@octopii/core";
 import { type Configuration, listMembers } from "@octopii/raft";
 import type { Fleet } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
+import type { ListedMember, SimulatedStatus } from "../cluster/simulated-node.js";
 import { isEqual } from "../oracles/configuration-history.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 
@@ -47,8 +47,8 @@ export function hasConverged(
   );
 }
 
-function isIn({ members }: NodeStatus, { voters, learners }: Configuration): boolean {
-  const ids = (membership: MemberStatus["membership"]): number[] =>
+function isIn({ members }: SimulatedStatus, { voters, learners }: Configuration): boolean {
+  const ids = (membership: ListedMember["membership"]): number[] =>
     members.filter((member) => member.membership === membership).map(({ id }) => id);
   const { length } = members;
   return (

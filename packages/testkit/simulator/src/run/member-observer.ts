@@ -1,8 +1,10 @@
 import { describeCause } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
+import type { Deployment } from "../cluster/deployment.js";
 import type { Fleet } from "../cluster/fleet.js";
 import type { MemberObserver } from "../cluster/simulated-member.js";
 import { isExpectedError } from "../nemesis/expected-errors.js";
+import { SingleCluster } from "../oracles/single-cluster.js";
 import { SnapshotContents } from "../oracles/snapshot-contents.js";
 import { StateDigests } from "../oracles/state-digests.js";
 import { type OracleViolation, runCheck } from "../oracles/violation.js";
@@ -17,6 +19,7 @@ import type { Tracer } from "./tracer.js";
  * `fleet`, `nemesis`, `clients` and `shipments` may be read only in a callback.
  */
 export interface ObserverDependencies extends RecoveryDependencies {
+  readonly deployment: Deployment;
   readonly guard: ServiceGuard | undefined;
   readonly tracer: Tracer | undefined;
   readonly record: (violation: OracleViolation) => void;
@@ -29,11 +32,14 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
   const { oracle, ledger, service, tracer, mark, record, violate } = deps;
   const digests = new StateDigests();
   const snapshots = new SnapshotContents();
+  const cluster = new SingleCluster();
   const withDigest = (id: number, use: (state: string) => void): void => {
     const machine = deps.fleet.find(id)?.stateMachine;
     if (service.digest !== undefined && machine !== undefined) use(service.digest(machine));
   };
   const checkEvent = (id: number, event: NodeEvent): void => {
+    if (event.type === "role" && event.role !== "follower")
+      cluster.campaigned(id, deps.fleet.find(id)?.node?.clusterId ?? 0);
     oracle.observe(id, event);
     const reached = getEventMark(event);
     if (reached !== null) mark(reached);
@@ -66,7 +72,7 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
         const message = `node ${id} halted at entry ${event.index}: ${describeCause(event.error)}`;
         return violate("stop", message);
       }
-      if (event.type === "alarm" && event.alarm.type === "stateDiverged")
+      if (event.type === "alarm" && ["stateDiverged", "otherCluster"].includes(event.alarm.type))
         return violate("alarm", event.alarm.message);
       runCheck(record, () => checkEvent(id, event));
       traceEvent(deps, id, event);
@@ -93,7 +99,8 @@ export function createMemberObserver(deps: ObserverDependencies): MemberObserver
 }
 
 /**
- * Restarts a node that stopped or failed to start if a disk fault explains it, or fails the run.
+ * Restarts a node that stopped or failed to start if its options or a disk fault explain it.
+ * Otherwise fails the run.
  */
 function handleFailure(
   deps: ObserverDependencies,
@@ -103,6 +110,8 @@ function handleFailure(
 ): void {
   deps.tracer?.emit(`n${id}`, "member:stopped", describeCause(error));
   const member = deps.fleet.find(id);
+  if (member !== undefined && deps.deployment.correctRefusal(member, error))
+    return deps.nemesis.scheduleRestart(member);
   if (member === undefined || !isExpectedError(member, error))
     return deps.violate(phase, `node ${id}: ${describeCause(error)}`);
   deps.mark(phase === "stop" ? "disk fault stopped a node" : "disk fault prevented a start");

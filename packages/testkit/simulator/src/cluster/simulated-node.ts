@@ -1,0 +1,38 @@
+import type { MemberStatus, Node, NodeStatus } from "@octopii/core";
+
+/** One member, as seen by a {@link SimulatedNode}. */
+export type ListedMember = Omit<MemberStatus, "connectionError">;
+
+/** The part of a node's status that both kinds of node have. */
+export interface SimulatedStatus
+  extends Pick<
+    NodeStatus,
+    "role" | "term" | "leaderId" | "lastIndex" | "commitIndex" | "appliedIndex" | "isRecovering"
+  > {
+  readonly members: readonly ListedMember[];
+}
+
+/**
+ * What faults, admin requests and oracles use of a node. A node of core has all of it, and a
+ * standalone server gets it from its `ServiceHost`.
+ */
+export interface SimulatedNode
+  extends Pick<
+    Node,
+    | "start"
+    | "query"
+    | "isLeader"
+    | "clusterId"
+    | "campaign"
+    | "snapshot"
+    | "addLearner"
+    | "addVoter"
+    | "demote"
+    | "remove"
+    | "replaceMember"
+    | "transferLeadership"
+  > {
+  /** A standalone server has none. */
+  readonly shippingLane?: Node["shippingLane"];
+  status(): SimulatedStatus;
+}
