@@ -48,7 +48,7 @@ mixes, in which the seed selects the profile:
 ${[...mixes]
   .map(
     ([name, { keyValue }]) =>
-      `  ${name.padEnd(18)}half of the time for ${keyValue}, half for the store profiles`,
+      `  ${name.padEnd(18)}half of the time for stores, half for ${keyValue}, server, operator`,
   )
   .join("\n")}
 

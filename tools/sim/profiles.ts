@@ -5,6 +5,7 @@ import {
   nonMembershipChanges,
   operatorFaults,
   repairableFaults,
+  restartKinds,
   storeFaults,
   targetedFaults,
 } from "../../packages/testkit/simulator/src/plan/kinds.js";
@@ -33,6 +34,8 @@ interface ServiceProfile extends Profile {
     | "deploys";
   /** Makes the key-value state machine asynchronous. */
   readonly isAsync?: boolean;
+  /** Runs the key-value state machine on `startRaftServer` instead of a node of core. */
+  readonly isStandalone?: boolean;
   /** Returns ranges that replace the profile's for one seed. */
   vary?(seed: number): Partial<Profile>;
 }
@@ -45,6 +48,35 @@ const everything: ServiceProfile = {
 
 const without = (...left: readonly FaultKind[]): FaultKind[] =>
   faultKinds.filter((kind) => !left.includes(kind));
+
+const frequentDataLoss = {
+  faults: [...repairableFaults, "power", "isolate", "dropInbound", "lateLeader"],
+  meanMsBetweenFaults: 100,
+} as const;
+
+/** Turns off what only a node of core has. */
+const withoutCore = { remoteClients: 0, meanMsBetweenShipments: 0 };
+
+const operator: ServiceProfile = {
+  ...everything,
+  name: "operator",
+  summary: "growth from one node, wiped disks and wrong options",
+  sizes: [1, 1, 1, 3],
+  faults: ["halves", "isolate", "dropInbound", "dropOutbound", "bridge", "clog", "power", "kill"],
+  operations: [200, 300],
+  // A throttled snapshot would make one repair last for the whole run.
+  tuning: { snapshotBytesPerSecond: 0 },
+  fixed: {
+    // Only a cluster of three or more voters can lose a disk, so growth is the most frequent step.
+    changes: ["voter", "voter", "voter", "remove", "replace", "wipe", ...restartKinds],
+    meanMsBetweenChanges: 50,
+    spares: 5,
+    learners: 0,
+    clients: 2,
+    valueBytes: 0,
+    ...withoutCore,
+  },
+};
 
 /** Every profile, by name. */
 export const profiles: Readonly<Record<string, ServiceProfile>> = {
@@ -60,6 +92,28 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     name: "async-machine",
     summary: "like swarm; the state machine awaits and has transactions",
     isAsync: true,
+  },
+  server: {
+    ...everything,
+    name: "server",
+    summary: "like swarm, on the standalone server",
+    isStandalone: true,
+    faults: without("lostResponse"),
+    fixed: withoutCore,
+    // Lost data is rare in `swarm`, and repairing it is what a server adds to Raft.
+    vary: (seed) =>
+      createRandom(`${seed}/variant`).pick<Partial<Profile>>([
+        { sizes: [3, 3, 5], fixed: { ...frequentDataLoss, ...withoutCore } },
+        {},
+        {},
+      ]),
+  },
+  operator,
+  "server-operator": {
+    ...operator,
+    name: "server-operator",
+    summary: "like operator, on the standalone server",
+    isStandalone: true,
   },
   steady: {
     ...everything,
@@ -106,10 +160,7 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     sizes: [3, 3, 3, 5],
     changes: nonMembershipChanges,
     operations: [200, 300],
-    fixed: {
-      faults: [...repairableFaults, "power", "isolate", "dropInbound", "lateLeader"],
-      meanMsBetweenFaults: 100,
-    },
+    fixed: frequentDataLoss,
   },
   leaders: {
     ...everything,
@@ -312,11 +363,13 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
 };
 
 const rotation = Object.values(profiles).filter((one) => one.service !== "keyValue" || one.isAsync);
+const memberRotation = ["server", "operator", "server-operator"];
 
 /**
- * A mix runs a store on one seed in `period`, and its key-value profile on the others. Store seeds
- * take about four times as long as those of `swarm`, and three times as long as those of `nightly`,
- * so these periods give the store half of the CPU time.
+ * Of `period` seeds, a mix runs a store on the first, the server or the operator on the last, and
+ * its key-value profile on the others. Store seeds take about four times as long as those of
+ * `swarm`, and three times as long as those of `nightly`, so these periods give the store half of
+ * the CPU time.
  */
 export const mixes: ReadonlyMap<string, { readonly keyValue: string; readonly period: number }> =
   new Map([
@@ -326,15 +379,18 @@ export const mixes: ReadonlyMap<string, { readonly keyValue: string; readonly pe
 
 /**
  * Returns the name of the profile that a seed runs. In a mix, the store's profiles and
- * `async-machine` take turns.
+ * `async-machine` take turns, and so do those of the server and the operator.
  * @param name - a profile or a mix.
  * @throws {RangeError} if it is neither.
  */
 export function chooseProfile(name: string, seed: number): string {
   const mix = mixes.get(name);
   if (mix === undefined) return getProfile(name).name;
-  if (seed % mix.period !== 0) return mix.keyValue;
-  return (rotation[(seed / mix.period) % rotation.length] as ServiceProfile).name;
+  const turn = Math.floor(seed / mix.period);
+  const place = seed % mix.period;
+  if (place === mix.period - 1) return memberRotation[turn % memberRotation.length] as string;
+  if (place !== 0) return mix.keyValue;
+  return (rotation[turn % rotation.length] as ServiceProfile).name;
 }
 
 /**

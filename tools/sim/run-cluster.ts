@@ -16,6 +16,7 @@ import { jobService } from "./workloads/job-service.js";
 import { keyValueService } from "./workloads/key-value-service.js";
 import { lockService } from "./workloads/lock-service.js";
 import { overloadService } from "./workloads/overload-service.js";
+import { standaloneServerHost } from "./workloads/standalone-server.js";
 import { tableService } from "./workloads/table-service.js";
 import { withBackup } from "./workloads/with-backup.js";
 
@@ -65,14 +66,15 @@ function drawBackup(seed: number): SeededRandom | null {
  */
 export async function runCluster(options: ClusterRunOptions): Promise<ClusterRunResult> {
   const plan = createPlan(options);
-  const { service, isAsync } = getProfile(options.profile ?? "swarm");
+  const { service, isAsync, isStandalone } = getProfile(options.profile ?? "swarm");
   const plain: SimulatedService<unknown, unknown> = {
     ...services[service](plan, options.seed),
     ...(isAsync && { source: createAsyncMachine }),
+    ...(isStandalone && { source: standaloneServerHost }),
   };
   const random = drawBackup(options.seed);
-  // A run has room for one side task.
-  if (random === null || plain.sideTask) return runService(options, plan, plain);
+  // A run has room for one side task, and only core has backups.
+  if (random === null || plain.sideTask || isStandalone) return runService(options, plan, plain);
   // The workloads of the other stores watch from the first revision.
   return runService(options, plan, withBackup(plain, random, service === "tables"));
 }

@@ -1,7 +1,18 @@
 import { expect, it } from "vitest";
 import { runCluster } from "../run-cluster.js";
 
+const operatorMarks = [
+  "single node restarted to grow",
+  "outdated list of one refused",
+  "join with a list of one refused",
+  "only founder wiped",
+  "recovered from data loss",
+];
+
 it.each([
+  ["server", ["starts from a snapshot", "lost entries detected", "changes confirmed"]],
+  ["operator", operatorMarks],
+  ["server-operator", operatorMarks],
   ["async-machine", ["starts from a snapshot", "commands resent", "backup restored"]],
   [
     "store",
@@ -48,7 +59,10 @@ it.each([
   ],
 ])("passes the checks of the profile %s", { timeout: 600_000 }, async (profile, marks) => {
   // An index build takes several steps only once the table has filled.
-  const plan = { operations: profile === "store-tables" ? 120 : 60, meanMsBetweenFaults: 200 };
+  const short = { operations: profile === "store-tables" ? 120 : 60, meanMsBetweenFaults: 200 };
+  // A single node must have time to grow to three voters before the operator can wipe it.
+  const growing = { nodes: 1, operations: 300, meanMsBetweenFaults: 2_000 };
+  const plan = profile.endsWith("operator") ? growing : short;
   // Any change to the protocol changes what a given seed reaches.
   let faultCount = 0;
   let missing = marks;

@@ -3,6 +3,8 @@ import { repositoryRoot } from "../../shared/root.js";
 import { deriveFirstSeed, getCommit } from "../commit.js";
 import { chooseProfile, mixes, profiles } from "../profiles.js";
 
+const memberProfiles = ["server", "operator", "server-operator"];
+
 it.each([...mixes])(
   "runs every store profile and async-machine once in each cycle of %s",
   (mix, { keyValue, period }) => {
@@ -10,9 +12,17 @@ it.each([...mixes])(
     const chosen = Array.from({ length: period * stores.length }, (_, i) =>
       chooseProfile(mix, 4_000_000_003 + i),
     );
-    expect(chosen.filter((name) => name !== keyValue).sort()).toEqual(stores.sort());
+    expect(chosen.filter((name) => stores.includes(name)).sort()).toEqual(stores.sort());
+    expect(new Set(chosen.filter((name) => !stores.includes(name)))).toEqual(
+      new Set([keyValue, ...memberProfiles]),
+    );
   },
 );
+
+it.each([0, 4, 4_000_000_003])("runs the server and the operator in 15 seeds from %i", (start) => {
+  const chosen = Array.from({ length: 15 }, (_, i) => chooseProfile("mix", start + i));
+  expect(chosen).toEqual(expect.arrayContaining(memberProfiles));
+});
 
 it("changes the seeds with the commit and their number, but not with uncommitted edits", () => {
   const first = deriveFirstSeed("abc", 50);
