@@ -11,6 +11,7 @@ import { raftReadsMutants } from "./raft-reads.js";
 import { raftRecoveryMutants } from "./raft-recovery.js";
 import { rpcMutants } from "./rpc.js";
 import { shippingLaneMutants } from "./shipping-lane.js";
+import { singleNodeRulesMutants } from "./single-node-rules.js";
 import { storeMutants } from "./store.js";
 import { walrusMutants } from "./walrus.js";
 
@@ -23,6 +24,7 @@ export const mutants: readonly Mutant[] = [
   ...raftRecoveryMutants,
   ...raftNodeMutants,
   ...raftExtensionsMutants,
+  ...singleNodeRulesMutants,
   ...walrusMutants,
   ...coreMutants,
   ...coreRecoveryMutants,
