@@ -39,6 +39,7 @@ export function createLayer(
     mayCreateCluster: () => creation.mayCreateCluster(),
     describeWait: (reason, bootstrap) => creation.describeWait(reason, bootstrap),
     expectsNewCluster: config.cluster === singleNodeCluster,
+    requestsToJoin: config.seedAddress !== null || config.discovery !== null,
     discovery: describeDiscovery(config),
     onSync: (durationMs) => recorders.recordFsync(durationMs),
     polls,

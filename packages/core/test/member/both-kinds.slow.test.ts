@@ -192,6 +192,32 @@ describe.each(kinds)("a member of %s()", (kind) => {
     expect(cluster.node(1).seesOtherCluster()).toBe(true);
   });
 
+  it("forgets the cluster of an unlisted peer at a restart, if it got no entries", async () => {
+    const { start, crash, wipe, findLeaders, write, node } = await startCluster([1, 2, 3]);
+    for (const id of [1, 3]) crash(id);
+    wipe(2);
+    await start(9, [9]);
+    await findLeaders();
+    await start(9, [2, 9]);
+    await start(2);
+    await findLeaders();
+    crash(9);
+    for (const id of [1, 3]) await start(id);
+    await findLeaders();
+    expect(node(2).seesOtherCluster()).toBe(true);
+    await start(2);
+    expect(await write()).toEqual([2]);
+    crash(1);
+    expect(await write()).toEqual([3]);
+  });
+
+  it("warns while it waits to be added", async () => {
+    const { start, findLeaders, logs } = await startCluster([1, 2, 3]);
+    await start(4, [1, 2, 3, 4], true);
+    await findLeaders();
+    expect(logs).toContainEqual(expect.stringMatching(/^4 .*(addVoter|members add)/));
+  });
+
   it("refuses the directory of the other kind of node", async () => {
     const { start, settings } = await startCluster([1]);
     settings.kind = kind === "createNode" ? "startRaftServer" : "createNode";

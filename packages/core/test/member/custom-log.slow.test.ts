@@ -83,6 +83,21 @@ describe.each(kinds)("%s() on another write-ahead log", (kind) => {
     await expect(start(2)).rejects.toThrow("Keep the log's files in the directory");
   });
 
+  it("recovers from an intact log that was copied back from the quarantine", async () => {
+    const { start, crash, recover, write, disk } = await startCluster();
+    for (const id of [1, 2, 3]) crash(id);
+    disk(1).flipByte("/data/node.json", 20);
+    await start(1);
+    await expect(recover(1)).rejects.toThrow("those in quarantine/N");
+    crash(1);
+    const image = new Map(disk(1).durableImage());
+    const kept = image.get("/data/quarantine/1/custom-log/json/log") ?? expect.fail();
+    disk(1).restore(image.set("/data/custom-log/json/log", kept));
+    await recover(1);
+    await start(1, [1]);
+    expect(await write()).toEqual([3]);
+  });
+
   it("recovers from an intact log, and says that salvaging needs Walrus", async () => {
     const { world, start, crash, corrupt, recover, write } = await startCluster();
     await world.runFor(1_000);

@@ -92,12 +92,21 @@ export class BootstrapProtocol {
     const isJoining = initialIds.length === 0;
     // A joining node forgets its cluster until it has entries, so that its seed can be corrected.
     const isUnbound = isJoining && !hasHistory && this.#isLogEmpty;
+    // An empty node adopts the cluster ID of the first peer that has one, listed or not, because the
+    // listed members may all have been replaced. An unlisted peer may instead belong to another
+    // cluster with this name, and the real members would then be rejected forever. A restart
+    // therefore forgets an ID that has brought neither entries nor a listed peer. The node still
+    // counts as used, because that peer may have had the only copy of the data.
+    const hasListedPeer = state.peers.some(([peer]) => initialIds.includes(peer));
+    const isUnconfirmed =
+      clusterId !== 0 && initialIds.length > 1 && state.peers.length > 0 && !hasListedPeer;
+    const forgets = isUnconfirmed && this.#isLogEmpty && state.bootstrapIds === undefined;
     this.#identity = {
       storageId,
-      clusterId: isUnbound ? 0 : clusterId,
+      clusterId: isUnbound || forgets ? 0 : clusterId,
       membersHash: isJoining ? 0 : hashFnv1a(initialIds.join(" ") + backup),
       stateMachineHash,
-      hasHistory,
+      hasHistory: hasHistory || forgets,
     };
     this.#bootstrapStorageIds = state.bootstrapStorageIds;
   }
@@ -198,9 +207,7 @@ export class BootstrapProtocol {
     const [coordinator] = this.#options.initialIds;
     if (this.isNew && coordinator !== undefined) peers.refresh(coordinator);
     this.#bootstrapIfAllowed();
-    // The task that joins the cluster reports the problems of a new joining node.
-    const isJoining = this.isNew && coordinator === undefined;
-    if (!isJoining && clock.now() >= this.#warnAt && node.leaderId === 0) {
+    if (clock.now() >= this.#warnAt && node.leaderId === 0) {
       this.#warnAt = clock.now() + warningDelayMs.next;
       host.warnWaiting();
     }

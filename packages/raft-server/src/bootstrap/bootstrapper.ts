@@ -43,6 +43,11 @@ export interface BootstrapLayer {
    * level `info` instead of `warn`. Default: false.
    */
   readonly expectsNewCluster?: boolean;
+  /**
+   * Whether the layer requests the addition of a joining node, and logs why that fails. The member
+   * then logs no warning of its own while it waits to be added. Default: false.
+   */
+  readonly requestsToJoin?: boolean;
   readonly discovery?: MemberDiscovery | undefined;
 }
 
@@ -145,7 +150,7 @@ export class Bootstrapper implements MemberBootstrap {
         logger,
         save: (changes) => directory.update(changes),
         redial: () => this.#redial(),
-        warnWaiting: () => logger.warn({ waitingFor: this.waitingFor }, this.describeWait()),
+        warnWaiting: () => this.#warnWaiting(),
         mayCreateCluster: () => this.#mayCreateCluster(),
         onClusterCreated: () => this.#logCreation(),
         onFirstReport: (peer, { membersHash }) => {
@@ -266,6 +271,11 @@ export class Bootstrapper implements MemberBootstrap {
       "OCTOPII_RAFT_SERVER_MEMBERS_MISMATCH",
       `${directory} was restored with the members ${restored}, but the node ${found}. Start it with the options of the restore, or empty the directory and restore again.`,
     );
+  }
+
+  #warnWaiting(): void {
+    if (this.#waitReason === "joining" && this.#layer.requestsToJoin) return;
+    this.#context.dependencies.logger.warn({ waitingFor: this.waitingFor }, this.describeWait());
   }
 
   #mayCreateCluster(): boolean {

@@ -180,7 +180,7 @@ export class DataDirectory {
   async verifyLogEnd(lastIndex: number): Promise<void> {
     this.#appliedIndex = await this.#appliedMarker.read(this.logScope);
     if (lastIndex >= this.#appliedIndex) return;
-    const message = `The log in ${this.logPath} ends at entry ${lastIndex}, but this node had applied entry ${this.#appliedIndex}. Restore the log, or start the node so that the leader repairs it.`;
+    const message = `The log in ${this.#path} ends at entry ${lastIndex}, but this node had applied entry ${this.#appliedIndex}. Restore the log, or start the node so that the leader repairs it.`;
     throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
   }
 
@@ -217,7 +217,7 @@ export class DataDirectory {
   logMissingError(cause: unknown, lostData: boolean): RaftServerError {
     const { cluster, nodeId } = this.#owner;
     const problem = lostData ? "lost data in a repair" : "is missing or is a different log";
-    const message = `The log of node ${nodeId} of cluster ${cluster} in ${this.logPath} ${problem}. Restore it, or start the node so that the leader repairs it.`;
+    const message = `The log of node ${nodeId} of cluster ${cluster} in ${this.#path} ${problem}. Restore it, or start the node so that the leader repairs it.`;
     return new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message, { cause });
   }
 

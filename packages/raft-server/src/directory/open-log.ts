@@ -54,7 +54,7 @@ export async function openLog(
 ): Promise<OpenedLog> {
   const limits = settings.limits ?? getLogLimits({});
   const open = context.dependencies.openLog;
-  if (open !== undefined) return openCustomLog(context, directory, open, limits);
+  if (open !== undefined) return openCustomLog(context, directory, open, { ...settings, limits });
   const walrus = await openWalrusLog(context, directory, { ...settings, limits });
   return { wal: walrus, walrus, close: () => walrus.close() };
 }
@@ -82,13 +82,18 @@ async function openWalrusLog(
   } catch (error) {
     if (!isWalrusError(error, "OCTOPII_WALRUS_WRONG_LOG")) throw error;
     const lostData = error.details?.lostData === true;
-    // After a quarantine, the directory records the ID of a new, empty log. An operator may have
-    // copied the quarantined log back to recover from it, so a recovery accepts its other ID.
-    const isRestored =
-      error.details?.found !== null && (await directory.quarantine.listUnrepaired()).length > 0;
+    const isRestored = error.details?.found !== null && (await mayBeCopiedBack(directory));
     if (allowDataLoss && (lostData || isRestored)) return open(options);
     throw directory.logMissingError(error, lostData);
   }
+}
+
+/**
+ * After a quarantine, the directory records the ID of a new, empty log. An operator may have copied
+ * the quarantined log back to recover from it, so a forced recovery then accepts another ID.
+ */
+async function mayBeCopiedBack(directory: DataDirectory): Promise<boolean> {
+  return (await directory.quarantine.listUnrepaired()).length > 0;
 }
 
 /**
@@ -100,7 +105,7 @@ async function openCustomLog(
   { config, dependencies: { fileSystem } }: StorageContext,
   directory: DataDirectory,
   open: OpenLog,
-  limits: LogLimits,
+  { limits, allowDataLoss }: LogSettings & { readonly limits: LogLimits },
 ): Promise<OpenedLog> {
   const path = `${config.directory}/${customLogFolder}`;
   await fileSystem.makeDirectory(directory.logPath);
@@ -114,6 +119,10 @@ async function openCustomLog(
     checkArgument("openLog()", "its result", wal, aLog);
     closers.unshift(() => wal.close());
     checkCustomLog(wal, directory, path, limits);
+    const { expectedLogId } = directory;
+    const isExpected = expectedLogId === null || expectedLogId === wal.status().logId;
+    if (!isExpected && !(allowDataLoss && (await mayBeCopiedBack(directory))))
+      throw directory.logMissingError(undefined, false);
     return { wal, walrus: null, close: () => closeAll(closers) };
   } catch (error) {
     // Report the original error, not a failure to close.
@@ -138,12 +147,9 @@ function checkCustomLog(
     throw new RangeError(
       `The WAL's limits are too low for Raft's. Open it with at least maxRecordBytes: ${limits.maxRecordBytes} and maxQueuedBytes: ${limits.maxQueuedBytes}.`,
     );
-  const { expectedLogId } = directory;
-  if (expectedLogId !== null && expectedLogId !== logId)
-    throw directory.logMissingError(undefined, false);
   // A new or quarantined directory has no log, so a log with a hard state keeps its data somewhere
   // else. Raft would take that for intact storage, and vote without waiting for a repair.
-  if (expectedLogId === null && hasHardState(wal, 0))
+  if (directory.expectedLogId === null && hasHardState(wal, 0))
     throw mismatchError(
       `openLog() returned a log with data, although ${path} is new or was quarantined. Keep the log's files in the directory that openLog() receives.`,
     );

@@ -71,8 +71,8 @@ const rules = { ...required, logSegmentBytes: integer(1), dryRun: boolean, owner
  * snapshot does not cover. Damaged files stay in the quarantine or in `log/repair-backup-N`.
  *
  * This breaks Raft's guarantees as `recoverGroup()` does. The files of a persistent state machine
- * may contain lost entries. Those in the directory's folder `state` are moved aside; empty any
- * other storage yourself.
+ * may contain lost entries. Those in the directory's folder `state` are moved aside. The server
+ * refuses to resume from any others that contain lost entries.
  *
  * The errors below leave the data unchanged. After any other failure, call this function again.
  * @throws {RaftServerError} `DATA_DIRECTORY_MISMATCH`, or `LOG_MISSING` if the node never had a
@@ -117,7 +117,7 @@ export async function recoverRaftServer(
   if (intact !== null)
     return describe(await recoverFromLog(context, directory, intact, { dryRun, moveStateTo }));
   if (provided.openLog !== undefined) {
-    const message = `The log in ${config.directory} is damaged or was quarantined, and salvaging entries needs Walrus, which the dependency openLog replaces. Use another surviving node, or restore a backup.`;
+    const message = `The log in ${config.directory} is damaged or was quarantined, and salvaging entries needs Walrus, which the dependency openLog replaces. If a quarantined log is intact, replace the folders custom-log and snapshots with those in quarantine/N, and recover again. Otherwise use another surviving node, or restore a backup.`;
     throw new RaftServerError("OCTOPII_RAFT_SERVER_LOG_MISSING", message);
   }
   const files = new NodeSalvage(context, directory);
@@ -159,7 +159,11 @@ async function openIntactLog(
   const hasQuarantine = (await directory.quarantine.listUnrepaired()).length > 0;
   try {
     const log = await openLog(context, directory, { allowDataLoss: true });
-    if (log.wal.status().logId === directory.expectedLogId && !hasQuarantine) return log;
+    const isRecorded = log.wal.status().logId === directory.expectedLogId;
+    if (isRecorded && !hasQuarantine) return log;
+    // Only Walrus's files can be compared with those in the quarantine. For another log, the
+    // operator makes that choice by copying one back.
+    if (log.walrus === null && !isRecorded) return log;
     await log.close();
   } catch (error) {
     const { fileSystem } = context.dependencies;

@@ -175,3 +175,25 @@ it("refuses a state machine that resumes on an empty log", async () => {
     "move the state machine's files away",
   );
 });
+
+it.each([1, 3])("refuses a state with %i entries that a recovery has lost", async (lost) => {
+  const { world, start, getServer, increment } = await startCluster([1]);
+  await world.runUntilSettled(getServer(1).close());
+  const options = { cluster: "test", id: 1, directory: "/data" };
+  const kept = await world.runUntilSettled(recoverRaftServer(options, world.process("n1")));
+  const point = { index: kept.lastIndex + lost, membershipEntries: [] as Entry[] };
+  const machine: StateMachine<number> = {
+    ...createCounter(),
+    resume: () => point,
+    membershipApplied: (entries) => void point.membershipEntries.push(...entries),
+    onApplied(index) {
+      point.index = index;
+    },
+  };
+  await expect(start(1, undefined, machine)).rejects.toThrow("a forced recovery");
+  point.index = 0;
+  for (const count of [2, 3]) {
+    await start(1, undefined, machine);
+    expect(await increment()).toBe(count);
+  }
+});
