@@ -1,3 +1,4 @@
+import { isLoopback, parseAddress } from "@octopii/common";
 import type { Transport } from "@octopii/interfaces";
 import type { MemberLayer, ReplicaStorage } from "@octopii/raft-server";
 import type { Rpc } from "@octopii/rpc";
@@ -8,7 +9,7 @@ import { describeDiscovery } from "../options/discovery.js";
 import { RaftGroup } from "../replication/raft-group.js";
 import { copyGroup } from "../storage/backup/snapshot-backup.js";
 import { createDirectoryOwner } from "../storage/directory/directory-owner.js";
-import { singleNodeCluster } from "../types/node-options.js";
+import type { Member } from "../types/node-options.js";
 import type { NodeContext } from "./node-context.js";
 
 interface Parts {
@@ -38,12 +39,18 @@ export function createLayer(
       lane.acceptStream(stream, connection) || rpc.acceptStream(stream, connection),
     mayCreateCluster: () => creation.mayCreateCluster(),
     describeWait: (reason, bootstrap) => creation.describeWait(reason, bootstrap),
-    expectsNewCluster: config.cluster === singleNodeCluster,
+    // Development and tests create clusters on one machine all the time.
+    expectsNewCluster: config.members.every(isLocal),
     requestsToJoin: config.seedAddress !== null || config.discovery !== null,
     discovery: describeDiscovery(config),
     onSync: (durationMs) => recorders.recordFsync(durationMs),
     polls,
   };
+}
+
+function isLocal({ address }: Member): boolean {
+  const host = parseAddress(address, { minPort: 1 })?.host ?? "";
+  return host === "localhost" || isLoopback(host);
 }
 
 /** Opens the node's Raft group on the member's storage, and forwards its events. */

@@ -198,8 +198,8 @@ describe.each(kinds)("a member of %s()", (kind) => {
     wipe(2);
     await start(9, [9]);
     await findLeaders();
-    await start(9, [2, 9]);
     await start(2);
+    await start(9, [2, 9]);
     await findLeaders();
     crash(9);
     for (const id of [1, 3]) await start(id);

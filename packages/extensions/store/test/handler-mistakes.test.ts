@@ -68,6 +68,7 @@ it("gives the local caller a copy of a handler's error, and logs its stack once"
   const warn = vi.fn();
   const logger = { ...noopLogger, warn };
   const { run, leader } = await startCluster(store, { dependencies: { logger } });
+  warn.mockClear();
   for (const call of [leader().commands.bug, leader().queries.bug]) {
     for (let i = 0; i < 3; i++) {
       const { cause } = await run(call().catch((error: StoreError) => error));

@@ -23,6 +23,8 @@ const store = defineStore({
 /** Dependencies that replace the test cluster's recording logger with a node's default one. */
 const defaultLogger: object = { logger: undefined };
 
+const created = expect.stringContaining("Created a new cluster");
+
 function captureStderr(): string[] {
   const lines: string[] = [];
   vi.spyOn(process.stderr, "write").mockImplementation((line) => lines.push(String(line)) > 0);
@@ -48,11 +50,12 @@ it("writes each error to stderr as one escaped line with its cause", async () =>
   const lines = captureStderr();
   const id = await causeErrors();
   expect(lines).toEqual([
+    created,
     expect.stringContaining(`error octopii: Job became a dead letter nodeId=${id} `),
     expect.stringMatching(/error octopii: Failed to take a snapshot .*EIO/),
     expect.stringMatching(/error octopii: Alarm raised .*snapshotFailed/),
   ]);
-  expect(lines[0]).toContain('err="no\\nmail \\u009b2J\\u2028 Cause: relay is down."');
+  expect(lines[1]).toContain('err="no\\nmail \\u009b2J\\u2028 Cause: relay is down."');
   for (const line of lines) expect(line).toMatch(/^[ -~]+\n$/);
 });
 
@@ -67,6 +70,7 @@ it("gives pino errors that it can serialize, and leaves stderr alone", async () 
     stack: expect.any(String),
   });
   expect(records).toMatchObject([
+    { level: 40, msg: created },
     { level: 50, msg: "Job became a dead letter", err: err("relay is down") },
     { level: 50, msg: "Failed to take a snapshot", err: err("EIO") },
     { level: 50, msg: "Alarm raised", alarm: { type: "snapshotFailed" } },
@@ -74,7 +78,7 @@ it("gives pino errors that it can serialize, and leaves stderr alone", async () 
   expect(lines).toEqual([]);
 });
 
-it("writes nothing during a start, a rolling restart and a close", async () => {
+it("reports a new cluster, and nothing during a rolling restart and a close", async () => {
   const lines = captureStderr();
   const { run, world, nodes, elect, restart } = await startCluster(store, {
     dependencies: defaultLogger,
@@ -87,7 +91,7 @@ it("writes nothing during a start, a rolling restart and a close", async () => {
     await world.runFor(5_000);
   }
   for (const node of nodes) await run(node.close());
-  expect(lines).toEqual([]);
+  expect(lines).toEqual([created]);
 });
 
 it("writes one warning per survivor about a crashed leader", async () => {
@@ -95,5 +99,6 @@ it("writes one warning per survivor about a crashed leader", async () => {
   const { world, leader } = await startCluster(store, { dependencies: defaultLogger });
   world.process(`n${leader().cluster.id}`).crash();
   await world.runFor(30_000);
-  expect(lines).toEqual(Array(2).fill(expect.stringContaining("Peer is unreachable")));
+  const unreachable = expect.stringContaining("Peer is unreachable");
+  expect(lines).toEqual([created, unreachable, unreachable]);
 });

@@ -27,14 +27,8 @@ async function measureStarts(host: string, cluster: string, port = 7000): Promis
   return times;
 }
 
-it("accepts the first write of a local single node before the first tick", async () => {
+it("accepts the first write of a single node before the first tick", async () => {
   for (const ms of await measureStarts("localhost", "development")) expect(ms).toBeLessThan(100);
   for (const ms of await measureStarts("localhost", "test", 0)) expect(ms).toBeLessThan(100);
-});
-
-it("waits for later members only at the first start of a node that others can reach", async () => {
-  const [first, ...restarts] = await measureStarts("n1", "test");
-  expect(first).toBeGreaterThan(2_000);
-  expect(first).toBeLessThan(2_200);
-  for (const ms of restarts) expect(ms).toBeLessThan(100);
+  for (const ms of await measureStarts("n1", "test")) expect(ms).toBeLessThan(100);
 });

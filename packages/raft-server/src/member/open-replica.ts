@@ -185,7 +185,8 @@ function addChecks(
         for await (const _ of snapshots.read(0, snapshot.index));
       await directory.verifyLogEnd(stored.lastIndex);
       await rules.checkDirectory({
-        bootstrapIds: directory.state.bootstrapIds,
+        // A restored directory has initial members before it has created its cluster.
+        bootstrapIds: directory.state.clusterId === 0 ? undefined : directory.state.bootstrapIds,
         configuration: snapshot?.configuration ?? initial,
         entries: membershipEntries.filter(({ index }) => index > (snapshot?.index ?? 0)),
         commitIndex: Math.max(stored.hardState?.commitIndex ?? 0, directory.appliedIndex),
