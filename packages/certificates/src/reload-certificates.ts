@@ -4,8 +4,8 @@ import {
   anything,
   checkArgument,
   checkOptions,
+  createDefaultLogger,
   getErrorMessage,
-  noopLogger,
   sleep,
   withMethods,
 } from "@octopii/common";
@@ -16,7 +16,7 @@ import type {
   Timer,
   TlsCredentials,
 } from "@octopii/interfaces";
-import { backgroundScheduler, nodeFileSystem } from "@octopii/system";
+import { backgroundScheduler, nodeFileSystem, printToStderr } from "@octopii/system";
 import {
   type CertificateFiles,
   optionRules,
@@ -34,7 +34,7 @@ export interface ReloadOptions extends ReadCertificatesOptions {
   readonly credentials: TlsCredentials;
   /** Default: the system's timers, which here do not keep the process alive. */
   readonly scheduler?: Scheduler;
-  /** Receives each reload, and each cause of a failure once. Default: discards all messages. */
+  /** Receives each reload, and each cause of a failure once. Default: failures go to stderr. */
   readonly logger?: Logger;
 }
 
@@ -108,7 +108,13 @@ async function poll(
   options: ReloadOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const { certificates, credentials, scheduler, logger = noopLogger, ...readOptions } = options;
+  const {
+    certificates,
+    credentials,
+    scheduler,
+    logger = createDefaultLogger(undefined, printToStderr),
+    ...readOptions
+  } = options;
   let current = credentials;
   let lastError: string | null = null;
   // The versions before the last two reads. A second change may not have got a new timestamp.

@@ -7,10 +7,11 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  createDefaultLogger,
   withMethods,
 } from "@octopii/common";
 import type { Clock, Connection, Logger, Scheduler, Stream } from "@octopii/interfaces";
-import { systemClock, systemScheduler } from "@octopii/system";
+import { printToStderr, systemClock, systemScheduler } from "@octopii/system";
 import {
   type CloseOptions,
   ConnectionClient,
@@ -33,7 +34,7 @@ export interface RpcDependencies {
   readonly clock?: Clock;
   /** Default: Node's timers and event loop. */
   readonly scheduler?: Scheduler;
-  /** Default: no logging. */
+  /** Default: prints warnings and errors to stderr. */
   readonly logger?: Logger;
   /** Default: a new, empty router. */
   readonly router?: RpcRouter;
@@ -102,7 +103,7 @@ export function createRpc(dependencies: RpcDependencies = {}, options: RpcOption
   const {
     clock = systemClock,
     scheduler = systemScheduler,
-    logger = null,
+    logger = createDefaultLogger(undefined, printToStderr),
     router = createRouter(),
     priorityMethods = [],
     protocol = rpcProtocol,

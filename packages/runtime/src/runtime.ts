@@ -5,12 +5,12 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  createDefaultLogger,
   findOptionsError,
-  noopLogger,
   settlesWithin,
 } from "@octopii/common";
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
-import { systemClock, systemScheduler } from "@octopii/system";
+import { printToStderr, systemClock, systemScheduler } from "@octopii/system";
 import { DefaultTaskGroup, type TaskGroupDependencies } from "./default-task-group.js";
 import { RuntimeError } from "./errors.js";
 import {
@@ -36,7 +36,7 @@ export interface RuntimeDependencies {
   readonly clock?: Clock;
   /** Default: the Node.js timers and event loop. */
   readonly scheduler?: Scheduler;
-  /** Default: discards all messages. */
+  /** Default: prints warnings and errors to stderr. */
   readonly logger?: Logger;
   /** Called synchronously for every event. Must not throw. */
   readonly onEvent?: (event: RuntimeEvent) => void;
@@ -108,7 +108,9 @@ class GroupedRuntime implements Runtime {
 
   constructor(config: RuntimeConfig, dependencies: RuntimeDependencies) {
     const { clock = systemClock, scheduler = systemScheduler, onEvent } = dependencies;
-    const logger = adaptLogger(dependencies.logger ?? noopLogger);
+    const logger = adaptLogger(
+      dependencies.logger ?? createDefaultLogger(undefined, printToStderr),
+    );
     const runs = new WorkerRuns(config, (error) => {
       logger.warn({ error }, "Idle worker thread crashed");
       this.#deps.emit({ type: "workersFailed", error });

@@ -1,6 +1,12 @@
-import { noopLogger } from "@octopii/common";
+import { createDefaultLogger } from "@octopii/common";
 import type { Clock, Connection, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
-import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import {
+  nodeFileSystem,
+  printToStderr,
+  systemClock,
+  systemRandom,
+  systemScheduler,
+} from "@octopii/system";
 
 /**
  * The dependencies of a shipping lane. Each defaults to the system implementation; tests and
@@ -15,7 +21,7 @@ export interface ShippingLaneDependencies {
   readonly scheduler?: Scheduler;
   /** Generates transfer IDs and the names of partial files. */
   readonly random?: Random;
-  /** Default: a logger that discards all messages. */
+  /** Default: prints warnings and errors to stderr. */
   readonly logger?: Logger;
 }
 
@@ -36,6 +42,6 @@ export function resolveDependencies(dependencies: ShippingLaneDependencies): Res
     clock: dependencies.clock ?? systemClock,
     scheduler: dependencies.scheduler ?? systemScheduler,
     random: dependencies.random ?? systemRandom,
-    logger: dependencies.logger ?? noopLogger,
+    logger: dependencies.logger ?? createDefaultLogger(undefined, printToStderr),
   };
 }

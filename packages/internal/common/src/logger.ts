@@ -9,7 +9,7 @@ const noop = (): void => undefined;
 /** Discards all messages. */
 export const noopLogger: Logger = { trace: noop, debug: noop, info: noop, warn: noop, error: noop };
 
-/** Creates the default logger of a node, which prints warnings and errors. */
+/** Creates the default logger, which prints warnings and errors. */
 export function createDefaultLogger(
   nodeId: number | undefined,
   print: (line: string) => void,

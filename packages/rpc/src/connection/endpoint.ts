@@ -8,7 +8,7 @@ export interface Endpoint {
   readonly config: RpcConfig;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly logger: Logger | null;
+  readonly logger: Logger;
   readonly counters: RpcCounters;
   readonly deadlines: DeadlineQueue;
   readonly priorityMethods: readonly string[];

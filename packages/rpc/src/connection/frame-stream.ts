@@ -139,7 +139,7 @@ export class FrameStream implements FrameWriterOwner {
 
   #abortMalformed(problem: FrameProblem): void {
     this.#endpoint.counters.malformedStreams += 1;
-    this.#endpoint.logger?.warn(
+    this.#endpoint.logger.warn(
       { code: problem.code, protocol: this.#stream.protocol, reason: problem.reason },
       "RPC stream reset after a protocol violation",
     );

@@ -129,7 +129,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
   /** Resets the stream to free its buffers. */
   evict(): void {
     const fields = { peer: this.connection.peer.name, bytes: this.memory.bufferedBytes };
-    this.endpoint.logger?.warn(fields, "Slow RPC stream reset: maxMemoryBytes reached");
+    this.endpoint.logger.warn(fields, "Slow RPC stream reset: maxMemoryBytes reached");
     this.#frames.abort(rpcStreamCodes.tooSlow, "The peer was too slow.");
   }
 
@@ -211,7 +211,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     if ((call.oneWay || !expected) && !call.isAborted) {
       counters.handlersFailed += 1;
       const fields = { err: error, method: call.method, peer: this.connection.peer.name };
-      logger?.error(fields, call.oneWay ? "One-way handler failed" : "RPC handler failed");
+      logger.error(fields, call.oneWay ? "One-way handler failed" : "RPC handler failed");
     }
     if (call.isAborted) counters.lateResults += call.oneWay ? 0 : 1;
     else if (!call.oneWay) {
@@ -339,7 +339,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     );
     if (rejection !== null || handler === undefined) {
       counters.oneWayDropped += 1;
-      logger?.debug(
+      logger.debug(
         { method: body.method, peer: this.connection.peer.name, reason: rejection?.message },
         "One-way message dropped",
       );
@@ -455,7 +455,7 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
 
   #encodeError(message: string, details: RpcError["details"]): Uint8Array {
     return encodeErrorBody({ message, details }, (reason) => {
-      this.endpoint.logger?.warn({ err: reason }, "Error details omitted from the response");
+      this.endpoint.logger.warn({ err: reason }, "Error details omitted from the response");
     });
   }
 

@@ -41,7 +41,7 @@ export class RpcServer implements ServerStreamOwner {
     const load = this.#getLoad(connection);
     if (this.closing && !this.#isAwaitingPeers) rejectStream(stream, rpcStreamCodes.closed);
     else if (load.streams >= maxInboundStreams) {
-      this.endpoint.logger?.warn(
+      this.endpoint.logger.warn(
         { peer: connection.peer.name, limit: maxInboundStreams },
         "RPC stream rejected: too many streams",
       );

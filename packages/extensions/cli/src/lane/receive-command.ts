@@ -1,4 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { noopLogger } from "@octopii/common";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { type Command, Option } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
@@ -79,7 +80,7 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   const { count = stdout ? 1 : Number.POSITIVE_INFINITY } = options;
   const inbox = { replace: options.replace ?? false, maxBytes: options.maxBytes ?? null };
   const transport = await openTransport(config, options.transport, { mustListen: true });
-  const lane = createShippingLane();
+  const lane = createShippingLane({ logger: noopLogger });
   const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const line = new ProgressLine(io);
   const connections = new Set<Promise<unknown>>();

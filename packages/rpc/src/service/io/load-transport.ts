@@ -63,7 +63,9 @@ export async function loadTransport(options: TransportOptions): Promise<Transpor
     dependencies,
   );
   if (dev || certificates === undefined) return created;
-  return files.withCertificateReload(created, { certificates, credentials, logger });
+  // A failed renewal is a warning, which `errorLogger` would discard.
+  const reload = { certificates, credentials, ...(options.logger && { logger }) };
+  return files.withCertificateReload(created, reload);
 }
 
 function rejectMissing(name: string): (cause: unknown) => never {
