@@ -1,5 +1,5 @@
 import { aFunction, aString, checkArgument, isThenable } from "@octopii/common";
-import type { Codec } from "./codecs/codec.js";
+import { type Codec, toOwnedBytes } from "./codecs/codec.js";
 import type { RpcContext } from "./context.js";
 import { isRpcError, RpcError } from "./errors.js";
 import type { Method, OneWayMethod, StreamMethod } from "./method.js";
@@ -81,11 +81,12 @@ export function createRouter(): RpcRouter {
     handle(method, handler): void {
       checkArgument("handle()", "method", method, aUnaryMethod);
       checkArgument("handle()", "handler", handler, aFunction);
+      const codec = method.response;
       register(handlers, method.name, (payload, context) => {
         const response = handler(decodeArgument(method.request, payload, method.name), context);
         return isThenable(response)
-          ? Promise.resolve(response).then((value) => method.response.encode(value))
-          : method.response.encode(response);
+          ? Promise.resolve(response).then((value) => toOwnedBytes(codec, codec.encode(value)))
+          : toOwnedBytes(codec, codec.encode(response));
       });
     },
     onOneWay(method, handler): void {

@@ -1,3 +1,4 @@
+import { markAllocating } from "@octopii/common";
 import { describe, expect, it } from "vitest";
 import { rpcProtocol } from "../src/frames/frame-format.js";
 import {
@@ -107,15 +108,16 @@ describe("calls", () => {
     expect(far.streams[0]?.written).toHaveLength(1);
   });
 
-  it("writes large payloads in fragments without copying", async () => {
+  it("writes a large payload that its codec allocated in fragments, without copying", async () => {
     const { client, server, near, time } = createHarness();
     server.router.handle(bytesMethod("size"), (payload) =>
       bytes(`${payload.length}:${payload[0]}`),
     );
     const large = new Uint8Array(100_000).fill(7);
+    const request = { ...voidCodec, encode: markAllocating(() => large) };
     const responses = Promise.all([
       client.call(bytesMethod("size"), bytes("abc")),
-      client.call(bytesMethod("size"), large),
+      client.call(defineMethod("size", { request, response: bytesCodec }), undefined),
       client.call(bytesMethod("size"), bytes("d")),
       client.call(bytesMethod("size"), new Uint8Array(16_384).fill(9)),
     ]);

@@ -49,6 +49,31 @@ describe("a transfer", () => {
     expect(harness.warnings).toEqual([]);
   });
 
+  it("never delivers what the sender writes to its buffer after an abort", async () => {
+    const harness = await LaneHarness.open();
+    const connection = await harness.connect();
+    const bytes = new Uint8Array(3_000_000).fill(1);
+    const controller = new AbortController();
+    const chunks: Uint8Array[] = [];
+    const received = new Promise((resolve) => {
+      harness.receiver.onOffer = async (offer) => {
+        const piped = offer.pipeTo(async (source) => {
+          for await (const chunk of source) {
+            chunks.push(chunk);
+            controller.abort();
+          }
+        });
+        resolve(await captureError(piped));
+      };
+    });
+    const options = { name: "m", signal: controller.signal };
+    await harness.wait(
+      harness.sender.sendBytes(connection, bytes, options).catch(() => bytes.fill(2)),
+    );
+    expect(await harness.wait(received)).toMatchObject({ outcome: "failed" });
+    expect(Buffer.concat(chunks).includes(2)).toBe(false);
+  });
+
   it("copies memory to memory, memory to a file and a file to memory", async () => {
     const harness = await LaneHarness.open();
     const connection = await harness.connect();

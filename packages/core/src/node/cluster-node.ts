@@ -3,6 +3,7 @@ import {
   anObject,
   checkArgument,
   checkOptions,
+  copyBytes,
   integer,
   PendingWork,
   settlesWithin,
@@ -139,7 +140,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   propose(command: Uint8Array, options: CallOptions = noOptions): Promise<Uint8Array> {
     const rejection = findCommandError(command, this.#context.config.maxEntryBytes);
     return rejection === null
-      ? this.#proposeEntry(encodePlain(command), options)
+      ? this.#proposeEntry(encodePlain(copyBytes(command)), options)
       : Promise.reject(rejection);
   }
 
@@ -202,12 +203,14 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   ): Promise<Uint8Array> {
     const invalid = findBytesError("The query", request) ?? this.#findAddresseeError(options);
     if (invalid !== null) throw invalid;
+    // The query runs later, and may continue after its timeout.
+    const copy = copyBytes(request);
     const wasAccepted = this.#isAccepting;
     const retry = this.#createRetryContext(options);
     const attempt = async (limits: AttemptLimits): Promise<Uint8Array> => {
       const running = this.#expectRunning(wasAccepted);
       await catchUpForQuery(running, options?.consistency, limits, remote);
-      return this.#queries.query(running.group.stateMachine, request, retry, remote);
+      return this.#queries.query(running.group.stateMachine, copy, retry, remote);
     };
     return retry.run(attempt, undefined, this.#pending);
   }

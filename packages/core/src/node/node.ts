@@ -48,7 +48,7 @@ export interface Node extends ClusterAdmin {
    *
    * If an error's `outcome` is `failed`, the command was not applied. If it is `unknown`, the
    * command may have been applied: retry only if it is idempotent, or use a session.
-   * @param command - Ownership passes to the node. Do not modify it afterwards.
+   * @param command - It is copied, so the caller may reuse it at once.
    * @throws {Rejection} if the state machine rejected the command.
    * @throws {CoreError} `NOT_MEMBER`, `UNAVAILABLE`, `BUSY`, `TOO_LARGE`, `CLOSED` or
    *   `TIMEOUT`.
@@ -218,6 +218,7 @@ export interface EmbeddedNode extends Node {
    * Like {@link Node.propose}, for an application that builds its commands on the leader, as
    * `@octopii/store` does. It makes one attempt, forwards nothing and does not check for space.
    * It does not wait for other proposals, so batch the work of an event loop turn in one command.
+   * @param command - Not copied: the log takes ownership of it.
    * @throws {CoreError} `UNAVAILABLE` with the outcome `failed` if this node is not the leader.
    */
   proposeAsLeader(command: Uint8Array): Promise<Uint8Array>;

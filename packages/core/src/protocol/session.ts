@@ -1,4 +1,4 @@
-import { anObject, checkArgument } from "@octopii/common";
+import { anObject, checkArgument, copyBytes } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { CallOptions, QueryOptions, Replicated } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
@@ -112,10 +112,11 @@ class OpenSession implements Session {
     if (isRejection(again)) throw again;
     const isNew = again === undefined || (isCoreError(again) && again.outcome === "failed");
     const sequence = isNew ? this.#commands.begin() : this.#commands.retry(command, again);
-    this.#bytesInFlight += command.length;
+    // Every attempt must send the same bytes, even if the caller reuses its buffer.
+    const copy = copyBytes(command);
+    this.#bytesInFlight += copy.length;
     try {
-      const send = (limits: CallOptions): Promise<Uint8Array> =>
-        this.#send(sequence, command, limits);
+      const send = (limits: CallOptions): Promise<Uint8Array> => this.#send(sequence, copy, limits);
       const state = new RetryState(true);
       state.mayHaveRun = !isNew;
       const getBytes = (): number => this.#bytesInFlight;
@@ -126,11 +127,11 @@ class OpenSession implements Session {
       const isUnknown = isCoreError(error) && error.outcome === "unknown" && !isFinal(error);
       // An aborted retry changes nothing: the earlier error can still be used to retry again.
       const isAbortedRetry = !isNew && !isCoreError(error) && !isRejection(error);
-      if (isUnknown || isAbortedRetry) this.#commands.markUnknown(sequence, command);
+      if (isUnknown || isAbortedRetry) this.#commands.markUnknown(sequence, copy);
       else this.#commands.end(sequence);
       throw isUnknown ? withCommandId(error, this.id, sequence) : error;
     } finally {
-      this.#bytesInFlight -= command.length;
+      this.#bytesInFlight -= copy.length;
     }
   }
 

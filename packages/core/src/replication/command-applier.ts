@@ -1,4 +1,4 @@
-import { andThen, isThenable } from "@octopii/common";
+import { andThen, copyBytes, isThenable } from "@octopii/common";
 import type { Entry, Index } from "@octopii/raft";
 import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
 import { findBytesError } from "../types/errors.js";
@@ -211,7 +211,8 @@ export class CommandApplier {
 function toResult(result: Uint8Array): CachedResult {
   const invalid = findBytesError("The return value of apply()", result);
   if (invalid !== null) throw invalid;
-  return { result };
+  // The caller reads the result after later commands, which may reuse its buffer.
+  return { result: copyBytes(result) };
 }
 
 function toRejection(error: unknown): CachedResult {

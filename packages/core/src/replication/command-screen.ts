@@ -28,14 +28,14 @@ export class CommandScreen {
     this.#sessions = sessions;
   }
 
-  /** Proposes an encoded envelope. May throw synchronously. */
+  /** Proposes an encoded envelope, and takes ownership of it. May throw synchronously. */
   propose(
     raft: RaftNode<ApplyResult>,
     data: Uint8Array,
     limits: AttemptLimits,
     { scheduler, logger }: BaseDependencies,
   ): Promise<ApplyResult> {
-    if (this.#screen === undefined) return raft.propose(data, limits);
+    if (this.#screen === undefined) return raft.propose(data, { ...limits, copy: false });
     const { role, currentTerm, appliedIndex, lastIndex } = raft.status();
     // Raft rejects these. A candidate, however, may lead by the time that Raft takes the proposal.
     if (role === "follower" || role === "preCandidate" || raft.stoppedBy !== null)
@@ -63,7 +63,10 @@ export class CommandScreen {
     }
     // Do not give Raft the caller's timeout or signal. It would drop the command, although later
     // ones were screened on its result.
-    const proposed = this.#track(key, raft.propose(entry, { timeoutMs: maxCallTimeoutMs }));
+    const proposed = this.#track(
+      key,
+      raft.propose(entry, { timeoutMs: maxCallTimeoutMs, copy: false }),
+    );
     const waitMs = Math.min(timeoutMs, maxCallTimeoutMs);
     const limited = settlesWithin(proposed, waitMs, scheduler).then((isSettled) => {
       if (isSettled) return proposed;

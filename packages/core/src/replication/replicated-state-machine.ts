@@ -1,4 +1,4 @@
-import { andThen, ChunkReader } from "@octopii/common";
+import { andThen, ChunkReader, copyBytes } from "@octopii/common";
 import type { Entry, Index, StateMachine as RaftStateMachine, SnapshotSource } from "@octopii/raft";
 import { AddressBook } from "@octopii/raft-server/internal";
 import { decodeEnvelope } from "../protocol/envelope.js";
@@ -205,7 +205,7 @@ export class ReplicatedStateMachine {
     return andThen(this.#machine.query(plainView(request), context), (result) => {
       const invalid = findBytesError("The return value of query()", result);
       if (invalid !== null) throw invalid;
-      return result;
+      return copyBytes(result);
     });
   }
 

@@ -48,13 +48,13 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
   router.handle(
     queryMethod,
     wrapHandler((request: Uint8Array, options, context) =>
-      checked(node.query(request.slice(), options, context), "failed"),
+      checked(node.query(request, options, context), "failed"),
     ),
   );
   router.handle(
     staleQueryMethod,
     wrapHandler((request: Uint8Array, options, context) =>
-      checked(node.query(request.slice(), { ...options, consistency: "stale" }, context), "failed"),
+      checked(node.query(request, { ...options, consistency: "stale" }, context), "failed"),
     ),
   );
   router.handle(adminMethod, wrapHandler(node.operate));

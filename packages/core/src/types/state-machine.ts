@@ -33,8 +33,7 @@ export interface StateMachine {
    * @param command - The proposed bytes, never a Buffer: decode text with `TextDecoder`, not
    *   `toString`. Do not modify them. Copy any part you keep, or it retains the whole batch it
    *   arrived in.
-   * @returns Bytes that the caller owns and may read after later commands. Return a copy if the
-   *   state keeps or reuses them. The same applies to `query`.
+   * @returns The result. It is copied, as is that of `query`, so the state may keep or reuse it.
    * @throws {Rejection} to reject the command. The state must be unchanged. The caller receives the
    *   rejection, and later commands are applied as usual.
    */

@@ -48,3 +48,21 @@ export function concatBytes(chunks: readonly Uint8Array[]): Uint8Array {
   }
   return bytes;
 }
+
+/** Returns a copy of the same class. A Buffer's own `slice` would return a view. */
+export function copyBytes(bytes: Uint8Array): Uint8Array {
+  return bytes.length === 0 ? bytes : Uint8Array.prototype.slice.call(bytes);
+}
+
+/** Registered globally, because each package bundles its own copy of this module. */
+export const allocatingKey: unique symbol = /* @__PURE__ */ Symbol.for("octopii.allocating");
+
+/**
+ * Declares that a codec's `encode` returns bytes that nothing else modifies, so that RPC sends them
+ * without a copy. The mark is on the function, so a codec that overrides `encode` loses it.
+ */
+export function markAllocating<Value>(
+  encode: (value: Value) => Uint8Array,
+): (value: Value) => Uint8Array {
+  return Object.assign(encode, { [allocatingKey]: true });
+}

@@ -31,7 +31,18 @@ export {
 } from "./arguments.js";
 export { andThen, isIterable, isThenable } from "./awaitable.js";
 export { anAsyncIterable, withStream } from "./byte-stream.js";
-export { concatBytes, readU32, readU64, toDataView, toHex, writeU32, writeU64 } from "./bytes.js";
+export {
+  allocatingKey,
+  concatBytes,
+  copyBytes,
+  markAllocating,
+  readU32,
+  readU64,
+  toDataView,
+  toHex,
+  writeU32,
+  writeU64,
+} from "./bytes.js";
 export { ChunkReader, encodeListHeader } from "./chunk-reader.js";
 export { closeAll } from "./close-all.js";
 export { minFlightBytes, TransferWindow, transferWindowBytes } from "./congestion-window.js";

@@ -147,7 +147,7 @@ class FailoverChannel implements Channel {
       checkOptions("call()", options, callRules);
       const timeoutMs = this.#getTimeoutMs(options);
       // Encode now, so that a later change to `request` cannot alter a retry.
-      const payload = encodeArgument(() => method.request.encode(request), method.name);
+      const payload = encodeArgument(method.request, request, method.name);
       const now = this.#state.clock.now();
       const call = new UnaryCall<Response>(this.#state, method, payload, options, now + timeoutMs);
       return call.start(now, timeoutMs);

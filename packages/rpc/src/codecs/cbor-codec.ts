@@ -9,6 +9,7 @@ import {
   checkOptions,
   describeCause,
   integer,
+  markAllocating,
 } from "@octopii/common";
 import { addExtension, Encoder } from "cbor-x/encode";
 import { RpcError } from "../errors.js";
@@ -203,7 +204,7 @@ export function cborCodec<T>(options: CborCodecOptions<T> = {}): CborCodec<T> {
 
   return Object.freeze({
     validate,
-    encode: (value: T) => encodeCbor(value, maxDepth, maxItems, structures),
+    encode: markAllocating((value: T) => encodeCbor(value, maxDepth, maxItems, structures)),
     decode: (bytes: Uint8Array) => {
       if (!trusted) validate(bytes);
       const value = decodeValid(bytes, decoder);

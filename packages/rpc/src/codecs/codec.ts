@@ -1,18 +1,30 @@
-import { aString, checkArgument } from "@octopii/common";
+import { allocatingKey, aString, checkArgument } from "@octopii/common";
 
 /**
  * Converts values to and from bytes. If either function throws, the call fails with an `RpcError`.
  */
 export interface Codec<T> {
-  /** The caller takes ownership of the result, so the codec must not modify it later. */
+  /** The result is copied before it is queued, so the codec may reuse its buffer. */
   encode(value: T): Uint8Array;
   /** `bytes` may be a view of a larger buffer. Copy any part that the result retains. */
   decode(bytes: Uint8Array): T;
 }
 
 /**
- * Passes bytes through without copying. Do not modify bytes after sending them. Received bytes may
- * be a view of a larger buffer, so copy them to keep them.
+ * Returns the output of `codec` as bytes that the application cannot modify. The send queue and the
+ * transport hold a payload after its handler has returned or its call has timed out. If the
+ * application then reused its buffer, the peer would accept a mix of two messages.
+ */
+export function toOwnedBytes<T>(codec: Codec<T>, bytes: Uint8Array): Uint8Array {
+  // The caller reports a result of the wrong type.
+  if (allocatingKey in codec.encode || !(bytes instanceof Uint8Array)) return bytes;
+  // Buffer's pool makes a small copy faster than a new array.
+  return Buffer.from(bytes);
+}
+
+/**
+ * Sends bytes as they are. Received bytes may be a view of a larger buffer, which stays in memory
+ * for as long as they do.
  */
 export const bytesCodec: Codec<Uint8Array> = Object.freeze({
   encode: (value: Uint8Array) => value,

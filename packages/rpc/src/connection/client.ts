@@ -9,6 +9,7 @@ import {
   maxTimerMs,
 } from "@octopii/common";
 import type { Connection, ConnectionClose, PeerIdentity, Rules } from "@octopii/interfaces";
+import { type Codec, toOwnedBytes } from "../codecs/codec.js";
 import { RpcError } from "../errors.js";
 import { PlainFrame } from "../frames/frame-encoder.js";
 import {
@@ -191,7 +192,7 @@ export class ConnectionClient implements RpcClient {
     try {
       checkArgument("call()", "method", method, aUnaryMethod);
       checkOptions("call()", options, callRules);
-      const payload = encodeArgument(() => method.request.encode(request), method.name);
+      const payload = encodeArgument(method.request, request, method.name);
       return this.#start(method.name, payload, options).response.then((response) =>
         decodeResponse(method, response),
       );
@@ -224,7 +225,7 @@ export class ConnectionClient implements RpcClient {
     checkArgument("notify()", "method", method, aOneWayMethod);
     checkOptions("notify()", options, notifyRules);
     const { name } = method;
-    const payload = encodeArgument(() => method.message.encode(message), name);
+    const payload = encodeArgument(method.message, message, name);
     checkPayload(name, payload);
     const methodBytes = encodeMethodName(name);
     const metadataBytes = this.#encodeMetadata(options.metadata);
@@ -423,10 +424,10 @@ function checkPayload(method: string, payload: unknown): void {
   );
 }
 
-/** @throws {RpcError} `INVALID_ARGUMENT` if `encode` throws. */
-export function encodeArgument(encode: () => Uint8Array, method: string): Uint8Array {
+/** @throws {RpcError} `INVALID_ARGUMENT` if the codec throws. */
+export function encodeArgument<T>(codec: Codec<T>, value: T, method: string): Uint8Array {
   try {
-    return encode();
+    return toOwnedBytes(codec, codec.encode(value));
   } catch (cause) {
     throw createUnsentError(
       method,

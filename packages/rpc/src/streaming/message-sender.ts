@@ -1,5 +1,5 @@
 import { describeCause, writeU32 } from "@octopii/common";
-import type { Codec } from "../codecs/codec.js";
+import { type Codec, toOwnedBytes } from "../codecs/codec.js";
 import type { FrameState, OutgoingFrame } from "../frames/frame-encoder.js";
 import {
   frameCostBytes,
@@ -9,7 +9,7 @@ import {
   streamWindowBytes,
 } from "../frames/frame-format.js";
 
-/** A message of at least this size gets its own frame and is not copied. */
+/** A message of at least this size gets its own frame. Smaller ones are copied into a batch. */
 const largeMessageBytes = 8_192;
 /** The sender pauses at this batch size. A batch thus fits in the smallest `maxFrameBytes`. */
 const fullBatchBytes = 24_000;
@@ -177,7 +177,7 @@ export class MessageSender<Message> {
   #send(message: Uint8Array): void {
     const mayContinue = this.#link.admit(message.length);
     if (message.length >= largeMessageBytes) {
-      this.#open(frameTypes.message, message);
+      this.#open(frameTypes.message, toOwnedBytes(this.#codec, message));
       this.#credit -= message.length;
       this.#isFull = true;
       return;

@@ -11,9 +11,10 @@ import type { Clock } from "@octopii/interfaces";
 import type { Index, Term } from "../../types.js";
 import { findTimeoutError } from "../call-errors.js";
 
-const callRules: Rules<ReadOptions & LearnerOptions> = {
+const callRules: Rules<ProposeOptions & ReadOptions & LearnerOptions> = {
   signal: aSignal,
   timeoutMs: anything,
+  copy: boolean,
   lease: boolean,
   force: boolean,
   membersOnly: boolean,
@@ -32,6 +33,15 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
   /** The timeout in milliseconds, checked once per tick. Default: the node's `requestTimeoutMs`. */
   readonly timeoutMs?: number;
+}
+
+/** Options of `propose`. */
+export interface ProposeOptions extends WaitOptions {
+  /**
+   * With false, the log takes ownership of the command instead of copying it. Modifying it at any
+   * later time then makes the replicas diverge. Default true.
+   */
+  readonly copy?: boolean;
 }
 
 /** Options of a linearizable read. */

@@ -86,7 +86,7 @@ export class TestReplica {
       try {
         const result = await machine.apply(copy, { index: ++this.index, term: 1 });
         if (!ArrayBuffer.isView(result)) throw new TypeError("apply() must return a Uint8Array.");
-        outcomes.push(result);
+        outcomes.push(new Uint8Array(result));
       } catch (error) {
         if (!isRejection(error)) throw error;
         outcomes.push(error.message);
@@ -94,8 +94,7 @@ export class TestReplica {
       deepStrictEqual(copy, command, "apply() modified its command, which the log still uses.");
     }
     await machine.batch?.[end]();
-    // Copying only after the batch exposes a result whose buffer a later command reuses.
-    return outcomes.map((one) => (typeof one === "string" ? one : new Uint8Array(one)));
+    return outcomes;
   }
 
   /** Like {@link apply}, but checks the outcomes and the state. */

@@ -17,6 +17,9 @@ import { measureChange } from "./data-size.js";
 import { decodeEntry, encodeEntry, type RequestSummary, type StoreEntry } from "./entry.js";
 import { readSnapshot, type SnapshotTime, type StoreSnapshot, writeSnapshot } from "./snapshot.js";
 
+const discardedResult = Uint8Array.of(0);
+const appliedResult = Uint8Array.of(1);
+
 /**
  * The store's metadata as of the last applied entry. Because it changes with every entry, it is
  * kept in memory, and written to the `$head` row only before a snapshot or a checkpoint.
@@ -173,7 +176,7 @@ export class StoreMachine implements EmbeddedStateMachine {
     const { rows, head } = this;
     // The predecessor check. The leader computed these writes from a state that is not the current
     // one, for example because another leader's entry came first, so discard them.
-    if (entry.predecessor !== head.id) return Uint8Array.of(0);
+    if (entry.predecessor !== head.id) return discardedResult;
     let { revision, dataBytes } = head;
     for (const transaction of entry.transactions) {
       revision = Math.max(revision, transaction.revision);
@@ -187,7 +190,7 @@ export class StoreMachine implements EmbeddedStateMachine {
     const entries = head.entries + 1;
     this.#head = { id, revision, entries, time, dataBytes, requests, history: head.history };
     for (const listener of this.#listeners) listener.onApplied(entry, encoded);
-    return Uint8Array.of(1);
+    return appliedResult;
   }
 
   #resetCache(key: string): void {

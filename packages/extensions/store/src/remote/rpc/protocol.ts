@@ -1,3 +1,4 @@
+import { markAllocating } from "@octopii/common";
 import type { Consistency } from "@octopii/core";
 import { toRpcError } from "@octopii/core/client";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
@@ -37,8 +38,11 @@ export type BatchReply = BatchResponse | Uint8Array;
  */
 const defineBatchMethod = (name: string, isQuery: boolean): Method<BatchRequest, BatchReply> =>
   defineMethod(`octopii-store.v1.${name}`, {
-    request: { encode: encodeRequest, decode: (message) => decodeRequest(message, isQuery) },
-    response: { encode: encodeReply, decode: decodeReply },
+    request: {
+      encode: markAllocating(encodeRequest),
+      decode: (message) => decodeRequest(message, isQuery),
+    },
+    response: { encode: markAllocating(encodeReply), decode: decodeReply },
   });
 
 /** Runs a batch of commands. A follower forwards it to the leader. */
