@@ -176,7 +176,7 @@ export const memberMessages: Format = defineSamples({
     memberReportMethod.message,
   ),
   [reportMethod.name]: createSample(report, reportMethod.response),
-  [announceMethod.name]: createSample([report, manifest] as const, announceMethod.request),
+  [announceMethod.name]: createSample([report, manifest, true] as const, announceMethod.request),
   [inputLimitMethod.name]: createSample(1_048_576, inputLimitMethod.response),
   [handlerTotalsMethod.name]: createSample(
     [

@@ -38,7 +38,8 @@ export interface QueryContext<T = Tables> {
   readonly getRecoveryRevision: () => number;
   /**
    * Returns each member's value of one of the definition's `settings`, which is undefined for a
-   * member that lacks it. The values differ during a deploy. A member that is down still counts.
+   * member that lacks it. The values differ during a deploy. A member that is down still counts,
+   * and so does a newer server from which an older one has taken over.
    */
   readonly getSettings: (name: string) => unknown[];
   /** The jobs, including the dead letters of jobs and timers. */

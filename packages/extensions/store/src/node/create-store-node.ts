@@ -166,7 +166,8 @@ function createParts(
   const { clock, scheduler, logger } = resolveSystem(options.id, dependencies);
   const machine = new StoreMachine(definition.name, engine, { clock, scheduler });
   const { runContained = runInVm, runHandler, runsTimers, ...others } = dependencies;
-  const { wrapStateMachine, createMonitor, onWorkScheduled, ...forCore } = others;
+  const { wrapStateMachine, createMonitor, onWorkScheduled, keepsNewerReleases, ...forCore } =
+    others;
   const router = createRouter();
   const storeClock = new StoreClock(machine, clock, () => cluster.clusterTime);
   const cluster: EmbeddedNode = createEmbeddedNode(toCoreOptions(options), {
@@ -216,6 +217,7 @@ function createParts(
     storeClock,
     handlers,
     releaseGate,
+    keepsNewerReleases: keepsNewerReleases ?? false,
     clock,
     scheduler,
     random,

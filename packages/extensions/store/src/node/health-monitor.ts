@@ -152,8 +152,13 @@ function* findSchemaProblems(view: ReadTransaction): Generator<Problem> {
     if (state === "failed") yield { type: "indexFailed", message };
   }
   const manifests = [...readManifests(view)];
-  if (new Set(manifests.map(([, one]) => formatRelease(one))).size <= 1) return;
-  const releases = manifests.map(([id, one]) => `node ${id} has ${formatRelease(one)}`);
-  const message = `The members still run different releases: ${releases.join(", ")}. Finish the deploy or roll it back.`;
+  if (new Set(manifests.flatMap(([, all]) => all.map(formatRelease))).size <= 1) return;
+  const releases = manifests.map(
+    ([id, all]) => `node ${id} has ${all.map(formatRelease).join(" and ")}`,
+  );
+  const remedy = manifests.some(([, all]) => all.length > 1)
+    ? "Start the newer server, or restart the older ones without it to finish a rollback."
+    : "Finish the deploy or roll it back.";
+  const message = `The members still run different releases: ${releases.join(", ")}. ${remedy}`;
   yield { type: "deployStuck", message, delayMs: stalledMs };
 }

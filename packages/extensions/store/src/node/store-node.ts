@@ -56,6 +56,11 @@ export interface StoreNodeDependencies
   readonly onWorkScheduled?: (at: number) => void;
   /** False leaves all timers pending while this node leads, for `startAlone()`. Default: true. */
   readonly runsTimers?: boolean;
+  /**
+   * True keeps the indexes, TTLs and job types of newer releases that ran this node before.
+   * `openStore` sets it when a process takes over from them. Default: false, which is a rollback.
+   */
+  readonly keepsNewerReleases?: boolean;
 }
 
 /** A cluster member that runs a store inside your process. */

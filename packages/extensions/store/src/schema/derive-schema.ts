@@ -35,7 +35,8 @@ export type DerivedSchema = ReadonlyMap<string, DerivedTable>;
  */
 export function deriveSchema(manifests: Manifests, version: number): DerivedSchema {
   const schema = new Map<string, DerivedTable>();
-  for (const [id, manifest] of manifests)
+  const declared = [...manifests].flatMap(([id, all]) => all.map((one) => [id, one] as const));
+  for (const [id, manifest] of declared)
     for (const [name, { indexes, ttlMs, backfill = [] }] of manifest.tables) {
       const table = schema.get(name) ?? { indexes: [], ttlMs, backfill };
       schema.set(name, table);

@@ -13,7 +13,8 @@ import {
   type DerivedSchema,
   deriveSchema,
 } from "./derive-schema.js";
-import { type Manifest, manifestsTable, readManifests } from "./manifest.js";
+import { type Manifest, type ManifestRow, manifestsTable, readManifests } from "./manifest.js";
+import { formatRelease, isNewer } from "./release.js";
 import type { Feature, StoreParts } from "./store-parts.js";
 import { getSchema, isMatching, readSchema } from "./stored-schema.js";
 
@@ -38,12 +39,13 @@ export class ManifestRecorder implements Feature {
 
   /** A leader declares its own definition first, unless its code is too old to change anything. */
   async recover(): Promise<void> {
-    const { cluster, executor, machine, releaseGate } = this.#parts;
+    const { cluster, executor, machine, releaseGate, keepsNewerReleases } = this.#parts;
     const { manifest } = releaseGate;
     const stored = readSchema(machine.rows);
     if (stored && manifest.version <= stored.version && !isMatching(stored, manifest.version))
       return;
-    if (await this.#store(cluster.id, manifest)) await executor.submit((tx) => this.#update(tx));
+    if (await this.#store(cluster.id, manifest, keepsNewerReleases))
+      await executor.submit((tx) => this.#update(tx));
   }
 
   prepare(tx: Transaction): void {
@@ -62,17 +64,41 @@ export class ManifestRecorder implements Feature {
   }
 
   /** Stores a follower's manifest on a serving leader, and applies what it changes. */
-  async record(id: NodeId, manifest: Manifest): Promise<void> {
-    if (await this.#store(id, manifest)) await this.#reconcile();
+  async record(id: NodeId, manifest: Manifest, keepsNewer: boolean): Promise<void> {
+    if (await this.#store(id, manifest, keepsNewer)) await this.#reconcile();
   }
 
-  /** Returns false if the same manifest is stored already. */
-  async #store(id: NodeId, manifest: Manifest): Promise<boolean> {
-    const { executor, reads } = this.#parts;
-    const [rowKey, row] = [encodeKey(manifestsTable, id), encodeValue(manifest)];
-    const stored = reads.read(({ reader }) => reader.get(rowKey));
-    if (stored !== undefined && Buffer.compare(stored, row) === 0) return false;
-    await executor.submit((tx) => tx.write(rowKey, row));
+  /**
+   * Returns false if the member's row is up to date.
+   *
+   * An older process can take over a node while a newer one restarts. Replacing the newer manifest
+   * would delete its indexes, shorten its TTLs and make dead letters of its jobs. With
+   * `keepsNewer`, it therefore stays declared, like that of a member that is down.
+   */
+  async #store(id: NodeId, manifest: Manifest, keepsNewer: boolean): Promise<boolean> {
+    const { executor, reads, logger } = this.#parts;
+    const rowKey = encodeKey(manifestsTable, id);
+    const createRow = (view: ReadTransaction): ManifestRow => {
+      if (!keepsNewer) return manifest;
+      const declared = readManifests(view).get(id) ?? [];
+      const newer = declared.filter((one) => isNewer(one, manifest));
+      return newer.length > 0 ? { ...manifest, newer } : manifest;
+    };
+    const isStored = reads.read((view) => {
+      const stored = view.reader.get(rowKey);
+      return stored !== undefined && Buffer.compare(stored, encodeValue(createRow(view))) === 0;
+    });
+    if (isStored) return false;
+    const { newer } = await executor.submit((tx) => {
+      const row = createRow(tx);
+      tx.write(rowKey, encodeValue(row));
+      return row;
+    });
+    if (newer !== undefined)
+      logger.warn(
+        { member: id, release: formatRelease(manifest), newer: newer.map(formatRelease) },
+        "A newer release stays declared; to finish a rollback, stop its servers, then restart the older ones",
+      );
     return true;
   }
 
@@ -133,7 +159,9 @@ export class ManifestRecorder implements Feature {
     const manifests = readManifests(tx);
     const schema = deriveSchema(manifests, stored.version);
     // If every member waits for a migration, that migration decides which indexes remain.
-    const isServed = [...manifests.values()].some(({ version }) => isMatching(stored, version));
+    const isServed = [...manifests.values()]
+      .flat()
+      .some(({ version }) => isMatching(stored, version));
     updateCatalog(tx, (catalog) => {
       applyTtls(catalog, schema, tx.now);
       applyBackfills(catalog, schema);

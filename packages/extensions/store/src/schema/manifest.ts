@@ -8,7 +8,7 @@ import type { ReadTransaction } from "../execution/executor/transaction.js";
 import { hashSchema } from "./hash-schema.js";
 import type { Release } from "./release.js";
 
-/** What a member's definition declares, as data. The cluster stores one for each member. */
+/** What a member's definition declares, as data. */
 export interface Manifest extends Release {
   readonly tables: ReadonlyMap<string, TableManifest>;
   /** For each command, the hash of its input schema, or "" if it has none. */
@@ -31,10 +31,16 @@ export interface TableManifest {
   readonly owner?: { readonly isSystem: boolean };
 }
 
-/** The manifests of the members, in order of node ID. */
-export type Manifests = ReadonlyMap<NodeId, Manifest>;
+/** The code that a member runs. */
+export interface ManifestRow extends Manifest {
+  /** The newer releases that ran this member before, and that are still declared. */
+  readonly newer?: readonly Manifest[];
+}
 
-/** A node ID to its {@link Manifest}. */
+/** Each member's manifests, in order of node ID. The first is the code that the member runs. */
+export type Manifests = ReadonlyMap<NodeId, readonly Manifest[]>;
+
+/** A node ID to its {@link ManifestRow}. */
 export const manifestsTable = "$manifests";
 
 export function createManifest(definition: StoreDefinition): Manifest {
@@ -70,17 +76,24 @@ export function createManifest(definition: StoreDefinition): Manifest {
   };
 }
 
+/** Returns the manifests of one member, starting with the code that it runs. */
+const unpackRow = ({ newer = [], ...running }: ManifestRow): Manifest[] => [running, ...newer];
+
 /** Returns the stored manifests. A member has none until it has first contacted a leader. */
 export const readManifests = (view: ReadTransaction): Manifests =>
   new Map(
     view
-      .table<Manifest, NodeId>(manifestsTable)
+      .table<ManifestRow, NodeId>(manifestsTable)
       .range()
-      .map(({ key, value }) => [key, value]),
+      .map(({ key, value }) => [key, unpackRow(value)]),
   );
 
-/** Implements `QueryContext.getSettings`. It does not count toward the handler's read limit. */
-export const readSettings = ({ reader }: ReadTransaction, name: string): unknown[] =>
+/** Returns the manifests of all members. It does not count toward a handler's read limit. */
+export const listManifests = ({ reader }: ReadTransaction): Manifest[] =>
   Array.from(reader.range(...getPrefixRange(manifestsTable), false), ([, row]) =>
-    (decodeValue(row) as Manifest).settings.get(name),
-  );
+    unpackRow(decodeValue(row) as ManifestRow),
+  ).flat();
+
+/** Implements `QueryContext.getSettings`. */
+export const readSettings = (view: ReadTransaction, name: string): unknown[] =>
+  listManifests(view).map(({ settings }) => settings.get(name));

@@ -30,14 +30,16 @@ export class ReleaseGate {
 
   setMembers(manifests: Manifests): void {
     this.#manifests = manifests;
-    this.#members = [...manifests.values()].filter((one) => this.findObsoleteError(one) === null);
+    this.#members = [...manifests.values()]
+      .flat()
+      .filter((one) => this.findObsoleteError(one) === null);
   }
 
   /**
    * Whether a member runs this leader's code. One with older code would hand the leadership back.
    */
   isRunBy(id: number): boolean {
-    return isSameRelease(this.#manifests.get(id), this.release);
+    return isSameRelease(this.#manifests.get(id)?.[0], this.release);
   }
 
   /** Whether a member that may lead declares a command with another schema than this node does. */

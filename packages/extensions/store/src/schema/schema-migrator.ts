@@ -38,7 +38,7 @@ export const reportMethod: Method<null, CodeReport> = defineMethod("octopii-stor
   response: cborCodec<CodeReport>(),
 });
 
-type Announcement = readonly [report: CodeReport, manifest: Manifest];
+type Announcement = readonly [report: CodeReport, manifest: Manifest, keepsNewer: boolean];
 
 /** Carries a follower's code to the leader. Returns false if the follower must repeat it. */
 export const announceMethod: Method<Announcement, boolean> = defineMethod(
@@ -85,17 +85,17 @@ export class SchemaMigrator {
     this.#migratesFrom = definition.version;
     while (definition.migrations[this.#migratesFrom] !== undefined) this.#migratesFrom--;
     router.handle(reportMethod, () => this.#report());
-    router.handle(announceMethod, async ([report, manifest]) => {
+    router.handle(announceMethod, async ([report, manifest, keepsNewer]) => {
       if (this.#leading.aborted) return false;
-      await recorder.record(report.id, manifest);
+      await recorder.record(report.id, manifest, keepsNewer);
       return this.#receive(report);
     });
-    const { cluster, reads, scheduler } = parts;
+    const { cluster, reads, scheduler, releaseGate, keepsNewerReleases } = parts;
     this.#announcer = new Announcer(cluster.id, scheduler, async (leaderId, signal) => {
       // Catch up before announcing. If a lagging node became the leader, calls would wait for it.
       if (!this.#hasCaughtUp) await reads.barrier({ signal });
       this.#hasCaughtUp = true;
-      const announcement = [this.#report(), parts.releaseGate.manifest] as const;
+      const announcement = [this.#report(), releaseGate.manifest, keepsNewerReleases] as const;
       return cluster.call(leaderId, announceMethod, announcement, { signal });
     });
   }

@@ -22,6 +22,8 @@ export interface StoreParts {
   readonly storeClock: StoreClock;
   readonly handlers: Handlers;
   readonly releaseGate: ReleaseGate;
+  /** See `StoreNodeDependencies.keepsNewerReleases`. */
+  readonly keepsNewerReleases: boolean;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;

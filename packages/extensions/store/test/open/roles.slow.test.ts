@@ -35,7 +35,12 @@ const define = (name: string, { version = 1, release = 1, migrate = (): void => 
       note: ({ db }) => db.notes.set("timer", name),
       plan: ({ schedule }) => schedule({ key: "k", afterMs: 0 }, "note"),
     },
-    queries: { owner: () => name, timer: ({ db }) => db.notes.get("timer") },
+    settings: { release },
+    queries: {
+      owner: () => name,
+      timer: ({ db }) => db.notes.get("timer"),
+      declared: ({ getSettings }) => getSettings("release"),
+    },
     jobs: { say: async () => name },
   });
 
@@ -152,6 +157,57 @@ it("lets a rollback take the node from a release whose migration fails", async (
   await expect(broken.queries.owner()).rejects.toThrow("Broken migration");
   await using rollback = await serve("rollback");
   expect(await rollback.queries.owner()).toBe("rollback");
+});
+
+it("keeps a newer release declared until an older server starts without it", async () => {
+  await using first = await serve("first");
+  await using next = await serve("next", { release: 2 });
+  expect(await next.queries.declared()).toEqual([2]);
+  await next.close();
+  expect(await first.queries.declared()).toEqual([1, 2]);
+  const advice = expect.stringContaining("to finish a rollback");
+  expect(logger.warn).toHaveBeenCalledWith(expect.objectContaining({ newer: ["1-2"] }), advice);
+  await using rollback = await serve("rollback");
+  await first.close();
+  expect(await rollback.queries.declared()).toEqual([1]);
+});
+
+it("keeps a newer release declared in a server that was paused while it ran", async () => {
+  let resume = (): void => undefined;
+  const listOthers = vi.spyOn(ServerRegistry.prototype, "listOthers");
+  listOthers.mockReturnValueOnce(
+    new Promise((resolve) => {
+      resume = () => resolve([]);
+    }),
+  );
+  const starting = serve("paused");
+  await vi.waitFor(() => expect(listOthers).toHaveBeenCalled(), patiently);
+  await using next = await serve("next", { release: 2 });
+  await next.commands.note();
+  await next.close();
+  resume();
+  await using paused = await starting;
+  expect(await paused.queries.declared()).toEqual([1, 2]);
+});
+
+it.each([
+  ["openStore", () => serve("next", { release: 2 })],
+  ["startNode", () => startNode(define("next", { release: 2 }), { directory })],
+])("keeps a release of %s declared in a server that started beside it", async (_, start) => {
+  await using next = await start();
+  await next.commands.note();
+  await using old = await serve("old");
+  await next.close();
+  expect(await old.queries.declared()).toEqual([1, 2]);
+});
+
+it("keeps a newer release declared in an older script", async () => {
+  await using next = await serve("next", { release: 2 });
+  await next.commands.note();
+  await next.close();
+  await using script = open("script");
+  await script.startAlone();
+  expect(await script.queries.declared()).toEqual([1, 2]);
 });
 
 it("stops the running node only once for a release that cannot start", async () => {

@@ -22,7 +22,9 @@ const indexed = {
 };
 function declareIndexes(tx: Transaction): void {
   const manifest = createManifest(defineStore({ name: "model", tables: { t: definition } }));
-  updateCatalog(tx, (catalog) => applyIndexes(catalog, deriveSchema(new Map([[1, manifest]]), 1)));
+  updateCatalog(tx, (catalog) =>
+    applyIndexes(catalog, deriveSchema(new Map([[1, [manifest]]]), 1)),
+  );
 }
 
 const open = (tx: Transaction) =>

@@ -5,7 +5,7 @@ import type { EngineReader } from "../../data/engine/engine.js";
 import type { StoreDefinition } from "../../definition/definition.js";
 import { StoreError } from "../../definition/errors.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
-import { readManifests } from "../../schema/manifest.js";
+import { listManifests } from "../../schema/manifest.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { type ChangePage, dropHistory, hasHistoryAfter } from "./history.js";
 
@@ -78,7 +78,7 @@ export function expireHistory(parts: StoreParts, signal: AbortSignal): void {
 /** Returns the newest mark that has expired and the marks to keep, or null if nothing changes. */
 function planExpiry({ definition, machine }: StoreParts, view: ReadTransaction, now: number) {
   // The longest retention that a member declares applies, so that a canary cannot shorten it.
-  const declarers = [definition, ...readManifests(view).values()];
+  const declarers = [definition, ...listManifests(view)];
   const retentionMs = Math.max(
     ...declarers.map((one) => one.historyRetentionMs ?? defaultRetentionMs),
   );

@@ -1,7 +1,7 @@
 import { writesAny } from "../../data/machine/entry.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { purgeCommand } from "../../execution/requests/batch.js";
-import { readManifests } from "../../schema/manifest.js";
+import { listManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { schemaKey } from "../../schema/stored-schema.js";
 import { expireHistory } from "./expire-history.js";
@@ -59,7 +59,7 @@ export function createFeedFeature(
   const live = createClient();
   /** Keeps the longest history that a member declares, so that a canary cannot shorten it. */
   const updateHistoryLimit = (tx: Transaction): void => {
-    const limits = [...readManifests(tx).values()].map((one) => one.maxHistoryBytes);
+    const limits = listManifests(tx).map((one) => one.maxHistoryBytes);
     setHistoryLimit(tx, Math.max(definition.maxHistoryBytes, ...limits));
   };
   return {

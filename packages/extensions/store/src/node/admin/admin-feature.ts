@@ -9,7 +9,7 @@ import type { ImportBatch } from "../../definition/import.js";
 import type { Key } from "../../definition/table.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { denyCommand, editCommand, importCommand } from "../../execution/requests/batch.js";
-import { readManifests } from "../../schema/manifest.js";
+import { listManifests } from "../../schema/manifest.js";
 import type { Feature, StoreParts } from "../../schema/store-parts.js";
 import { checkImport } from "./check-import.js";
 import { editRows } from "./edit-rows.js";
@@ -28,7 +28,7 @@ export function createAdminFeature({
   const { name, version, commands, queries } = definition;
   const read = (view: ReadTransaction) => createRowReader(view, definition.tables);
   const getTables = (view: ReadTransaction) =>
-    getOperatorTables([...readManifests(view).values(), releaseGate.manifest], definition.tables);
+    getOperatorTables([...listManifests(view), releaseGate.manifest], definition.tables);
   return {
     commands: {
       [denyCommand](_tx, [message, details]: [string, StoreError["details"]]) {

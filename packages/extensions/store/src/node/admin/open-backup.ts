@@ -14,7 +14,7 @@ import { toRowKey } from "../../data/tables/index-entries.js";
 import type { BackupReader, RowPage, RowSelection, TableSize } from "../../definition/admin.js";
 import type { Key } from "../../definition/table.js";
 import { ReadView } from "../../execution/executor/transaction.js";
-import { manifestsTable, readManifests } from "../../schema/manifest.js";
+import { listManifests, manifestsTable } from "../../schema/manifest.js";
 import { getOperatorTables } from "./operator-tables.js";
 import { describeState, RowReader } from "./read-rows.js";
 
@@ -41,7 +41,7 @@ export async function openBackup(
   const { clock = systemClock, scheduler = systemScheduler } = dependencies;
   const readRows = () => readSnapshot(readBackupState(path, dependencies), { clock, scheduler });
   const backup = new Backup(readRows, await summarize(readRows));
-  const declared = getOperatorTables(readManifests(backup.view()).values());
+  const declared = getOperatorTables(listManifests(backup.view()));
   return {
     describe: async () => ({
       name: stateMachine.slice("store/".length),

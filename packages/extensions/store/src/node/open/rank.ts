@@ -1,3 +1,5 @@
+import { isNewer } from "../../schema/release.js";
+
 /** What a server has declared to the other processes of its data directory. */
 export interface Server {
   readonly version: number;
@@ -7,6 +9,8 @@ export interface Server {
   /** Whether its node failed to start or stopped by itself, or the process is paused. */
   readonly hasFailed: boolean;
 }
+
+type Code = Pick<Server, "version" | "release">;
 
 /**
  * A process that is `outranked` must not start the node, and closes it if it runs it. One that is
@@ -34,6 +38,10 @@ export function getStanding(
   if (best === 0) return "tied";
   return best > 0 ? "outranked" : "first";
 }
+
+/** Whether `a` has newer code than `b`, whichever of them ranks higher. */
+export const hasNewerCode = (a: Code, b: Code): boolean =>
+  isNewer({ version: a.version, number: a.release }, { version: b.version, number: b.release });
 
 /** Positive if `a` outranks `b`. */
 function compare(a: Server, b: Server): number {

@@ -66,6 +66,13 @@ export function listCallers(state: State, owner: Process): Process[] {
   );
 }
 
+/** Lists the processes whose code must be declared once `owner` serves after a step. */
+export function listDeclarers(before: State, owner: Process): Process[] {
+  const last = before.owner;
+  const isTakeover = last !== undefined && isServer(last) && last.version === owner.version;
+  return isTakeover && last.release > owner.release ? [owner, last] : [owner];
+}
+
 /** Whether a runner may also run jobs or migrations. */
 export const mayRun = (work: "jobs" | "migrations", { asks }: Program): boolean =>
   asks?.[work] ?? true;

@@ -34,7 +34,13 @@ const definition = defineStore({
       return id;
     },
   },
-  queries: { counts: ({ db }) => [...db.counts.iterate()].map(({ key, value }) => [key, value]) },
+  settings: { code: { version, release } },
+  queries: {
+    contents: ({ db, getSettings }) => ({
+      rows: [...db.counts.iterate()].map(({ key, value }) => [key, value]),
+      declared: getSettings("code"),
+    }),
+  },
   jobs: { report: async () => record("job") },
 });
 // A call must outlast several handovers on a busy machine.
@@ -44,7 +50,7 @@ const store = openStore(definition, { directory, requestTimeoutMs, listenAddress
 // Each line on stdin requests the rows. The end of stdin means that the test has ended.
 process.stdin.on(
   "data",
-  () => void store.queries.counts().then((rows) => record("rows", { rows })),
+  () => void store.queries.contents().then((contents) => record("rows", contents)),
 );
 process.stdin.on("end", () => process.exit(1));
 

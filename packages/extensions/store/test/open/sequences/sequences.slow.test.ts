@@ -5,6 +5,7 @@ import {
   applyStep,
   generateStep,
   listCallers,
+  listDeclarers,
   listOwners,
   listRunners,
   mayRun,
@@ -109,7 +110,7 @@ async function runStep(
     const events = readLater();
     return owners.find((one) => isServing(events, one, state));
   });
-  await checkRows(stage, owner);
+  await checkRows(stage, owner, listDeclarers(before, owner));
   return { ...state, owner };
 }
 
@@ -169,12 +170,16 @@ function checkEvents(events: TraceEvent[], before: State, step: Step): void {
 }
 
 /** Checks every write so far: once if acknowledged, never if it failed, and otherwise either. */
-async function checkRows(stage: Stage, owner: Process): Promise<void> {
+async function checkRows(stage: Stage, owner: Process, declarers: Process[]): Promise<void> {
   const trace = stage.readTrace();
   stage.requestRows(owner.id);
-  const { rows } = await stage.waitFor("the rows", () =>
+  const { rows, declared } = await stage.waitFor("the rows", () =>
     stage.readTrace().find(({ type }, index) => type === "rows" && index >= trace.length),
   );
+  for (const { id, version, release } of declarers) {
+    const isDeclared = declared?.some((one) => one.version === version && one.release === release);
+    assert(isDeclared, `The code of process ${id} is not declared.`);
+  }
   const counts = new Map(rows);
   for (const [key, count] of counts) assert.equal(count, 1, `Write ${key} ran ${count} times.`);
   for (const { type, key = "", outcome } of trace) {

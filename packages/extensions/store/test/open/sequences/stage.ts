@@ -20,6 +20,8 @@ export interface TraceEvent {
   readonly code?: string;
   readonly outcome?: string;
   readonly rows?: [key: string, count: number][];
+  /** The code whose schema the store has. */
+  readonly declared?: Pick<Process, "version" | "release">[];
 }
 
 const waitMs = 60_000;

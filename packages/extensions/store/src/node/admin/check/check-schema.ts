@@ -21,6 +21,7 @@ import { buildIndexes, hasIndexWork } from "../../../schema/build-indexes.js";
 import { applyIndexes, applyTtls, deriveSchema } from "../../../schema/derive-schema.js";
 import {
   createManifest,
+  listManifests,
   type Manifest,
   manifestsTable,
   readManifests,
@@ -135,17 +136,17 @@ async function rehearse(rehearsal: Rehearsal, manifest: Manifest): Promise<Schem
   const stored = readSchema(start.reader) ?? { version };
   const mismatch = findMismatch(definition, stored);
   if (mismatch !== undefined) return refuse(mismatch);
-  const [members, countsBefore] = [readManifests(start), countTables(start)];
-  const running = deriveSchema(members, stored.version);
+  const [members, countsBefore] = [listManifests(start), countTables(start)];
+  const running = deriveSchema(readManifests(start), stored.version);
   const earlier = {
     readRows,
     catalog: start.catalog,
     structures: new Map([...countsBefore.keys()].map((name) => [name, start.getStructures(name)])),
-    isDeclared: (table: string) => members.size === 0 || running.has(table),
+    isDeclared: (table: string) => members.length === 0 || running.has(table),
     isReassigned: (table: string) =>
-      members.size > 0 &&
+      members.length > 0 &&
       manifest.tables.has(table) &&
-      isOwned(manifest, table) !== [...members.values()].some((one) => isOwned(one, table)),
+      isOwned(manifest, table) !== members.some((one) => isOwned(one, table)),
   };
   await startCanary(copy, manifest, stored.version);
   const findings: SchemaFinding[] = [];
@@ -179,8 +180,8 @@ async function rehearse(rehearsal: Rehearsal, manifest: Manifest): Promise<Schem
       return [...checkExpiry(one, running.get(one.name)?.ttlMs ?? Infinity, table.ttlMs)];
     }),
     ...checkPendingWork(definition, copy.rows),
-    ...checkManifest(manifest, [...members.values()]),
-    checkRollback(manifest, [...members.values()], migration !== null),
+    ...checkManifest(manifest, members),
+    checkRollback(manifest, members, migration !== null),
   );
   const isSafe = findings.every(({ isHarmful }) => !isHarmful);
   return { isSafe, migration, tables, findings };
@@ -197,7 +198,7 @@ function startCanary(copy: StoreCopy, manifest: Manifest, storedVersion: number)
 
 /** Applies the schema of the new code alone, and builds its indexes as far as possible. */
 async function finishRollout(copy: StoreCopy, manifest: Manifest): Promise<void> {
-  const schema = deriveSchema(new Map([[canaryId, manifest]]), manifest.version);
+  const schema = deriveSchema(new Map([[canaryId, [manifest]]]), manifest.version);
   await copy.submit((tx) =>
     updateCatalog(tx, (catalog) => {
       applyTtls(catalog, schema, tx.now);

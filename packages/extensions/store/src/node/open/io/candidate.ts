@@ -28,7 +28,7 @@ import {
 import { getNodeLink, type NodeLink } from "../../node-link.js";
 import { type StartOptions, startNode } from "../../start-node.js";
 import type { StoreNode, StoreNodeDependencies } from "../../store-node.js";
-import { getStanding, type Standing } from "../rank.js";
+import { getStanding, hasNewerCode, type Standing } from "../rank.js";
 import { ServerRegistry } from "./server-registry.js";
 
 /** The arguments of one call of `openStore`. */
@@ -94,6 +94,8 @@ export class Candidate {
   readonly #done: Promise<void>;
   #remote: RemoteLink | null = null;
   #hasFailed = false;
+  /** Whether this process has seen another that has, or may have, newer code. */
+  #hasSeenNewer = false;
   #onReady: () => void = () => undefined;
 
   /**
@@ -178,6 +180,8 @@ export class Candidate {
       const code = getErrorCode(error);
       if (code !== "ELOCKED" && code !== "OCTOPII_WALRUS_LOCKED") throw error;
       // Only a node of `startNode` locks the log alone, and it closes for no other process.
+      // That node does not register its release, so it may be newer.
+      if (code !== "ELOCKED") this.#hasSeenNewer = true;
       if (standing === "tied" || code !== "ELOCKED") return this.#attach(error);
       await this.#wait(error);
       return successorPollMs;
@@ -211,7 +215,9 @@ export class Candidate {
       await registry.declare(own);
       await markIfProduction(this.#directory);
     }
-    return getStanding(own, await registry.listOthers(), await registry.readDataVersion());
+    const others = await registry.listOthers();
+    this.#hasSeenNewer ||= others.some((other) => hasNewerCode(other, { version, release }));
+    return getStanding(own, others, await registry.readDataVersion());
   }
 
   /** Returns why this process may never run the node, or undefined if it may. */
@@ -250,10 +256,22 @@ export class Candidate {
       // A server may have declared itself since the comparison, and a migration would stop it.
       if ((await this.#declare()) === "outranked") return;
       this.#enter("starting", null);
+      await this.#supersedeOlder();
       await this.#serve(await this.#startNode());
     } finally {
       await lock.release();
     }
+  }
+
+  /**
+   * An older server that is attached or paused may never see this one's entry. If it took over
+   * while this one restarts, it would treat that as a rollback. This server therefore marks the
+   * older ones before its node declares anything. One that starts later sees the entry.
+   */
+  async #supersedeOlder(): Promise<void> {
+    for (const other of await this.#registry.listOthers())
+      if (hasNewerCode(this.#application.definition, other))
+        await this.#registry.markSuperseded(other);
   }
 
   async #startNode(): Promise<StoreNode> {
@@ -269,6 +287,9 @@ export class Candidate {
         definition = { ...definition, migrations: {} };
       }
     }
+    // Only a server that has never run beside newer code is a rollback.
+    if (role.kind === "script" || this.#hasSeenNewer || this.#registry.isSuperseded())
+      dependencies = { ...dependencies, keepsNewerReleases: true };
     // Only members use QUIC, and a node warns if a bundle lacks its binary.
     if (isSingleNode(this.options) && !this.options.transport)
       options = { ...options, transport: "tcp" };

@@ -10,6 +10,12 @@ import type { Server } from "../rank.js";
 const entryPattern = /^([\w-]+)\.(\d+)\.(\d+)\.(\d+)\.(ok|failed)$/;
 /** A server that does not touch its entry for this long counts as paused, and ranks lower. */
 const maxSilenceMs = 3_000;
+/** A file in a server's folder. A newer server has run the node since that one started. */
+const supersededFile = "superseded";
+
+interface RegisteredServer extends Server {
+  readonly id: string;
+}
 
 /**
  * The servers of a data directory. Each one locks the folder `processes/ID`, which shows that it is
@@ -58,8 +64,8 @@ export class ServerRegistry {
   }
 
   /** Returns the other servers that are alive, and removes the entries of those that have ended. */
-  async listOthers(): Promise<Server[]> {
-    const servers: Server[] = [];
+  async listOthers(): Promise<RegisteredServer[]> {
+    const servers: RegisteredServer[] = [];
     const previous = this.#seen;
     this.#seen = new Map();
     for (const name of await readdir(this.#path).catch(ifMissing([]))) {
@@ -75,6 +81,7 @@ export class ServerRegistry {
       const at = last?.mtimeMs === mtimeMs ? last.at : performance.now();
       this.#seen.set(name, { mtimeMs, at });
       servers.push({
+        id,
         version: Number(version),
         release: Number(release),
         reloadedAt: Number(reloadedAt),
@@ -83,6 +90,16 @@ export class ServerRegistry {
     }
     if (servers.length > 0) await this.touch();
     return servers;
+  }
+
+  /** Records that newer code runs the node. Does nothing if that server has ended. */
+  async markSuperseded({ id }: RegisteredServer): Promise<void> {
+    await writeFile(join(this.#path, id, supersededFile), "").catch(ifMissing(undefined));
+  }
+
+  /** Whether another server has called {@link markSuperseded} for this one. */
+  isSuperseded(): boolean {
+    return this.#own !== null && existsSync(join(this.#path, this.#own.id, supersededFile));
   }
 
   /** Names a likely cause: an entry counts as alive if its lock cannot be probed from this host. */
