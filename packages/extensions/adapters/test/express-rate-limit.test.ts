@@ -4,7 +4,7 @@ import { startSimulatedNode } from "./start-simulated-node.js";
 
 async function start() {
   const simulation = await startSimulatedNode();
-  const store = new RateLimitStore(simulation.node);
+  const store = new RateLimitStore(simulation.node, { prefix: "all" });
   store.init({ windowMs: 10_000 });
   return { ...simulation, store };
 }
@@ -52,6 +52,14 @@ describe("RateLimitStore", () => {
     const long = "k".repeat(5_000);
     for (const key of [`${long}1`, `${long}2`, "", "\ud800", "\ud801", 7 as never])
       expect(await run(store.increment(key))).toMatchObject({ totalHits: 1 });
+  });
+
+  it("requires a prefix, so that two limiters do not share counters by default", async () => {
+    const { node } = await start();
+    // @ts-expect-error The options are missing.
+    expect(() => new RateLimitStore(node)).toThrow("options.prefix");
+    // @ts-expect-error The prefix is missing.
+    expect(() => new RateLimitStore(node, {})).toThrow("options.prefix");
   });
 
   it("rejects a malformed command", async () => {

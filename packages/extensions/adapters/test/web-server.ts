@@ -44,7 +44,7 @@ app.get("/me", async (request, response) => {
 });
 app.get(
   "/limited",
-  rateLimit({ store: new RateLimitStore(backend), windowMs: 600_000, limit }),
+  rateLimit({ store: new RateLimitStore(backend, { prefix: "all" }), windowMs: 600_000, limit }),
   (_request, response) => void response.json(null),
 );
 const server = app.listen(0, "127.0.0.1", () =>

@@ -4,15 +4,15 @@
  * @packageDocumentation
  */
 
-import { aString, checkOptions } from "@octopii/common";
+import { aString, checkArgument, checkOptions } from "@octopii/common";
 import type { ClientRateLimitInfo, Options, Store } from "express-rate-limit";
 import { Namespace, validateBackend } from "../namespace.js";
 import type { AdapterBackend, LiveRow } from "../types.js";
 
 /** Options of {@link RateLimitStore}. */
 export interface RateLimitStoreOptions {
-  /** Limiters with the same prefix share their counters, so give each its own. Default: `""`. */
-  readonly prefix?: string | undefined;
+  /** Names the limit, such as `"login"`. Limiters with the same prefix share their counters. */
+  readonly prefix: string;
 }
 
 /**
@@ -26,10 +26,11 @@ export class RateLimitStore implements Store {
   #windowMs = 60_000;
 
   /** Throws a `TypeError` if an argument is invalid. */
-  constructor(backend: AdapterBackend, options: RateLimitStoreOptions = {}) {
+  constructor(backend: AdapterBackend, options: RateLimitStoreOptions) {
     validateBackend("new RateLimitStore()", backend);
+    checkArgument("new RateLimitStore()", "options.prefix", options?.prefix, aString);
     checkOptions("new RateLimitStore()", options, { prefix: aString });
-    this.prefix = options.prefix ?? "";
+    this.prefix = options.prefix;
     this.#rows = new Namespace(backend, `rate-limit/${this.prefix}`);
   }
 
