@@ -2,7 +2,7 @@ import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, expect, it } from "vitest";
 import { asNode, getSystem } from "../../../../tools/suite/simulated-cluster.js";
-import { startNode } from "../src/index.js";
+import { memoryEngine, startNode } from "../src/index.js";
 import { defineCounter } from "./remote/support.js";
 
 beforeAll(() => prepareWalrus());
@@ -31,4 +31,23 @@ it("accepts the first write of a single node before the first tick", async () =>
   for (const ms of await measureStarts("localhost", "development")) expect(ms).toBeLessThan(100);
   for (const ms of await measureStarts("localhost", "test", 0)) expect(ms).toBeLessThan(100);
   for (const ms of await measureStarts("n1", "test")) expect(ms).toBeLessThan(100);
+});
+
+it("never shares the rows of an engine in memory between two nodes", async () => {
+  const world = createSimulation({ seed: 1 });
+  const engine = memoryEngine();
+  const start = (host: string) => {
+    const process = world.process(host, { identity: asNode(1) });
+    const members = [{ id: 1, address: `${host}:7000` }];
+    const options = { id: 1, cluster: "test", directory: "/data", members, engine };
+    const dependencies = { ...getSystem(process), fileSystem: process.fileSystem };
+    return world.runUntilSettled(startNode(defineCounter(), options, dependencies));
+  };
+  const first = await start("first");
+  await world.runUntilSettled(first.commands.add({ by: 1 }));
+  await expect(start("second")).rejects.toThrow("another node uses options.engine");
+  expect(await world.runUntilSettled(first.commands.add({ by: 1 }))).toBe(2);
+  await world.runUntilSettled(first.close());
+  const third = await start("third");
+  expect(await world.runUntilSettled(third.commands.add({ by: 1 }))).toBe(1);
 });

@@ -16,6 +16,7 @@ import type { StoreDefinition } from "../definition/definition.js";
 import { checkRuntime } from "../remote/client/io/check-runtime.js";
 import { type CertificateOptions, loadCredentials } from "../remote/client/io/load-credentials.js";
 import { aDefinition } from "./argument-rules.js";
+import { claimEngine } from "./claim-engine.js";
 import { createStoreNode } from "./create-store-node.js";
 import {
   extendJobTimeouts,
@@ -50,6 +51,7 @@ export interface StartOptions extends Partial<StoreNodeOptions>, Pick<Certificat
  * Otherwise it defaults to `.octopii/NAME` under the working directory, with a warning. Other
  * processes reach a node with `connect({ directory })`.
  * @throws {CoreError} `CONFIGURATION_INVALID`, or as `start()` of `core`'s node does.
+ * @throws {TypeError} If an open node uses the same engine in memory.
  * @throws {StoreError} `UNAVAILABLE` if another Unix user owns a production directory's files.
  */
 export async function startNode<D extends StoreDefinition>(
@@ -135,6 +137,7 @@ async function createAndStart<D extends StoreDefinition>(
       })
     : createStoreNode(released, options, dependencies);
   try {
+    if (options.engine) await claimEngine(options.engine, node.cluster);
     await node.start();
   } catch (error) {
     await node.close();

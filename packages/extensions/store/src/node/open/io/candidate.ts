@@ -294,8 +294,6 @@ export class Candidate {
     if (isSingleNode(this.options) && !this.options.transport)
       options = { ...options, transport: "tcp" };
     if (!dependencies.runtime) dependencies = { scheduler: backgroundScheduler, ...dependencies };
-    // An engine in memory still has the rows of the last node that used it.
-    if (options.engine && !options.engine.persistence) await options.engine.restore(noRows());
     return startNode(definition, { ...options, directory: this.#directory }, dependencies);
   }
 
@@ -354,10 +352,6 @@ export class Candidate {
       { scheduler: backgroundScheduler, logger: this.#logger },
     );
   }
-}
-
-async function* noRows(): AsyncGenerator<never> {
-  yield* [];
 }
 
 /** A script could become a cluster's leader, which would stop the timers of all members. */
