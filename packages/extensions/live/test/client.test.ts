@@ -120,6 +120,7 @@ describe("a subscription", () => {
   it.each([
     ["an error status", async () => new Response("Bad Gateway", { status: 502 })],
     ["a network error", () => Promise.reject(new TypeError("fetch failed"))],
+    ["a proxy without a route", async () => new Response("Not Found", { status: 404 })],
     ["a rate limit", async () => new Response("", { status: 429 })],
     ["an empty stream", async () => toResponse()],
   ])("recovers from a closed node and a minute of %s", async (_, respond) => {
@@ -153,7 +154,7 @@ describe("a subscription", () => {
     expect([seen, server.fetch.mock.calls.length]).toEqual([["first"], 3]);
   });
 
-  it.each([200, 204, 302, 400, 404, 405, 413, 501])(
+  it.each([200, 204, 302, 400, 405, 413, 501])(
     "ends at a status of %i without a stream",
     async (status) => {
       const server = createServer();

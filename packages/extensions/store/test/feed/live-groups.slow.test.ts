@@ -115,6 +115,20 @@ describe("a group of live queries", () => {
     expect(open(listSlow(6)).next()).toEqual(Array(6).fill(1));
   });
 
+  it("reruns a shared result that is over a second old, once for all new groups", () => {
+    const { open, time, countRuns } = createGroups();
+    open(listSlow(1)).next();
+    time.now += 900;
+    open(listSlow(1)).next();
+    expect(countRuns()).toBe(1);
+    time.now += 200;
+    const pages = ["bob", "eve"].map((caller) => open(listSlow(1), caller));
+    expect(pages.map((page) => page.hasUnread())).toEqual([false, false]);
+    for (const page of pages) page.next();
+    open(listSlow(1)).next();
+    expect(countRuns()).toBe(2);
+  });
+
   it("frees its memory soon after it closes", () => {
     const { open, step } = createGroups(30_000);
     for (const bytes of [25_000, 25_001]) {

@@ -27,7 +27,10 @@ export async function* readEvents(
     const response = await post(endpoint, body, stream.signal);
     const { ok, status, headers } = response;
     if (!ok || !response.body || !headers.get("content-type")?.startsWith("text/event-stream")) {
-      if (!isTemporaryStatus(status)) refusal = { code: codes[status] ?? "ENDED", isFinal: true };
+      // A proxy returns 404 while a deploy leaves it without a route. The handler never does: it
+      // reports an unknown procedure inside its stream.
+      const isTemporary = status === 404 || isTemporaryStatus(status);
+      if (!isTemporary) refusal = { code: codes[status] ?? "ENDED", isFinal: true };
       // A browser reports a redirect as the status 0.
       const answer = status
         ? `${status} ${(await response.text()).slice(0, 200)}`

@@ -49,6 +49,8 @@ interface GroupSubscription {
 const maxBusyMs = 5;
 /** How often results that depend on the time are checked. */
 const tickMs = 1_000;
+/** A new subscriber gets no older result, because a query may read `Date.now()` untracked. */
+const maxResultAgeMs = 1_000;
 /** The limit on the memory of the idle queries. */
 const maxIdleBytes = 32 * 1024 * 1024;
 /** These rows affect a query without being read by it. */
@@ -187,6 +189,7 @@ export class LiveQueryRunner {
   #isReusable(query: SharedQuery): boolean {
     const { isStale, outcome, tables } = query;
     if (isStale || tables === null || outcome === null || "error" in outcome) return false;
+    if (this.#dependencies.clock.now() - query.ranAt > maxResultAgeMs) return false;
     return (this.#deadlines.get(query) ?? Infinity) > this.#readTime();
   }
 
@@ -378,6 +381,7 @@ export class LiveQueryRunner {
       outcome = { error: this.#dependencies.logFailure(error, `queries.${query.name}`) };
     }
     query.outcome = outcome;
+    query.ranAt = this.#dependencies.clock.now();
     const isSame =
       !query.mustResend &&
       previous !== null &&

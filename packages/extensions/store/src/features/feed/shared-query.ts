@@ -39,6 +39,8 @@ export interface SharedQuery {
   tables: Set<string> | null;
   revision: number;
   outcome: Outcome | null;
+  /** The monotonic time at which the last run ended. */
+  ranAt: number;
   /** The memory of the last result and its ranges. */
   bytes: number;
 }
@@ -56,6 +58,7 @@ export const createSharedQuery = (id: string, name: string, input: Uint8Array): 
   tables: null,
   revision: 0,
   outcome: null,
+  ranAt: -Infinity,
   bytes: 0,
 });
 
