@@ -4,6 +4,7 @@ import {
   hashText,
   readU32,
   readU64,
+  trackFileOperation,
   writeU32,
   writeU64,
 } from "@octopii/common";
@@ -251,7 +252,7 @@ export class Checkpointer {
   #persist(checkpoint: Uint8Array): Promise<void> {
     this.#pendingBytes = 0;
     const call = async (): Promise<void> => this.#persistence.persist(checkpoint);
-    this.#persisting = call().then(
+    this.#persisting = trackFileOperation(call).then(
       () => {
         this.#persisting = null;
         if (this.#isDue) this.#persistIfIdle();

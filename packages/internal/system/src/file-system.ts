@@ -1,7 +1,7 @@
 import { constants } from "node:fs";
 import { link, mkdir, open, readdir, rename, stat, statfs, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
-import { shareAcrossCopies } from "@octopii/common";
+import { shareAcrossCopies, trackFileOperation } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { statPath } from "./file-system/attributes.js";
 import { openBlockingFile } from "./file-system/blocking-file.js";
@@ -30,7 +30,8 @@ const realFileSystems = /* @__PURE__ */ shareAcrossCopies(
  *
  * `lock()` detects a dead owner by its pid and start time within one pid namespace, and by a Unix
  * socket in the directory between Linux containers. On Linux a terminated worker's lock is free. Up
- * to 16 unconfirmed claims of killed processes remain until a lock is confirmed.
+ * to 16 unconfirmed claims of killed processes remain until a lock is confirmed. A process that
+ * exits releases its locks, unless a write is pending.
  */
 export const nodeFileSystem: FileSystem = /* @__PURE__ */ createFileSystem((path, options) =>
   options.mayHang === true
@@ -46,7 +47,7 @@ export const blockingFileSystem: FileSystem = /* @__PURE__ */ createFileSystem(o
 
 function createFileSystem(openFile: FileSystem["open"]): FileSystem {
   const fileSystem: FileSystem = {
-    open: openFile,
+    open: (path, options) => trackFileOperation(() => openFile(path, options)),
     stat: (path, options) =>
       options?.mayHang === true
         ? quota.run(path, () => statPath(path, options?.followLinks))
@@ -56,12 +57,12 @@ function createFileSystem(openFile: FileSystem["open"]): FileSystem {
       return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, totalInodes, freeInodes };
     },
     readDirectory: async (path) => (await readdir(path)).sort(),
-    rename: (from, to) => rename(from, to),
-    link: (from, to) => link(from, to),
-    remove: (path) => unlink(path),
-    makeDirectory,
-    syncDirectory,
-    lock: lockDirectory,
+    rename: (from, to) => trackFileOperation(() => rename(from, to)),
+    link: (from, to) => trackFileOperation(() => link(from, to)),
+    remove: (path) => trackFileOperation(() => unlink(path)),
+    makeDirectory: (path) => trackFileOperation(() => makeDirectory(path)),
+    syncDirectory: (path) => trackFileOperation(() => syncDirectory(path)),
+    lock: (path) => trackFileOperation(() => lockDirectory(path)),
   };
   realFileSystems.add(fileSystem);
   return fileSystem;

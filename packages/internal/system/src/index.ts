@@ -7,6 +7,7 @@ export { createHttpServer, httpLimits, readBody } from "./listeners/http-server.
 export { InputPacer } from "./listeners/input-pacer.js";
 export { QueuedSocket, type RawSocket } from "./listeners/queued-socket.js";
 export { systemMeasureMemory } from "./memory.js";
+export { onExit } from "./on-exit.js";
 export { systemRandom } from "./random.js";
 export { systemHostName, systemResolveHost } from "./resolve-host.js";
 export { backgroundScheduler, systemClock, systemScheduler } from "./scheduler.js";

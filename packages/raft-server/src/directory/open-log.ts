@@ -1,4 +1,11 @@
-import { checkArgument, closeAll, getErrorCode, text, withMethods } from "@octopii/common";
+import {
+  checkArgument,
+  closeAll,
+  getErrorCode,
+  text,
+  trackFileOperation,
+  withMethods,
+} from "@octopii/common";
 import type { WriteAheadLog } from "@octopii/interfaces";
 import { isRaftError } from "@octopii/raft";
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
@@ -110,7 +117,9 @@ async function openCustomLog(
   const path = `${config.directory}/${customLogFolder}`;
   await fileSystem.makeDirectory(directory.logPath);
   const lock = await fileSystem.lock(directory.logPath);
-  const closers = [() => lock.release()];
+  const closers: (() => unknown)[] = [() => lock.release()];
+  // The other log may write on its own threads at any time, so an exit must keep the lock.
+  void trackFileOperation(() => new Promise<void>((resolve) => closers.push(resolve)));
   try {
     await lock.confirm();
     await fileSystem.makeDirectory(path);

@@ -1,4 +1,5 @@
 import { setImmediate } from "node:timers/promises";
+import { trackFileOperation } from "@octopii/common";
 import type { EngineReader } from "@octopii/store";
 import { type Database, open, type RootDatabase } from "lmdb";
 import { decodeRow, encodeRow, validateKey } from "../stored-row.js";
@@ -116,13 +117,13 @@ export class RowFile {
   }
 
   close(): Promise<void> {
-    return this.#root.close();
+    return trackFileOperation(async () => this.#root.close());
   }
 
   /** Queues the writes for LMDB's own thread, which commits them together. */
   async #transact(write: () => void): Promise<void> {
     try {
-      await this.#root.batch(write);
+      await trackFileOperation(async () => this.#root.batch(write));
     } catch (error) {
       // The library reports the cause through a second promise.
       await (error as { commitError?: Promise<never> }).commitError;

@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { trackFileOperation } from "@octopii/common";
 
 /** After this many runs in a row that did not close the database, a start reads all its rows. */
 const runsBeforeCheck = 3;
@@ -92,7 +93,7 @@ export class StateFolder {
       this.#runsPath,
       this.#damagedPath,
     ])
-      await rm(path, { force: true });
+      await trackFileOperation(() => rm(path, { force: true }));
   }
 
   /** Returns the end of the last page that a meta page refers to; null if one is invalid. */

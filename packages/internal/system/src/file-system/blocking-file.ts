@@ -11,8 +11,10 @@ import {
   writeSync,
   writevSync,
 } from "node:fs";
+import { trackFileOperation } from "@octopii/common";
 import type { File, FileAttributes, FileStats, OpenOptions } from "@octopii/interfaces";
 import { toFileStats, toUnixTime, waitForNextTimestamp } from "./attributes.js";
+import { bufferedFiles } from "./buffered-files.js";
 import { createSystemError } from "./callbacks.js";
 import {
   accessFlags,
@@ -36,6 +38,7 @@ export async function openBlockingFile(path: string, options: OpenOptions): Prom
     accessFlags[options.mode] | (durable ? durableFlags : 0),
     options.permissions ?? 0o644,
   );
+  if (!durable && options.mode !== "read") bufferedFiles.add(descriptor);
   return new BlockingFile(path, descriptor, durable && !supportsDsync);
 }
 
@@ -53,7 +56,11 @@ class BlockingFile implements File {
     this.#syncAfterWrite = syncAfterWrite;
   }
 
-  async write(buffers: readonly Uint8Array[], position: number): Promise<void> {
+  write(buffers: readonly Uint8Array[], position: number): Promise<void> {
+    return trackFileOperation(() => this.#write(buffers, position));
+  }
+
+  async #write(buffers: readonly Uint8Array[], position: number): Promise<void> {
     this.#assertOpen();
     checkPosition(position);
     let at = position;
@@ -95,9 +102,11 @@ class BlockingFile implements File {
     (this.#needsFullSync ? fsyncSync : fdatasyncSync)(this.#descriptor);
   }
 
-  async truncate(size: number): Promise<void> {
-    this.#assertOpen();
-    ftruncateSync(this.#descriptor, size);
+  truncate(size: number): Promise<void> {
+    return trackFileOperation(async () => {
+      this.#assertOpen();
+      ftruncateSync(this.#descriptor, size);
+    });
   }
 
   async size(): Promise<number> {
@@ -112,17 +121,20 @@ class BlockingFile implements File {
     return toFileStats(stats);
   }
 
-  async setAttributes({ permissions, modifiedAtMs }: Partial<FileAttributes>): Promise<void> {
-    this.#assertOpen();
-    this.#needsFullSync = true;
-    if (permissions !== undefined) fchmodSync(this.#descriptor, permissions & 0o777);
-    if (modifiedAtMs !== undefined)
-      futimesSync(this.#descriptor, new Date(), toUnixTime(modifiedAtMs));
+  setAttributes({ permissions, modifiedAtMs }: Partial<FileAttributes>): Promise<void> {
+    return trackFileOperation(async () => {
+      this.#assertOpen();
+      this.#needsFullSync = true;
+      if (permissions !== undefined) fchmodSync(this.#descriptor, permissions & 0o777);
+      if (modifiedAtMs !== undefined)
+        futimesSync(this.#descriptor, new Date(), toUnixTime(modifiedAtMs));
+    });
   }
 
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    bufferedFiles.delete(this.#descriptor);
     closeSync(this.#descriptor);
   }
 

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { constants } from "node:fs";
+import { constants, readFileSync, unlinkSync } from "node:fs";
 import {
   copyFile,
   link,
@@ -11,8 +11,10 @@ import {
   unlink,
 } from "node:fs/promises";
 import { dirname } from "node:path";
-import { shareAcrossCopies } from "@octopii/common";
+import { shareAcrossCopies, stopFileOperations, trackFileOperation } from "@octopii/common";
 import type { FileLock } from "@octopii/interfaces";
+import { onExit } from "../on-exit.js";
+import { flushBufferedFiles } from "./buffered-files.js";
 import { createSystemError, errnoCode } from "./callbacks.js";
 import { type Beacon, beaconPrefix, holdBeacon, probeBeacon, removeBeacon } from "./lock-beacon.js";
 import {
@@ -266,6 +268,7 @@ class DirectoryLock implements FileLock {
   readonly #nonce: string;
   readonly #staleClaims: StaleClaim[];
   readonly #beacon: Beacon;
+  readonly #removeExitHook = onExit(() => this.#releaseAtExit());
   #path: string;
   #check: OwnershipCheck | null = null;
   #confirmed: Promise<void> | null = null;
@@ -285,7 +288,7 @@ class DirectoryLock implements FileLock {
         createSystemError("EBADF", `the lock of ${this.#directory} was released`),
       );
     }
-    this.#confirmed ??= this.#confirm();
+    this.#confirmed ??= trackFileOperation(() => this.#confirm());
     return this.#confirmed;
   }
 
@@ -298,7 +301,7 @@ class DirectoryLock implements FileLock {
   }
 
   release(): Promise<void> {
-    this.#released ??= this.#release();
+    this.#released ??= trackFileOperation(() => this.#release());
     return this.#released;
   }
 
@@ -331,7 +334,24 @@ class DirectoryLock implements FileLock {
     throw createLockedError(this.#directory, by);
   }
 
+  /** Without this, a process that exits would leave a network volume locked for other hosts. */
+  #releaseAtExit(): void {
+    if (!stopFileOperations()) return;
+    try {
+      flushBufferedFiles();
+      const path = this.#check?.findLockPath() ?? this.#path;
+      // An operator may have removed this claim, and another process may have locked since.
+      if (JSON.parse(readFileSync(path, "utf8")).nonce !== this.#nonce) return;
+      unlinkSync(path);
+      this.#beacon.close();
+      unlinkSync(`${dirname(path)}/${beaconPrefix}${this.#nonce}`);
+    } catch {
+      // The files remain, as after a crash.
+    }
+  }
+
   async #release(): Promise<void> {
+    this.#removeExitHook();
     await this.#confirmed?.catch(() => undefined);
     try {
       // The directory may have been moved.

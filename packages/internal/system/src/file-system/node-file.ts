@@ -14,8 +14,10 @@ import {
   write,
   writev,
 } from "node:fs";
+import { trackFileOperation } from "@octopii/common";
 import type { File, FileAttributes, FileStats, OpenOptions } from "@octopii/interfaces";
 import { toFileStats, toUnixTime, waitForNextTimestamp } from "./attributes.js";
+import { bufferedFiles } from "./buffered-files.js";
 import { callAsync, createSystemError } from "./callbacks.js";
 
 /**
@@ -61,6 +63,7 @@ export async function openNodeFile(path: string, options: OpenOptions): Promise<
   const descriptor = await callAsync<number>((done) =>
     open(path, flags, options.permissions ?? 0o644, done),
   );
+  if (!durable && options.mode !== "read") bufferedFiles.add(descriptor);
   return new NodeFile(path, descriptor, durable && !supportsDsync);
 }
 
@@ -109,6 +112,10 @@ class NodeFile implements File {
   }
 
   write(buffers: readonly Uint8Array[], position: number): Promise<void> {
+    return trackFileOperation(() => this.#write(buffers, position));
+  }
+
+  #write(buffers: readonly Uint8Array[], position: number): Promise<void> {
     const written = new Promise<void>((resolve, reject) => {
       if (this.#rejectIfClosed(reject)) return;
       checkPosition(position);
@@ -118,7 +125,9 @@ class NodeFile implements File {
   }
 
   #call<T = void>(call: Parameters<typeof callAsync<T>>[0]): Promise<T> {
-    return callAsync<T>((done) => void (this.#rejectIfClosed(done) || call(done)));
+    return trackFileOperation(() =>
+      callAsync<T>((done) => void (this.#rejectIfClosed(done) || call(done))),
+    );
   }
 
   /** Rejects if the file is closed, because its descriptor may already refer to another file. */
@@ -203,7 +212,9 @@ class NodeFile implements File {
   }
 
   close(): Promise<void> {
-    this.#closed ??= callAsync((done) => close(this.#descriptor, done));
+    if (this.#closed !== null) return this.#closed;
+    bufferedFiles.delete(this.#descriptor);
+    this.#closed = trackFileOperation(() => callAsync((done) => close(this.#descriptor, done)));
     return this.#closed;
   }
 }

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readdir, readFile, rename, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ifMissing } from "@octopii/common";
+import { ifMissing, trackFileOperation } from "@octopii/common";
 import type { FileLock } from "@octopii/interfaces";
 import { isDirectoryLocked, nodeFileSystem } from "@octopii/system";
 import type { Server } from "../rank.js";
@@ -122,8 +122,10 @@ export class ServerRegistry {
   /** Only the process that runs the node may call this. */
   async writeDataVersion(version: number): Promise<void> {
     const path = join(this.#path, "version");
-    await writeFile(`${path}.tmp`, String(version));
-    await rename(`${path}.tmp`, path);
+    await trackFileOperation(async () => {
+      await writeFile(`${path}.tmp`, String(version));
+      await rename(`${path}.tmp`, path);
+    });
   }
 
   /**

@@ -1,6 +1,6 @@
 import { readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { getErrorMessage } from "@octopii/common";
+import { getErrorMessage, trackFileOperation } from "@octopii/common";
 import { createTransport } from "@octopii/core/client";
 import type {
   RotatingTransport,
@@ -38,10 +38,12 @@ async function getDirectoryId(directory: string): Promise<string> {
 export async function writeOwnerFile(directory: string, owner: OwnerFile): Promise<void> {
   const path = join(directory, fileName);
   const text = JSON.stringify({ ...owner, directoryId: await getDirectoryId(directory) });
-  // A file that a crash has left would keep its mode.
-  await rm(`${path}.tmp`, { force: true });
-  await writeFile(`${path}.tmp`, text, { flag: "wx", mode: 0o600 });
-  await rename(`${path}.tmp`, path);
+  await trackFileOperation(async () => {
+    // A file that a crash has left would keep its mode.
+    await rm(`${path}.tmp`, { force: true });
+    await writeFile(`${path}.tmp`, text, { flag: "wx", mode: 0o600 });
+    await rename(`${path}.tmp`, path);
+  });
 }
 
 /**

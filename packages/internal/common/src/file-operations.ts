@@ -1,0 +1,38 @@
+/*
+ * A process that exits without closing its logs should release their locks, because another host
+ * cannot prove that the owner has ended. But other threads still write during the exit, and a later
+ * `exit` listener can start a write. Either could damage the files of the next owner. Each change
+ * to a locked directory is therefore counted here. The locks are released only if none is pending,
+ * and none starts afterwards.
+ */
+import { shareAcrossCopies } from "./share-across-copies.js";
+
+const operations = /* @__PURE__ */ shareAcrossCopies("fileOperations.v1", () => ({
+  pending: 0,
+  isStopped: false,
+}));
+
+function onSettled(): void {
+  operations.pending--;
+}
+
+/**
+ * Runs an operation that changes files, and returns its promise. After {@link stopFileOperations}
+ * it does not run and never settles, like other asynchronous work of an exiting process.
+ */
+export function trackFileOperation<T>(start: () => Promise<T>): Promise<T> {
+  if (operations.isStopped) return new Promise(() => undefined);
+  const result = start();
+  operations.pending++;
+  result.then(onSettled, onSettled);
+  return result;
+}
+
+/**
+ * Prevents all further file operations of this thread. Only an `exit` listener may call it.
+ * @returns False if one is pending. Nothing is stopped then.
+ */
+export function stopFileOperations(): boolean {
+  if (operations.pending === 0) operations.isStopped = true;
+  return operations.isStopped;
+}
