@@ -2,6 +2,7 @@
 export async function register(): Promise<void> {
   if (process.env.NEXT_RUNTIME === "nodejs") {
     const { store } = await import("./lib/store");
+    if (process.env.NEXT_MANUAL_SIG_HANDLE) await import("./lib/shutdown");
     await store.start();
   }
 }

@@ -1,5 +1,5 @@
 import { type CronRun, withCron } from "@octopii/coordination";
-import { defineStore, startNode, table } from "@octopii/store";
+import { closeOnSignal, defineStore, startNode, table } from "@octopii/store";
 
 const reports = defineStore({
   name: "reports",
@@ -16,8 +16,9 @@ const reports = defineStore({
   jobs: { send: async (text: string) => console.log(text) },
 });
 
-await startNode(
+const node = await startNode(
   withCron(reports, {
     report: { schedule: "* * * * * *", timeZone: "Europe/Paris", missed: "all" },
   }),
 );
+closeOnSignal(node);

@@ -285,6 +285,8 @@ describe("the Next.js template", { timeout: 2 * timeout }, () => {
     await startServer();
     const page = await openTab(await openProfile(test), "/probe");
     const count = await stopDuringWrites(page, "SIGTERM");
+    // The handler of Next.js would exit with 143, and leave the store open.
+    expect(server?.exitCode).toBe(0);
     installRelease();
     await startServer();
     await expectRecovery(page, count);
