@@ -35,16 +35,18 @@ console.log(`billing: ${texts(await billing.consume({ maxEntries: 2 }))}`);
 
 // At least once (the default): entries are delivered again until `checkpoint()` acknowledges them.
 const shipping = log.cursor("orders", "shipping");
-console.log(`shipping: ${texts(await shipping.consume({ maxEntries: 3 }))}`);
-await shipping.checkpoint();
+const shipped = await shipping.consume({ maxEntries: 3 });
+console.log(`shipping: ${texts(shipped)}`);
+for (const { index } of shipped) await shipping.checkpoint(index);
 
 // Entries and cursor positions survive a restart.
 await log.close();
 log = await openWalrus({ directory });
 for (const name of ["billing", "shipping"]) {
   const cursor = log.cursor("orders", name);
-  console.log(`${name} resumes: ${texts(await cursor.consume())}`);
-  await cursor.checkpoint();
+  const entries = await cursor.consume();
+  console.log(`${name} resumes: ${texts(entries)}`);
+  for (const { index } of entries) await cursor.checkpoint(index);
 }
 
 // Read by index, in reverse, and with an iterator.

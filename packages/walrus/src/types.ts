@@ -99,19 +99,21 @@ export interface Cursor {
    */
   peek(options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
-   * Returns the entries from the position on, as the batch for `checkpoint()` to acknowledge. Only
+   * Returns the entries from the position on, for `checkpoint()` to acknowledge. Only
    * an `at-most-once` cursor advances by itself. Returns an empty array if there are no entries, or
    * if back truncations keep replacing all of them.
    * @throws {WalrusError} as {@link Walrus.read} and {@link Walrus.append}
    */
   consume(options?: ReadOptions): Promise<WalrusEntry[]>;
   /**
-   * Acknowledges the batch that the last `consume()` returned, and stores the position durably.
-   * Call it only after processing the whole batch; `seek(index + 1)` acknowledges a part of it.
-   * Concurrent consumers must not share a cursor, or one acknowledges the batch of another.
+   * Acknowledges all entries up to and including `index`, and stores the position durably. Later
+   * entries are delivered again, and so are those that a back truncation has replaced since
+   * `consume()` returned them. The position never moves back.
+   * @param index - the `index` of the last entry that was handled.
+   * @throws {RangeError} if the entry is unacknowledged and `consume()` has not returned it.
    * @throws {WalrusError} as {@link Walrus.append}
    */
-  checkpoint(): Promise<void>;
+  checkpoint(index: number): Promise<void>;
   /**
    * Sets the position and stores it durably.
    * @param index - clamped to the acknowledged entries. To seek past pending appends, await them

@@ -129,7 +129,7 @@ class Traffic {
           this.problems.add(`${cursor.topic} ${index} holds the wrong payload ${number}`);
       }
       try {
-        if (entries?.length) await cursor.checkpoint();
+        if (entries?.length) await cursor.checkpoint(next - 1);
       } catch (error) {
         this.#checkExpectedError(error);
         // The batch is unacknowledged, so it is delivered again.

@@ -126,7 +126,7 @@ describe("a log whose writers wait for space", () => {
     let read = 0;
     while (read < 200) {
       read += (await reader.consume({ maxEntries: 3 })).length;
-      await reader.checkpoint();
+      await reader.checkpoint(read);
       await rest(1);
     }
     await written;

@@ -29,7 +29,7 @@ test("closes cleanly with a full queue and an open cursor", async () => {
   await log.append("a", new Uint8Array(1));
   const cursor = log.cursor("a", "c", { mode: "at-least-once" });
   expect(await cursor.consume()).toHaveLength(1);
-  await cursor.checkpoint();
+  await cursor.checkpoint(1);
   const appended = Promise.all(
     [976, 976, 976].map((length) => log.append("a", new Uint8Array(length))),
   );

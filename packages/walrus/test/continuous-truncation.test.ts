@@ -51,8 +51,9 @@ describe("while a writer keeps replacing the last entry of a topic", () => {
     async (mode) => {
       const log = await begin({ retention: "consumed" });
       const cursor = log.cursor("a", "worker", { mode });
-      const consumed = follow(cursor.consume());
-      follow(cursor.checkpoint());
+      const consuming = cursor.consume();
+      const consumed = follow(consuming);
+      follow(consuming.then(() => cursor.checkpoint(4)));
       await keepReplacingTheLast(log);
       expect(consumed.outcome).toEqual(lasting);
       expect([log.cursors("a").get("worker"), log.bounds("a").first]).toEqual([5, 5]);
@@ -64,8 +65,8 @@ describe("while a writer keeps replacing the last entry of a topic", () => {
     const log = await begin();
     const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
     await cursor.consume({ maxEntries: lasting.length });
-    await cursor.checkpoint();
-    const calls = [follow(cursor.consume()), follow(cursor.checkpoint().then(() => "stored"))];
+    await cursor.checkpoint(4);
+    const calls = [follow(cursor.consume()), follow(cursor.checkpoint(4).then(() => "stored"))];
     await keepReplacingTheLast(log);
     expect(calls.map(({ outcome }) => outcome)).toEqual([[], "stored"]);
     expect(await cursor.consume()).toEqual([{ index: 5, payload: payload(99) }]);

@@ -50,7 +50,7 @@ test("seek() acknowledges part of a batch, and a checkpoint adds nothing to that
   const cursor = log.cursor("a", "c");
   await cursor.consume();
   await cursor.seek(2);
-  await cursor.checkpoint();
+  await cursor.checkpoint(3);
   expect(texts(await cursor.consume())).toEqual(["2", "3"]);
 });
 
@@ -87,7 +87,7 @@ describe("a cursor delivers the entries that replace those it was reading", () =
     ]);
     const given = texts(await consuming);
     await replacing;
-    await cursor.checkpoint();
+    await cursor.checkpoint(given.length);
     expect([...given, ...texts(await cursor.consume())]).toEqual(
       expect.arrayContaining(["new3", "new4", "new5"]),
     );
@@ -113,7 +113,7 @@ describe("a cursor delivers the entries that replace those it was reading", () =
       { topic: "a", append: ["new3", "new4", "new5"].map(bytes) },
     ]);
     go();
-    await cursor.checkpoint();
+    await cursor.checkpoint((await consuming).length);
     expect([...texts(await consuming), ...texts(await cursor.consume())]).toEqual(
       expect.arrayContaining(["new3", "new4", "new5"]),
     );
@@ -180,7 +180,7 @@ describe("cursor limits", () => {
     const options = { directory: "/log", maxCursors: 3 };
     const log = await openWalrus(options, { fileSystem: disk });
     await log.append("a", new Uint8Array(1));
-    for (const name of ["1", "2", "3"]) await log.cursor("a", name).checkpoint();
+    for (const name of ["1", "2", "3"]) await log.cursor("a", name).seek(1);
     expect(() => log.cursor("a", "4")).toThrow(
       expect.objectContaining({ code: "OCTOPII_WALRUS_LIMIT_EXCEEDED", outcome: "failed" }),
     );
@@ -221,7 +221,7 @@ describe("cursor limits", () => {
 describe("a dropped cursor", () => {
   const calls = {
     consume: (cursor: Cursor) => cursor.consume({ maxEntries: 1 }),
-    checkpoint: (cursor: Cursor) => cursor.checkpoint(),
+    checkpoint: (cursor: Cursor) => cursor.checkpoint(0),
     seek: (cursor: Cursor) => cursor.seek(2),
   };
   const dropped = { code: "OCTOPII_WALRUS_CLOSED", outcome: "failed" };

@@ -154,11 +154,11 @@ test("stores an at-least-once position only on checkpoint()", async () => {
   expect(indexes(await cursor.consume({ maxEntries: 2 }))).toEqual([1, 2]);
   await cursor.peek();
   expect(await after()).toBe(undefined);
-  await cursor.checkpoint();
+  await cursor.checkpoint(2);
   expect(await after()).toBe(3);
   await cursor.consume();
   await expect(cursor.consume({ maxEntries: -1 })).rejects.toThrow("maxEntries");
-  await cursor.checkpoint();
+  await cursor.checkpoint(2);
   expect(indexes(await cursor.consume({ maxEntries: 2 }))).toEqual([3, 4]);
   await log.close();
   expect(await after()).toBe(3);
@@ -174,7 +174,7 @@ test("redelivers the batch that an at-least-once consumer failed on", async () =
     for (;;) {
       for (const { index } of await cursor.consume({ maxEntries: 4 }))
         if (index === 6) throw new Error("cannot do 6");
-      await cursor.checkpoint();
+      await cursor.checkpoint(cursor.position + 3);
     }
   };
   await expect(consume()).rejects.toThrow("cannot do 6");
@@ -191,7 +191,7 @@ test("adjusts the batch to acknowledge for later truncations", async () => {
   await cursor.consume({ maxEntries: 6 });
   await log.truncateBack("a", 4);
   for (let i = 0; i < 9; i++) await log.append("a", payload("replacement"));
-  await cursor.checkpoint();
+  await cursor.checkpoint(6);
   await log.close();
   expect((await open({}, new CrashDisk(disk.files()))).cursors("a").get("worker")).toBe(4);
 });
@@ -249,7 +249,7 @@ test.each(["at-most-once", "at-least-once"] as const)(
       // Delivered entries are dropped only once a crash could not redeliver them.
       if (mode === "at-least-once")
         expect(log.bounds("a").first).toBeLessThanOrEqual(some[0]?.index ?? 0);
-      await slow.checkpoint();
+      await slow.checkpoint(Math.max(...indexes(some)));
       await log.append("a", payload("more", 300));
       await quick.consume();
       if (given.length > 60) break;

@@ -23,9 +23,11 @@ const open = (whenFull: "wait" | "reject", disk = new CrashDisk()): Promise<Walr
 async function consumeOfTwelve(log: Walrus, ...counts: number[]): Promise<void> {
   for (let i = 0; i < 12; i++) await log.append("a", payload);
   const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
+  let handled = 0;
   for (const maxEntries of counts) {
-    await cursor.checkpoint();
-    await cursor.consume({ maxEntries });
+    await cursor.checkpoint(handled);
+    const batch = await cursor.consume({ maxEntries });
+    handled += batch.length;
   }
 }
 
@@ -84,7 +86,7 @@ describe("a log that has rejected an append", () => {
       disk.onIo = () => rest(1);
       const cursor = log.cursor("a", "worker", { mode });
       expect(await cursor.consume()).toHaveLength(4);
-      if (mode === "at-least-once") await cursor.checkpoint();
+      if (mode === "at-least-once") await cursor.checkpoint(4);
       expect(await cursor.consume()).toEqual([]);
       // Neither a rejection nor an empty batch waits for I/O, so a retry loop of the two could
       // starve the truncation.

@@ -244,7 +244,8 @@ describe("a full log with retention consumed", () => {
   };
   /** Consumes until the cursor returns an empty batch. */
   const consumeAll = async (cursor: Cursor): Promise<void> => {
-    while ((await cursor.consume()).length > 0) await cursor.checkpoint();
+    for (let batch = await cursor.consume(); batch.length > 0; batch = await cursor.consume())
+      await cursor.checkpoint(Math.max(...batch.map(({ index }) => index)));
     await rest();
   };
 
@@ -258,7 +259,7 @@ describe("a full log with retention consumed", () => {
 
   it("frees space once the only lagging cursor is dropped", async () => {
     const log = await open(new CrashDisk(), options);
-    await log.cursor("a", "gone").checkpoint();
+    await log.cursor("a", "gone").seek(1);
     await fill(log);
     await consumeAll(log.cursor("a", "reader", { mode: "at-most-once" }));
     expect(await append(log)).toBe("OCTOPII_WALRUS_FULL");

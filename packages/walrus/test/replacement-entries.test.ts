@@ -54,13 +54,18 @@ test.each(["checkpoint", "consume", "close"] as const)(
       const placement = { mode: "at-least-once" } as const;
       let cursor = log.cursor("a", "reader", placement);
       await cursor.consume({ maxEntries: 9 });
-      await cursor.checkpoint();
+      await cursor.checkpoint(9);
       await cursor.consume();
       const replaced = [
         log.truncateBack("a", 5),
         log.append("a", new Uint8Array([replacementByte])),
       ];
-      const beside = how === "close" ? log.close() : cursor[how]();
+      const calls = {
+        checkpoint: () => cursor.checkpoint(10),
+        consume: () => cursor.consume(),
+        close: () => log.close(),
+      };
+      const beside = calls[how]();
       await Promise.all([...replaced, beside]);
       const given = how === "consume" ? ((await beside) as WalrusEntry[]) : [];
       if (how !== "close") await log.close();
