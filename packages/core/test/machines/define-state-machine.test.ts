@@ -1,5 +1,6 @@
+import { serialize } from "node:v8";
 import { noopLogger } from "@octopii/common";
-import type { Immutable } from "immer";
+import { type Immutable, produce } from "immer";
 import { expect, expectTypeOf, it } from "vitest";
 import {
   asClient,
@@ -7,7 +8,13 @@ import {
   getSystem,
   startCluster,
 } from "../../../../tools/suite/simulated-cluster.js";
-import { createClient, defineStateMachine, Rejection, type StateMachine } from "../../src/index.js";
+import {
+  cloneState,
+  createClient,
+  defineStateMachine,
+  Rejection,
+  type StateMachine,
+} from "../../src/index.js";
 import { type Screened, screenKey } from "../../src/types/screened.js";
 
 type Service = { name: string; ports: number[] };
@@ -224,7 +231,6 @@ it.each<[string, unknown]>([
   ["an object as a key", new Map([[{}, 1]])],
   ["an item of a Set", new Set([{}])],
   ["a cycle", cycle],
-  ["has no prototype", Object.create(null)],
   ["holes", new Array(3)],
   ["named properties", Object.assign(new Map(), { count: 1 })],
   ["getter", Object.defineProperty({}, "a", { get: () => 1, enumerable: true })],
@@ -325,4 +331,66 @@ it.each<[string, object]>([
 ])("refuses an invalid definition: %s", (message, change) => {
   const valid = { name: "a", state: {}, commands: {}, queries: { get: () => 0 } };
   expect(() => defineStateMachine({ ...valid, ...change })).toThrow(message);
+});
+
+const cart = { items: new Map([["tea", { count: 1 }]]), tags: new Set(["gift"]), notes: ["a"] };
+
+it.each<[string, (draft: typeof cart) => unknown, string]>([
+  ["a Map", ({ items }) => structuredClone(items), "Use cloneState()"],
+  ["a Set in a new object", ({ tags }) => structuredClone({ tags }), "Use cloneState()"],
+  ["an object", structuredClone, "Use cloneState()"],
+  ["a Map with v8", ({ items }) => serialize(items), "could not be cloned"],
+])("rejects a command that clones the draft of %s", async (_what, copy, message) => {
+  const shop = defineStateMachine({ name: "a", state: cart, commands: { copy }, queries: {} });
+  await expect(shop.client(direct(shop.create())).copy()).rejects.toThrow(message);
+  const cloneOwnDraft = () => produce(new Map(), (draft) => void structuredClone(draft));
+  expect(cloneOwnDraft).not.toThrow();
+});
+
+it("copies a modified draft deeply with cloneState()", async () => {
+  const { create, client } = defineStateMachine({
+    name: "a",
+    state: { cart, orders: [] as (typeof cart)[] },
+    commands: {
+      order(state) {
+        state.cart.tags.add("paid");
+        state.orders.push(cloneState(state.cart));
+        for (const item of state.cart.items.values()) item.count = 0;
+        state.cart.tags.clear();
+      },
+    },
+    queries: { orders: ({ orders }) => orders },
+  });
+  const shop = client(direct(create()));
+  await shop.order();
+  expect(await shop.orders()).toEqual([{ ...cart, tags: new Set(["gift", "paid"]) }]);
+});
+
+it("keeps an object without a prototype, as from Object.groupBy, across a snapshot", async () => {
+  type Groups = Record<string, { id: number }[]>;
+  const createGroups = (groups: Groups): Groups => Object.assign(Object.create(null), groups);
+  const { create, client } = defineStateMachine({
+    name: "a",
+    state: { rows: [{ id: 1 }], byYear: new Map([[2030, [createGroups({})]]]) },
+    commands: {
+      group: ({ rows, byYear }) => void byYear.get(2030)?.push(createGroups({ a: [...rows] })),
+      add({ byYear }, key: string) {
+        for (const groups of byYear.get(2030) ?? []) {
+          groups[key] ??= [];
+          groups[key].push({ id: 2 });
+        }
+      },
+    },
+    queries: { list: ({ byYear }) => byYear.get(2030)?.map((groups) => Object.entries(groups)) },
+  });
+  const { run, node, restart } = await startCluster(create, { size: 1 });
+  await run(client(node(1)).group());
+  const keys = ["constructor", "__proto__", "toString"];
+  for (const key of keys) {
+    await run(client(node(1)).add(key));
+    await run(node(1).snapshot());
+    await restart(1);
+  }
+  const added = keys.map((key) => [key, [{ id: 2 }]]);
+  expect(await run(client(node(1)).list())).toEqual([added, [["a", [{ id: 1 }]], ...added]]);
 });

@@ -2,7 +2,13 @@ import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { json } from "node:stream/consumers";
 import { setImmediate } from "node:timers/promises";
-import { keyValueClient, keyValueStore, Rejection, type StateMachine } from "@octopii/core";
+import {
+  defineStateMachine,
+  keyValueClient,
+  keyValueStore,
+  Rejection,
+  type StateMachine,
+} from "@octopii/core";
 import { expect, it } from "vitest";
 import { testStateMachine } from "../src/index.js";
 
@@ -144,4 +150,19 @@ it("passes the key-value state machine", async () => {
     read: (_target, store) => store.entries(),
   });
   expect(rejected).toBeGreaterThan(0);
+});
+
+it("reports structuredClone() of a draft's Map", async () => {
+  const { create, client } = defineStateMachine({
+    name: "shop",
+    state: { cart: new Map([["tea", 1]]), orders: [] as Map<string, number>[] },
+    commands: { order: ({ cart, orders }) => orders.push(structuredClone(cart)) },
+    queries: { count: ({ orders }) => orders.length },
+  });
+  const tested = testStateMachine({
+    create,
+    write: (target) => client(target).order(),
+    read: (target) => client(target).count(),
+  });
+  await expect(tested).rejects.toThrow("Use cloneState()");
 });

@@ -2,7 +2,7 @@ import { anObject, checkArgument, checkOptions, rule } from "@octopii/common";
 import type { Immutable } from "immer";
 import type { CallOptions, QueryOptions, Replicated } from "../../types/call-options.js";
 import { isStateMachineName, type Restorable } from "../../types/state-machine.js";
-import { stateCodec, validateState } from "./state-codec.js";
+import { encodeState, validateState } from "./state-codec.js";
 import { callCodec, createTypedReplica } from "./typed-replica.js";
 
 /** Synchronous functions by name. Each takes the state and at most one input. */
@@ -74,7 +74,7 @@ export function defineStateMachine<
     if (taken.has(key)) throw new TypeError(`${caller}: the name "${key}" is taken. Rename it.`);
     taken.add(key);
   }
-  const initial = stateCodec.encode(definition.state);
+  const initial = encodeState(definition.state);
   validateState(definition.state);
   return {
     create: () => createTypedReplica(name, initial, commands, queries),

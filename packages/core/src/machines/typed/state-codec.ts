@@ -13,6 +13,60 @@ const maxLevels = 250;
 
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null;
 
+/** A state, and the paths of its objects that have no prototype. */
+export type EncodedState = readonly [data: Uint8Array, barePaths: Uint8Array];
+
+/**
+ * The result of `Object.groupBy` has no prototype, but CBOR decodes every object with one. A key
+ * such as `constructor` would then exist only on the replicas that have restored a snapshot. The
+ * encoding therefore lists these objects, and {@link decodeState} removes their prototypes again.
+ */
+export function encodeState(state: object): EncodedState {
+  // Encode first, because that refuses cycles.
+  const data = stateCodec.encode(state);
+  const barePaths: unknown[][] = [];
+  const path: unknown[] = [];
+  const visit = (value: object): void => {
+    if (Object.getPrototypeOf(value) === null) barePaths.push([...path]);
+    if (types.isMap(value) || Array.isArray(value)) value.forEach(visitChild);
+    else if (isRecord(value)) for (const key of Object.keys(value)) visitChild(value[key], key);
+  };
+  const visitChild = (child: unknown, key: unknown): void => {
+    if (!isObject(child)) return;
+    path.push(key);
+    visit(child);
+    path.pop();
+  };
+  visit(state);
+  return [data, stateCodec.encode(barePaths)];
+}
+
+export function decodeState([data, barePaths]: EncodedState): object {
+  const state = stateCodec.decode(data);
+  const getChild = (parent: object, key: PropertyKey): object =>
+    (types.isMap(parent) ? parent.get(key) : Reflect.get(parent, key)) as object;
+  for (const path of stateCodec.decode(barePaths) as PropertyKey[][])
+    Object.setPrototypeOf(path.reduce(getChild, state), null);
+  return state;
+}
+
+/**
+ * Returns a deep copy of any part of the state of `defineStateMachine`. Use it in a command, where
+ * `structuredClone` throws because the state is a draft. Changes to the copy and to the original
+ * do not affect each other.
+ */
+export function cloneState<Value>(value: Value): Value {
+  if (!isObject(value)) return value;
+  const cloneEntry = <Key>([key, child]: [Key, unknown]) => [key, cloneState(child)] as const;
+  if (types.isMap(value)) return new Map(Array.from(value, cloneEntry)) as Value;
+  if (types.isSet(value)) return new Set(Array.from(value, cloneState)) as Value;
+  if (Array.isArray(value)) return value.map(cloneState) as Value;
+  // A command's input may contain these.
+  if (types.isDate(value) || ArrayBuffer.isView(value)) return structuredClone(value);
+  const copy = Object.fromEntries(Object.entries(value).map(cloneEntry));
+  return Object.setPrototypeOf(copy, Object.getPrototypeOf(value));
+}
+
 /**
  * Rejects the objects that {@link stateCodec} accepts, but that cannot be frozen or would behave
  * differently after a snapshot. Returns the size of the largest collection that it visited.
@@ -37,7 +91,6 @@ export function validateState(state: object, valid?: WeakMap<object, number>): n
     path.push(key);
     if (types.isDate(value) || ArrayBuffer.isView(value))
       fail("is a date or a byte array, which cannot be frozen. Store a number or a string");
-    if (Object.getPrototypeOf(value) === null) fail("has no prototype. Use a Map");
     if (valid && !Object.isFrozen(value)) fail("is in a partly frozen object. Store a deep copy");
     const isKeyed = types.isMap(value) || types.isSet(value);
     const size = isKeyed ? value.size : Object.keys(value).length;
@@ -66,7 +119,7 @@ export function validateState(state: object, valid?: WeakMap<object, number>): n
 }
 
 const isRecord = (value: unknown): value is Record<string, unknown> =>
-  value !== null && value !== undefined && Object.getPrototypeOf(value) === Object.prototype;
+  isObject(value) && (Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype;
 
 /** The objects of a state that stem from the initial state, and not from a command. */
 const initialObjects = new WeakSet<object>();

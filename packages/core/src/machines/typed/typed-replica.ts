@@ -3,8 +3,12 @@ import { type Codec, cborCodec } from "@octopii/rpc";
 import { enableMapSet, enablePatches, freeze, Immer, type PatchListener } from "immer";
 import { chainKey, type Screened, screenKey } from "../../types/screened.js";
 import { isRejection, Rejection, type Restorable } from "../../types/state-machine.js";
+import { withCloneGuard } from "./clone-guard.js";
 import {
   addNewFields,
+  decodeState,
+  type EncodedState,
+  encodeState,
   listInitialFields,
   markInitial,
   stateCodec,
@@ -84,18 +88,18 @@ class PendingCommands {
   }
 }
 
-type Snapshot = [state: Uint8Array, initialFields: Uint8Array, applied: number];
+type Snapshot = [state: EncodedState, initialFields: Uint8Array, applied: number];
 
 /** Creates one replica of a `defineStateMachine` definition. */
 export function createTypedReplica(
   name: string,
-  initial: Uint8Array,
+  initial: EncodedState,
   commands: Handlers,
   queries: Handlers,
 ): Restorable & Screened {
-  const template = stateCodec.decode(initial);
+  const template = decodeState(initial);
   const runCommand = createCommandRunner(commands, template);
-  let state = freeze(markInitial(stateCodec.decode(initial)), true);
+  let state = freeze(markInitial(decodeState(initial)), true);
   const pending = new PendingCommands();
   const valid = new WeakMap<object, number>();
   let hasWarned = false;
@@ -137,7 +141,7 @@ export function createTypedReplica(
     },
     query: (request) => callCodec.encode(run(queries, state, decodeCall(request))),
     snapshot() {
-      const saved = stateCodec.encode(state);
+      const saved = encodeState(state);
       // The test tools apply commands that no leader has validated.
       validateState(state, valid);
       const known = listInitialFields(state, template) ?? {};
@@ -147,8 +151,8 @@ export function createTypedReplica(
       const parts: Uint8Array[] = [];
       for await (const chunk of chunks) parts.push(chunk);
       const [saved, known, count] = callCodec.decode(concatBytes(parts)) as Snapshot;
-      const restored = stateCodec.decode(saved);
-      addNewFields(restored, stateCodec.decode(known), stateCodec.decode(initial));
+      const restored = decodeState(saved);
+      addNewFields(restored, stateCodec.decode(known), decodeState(initial));
       state = freeze(restored, true);
       applied = count;
       pending.clear();
@@ -168,7 +172,7 @@ function createCommandRunner(commands: Handlers, template: object) {
     // The result is part of the draft, so that immer resolves the drafts inside it.
     const root: { state: object; result?: unknown } = { state: base };
     const recipe = (draft: typeof root): void => {
-      draft.result = run(commands, draft.state, call);
+      draft.result = withCloneGuard(() => run(commands, draft.state, call));
       known = listInitialFields(draft.state, template);
     };
     const { state, result } = immer.produce(root, recipe, onChanges);
