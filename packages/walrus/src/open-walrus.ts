@@ -1,10 +1,9 @@
-import { resolve } from "node:path";
 import { aFunction, checkDependencies, toHex } from "@octopii/common";
 import type { FileLock, Logger, Random, Scheduler } from "@octopii/interfaces";
 import {
   blockingFileSystem,
-  isRealFileSystem,
   nodeFileSystem,
+  resolvePath,
   systemClock,
   systemRandom,
   systemScheduler,
@@ -57,11 +56,7 @@ export async function openWalrus(
   checkDependencies("openWalrus()", dependencies, { onSync: aFunction });
   const fileSystem =
     dependencies.fileSystem ?? (given.blocking ? blockingFileSystem : nodeFileSystem);
-  // Resolve the path now, because the working directory may change before later segments are
-  // created. An injected file system has its own path rules.
-  const config = isRealFileSystem(fileSystem)
-    ? { ...given, directory: resolve(given.directory) }
-    : given;
+  const config = { ...given, directory: resolvePath(given.directory, fileSystem) };
   const context: OpenDependencies = {
     config,
     fileSystem,

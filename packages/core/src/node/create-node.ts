@@ -1,3 +1,4 @@
+import { resolvePath } from "@octopii/system";
 import {
   type EmbeddedNodeDependencies,
   type NodeDependencies,
@@ -26,7 +27,8 @@ export function createEmbeddedNode(
   dependencies: EmbeddedNodeDependencies,
 ): EmbeddedNode {
   validateDependencies(dependencies, options?.maxDataBytes !== undefined);
-  const config = resolveNodeOptions(options, dependencies.transport !== undefined);
+  const given = resolveNodeOptions(options, dependencies.transport !== undefined);
+  const config = { ...given, directory: resolvePath(given.directory, dependencies.fileSystem) };
   if (options.backup === undefined) return new ClusterNode(config, dependencies);
   const { stateMachine, continuousBackup } = dependencies;
   if (stateMachine.snapshot === undefined)

@@ -1,6 +1,6 @@
 import { constants } from "node:fs";
 import { link, mkdir, open, readdir, rename, stat, statfs, unlink } from "node:fs/promises";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import { shareAcrossCopies, trackFileOperation } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { statPath } from "./file-system/attributes.js";
@@ -71,6 +71,14 @@ function createFileSystem(openFile: FileSystem["open"]): FileSystem {
 /** Whether this is the {@link nodeFileSystem} or {@link blockingFileSystem} of any package. */
 export function isRealFileSystem(fileSystem: FileSystem): boolean {
   return realFileSystems.has(fileSystem);
+}
+
+/**
+ * Makes `path` absolute, so that a later `process.chdir()` cannot send new files to another
+ * directory. An injected file system has its own path rules, so its paths stay unchanged.
+ */
+export function resolvePath(path: string, fileSystem: FileSystem = nodeFileSystem): string {
+  return isRealFileSystem(fileSystem) ? resolve(path) : path;
 }
 
 /**

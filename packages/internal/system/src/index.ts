@@ -1,6 +1,11 @@
 export { isDirectoryLocked } from "./file-system/directory-lock.js";
 export { withShortPath } from "./file-system/short-path.js";
-export { blockingFileSystem, isRealFileSystem, nodeFileSystem } from "./file-system.js";
+export {
+  blockingFileSystem,
+  isRealFileSystem,
+  nodeFileSystem,
+  resolvePath,
+} from "./file-system.js";
 export { admitConnection, selectEvicted } from "./listeners/admit-connection.js";
 export { HandshakeQueue } from "./listeners/handshake-queue.js";
 export { createHttpServer, httpLimits, readBody } from "./listeners/http-server.js";

@@ -12,6 +12,7 @@ import {
   integer,
 } from "@octopii/common";
 import { type GroupRecoveryInfo, inspectGroup, recoverGroup } from "@octopii/raft";
+import { resolvePath } from "@octopii/system";
 import { isWalrusError } from "@octopii/walrus";
 import { repairWalrus } from "@octopii/walrus/tools";
 import { DataDirectory } from "../directory/data-directory.js";
@@ -89,7 +90,8 @@ export async function recoverRaftServer(
   for (const name of ["cluster", "id", "directory"] as const)
     checkArgument(call, `options.${name}`, options[name], required[name]);
   checkDependencies(call, provided, { openLog: aFunction });
-  const { dryRun = false, owner, ...config } = options;
+  const { dryRun = false, owner, ...given } = options;
+  const config = { ...given, directory: resolvePath(given.directory, provided.fileSystem) };
   const context = { config, dependencies: resolveStorageDependencies(provided) };
   const directory = new DataDirectory(context, owner);
   const damage = await directory.check();

@@ -7,7 +7,7 @@ import type {
   SnapshotStorage,
   SnapshotWriter,
 } from "@octopii/raft";
-import { nodeFileSystem } from "@octopii/system";
+import { nodeFileSystem, resolvePath } from "@octopii/system";
 import { SnapshotDirectory, type SnapshotEntry } from "./snapshot-directory.js";
 import { SnapshotError } from "./snapshot-format.js";
 import { checkSnapshot, readSnapshotChunks } from "./snapshot-reader.js";
@@ -35,7 +35,7 @@ export class FileSnapshotStorage implements SnapshotStorage {
   ) {
     this.#fileSystem = fileSystem;
     this.#logger = logger;
-    this.#directory = new SnapshotDirectory(fileSystem, directory, logger);
+    this.#directory = new SnapshotDirectory(fileSystem, resolvePath(directory, fileSystem), logger);
   }
 
   /**
