@@ -74,3 +74,16 @@ test("does not undo a pending seek()", async () => {
   await Promise.all([cursor.seek(2), cursor.checkpoint(8)]);
   expect(getPositions()).toEqual([2, 2]);
 });
+
+test("retains entries across a restart for a cursor that never reached a checkpoint", async () => {
+  const fileSystem = new CrashDisk();
+  const open = () => openWalrus({ directory: "/log", retention: "consumed" }, { fileSystem });
+  const before = await open();
+  before.cursor("a", "slow");
+  await before.appendBatch([tenEntries]);
+  await before.close();
+  await using log = await open();
+  await log.cursor("a", "quick", { mode: "at-most-once" }).consume();
+  await log.sync();
+  expect(await log.cursor("a", "slow").consume()).toHaveLength(10);
+});

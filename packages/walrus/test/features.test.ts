@@ -229,7 +229,7 @@ test("drops entries that all cursors have passed under retention consumed", asyn
 });
 
 test.each(["at-most-once", "at-least-once"] as const)(
-  "retains entries for an open cursor with no stored position: %s",
+  "retains entries for an open cursor that has acknowledged nothing: %s",
   async (mode) => {
     const log = await filled(60, { retention: "consumed" });
     const [quick, slow] = [

@@ -70,6 +70,11 @@ export class CursorRegistry {
     const cursor = new LogCursor(this.#owner, topic, name, position, mode);
     this.#open.set(key, cursor);
     for (const location of [cursor, cursor.delivered]) this.#context.state.watch(topic, location);
+    // After a restart, another cursor may consume the topic before this one is opened again.
+    // Retention would then drop entries that this cursor has not seen, so it is stored at once. If
+    // that fails, it still holds entries back while it is open, and its next checkpoint stores it.
+    if (stored === undefined && this.#context.config.retention === "consumed")
+      this.#store(cursor, () => cursor.position).catch(() => undefined);
     return cursor;
   }
 

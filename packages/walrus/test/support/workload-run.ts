@@ -62,6 +62,10 @@ export class WorkloadRun {
 
   async #consume(log: Walrus, { topic, cursor: name, count }: Consumption): Promise<void> {
     const cursor = log.cursor(topic, name, { mode: "at-most-once" });
+    if (this.#options.retention === "consumed" && !log.cursors(topic).has(name)) {
+      this.#model.move({ topic, cursor: name, position: cursor.position });
+      this.#after.push(this.#model.describe());
+    }
     const due = await cursor.peek({ maxEntries: count });
     const position = (due.at(-1)?.index ?? cursor.position - 1) + 1;
     this.#model.move({ topic, cursor: name, position });
