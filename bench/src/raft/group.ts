@@ -40,7 +40,7 @@ export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
       storage: new MemoryLog(),
       snapshots: new NoSnapshots(),
       network: hub.createNetwork(id),
-      stateMachine: emptyStateMachine,
+      stateMachine: { ...emptyStateMachine },
       clock,
       scheduler,
       random,

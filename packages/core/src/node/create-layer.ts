@@ -1,4 +1,4 @@
-import { isLoopback, parseAddress } from "@octopii/common";
+import { claimStateMachine, isLoopback, parseAddress } from "@octopii/common";
 import type { Transport } from "@octopii/interfaces";
 import type { MemberLayer, ReplicaStorage } from "@octopii/raft-server";
 import type { Rpc } from "@octopii/rpc";
@@ -6,7 +6,7 @@ import type { ClusterCreation } from "../cluster/membership/cluster-creation.js"
 import { ConnectionLimit } from "../network/transport/connection-limit.js";
 import { listen } from "../network/transport/listen.js";
 import { describeDiscovery } from "../options/discovery.js";
-import { RaftGroup } from "../replication/raft-group.js";
+import { RaftGroup, type RaftGroupObserver } from "../replication/raft-group.js";
 import { copyGroup } from "../storage/backup/snapshot-backup.js";
 import { createDirectoryOwner } from "../storage/directory/directory-owner.js";
 import type { Member } from "../types/node-options.js";
@@ -67,7 +67,7 @@ async function openGroup(context: NodeContext, storage: ReplicaStorage): Promise
     logger,
     onTick: () => dependencies.polls.runDue(),
   };
-  const group = await RaftGroup.open(config, stateMachine, groupDependencies, {
+  const observer: RaftGroupObserver = {
     onEvent: (event) => {
       if ((event.type === "role" || event.type === "leader") && event.leaderId !== 0)
         context.retryTimers.wake();
@@ -77,7 +77,10 @@ async function openGroup(context: NodeContext, storage: ReplicaStorage): Promise
       onEvent?.(event);
     },
     onResumed: () => events.emit("replica:resumed"),
-  });
+  };
+  const group = await claimStateMachine(stateMachine, stateMachine.reset !== undefined, () =>
+    RaftGroup.open(config, stateMachine, groupDependencies, observer),
+  );
   // The member starts its handshakes next, so the revocations must be in force by then.
   context.permissions.attach(group);
   return group;

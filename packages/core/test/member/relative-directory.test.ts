@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { FileSnapshotStorage, startRaftServer } from "@octopii/raft-server";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { createNode, createTransport, keyValueClient, keyValueStore } from "../../src/index.js";
 
@@ -36,7 +36,7 @@ it("keeps a node's files together after process.chdir()", async () => {
   const node = createNode({ ...options, transport: "tcp" }, { stateMachine: keyValueStore() });
   process.chdir("other");
   await node.start();
-  await keyValueClient(node).set("a", "1");
+  await keyValueClient(node).put("a", Uint8Array.of(1));
   await node.snapshot();
   await node.close();
   expect(readdirSync(".")).toEqual([]);
@@ -46,7 +46,7 @@ it("keeps a node's files together after process.chdir()", async () => {
 it("keeps a server's files together after process.chdir()", async () => {
   const { credentials, ...options } = await createOptions();
   const transport = await createTransport({ credentials });
-  const stateMachine = { apply: () => [], async *snapshot() {}, async restore() {} };
+  const stateMachine = { apply: () => [], snapshot: vi.fn(), restore: vi.fn() };
   const starting = startRaftServer(options, { transport, stateMachine });
   process.chdir("other");
   await (await starting).close();

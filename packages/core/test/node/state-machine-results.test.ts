@@ -111,7 +111,7 @@ describe("restore()", () => {
     ],
   ])("fails the start if it %s", async (_what, restore) => {
     const machine = createMachine(() => [bytes("state")], 0);
-    const { world, nodes } = await startCluster(() => machine);
+    const { world, nodes } = await startCluster(() => ({ ...machine }));
     await world.runFor(100);
     await world.runUntilSettled((nodes[0] as Node).snapshot());
     world.process("n1").crash();

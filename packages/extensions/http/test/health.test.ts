@@ -73,7 +73,7 @@ describe("/livez and /readyz", () => {
       },
       query: () => new Uint8Array(),
     };
-    const { start, run } = createHosts(() => failing);
+    const { start, run } = createHosts(() => ({ ...failing }));
     const [{ node, get }] = await start();
     await expect(run(node.propose(new Uint8Array(1)))).rejects.toThrow("hunter2");
     const alarms = [
@@ -119,7 +119,7 @@ describe("/livez and /readyz", () => {
 
   it("stays ready with an alarm about time", async () => {
     const idle = { apply: () => new Uint8Array(), query: () => new Uint8Array() };
-    const { start, run } = createHosts(() => idle);
+    const { start, run } = createHosts(() => ({ ...idle }));
     const [{ node, get }] = await start();
     await run(node.propose(new Uint8Array(1)));
     const alarms = (["clockSkew", "timeAhead"] as const).map((type) => ({ type, message: "" }));

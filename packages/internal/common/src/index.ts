@@ -44,6 +44,7 @@ export {
   writeU64,
 } from "./bytes.js";
 export { ChunkReader, encodeListHeader } from "./chunk-reader.js";
+export { claimStateMachine } from "./claim-state-machine.js";
 export { closeAll } from "./close-all.js";
 export { minFlightBytes, TransferWindow, transferWindowBytes } from "./congestion-window.js";
 export {

@@ -6,6 +6,7 @@ import {
   checkArgument,
   checkDependencies,
   checkOptions,
+  claimStateMachine,
   nullable,
   optional,
   withMethods,
@@ -30,6 +31,7 @@ import { RaftNodeContext } from "./raft-node-context.js";
  *   and is awaited, so that the state machine is not in use afterwards.
  * @param onEvent - called synchronously for every event; must not throw.
  * @throws {RaftError} `STORAGE_INCONSISTENT`, or an error from storage.
+ * @throws {TypeError} if another node has used the state machine, unless it has `resume`.
  */
 export async function openRaftNode<Result>(
   identity: RaftNodeIdentity,
@@ -45,7 +47,10 @@ export async function openRaftNode<Result>(
   const config = resolveRaftNodeOptions(settings);
   validateDependencies(dependencies);
   signal?.throwIfAborted();
-  const start = await loadNodeStart(identity, dependencies, signal);
+  const { stateMachine } = dependencies;
+  const start = await claimStateMachine(stateMachine, stateMachine.resume !== undefined, () =>
+    loadNodeStart(identity, dependencies, signal),
+  );
   return new RaftNode(
     new RaftNodeContext(identity.id, start, resolveDependencies(dependencies), config, onEvent),
   );

@@ -110,6 +110,7 @@ export class Member {
     options: RaftNodeOptions,
     change: OverrideDependencies,
   ): Promise<void> {
+    if (this.#node !== null) this.machine = createMemoryKeyValue();
     const dependencies: Dependencies = {
       storage: this.log,
       snapshots: this.snapshots,
