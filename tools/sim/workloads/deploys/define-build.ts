@@ -28,7 +28,7 @@ export interface Write {
   readonly number: number;
   /**
    * `spread` passes the stored row back. `rebuild` passes only the fields that the code knows, and
-   * repairs them. `update` passes only the top-level fields that change.
+   * repairs them. `update` passes undefined for the top-level fields that do not change.
    */
   readonly style: "spread" | "rebuild" | "update" | "reverse" | "delete";
   readonly table: TableName;
@@ -99,7 +99,10 @@ function edit(row: Fields, { number, style, fieldChoice, email }: Write, build: 
 
 const getChanges = (before: Fields, after: Fields): Fields =>
   Object.fromEntries(
-    Object.entries(after).filter(([name, field]) => !isDeepStrictEqual(field, before[name])),
+    Object.entries(after).map(([name, field]) => [
+      name,
+      isDeepStrictEqual(field, before[name]) ? undefined : field,
+    ]),
   );
 
 function write(context: Context, input: Write, build: Build): void {
@@ -135,7 +138,7 @@ function write(context: Context, input: Write, build: Build): void {
   if (parsed.issues) db.violations.set("update", `${subject} wrote the invalid row ${key}`);
   if (style === "rebuild" && !isDeepStrictEqual(rows.get(key), parsed.value))
     db.violations.set("field", `${subject} left a field out of ${key}, which still has it`);
-  const ttl = getTtl(old, now, ttlMs, build.tables[name] as number);
+  const ttl = getTtl(old, now, ttlMs, build.tables[name] as number, style === "update");
   db.model.set([name, key], { table: name, key, write: number, value, ...ttl });
 }
 

@@ -30,15 +30,16 @@ export interface Order {
 
 export type Input = { readonly number: number; readonly note?: string };
 
-/** Returns the TTL that a write leaves. Only code without a default keeps an explicit TTL. */
+/** Returns the TTL that a write leaves. A `set` keeps an explicit one only without a default. */
 export function getTtl(
   old: ModelRow | undefined,
   now: number,
   explicitMs: number | undefined,
   defaultMs: number,
+  isUpdate: boolean,
 ): Pick<ModelRow, "writtenAt" | "ttlMs" | "isExplicit"> {
   if (explicitMs !== undefined) return { writtenAt: now, ttlMs: explicitMs, isExplicit: true };
-  if (defaultMs === Infinity && old?.isExplicit && old.ttlMs < Infinity)
+  if (old?.isExplicit && (isUpdate || defaultMs === Infinity))
     return { writtenAt: old.writtenAt, ttlMs: old.ttlMs, isExplicit: true };
   return { writtenAt: now, ttlMs: defaultMs, isExplicit: false };
 }

@@ -148,16 +148,12 @@ export interface ExpiryOptions {
   readonly ttlMs?: number | undefined;
 }
 
-/** Some fields of a row. One that the row may lack may be undefined. Only objects have fields. */
+/** Some fields of a row. Only objects have fields. */
 type Changes<Value> = unknown extends Value
   ? Record<string, unknown>
   : Value extends Date | Iterable<unknown> | number | bigint | boolean | null | undefined
     ? never
-    : {
-        [Name in keyof Value]?:
-          | Value[Name]
-          | (Record<never, never> extends Pick<Value, Name> ? undefined : never);
-      };
+    : { [Name in keyof Value]?: Value[Name] | undefined };
 
 /** An ordered table, as a command sees it. Reads include the command's own writes. */
 export interface Table<Value, K extends Key = string, Indexes = unknown>
@@ -172,8 +168,12 @@ export interface Table<Value, K extends Key = string, Indexes = unknown>
    */
   set(key: K, value: Value, options?: ExpiryOptions): void;
   /**
-   * Replaces the top-level fields that `changes` has, removes those that are undefined in it, and
-   * keeps all others. It writes the result as {@link set} does, so the whole row must be valid.
+   * Replaces the top-level fields that `changes` has, and keeps all others. A field that is
+   * `undefined` stays unchanged, and `null` is a value. To remove a field, use {@link set}. The
+   * whole resulting row must be valid.
+   *
+   * Without `options.ttlMs`, the row keeps an expiry that it was given explicitly, including
+   * Infinity. Any other row gets the table's TTL again.
    * @returns whether the row exists. If not, nothing is written.
    * @throws {StoreError} `INVALID_VALUE` if the row or `changes` is not a plain object, and the
    *   errors of `set`.

@@ -150,6 +150,7 @@ it.each(Object.entries(libraries))("a write commits exactly if it is valid: %s",
       if (readsOther) rows.get("b");
       const passed = style === "rebuild" ? rebuild(updater, stored) : stored;
       const value = { ...passed, ...change(passed) };
+      if (style === "update") value.note ??= stored.note;
       if (value.note === undefined) Reflect.deleteProperty(value, "note");
       const expected = structuredClone({ ...value, email: value.email.toLowerCase() });
       const write = () =>

@@ -4,6 +4,7 @@ import { describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
 import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
 import { ForeignFields } from "../../src/data/tables/foreign-fields.js";
+import { addTable, updateCatalog } from "../../src/data/tables/row-access.js";
 import { Overlay } from "../../src/execution/executor/overlay.js";
 import { OverlayTransaction } from "../../src/execution/executor/transaction.js";
 import { defineStore, type Table, table } from "../../src/index.js";
@@ -117,11 +118,50 @@ describe("set on a row that other code wrote", () => {
 });
 
 describe("update", () => {
-  it("replaces and removes top-level fields, and keeps the others", () => {
+  it("replaces top-level fields, and keeps those that are absent or undefined", () => {
     const schema = item.extend({ note: z.string().optional(), size: z.any() });
     const rows = open(schema, { ...wrapped, note: "gift", size: { width: 1 } });
     expect(rows.update("a", { count: 2, note: undefined, size: { height: 1 } })).toBe(true);
-    expect(rows.get("a")).toStrictEqual({ ...more, size: { height: 1 } });
+    expect(rows.get("a")).toStrictEqual({ ...more, note: "gift", size: { height: 1 } });
+  });
+
+  it("does not reset an undefined field to its default", () => {
+    const rows = open(z.object({ isPublic: z.boolean().default(true) }), { isPublic: false });
+    rows.update("a", { isPublic: undefined });
+    expect(rows.get("a")).toEqual({ isPublic: false });
+  });
+
+  it("validates and stores null", () => {
+    const rows = open(item.extend({ note: z.string().nullable() }), { ...tea, note: "gift" });
+    expect(() => rows.update("a", { count: null })).toThrow("count:");
+    rows.update("a", { note: null });
+    expect(rows.get("a")).toEqual({ ...tea, note: null });
+  });
+
+  it.each([500, 5_000, Infinity])("keeps a row's TTL of %d, and renews the table's", (ttlMs) => {
+    const overlay = new Overlay(createManualLog().machine);
+    const openAt = (now: number, definition = table({ ttlMs: 1_000 })) =>
+      new OverlayTransaction(overlay, now, 1, 2 ** 20).table("t", definition);
+    const earlier = openAt(0, table());
+    earlier.set("earlier", tea, { ttlMs });
+    earlier.set("earlier", mug);
+    updateCatalog(new OverlayTransaction(overlay, 0, 1, 2 ** 20), (catalog) => {
+      addTable(catalog, "t").ttlMs = 1_000;
+    });
+    const rows = openAt(0);
+    for (const key of ["default", "expire", "update"]) rows.set(key, tea);
+    rows.set("set", tea, { ttlMs });
+    rows.expire("expire", ttlMs);
+    rows.update("update", {}, { ttlMs });
+
+    const later = openAt(100);
+    for (const key of later.keys()) {
+      later.update(key, { count: 2 });
+      expect(later.getExpiry(key), key).toBe(key === "default" ? 1_100 : ttlMs);
+      later.set(key, tea);
+      expect(later.getExpiry(key), key).toBe(1_100);
+    }
+    expect(later.count()).toBe(5);
   });
 
   it("does not create a row", () => {
@@ -140,7 +180,7 @@ describe("update", () => {
   it("validates the whole row", () => {
     const rows = open(status, held);
     expect(() => rows.update("a", { count: 2 })).toThrow(/state: .* Repair it/);
-    expect(() => rows.update("a", { state: "open", count: undefined })).toThrow("count:");
+    expect(() => rows.update("a", { state: "open", count: "two" })).toThrow("count:");
     expect(rows.update("a", { state: "open" })).toBe(true);
   });
 
@@ -149,12 +189,13 @@ describe("update", () => {
     expect(() => open(item, tea).update("a", value as never)).toThrow("as its changes");
   });
 
-  it("accepts only the row's fields, and undefined only for optional ones", () => {
+  it("accepts only the row's fields, each of which may be undefined", () => {
     type Changes<Value> = Parameters<Table<Value>["update"]>[1];
     type User = Changes<{ name: string; note?: string }>;
     expectTypeOf<keyof User>().toEqualTypeOf<"name" | "note">();
     expectTypeOf({ note: undefined }).toExtend<User>();
-    expectTypeOf({ name: undefined }).not.toExtend<User>();
+    expectTypeOf({ name: undefined }).toExtend<User>();
+    expectTypeOf({ note: null }).not.toExtend<User>();
     expectTypeOf({ tea: undefined }).toExtend<Changes<Record<string, number>>>();
     expectTypeOf<Changes<number | string | string[]>>().toBeNever();
   });

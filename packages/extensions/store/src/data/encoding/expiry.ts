@@ -2,6 +2,7 @@ import { asBuffer } from "./rows.js";
 
 // The stored value of a row with a TTL is a marker byte, the log time of its expiry (f64), and the
 // CBOR. If the TTL is its table's default, the log time of the write (f64) follows the expiry.
+// A row that was explicitly made permanent has the expiry Infinity, so that `update` can keep it.
 // Other rows are plain CBOR, which never starts with a marker because CBOR reserves both.
 
 const ownMarker = 0xfc;
@@ -17,7 +18,12 @@ export interface Expiry {
   readonly writtenAt?: number;
 }
 
+/** Stands for a row without a header. Compare it by identity. */
 export const noExpiry: Expiry = { at: Infinity };
+
+/** Whether an expiry was given to its row, and does not come from the table's default TTL. */
+export const isExplicit = (expiry: Expiry): boolean =>
+  expiry !== noExpiry && expiry.writtenAt === undefined;
 
 /** Reads a row's header. To learn when the row really expires, use `getRowExpiry`. */
 export function readExpiry(stored: Uint8Array): Expiry {
@@ -33,9 +39,10 @@ export function withoutExpiry(stored: Uint8Array): Uint8Array {
   return stored[0] === defaultMarker ? stored.subarray(defaultHeaderBytes) : stored;
 }
 
-/** Prepends the expiry header to a CBOR value, unless the row never expires. */
-export function withExpiry(value: Uint8Array, { at, writtenAt }: Expiry): Uint8Array {
-  if (at === Infinity) return value;
+/** Prepends the expiry header to a CBOR value, unless it is {@link noExpiry}. */
+export function withExpiry(value: Uint8Array, expiry: Expiry): Uint8Array {
+  if (expiry === noExpiry) return value;
+  const { at, writtenAt } = expiry;
   const isDefault = writtenAt !== undefined;
   const headerBytes = isDefault ? defaultHeaderBytes : ownHeaderBytes;
   const stored = Buffer.allocUnsafe(headerBytes + value.length);

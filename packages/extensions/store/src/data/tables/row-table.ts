@@ -4,7 +4,13 @@ import { StoreError } from "../../definition/errors.js";
 import type { ExpiryOptions, Key, Table } from "../../definition/table.js";
 import { aTtl } from "../../definition/ttl-rule.js";
 import { hasFields } from "../../definition/validate.js";
-import { type Expiry, withoutExpiry } from "../encoding/expiry.js";
+import {
+  type Expiry,
+  isExplicit,
+  noExpiry,
+  readExpiry,
+  withoutExpiry,
+} from "../encoding/expiry.js";
 import { decodeKey, encodeKey, getPrefixRange } from "../encoding/keys.js";
 import { getRowExpiry } from "./expiries.js";
 import type { RowAccess } from "./row-access.js";
@@ -58,9 +64,12 @@ export class RowTable<Value, K extends Key>
   }
 
   set(key: K, value: Value, options?: ExpiryOptions): void {
-    const { table, access } = this;
     if (options !== undefined) checkOptions("set()", options, { ttlMs: aTtl });
-    const rowKey = encodeKey(table, key);
+    this.#write(encodeKey(this.table, key), value, this.#getNewExpiry(options?.ttlMs));
+  }
+
+  #write(rowKey: string, value: unknown, expiry: Expiry | undefined): void {
+    const { table, access } = this;
     const { schema, isMigration = false } = this.#definition ?? {};
     const row =
       schema === undefined ? value : validateRow(access, { table, rowKey, schema }, value);
@@ -70,7 +79,7 @@ export class RowTable<Value, K extends Key>
     }
     const encoded = access.getStructures(table).encode(access, rowKey, row);
     writeRow(access, table, rowKey, encoded, {
-      expiry: this.#getNewExpiry(options?.ttlMs),
+      expiry,
       clearsDefaultExpiry: !isMigration,
       indexes: this.#definition?.indexes,
     });
@@ -82,9 +91,12 @@ export class RowTable<Value, K extends Key>
     const stored = this.get(key);
     if (stored === undefined) return false;
     if (!isRecord(stored)) throw this.#createUpdateError("row");
-    const fields = Object.entries({ ...stored, ...changes });
-    const row = Object.fromEntries(fields.filter(([, field]) => field !== undefined));
-    this.set(key, row as Value, options);
+    const changed = Object.entries(changes).filter(([, field]) => field !== undefined);
+    const row = { ...stored, ...Object.fromEntries(changed) };
+    const rowKey = encodeKey(this.table, key);
+    const expiry = readExpiry(this.access.reader.get(rowKey, true) as Uint8Array);
+    const keepsExpiry = options?.ttlMs === undefined && isExplicit(expiry);
+    this.#write(rowKey, row, keepsExpiry ? expiry : this.#getNewExpiry(options?.ttlMs));
     return true;
   }
 
@@ -97,6 +109,7 @@ export class RowTable<Value, K extends Key>
     const { now } = this.access;
     if (ttlMs !== undefined) return { at: now + Math.ceil(ttlMs) };
     if (this.#definition?.ttlMs === undefined || this.#definition.isMigration) return undefined;
+    if (this.#definition.ttlMs === Infinity) return noExpiry;
     return { at: now + Math.ceil(this.#definition.ttlMs), writtenAt: now };
   }
 

@@ -12,7 +12,7 @@ import {
   toIndexEntries,
   toPointer,
 } from "./index-entries.js";
-import { type RowAccess, updateCatalog } from "./row-access.js";
+import { addTable, type RowAccess, updateCatalog } from "./row-access.js";
 
 /** What a write knows from the definition of its table. */
 export interface WriteOptions {
@@ -37,9 +37,11 @@ export function writeRow(
   options: WriteOptions = {},
 ): void {
   const storedTable = table[0] === "$" ? undefined : access.catalog.tables.get(table);
-  if (storedTable === undefined && (options.expiry?.at ?? Infinity) === Infinity)
+  if (storedTable === undefined && (options.expiry ?? noExpiry) === noExpiry)
     return access.write(rowKey, value);
   access.attempt(() => {
+    // Later writes look for a row's header only if the catalog has its table.
+    if (storedTable === undefined) updateCatalog(access, (catalog) => addTable(catalog, table));
     const previous = access.reader.get(rowKey);
     const old = previous === undefined ? noExpiry : readExpiry(previous);
     const isKept = () =>
