@@ -85,6 +85,12 @@ export const storeMutants: readonly Mutant[] = [
     profile: "store-jobs",
   },
   {
+    name: "commit a dead letter before its command",
+    file: "packages/extensions/store/src/features/jobs/run-dead-letter-command.ts",
+    patches: [{ find: "if (!tryCommand(parts, tx, command, read()))", replace: "" }],
+    profile: "store-jobs",
+  },
+  {
     name: "start a job beside an earlier one of its group",
     file: "packages/extensions/store/src/features/jobs/job-rows.ts",
     patches: [{ find: 'if (this.#isHeld(id, row)) row.state = "blocked";', replace: "" }],

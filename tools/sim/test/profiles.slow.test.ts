@@ -35,6 +35,7 @@ it.each([
     [
       "job lost its worker",
       "late completion refused",
+      "dead letter recorded",
       "job concurrency reached",
       "message consumed",
       "worker killed",

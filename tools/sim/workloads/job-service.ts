@@ -2,6 +2,7 @@ import { topic } from "../../../packages/extensions/coordination/src/index.js";
 import { decodeRow } from "../../../packages/extensions/store/src/admin.js";
 import {
   type CommandContext,
+  type DeadLetter,
   defineStore,
   type EngineReader,
   isStoreRejection,
@@ -121,6 +122,8 @@ const tables = {
   /** The id of the last job of each type and deduplication key. */
   lastJobs: table<string>(),
   counters: table<number>(),
+  /** The ids of the jobs whose `onDeadLetter` command has committed. */
+  deadLetters: table<true>(),
   /** A message by oracle. A handler cannot throw it, because its run may be discarded. */
   violations: table<string>(),
 };
@@ -148,8 +151,22 @@ function placeOrder({ db, enqueue, jobs }: CommandContext<typeof tables>, order:
   if (deduplicateUntil) db.lastJobs.set(`${name} ${deduplicateUntil}`, id);
   // The jobs of one command share a row of their queue.
   if (position % 8 === 0) for (let i = 0; i < 3; i++) enqueue("empty", null, { delayMs });
+  if (position % 4 === 1) enqueue("doomed", position);
   db.counters.set("orders", position + 1);
   db.orders.set(position, { ...order, id });
+}
+
+/** Fails by an error or by its timeout, unless it loses its worker first. */
+const runDoomed = (position: number): Promise<never> =>
+  position % 8 === 1 ? Promise.reject(new Error("It always fails.")) : new Promise(() => undefined);
+
+function recordDeadLetter(
+  { db, enqueue }: CommandContext<typeof tables>,
+  { id }: DeadLetter,
+): void {
+  if (db.deadLetters.get(id)) db.violations.set("dead letter", `job ${id} was recorded twice`);
+  db.deadLetters.set(id, true);
+  enqueue("empty", null);
 }
 
 const defineJobs = (run: ReturnType<typeof createHandler>) =>
@@ -159,6 +176,7 @@ const defineJobs = (run: ReturnType<typeof createHandler>) =>
     tables,
     commands: {
       order: placeOrder,
+      recordDeadLetter,
       touch: ({ db, jobs }, { number, id, attempt }: Completion) => {
         const job = jobs.get(id);
         if (job?.state !== "active" || job.attempts !== attempt)
@@ -186,6 +204,13 @@ const defineJobs = (run: ReturnType<typeof createHandler>) =>
       capped: { ...settings, concurrency, run },
       empty: { ...settings, run: () => undefined },
       rated: { ...settings, rateLimit, run },
+      doomed: {
+        ...settings,
+        maxAttempts: 1,
+        timeoutMs: 300,
+        onDeadLetter: "recordDeadLetter",
+        run: runDoomed,
+      },
     },
   });
 
@@ -242,6 +267,7 @@ export function jobService(): SimulatedService<Order, null> {
       checkRate(jobs, "rated", typeClaims);
       checkRate(jobs, "metered", groupClaims);
       checkKeys(jobs);
+      checkDeadLetters(db, jobs);
     },
     checkFinalState: (db) => {
       const stored = new Set(db.orders.range().map(({ value }) => value.number));
@@ -253,7 +279,8 @@ export function jobService(): SimulatedService<Order, null> {
     },
     findUnfinished: (_db, _node, rows) => {
       for (const [id, { name, state }] of readJobs(rows))
-        if (state !== "completed") return `the ${state} job ${id} of type ${name}`;
+        if (state !== (name === "doomed" ? "failed" : "completed"))
+          return `the ${state} job ${id} of type ${name}`;
       return null;
     },
   });
@@ -309,6 +336,17 @@ function checkOrders(db: TablesOf<Jobs>, jobs: Map<string, JobRow>, returned: Re
     if (busyGroups.has(group) && job.startedAt !== undefined)
       throw new OracleViolation("job order", `job ${number} started early in group ${group}`);
     if (!isCompleted) busyGroups.add(group);
+  }
+}
+
+/** Checks that no state has a dead letter without its command's write, or the reverse. */
+function checkDeadLetters(db: TablesOf<Jobs>, jobs: Map<string, JobRow>): void {
+  for (const [id, { name, state }] of jobs) {
+    if (name !== "doomed") continue;
+    const isRecorded = db.deadLetters.get(id) === true;
+    if (isRecorded !== (state === "failed"))
+      throw new OracleViolation("dead letter", `job ${id} is ${state}, recorded: ${isRecorded}`);
+    if (isRecorded) sometimes("dead letter recorded");
   }
 }
 

@@ -45,6 +45,7 @@ export {
   type UniqueViolation,
 } from "./definition/errors.js";
 export {
+  type DeadLetter,
   type Job,
   type JobDefinition,
   type JobFailure,

@@ -19,7 +19,7 @@ import type {
 } from "./definition.js";
 import { StoreError } from "./errors.js";
 import { jobRules } from "./job-settings.js";
-import type { JobSettings } from "./jobs.js";
+import type { DeadLetter, JobSettings } from "./jobs.js";
 import type { InputOf, JobContext, JobInputOf, TypesOf } from "./store.js";
 
 type Empty = Record<never, never>;
@@ -46,7 +46,10 @@ type Handlers<Context, Schemas> = {
 type Jobs<Context, Schemas> = {
   readonly [Name in keyof Schemas]:
     | ((input: never, context: Context) => unknown)
-    | (JobSettings & {
+    | (Omit<JobSettings, "onDeadLetter"> & {
+        /** See {@link JobSettings.onDeadLetter}. */
+        // The literal makes TypeScript infer the name itself instead of `string`, for `Checked`.
+        readonly onDeadLetter?: "" | (string & Empty);
         readonly input?: Schemas[Name] & StandardSchema;
         readonly run: (input: OutputOf<Schemas[Name]>, context: Context) => unknown;
       });
@@ -106,6 +109,33 @@ type Mistakes<Part extends string, H, OtherContext = never> = {
   [Name in keyof H]: `${Part}.${Name & string} ${HandlerMistake<Known<H[Name]>, OtherContext>}`;
 }[keyof H];
 
+/** The input that a job's handler receives, or never if its type is not known. */
+type JobOutputOf<J> = Known<
+  J extends { input: infer Schema } ? OutputOf<Schema> : JobInputOf<J>[0]
+>;
+
+/** Whether a command accepts a dead letter. A schema refuses the fields that it lacks. */
+type AcceptsDeadLetter<H, Input> = H extends { input: StandardSchema<infer Accepted, unknown> }
+  ? [DeadLetter<Input>, keyof DeadLetter] extends [Accepted, keyof Known<Accepted>]
+    ? true
+    : false
+  : (H extends { run: infer Run } ? Run : H) extends (
+        context: never,
+        input: DeadLetter<Input>,
+      ) => unknown
+    ? true
+    : false;
+
+type JobMistakes<J, C> = {
+  [Name in keyof J]: unknown extends J[Name]
+    ? never
+    : J[Name] extends { onDeadLetter: infer Command extends keyof C }
+      ? false extends AcceptsDeadLetter<Known<C[Command]>, JobOutputOf<J[Name]>>
+        ? `commands.${Command & string} must accept the DeadLetter { id, input, error } of jobs.${Name & string}`
+        : never
+      : never;
+}[keyof J];
+
 type OrUnknown<Message> = [Message] extends [never] ? unknown : Message;
 
 /**
@@ -113,8 +143,10 @@ type OrUnknown<Message> = [Message] extends [never] ? unknown : Message;
  * there are none. It is the `this` type of `defineStore` and `defineModule`. TypeScript checks
  * `this` first, so its error shows this short sentence instead of the type of the whole definition.
  */
-type Checked<C, Q> = OrUnknown<
-  Mistakes<"commands", C> | Mistakes<"queries", Q, { enqueue: unknown }>
+type Checked<M, C, Q, J> = OrUnknown<
+  | Mistakes<"commands", C>
+  | Mistakes<"queries", Q, { enqueue: unknown }>
+  | JobMistakes<J, C & Included<M, "commands">>
 >;
 
 /**
@@ -218,7 +250,7 @@ export function defineModule<
   JS = Empty,
   J = Empty,
 >(
-  this: NoInfer<Checked<C, Q>>,
+  this: NoInfer<Checked<M, C, Q, J>>,
   options: ModuleOptions<M, T, C, Q, CN, CS, QS, JN, JS, J> & { readonly sharesTables?: boolean },
 ): ModuleDefinition<MergedTypes<M, T, C, Q, J>>;
 export function defineModule(options: object): ModuleDefinition {
@@ -248,7 +280,7 @@ export function defineStore<
   V extends number = 1,
   Keys extends keyof StoreOptions<M, T, C, Q, CN, CS, QS, JN, JS, J> = "name",
 >(
-  this: NoInfer<"name" extends Keys ? Checked<C, Q> : "the store needs a name">,
+  this: NoInfer<"name" extends Keys ? Checked<M, C, Q, J> : "the store needs a name">,
   options: StoreOptions<M, T, C, Q, CN, CS, QS, JN, JS, J> & { readonly version?: V } & {
     readonly [Key in Keys]?: unknown;
   },
@@ -264,6 +296,7 @@ export function defineStore(options: object): StoreDefinition {
     "historyRetentionMs",
     "resumeWindowMs",
   ]);
+  checkDeadLetterCommands(module);
   const given = options as StoreDefinition;
   const { name, version = 1, release = 0, minCallerVersion = version, migrations = {} } = given;
   const { maxHistoryBytes = 16 * 1024 * 1024, historyRetentionMs, resumeWindowMs } = given;
@@ -291,6 +324,13 @@ export function defineStore(options: object): StoreDefinition {
     ...(historyRetentionMs !== undefined && { historyRetentionMs }),
     ...(resumeWindowMs !== undefined && { resumeWindowMs }),
   };
+}
+
+function checkDeadLetterCommands({ jobs, commands }: ModuleDefinition): void {
+  const aCommand = rule("the name of a command", (name) => String(name) in commands);
+  for (const [name, job] of Object.entries(jobs))
+    if (typeof job !== "function")
+      check(`jobs.${name}.onDeadLetter`, job.onDeadLetter, optional(aCommand));
 }
 
 const checks = {

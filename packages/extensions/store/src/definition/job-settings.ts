@@ -1,6 +1,7 @@
 import {
   aFunction,
   anything,
+  aString,
   between,
   integer,
   maxTimerMs,
@@ -15,7 +16,8 @@ export const maxRetryDelayMs = 3_600_000;
 export const yearMs: number = 366 * 24 * 3_600_000;
 
 /** The settings of a job type, with their defaults. */
-export type JobPolicy = Required<Omit<JobSettings, "rateLimit">> & Pick<JobSettings, "rateLimit">;
+export type JobPolicy = Required<Omit<JobSettings, "rateLimit" | "onDeadLetter">> &
+  Pick<JobSettings, "rateLimit" | "onDeadLetter">;
 
 export const defaultPolicy: JobPolicy = {
   maxAttempts: 10,
@@ -44,6 +46,7 @@ export const jobRules: Readonly<Record<keyof JobSettings | "input" | "run", Rule
   retentionMs: between(0, yearMs),
   deadLetterRetentionMs: between(0, 100 * yearMs),
   maxRetryAfterMs: between(0, yearMs),
+  onDeadLetter: aString,
 };
 
 export function getPolicy(job: JobDefinition): JobPolicy {

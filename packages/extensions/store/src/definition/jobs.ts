@@ -42,6 +42,22 @@ export interface JobSettings {
   readonly retentionMs?: number;
   /** How long a dead letter is kept, and at least 10 seconds. Default: until it is deleted. */
   readonly deadLetterRetentionMs?: number;
+  /**
+   * The name of a command that receives a {@link DeadLetter}, and commits with it, whatever made
+   * the job fail. If the command fails, the dead letter is still recorded, and the command is
+   * retried as a timer. A cancelled job is not a dead letter. Default: none.
+   */
+  readonly onDeadLetter?: string;
+}
+
+/** The input of the command that a job type names as `onDeadLetter`. */
+export interface DeadLetter<Input = unknown> {
+  /** The job's id. */
+  readonly id: string;
+  /** The job's input, as it was stored at `enqueue`. */
+  readonly input: Input;
+  /** The message of the last failure. `jobs.get(id)` also has its code. */
+  readonly error: string;
 }
 
 /** A job type: a handler, or a handler with settings and a schema for its input. */

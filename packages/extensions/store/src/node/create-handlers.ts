@@ -31,6 +31,9 @@ export function createHandlers(
     policies: new Map(Object.entries(jobs).map(([name, job]) => [name, getPolicy(job)])),
     random,
     retryTimer,
+    startTimer: (tx, key, command, input) =>
+      scheduleTimer(tx, random, { key, afterMs: 0 }, command, input),
+    cancelTimer,
     recordStacks,
     maxCallBytes: Math.min(maxJobCallBytes, maxEntryBytes / 4),
     releaseGate,

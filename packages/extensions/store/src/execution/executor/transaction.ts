@@ -66,6 +66,11 @@ export interface Transaction extends ReadTransaction {
    */
   attemptIfSpace<T>(work: () => T): T;
   /**
+   * Like {@link attempt}, for work that must not make the rest of the transaction fail. It is
+   * exempt from the quota, and has to leave `reservedBytes` of the log entry unused.
+   */
+  attemptWithReserve(reservedBytes: number, work: () => void): void;
+  /**
    * Ends one command of a batch. If it wrote to a table of the application, later writes get the
    * next revision. All revisions still commit atomically, with the row that records the batch's
    * results.
@@ -294,6 +299,17 @@ export class OverlayTransaction extends ReadView implements Transaction {
       if (reason !== null) throw new StoreError("OCTOPII_NO_SPACE", reason);
       return result;
     });
+  }
+
+  attemptWithReserve(reservedBytes: number, work: () => void): void {
+    const { growthBytes, exemptBytes } = this;
+    this.maxBytes -= reservedBytes;
+    try {
+      this.attempt(work);
+    } finally {
+      this.maxBytes += reservedBytes;
+      this.exemptBytes = exemptBytes + Math.max(0, this.growthBytes - growthBytes);
+    }
   }
 
   endRevision(): void {

@@ -31,15 +31,17 @@ const minPostponeMs = 10_000;
 const maxPostponeMs = 600_000;
 /** Keeps `RetryAfterError(0)` from running a job in a tight loop. */
 const minRetryAfterMs = 100;
+/** After this long in the commands of dead letters, further jobs wait for the next transaction. */
+const maxCommandMs = 10;
 
 /** Falls back to the defaults, because a deploy may have removed the type of a stored job. */
 export const findPolicy = ({ policies }: JobHost, name: string): JobPolicy =>
   policies.get(name) ?? defaultPolicy;
 
-/** Returns a function that is true once `maxCallBytes` more bytes have been written. */
+/** Returns a function that is true after `maxCallBytes` more bytes, or {@link maxCommandMs}. */
 export function createBudget(writer: JobWriter, { maxCallBytes }: JobHost): () => boolean {
   const end = writer.bytes + maxCallBytes;
-  return () => writer.bytes >= end;
+  return () => writer.bytes >= end || writer.commandMs >= maxCommandMs;
 }
 
 /**
@@ -146,6 +148,7 @@ export function endAttempt(writer: JobWriter, host: JobHost, report: Report): Jo
     if (outcome === "completed") complete(writer, host, job, report);
     else fail(writer, host, job, report);
   }
+  if (job.state === "failed") host.onDeadLetter?.(writer, id, job);
   return job.state;
 }
 
@@ -232,6 +235,7 @@ export function expireLease(writer: JobWriter, host: JobHost, id: string): JobRo
     const delayMs = getBackoffMs(policy.retryDelayMs, interruptions - 1, host.random);
     writer.requeue(id, job, writer.tx.now + delayMs);
   }
+  if (job.state === "failed") host.onDeadLetter?.(writer, id, job);
   return job;
 }
 

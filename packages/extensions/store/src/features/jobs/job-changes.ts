@@ -2,11 +2,14 @@ import type { Transaction } from "../../execution/executor/transaction.js";
 import type { GroupRow } from "./job-groups.js";
 import { isFinished, type JobRow, type JobWriter } from "./job-rows.js";
 import { countStartsLeft } from "./rate-limit.js";
-import { timerPrefix } from "./shared.js";
+import { deadLetterKeyPrefix, timerPrefix } from "./shared.js";
 
 export interface TimerHost {
   /** Queues the dead letter of a timer as a timer again. Its input still exists. */
   readonly retryTimer: (tx: Transaction, id: string, command: string, key: string) => void;
+  /** Stores a timer that is due at once. This node need not have its command. */
+  readonly startTimer: (tx: Transaction, key: string, command: string, input: unknown) => void;
+  readonly cancelTimer: (tx: Transaction, key: string) => void;
 }
 
 /** Changes one job. Returns false if the change does not apply to its state. */
@@ -35,6 +38,8 @@ const retryJob: JobChange = (writer, id, job, host) => {
   if (name.startsWith(timerPrefix))
     host.retryTimer(tx, id, name.slice(timerPrefix.length), key as string);
   else {
+    // A pending `onDeadLetter` command could otherwise record a failure after the job succeeds.
+    host.cancelTimer(tx, deadLetterKeyPrefix + id);
     if (group !== undefined && limits !== undefined && !writer.groups.get(group))
       writer.setLimits(group, limits);
     writer.add(id, { name, at: Math.max(tx.now, dueAt), attempts: 0, ...kept }, group);

@@ -23,6 +23,7 @@ import {
   type SyncResponse,
   toCompleted,
 } from "./protocol.js";
+import { runDeadLetterCommand } from "./run-dead-letter-command.js";
 import { timerPrefix } from "./shared.js";
 
 const leaseList = listOf(aLease);
@@ -38,6 +39,7 @@ export function createJobFeature(
   isRunHere: (name: string) => boolean,
 ): Feature {
   host.onClaimable = (name) => polls.wake(name);
+  host.onDeadLetter = (writer, id, job) => runDeadLetterCommand(parts, host, writer, id, job);
   const change = (method: JobAction | "pause" | "resume") => [
     `$jobs.${method}`,
     (tx: Transaction, id: string) => new JobCommands(tx, host)[method](id),

@@ -101,6 +101,8 @@ export class JobGroups {
       // Delete two expired groups for each new expiry, so that cleanup keeps up with any rate.
       if (this.#write(id, group) && this.deleteExpired()) this.deleteExpired();
     }
+    this.#edited.clear();
+    this.bytes = 0;
   }
 
   /** Writes a group, or deletes it if it no longer matters. Returns whether it got an expiry. */

@@ -240,6 +240,8 @@ export class JobReader {
 export class JobWriter extends JobReader {
   readonly tx: Transaction;
   readonly groups: JobGroups;
+  /** The time that the commands of this writer's dead letters have taken. */
+  commandMs = 0;
   readonly #types = new Map<string, TypeRow>();
   /** The changed batches that are not written yet, by row key. */
   readonly #batches = new Map<string, string[]>();
@@ -259,15 +261,22 @@ export class JobWriter extends JobReader {
     const jobs = new JobWriter(tx);
     return tx.attempt(() => {
       const result = work(jobs);
-      jobs.#writeBatches();
-      jobs.groups.flush();
-      for (const [name, type] of jobs.#types) {
-        type.isClaimable = countClaimable(type, host.policies.get(name), tx.now) > 0;
-        tx.write(encodeKey(typesTable, name), encodeValue(type));
-        if (type.isClaimable) host.onClaimable?.(name);
-      }
+      jobs.flush(host);
       return result;
     });
+  }
+
+  /** Writes and forgets the buffered rows, so that another writer can change the same jobs. */
+  flush(host: WriterHost): void {
+    const { tx } = this;
+    this.#writeBatches();
+    this.groups.flush();
+    for (const [name, type] of this.#types) {
+      type.isClaimable = countClaimable(type, host.policies.get(name), tx.now) > 0;
+      tx.write(encodeKey(typesTable, name), encodeValue(type));
+      if (type.isClaimable) host.onClaimable?.(name);
+    }
+    this.#types.clear();
   }
 
   /** The size of the transaction, with an estimate for the rows that are not written yet. */

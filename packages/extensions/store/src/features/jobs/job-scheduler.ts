@@ -187,12 +187,12 @@ export class JobScheduler {
       };
       const read = (id: string) => writer.get(id) as JobRow;
       const expired: [string, JobRow][] = [];
-      const type = writer.editType(name);
       if (this.#availableSince + leaseMs <= now)
         forEach("active", now, (id) => expired.push([id, expireLease(writer, this.#host, id)]));
       for (const state of this.#isUndeclared(name) ? queuedStates : [])
         forEach(state, undefined, (id) => expired.push([id, failUndeclared(writer, id)]));
       forEach("delayed", now, (id) => writer.update(id, read(id), { state: "waiting" }));
+      const type = writer.editType(name);
       const isEvicting = type.retainedBytes > maxRetainedBytes;
       for (const state of finishedStates) {
         const until = Math.max(now - getRetentionMs(policy, state), 0);

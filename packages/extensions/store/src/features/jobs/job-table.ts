@@ -68,6 +68,8 @@ export interface JobHost extends TimerHost, WriterHost {
   /** Whether the dead letters of timers get a stack. */
   readonly recordStacks: boolean;
   readonly releaseGate: ReleaseGate;
+  /** Called in the transaction in which an attempt has ended as a dead letter. */
+  onDeadLetter?: (writer: JobWriter, id: string, job: JobRow) => void;
 }
 
 const defaultPageJobs = 100;

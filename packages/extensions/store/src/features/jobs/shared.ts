@@ -13,6 +13,8 @@ import type { JobFailure } from "../../definition/jobs.js";
 export const inputsTable = "$taskInputs";
 /** Precedes the command's name in the type of a timer's dead letter. */
 export const timerPrefix = "timer:";
+/** Precedes a job's ID in the key of the timer that retries the command of its dead letter. */
+export const deadLetterKeyPrefix = "$deadLetter/";
 /** How long work waits if only another release may be able to run it. */
 export const otherReleaseDelayMs = 10_000;
 

@@ -1,0 +1,180 @@
+import { describe, expect, expectTypeOf, it } from "vitest";
+import type { z } from "zod";
+import { asClient, getSystem, members } from "../../../../../tools/suite/simulated-cluster.js";
+import { startCluster } from "../../../../../tools/suite/simulated-store-cluster.js";
+import {
+  type CommandContext,
+  connect,
+  type DeadLetter,
+  type defineModule,
+  defineStore,
+  RetryAfterError,
+  type StoreNodeOptions,
+  table,
+  UnrecoverableError,
+} from "../../src/index.js";
+import { hang } from "./shop.js";
+
+const tables = { failures: table<unknown>() };
+const refuse = () => Promise.reject(new Error("Refused"));
+
+/** Starts a cluster whose job runs `deliver`, and whose command ends by calling `after`. */
+async function start(
+  deliver: (input: string) => unknown,
+  after?: (context: CommandContext<typeof tables>, letter: DeadLetter<string>) => unknown,
+  options: Partial<StoreNodeOptions> = {},
+) {
+  const definition = defineStore({
+    name: "hooks",
+    tables,
+    commands: {
+      record: {
+        access: "internal",
+        run(context: CommandContext<typeof tables>, letter: DeadLetter<string>) {
+          context.db.failures.set(letter.id, letter);
+          return after?.(context, letter);
+        },
+      },
+    },
+    queries: { read: ({ db, jobs }, id: string) => [jobs.get(id)?.state, db.failures.get(id)] },
+    jobs: {
+      deliver: {
+        maxAttempts: 2,
+        timeoutMs: 2_000,
+        retryDelayMs: 10,
+        leaseMs: 1_000,
+        maxRetryAfterMs: 0,
+        onDeadLetter: "record",
+        run: deliver,
+      },
+    },
+  });
+  const cluster = await startCluster(definition, { options });
+  const { run, leader } = cluster;
+  const read = (id: string) => run(leader().queries.read(id));
+  return {
+    ...cluster,
+    definition,
+    read,
+    add: () => run(leader().jobs.enqueue("deliver", "a")),
+    /** Returns the first state in which the job has failed, or its command has written. */
+    async readEnding(id: string) {
+      const results = leader().live.read(id);
+      for (;;) {
+        const { result } = (await run(results.next())).value as { result: unknown[] };
+        if (result[0] === "failed" || result[1] !== undefined) return result;
+      }
+    },
+  };
+}
+
+describe("onDeadLetter", () => {
+  it.each([
+    ["the last error", refuse, /Refused/],
+    ["a timeout", hang, /2000 ms/],
+    ["UnrecoverableError", () => Promise.reject(new UnrecoverableError("Gone")), /Gone/],
+    ["RetryAfterError", () => Promise.reject(new RetryAfterError(100)), /retry after/],
+  ])("commits with the dead letter after %s", async (_, deliver, message) => {
+    const { add, readEnding } = await start(deliver);
+    const id = await add();
+    const error = expect.stringMatching(message);
+    expect(await readEnding(id)).toEqual(["failed", { id, input: "a", error }]);
+  });
+
+  it("commits with the dead letter of a job that crashes its workers", async () => {
+    let starts = 0;
+    const deliver = () => {
+      starts++;
+      return hang();
+    };
+    const { world, definition, add, readEnding } = await start(deliver, undefined, {
+      worker: false,
+    });
+    const id = await add();
+    const addresses = members.map(({ address }) => address);
+    for (const attempt of [1, 2, 3]) {
+      const process = world.process(`worker${attempt}`, { identity: asClient() });
+      connect<typeof definition>({ addresses }, getSystem(process)).jobs.startWorker(definition);
+      await world.runUntil(() => starts === attempt);
+      process.crash();
+    }
+    expect(await readEnding(id)).toMatchObject([
+      "failed",
+      { error: expect.stringMatching(/lease/) },
+    ]);
+  });
+
+  it.each<[string, Parameters<typeof start>[1]]>([
+    ["throws", () => JSON.parse("{")],
+    ["rejects", ({ reject }) => reject("NO")],
+    ["writes too much", ({ db }) => db.failures.set("large", new Uint8Array(70_000))],
+  ])("records the dead letter if the command %s", async (_, after) => {
+    const options = { maxEntryBytes: 65_536, timers: { maxAttempts: 1 } };
+    const { world, run, leader, add, readEnding } = await start(refuse, after, options);
+    const id = await add();
+    expect(await readEnding(id)).toEqual(["failed", undefined]);
+    await world.runFor(1_000);
+    const { jobs } = await run(leader().jobs.list({ name: "timer:record", state: "failed" }));
+    expect(jobs).toMatchObject([{ input: { id } }]);
+  });
+
+  it("retries a failed command, unless its job is retried first", async () => {
+    let isBroken = true;
+    const failIfBroken = () => {
+      if (isBroken) throw new Error("Broken");
+    };
+    const { world, run, leader, add, read } = await start(failIfBroken, failIfBroken);
+    const [left, retried] = [await add(), await add()];
+    await world.runFor(300);
+    isBroken = false;
+    await run(leader().jobs.retry(retried));
+    await world.runFor(3_000);
+    expect(await read(left)).toMatchObject(["failed", { id: left }]);
+    expect(await read(retried)).toEqual(["completed", undefined]);
+  });
+
+  it("lets the commands of jobs that fail together change their type and group", async () => {
+    const group = { id: "tenant", concurrency: 8 };
+    const { world, run, leader } = await start(
+      (input) => input === "fallback" || Promise.reject(new UnrecoverableError("Gone")),
+      ({ jobs, enqueue }, { id }) => {
+        jobs.delete(id);
+        enqueue("deliver", "fallback", { group });
+      },
+    );
+    const { jobs } = leader();
+    await run(
+      Promise.all(Array.from({ length: 20 }, () => jobs.enqueue("deliver", "a", { group }))),
+    );
+    await world.runFor(3_000);
+    const counts = { completed: 20, failed: 0, active: 0, waiting: 0, blocked: 0 };
+    expect(await run(jobs.status())).toMatchObject([{ counts }]);
+  });
+
+  it("must name a command that accepts the dead letter", () => {
+    const jobs = { send: { onDeadLetter: "record", run: (to: string) => to } } as const;
+    expect(() => defineStore({ name: "a", jobs })).toThrow("must be the name of a command");
+    type Mistake<Command> = ThisParameterType<
+      typeof defineModule<
+        [],
+        typeof tables,
+        { record: Command },
+        object,
+        never,
+        object,
+        object,
+        never,
+        object,
+        typeof jobs
+      >
+    >;
+    type WithSchema<Input> = { input: z.ZodType<Input, Input>; run(): void };
+    type Message = "commands.record must accept the DeadLetter { id, input, error } of jobs.send";
+    expectTypeOf<Mistake<WithSchema<DeadLetter<string>>>>().toBeUnknown();
+    expectTypeOf<Mistake<WithSchema<{ input: string }>>>().toEqualTypeOf<Message>();
+    expectTypeOf<Mistake<(_: never, to: string) => void>>().toEqualTypeOf<Message>();
+    expectTypeOf<
+      Mistake<(_: never, letter: DeadLetter<number>) => void>
+    >().toEqualTypeOf<Message>();
+  });
+});
