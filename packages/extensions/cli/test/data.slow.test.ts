@@ -191,6 +191,7 @@ describe("octopii data export", () => {
   it("writes a file that restores every type and expiry", async () => {
     const rows = [
       { table: "sessions", key: "a", value: "x", expiresAt: 4e12 },
+      { table: "sessions", key: "a2", value: "renewable" },
       { table: "sessions", key: "b", value: "y", expiresAt: Number.POSITIVE_INFINITY },
       { table: "things", key: 1, value: [new Date(1), 2n ** 70n, Uint8Array.of(1), { $date: 1 }] },
       { table: "things", key: "1", value: null },
@@ -200,13 +201,13 @@ describe("octopii data export", () => {
     const scan = () => Promise.all(["sessions", "things"].map((table) => client.scan({ table })));
     const [before, file] = [await scan(), newPath()];
     const exported = await data("export", file, "things", "sessions", "unused");
-    expect(exported.stdout).toMatch(/^Exported 5 rows/);
+    expect(exported.stdout).toMatch(/^Exported 6 rows/);
     expect(statSync(file).mode & 0o777).toBe(0o600);
     expect(readdirSync(temporary)).toEqual([]);
     await clear();
     expect(await data("import", file)).toMatchObject({
       code: 0,
-      stdout: "Added 5 rows, replaced 0 and skipped 0.\n",
+      stdout: "Added 6 rows, replaced 0 and skipped 0.\n",
     });
     expect(await scan()).toStrictEqual(before);
   });

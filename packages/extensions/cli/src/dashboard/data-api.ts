@@ -74,8 +74,12 @@ async function editRow(
     await validateNewKey(admin, { table, key }, 'use "octopii data set --any-key-type"');
   // Keep the row's expiry, because a write without `expiresAt` restarts the table's TTL. Read it
   // from the store, since it may have changed after the page was loaded.
-  const expiresAt = previous && ((await admin.get(table, key))?.expiresAt ?? Infinity);
-  await admin.edit([{ table, key, value, expected, expiresAt }]).catch((error: unknown) => {
+  const stored = previous && (await admin.get(table, key));
+  const expiry = previous && {
+    expiresAt: stored?.expiresAt ?? Infinity,
+    hasDefaultTtl: stored?.hasDefaultTtl,
+  };
+  await admin.edit([{ table, key, value, expected, ...expiry }]).catch((error: unknown) => {
     if (!isStoreRejection(error)) throw error;
     if (error.code !== "CONDITION_FAILED")
       throw new Error(`${describeRejection(error)} Nothing was written.`);

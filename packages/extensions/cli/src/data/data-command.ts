@@ -59,7 +59,8 @@ store with the admin role, and of the exported tables with any other.`;
 const importHelp = `
 Without --table, reads what export writes, for the same store and version.
 "expiresAt" is in epoch milliseconds, or null for never. Without it, the table's
-TTL applies. Rows that have expired or are unchanged are skipped, and nothing is
+TTL applies. With "hasDefaultTtl":true, an update of the row renews that TTL.
+Rows that have expired or are unchanged are skipped, and nothing is
 deleted. The tables of modules cannot be imported: use "octopii restore".
 
 With --table and --key, reads CSV with a header, a JSON array or JSON Lines:

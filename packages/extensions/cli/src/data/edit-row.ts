@@ -47,10 +47,14 @@ export async function setRow(
  * expiry. The edit is conditional on the value read here, so it cannot undo a concurrent write.
  */
 async function mergeEdit(edit: RowEdit, call: AdminCall): Promise<RowEdit> {
-  const { value, expiresAt = Infinity } = await requireRow(edit.table, edit.key, call);
+  const {
+    value,
+    expiresAt = Infinity,
+    hasDefaultTtl,
+  } = await requireRow(edit.table, edit.key, call);
   if (!isRecord(value) || !isRecord(edit.value))
     throw usageError("--merge requires that both the row and the value are objects");
-  const expiry = edit.ttlMs === undefined && { expiresAt };
+  const expiry = edit.ttlMs === undefined && { expiresAt, hasDefaultTtl };
   return { ...edit, ...expiry, value: { ...value, ...edit.value }, expected: { value } };
 }
 

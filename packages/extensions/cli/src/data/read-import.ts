@@ -198,7 +198,7 @@ async function* readCsv(file: InputFile, mapping: RecordMapping): AsyncGenerator
 /** Parses a row as `formatLine` writes it. */
 function parseRow(text: string, allowsTags: boolean): ImportRow {
   const row = parseValue(text, "The row");
-  const { table, key, value, expiresAt, ...rest } = Object(row);
+  const { table, key, value, expiresAt, hasDefaultTtl, ...rest } = Object(row);
   if (typeof table !== "string" || key === undefined || value === undefined)
     throw new Error(
       'Expected an object with "table", "key" and "value". For other objects, pass --table and --key.',
@@ -211,8 +211,10 @@ function parseRow(text: string, allowsTags: boolean): ImportRow {
   if (!isKey(key)) throw new Error('"key" must be a string, a number, or an array of those.');
   if (typeof (expiresAt ?? 0) !== "number" || Number.isNaN(expiresAt))
     throw new Error('"expiresAt" must be a time in epoch milliseconds, or null.');
+  if (hasDefaultTtl !== undefined && typeof hasDefaultTtl !== "boolean")
+    throw new Error('"hasDefaultTtl" must be true or false.');
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined) throw new Error(`Unknown field ${showValue(unknown)}. Remove it.`);
   if (expiresAt === undefined) return { table, key, value };
-  return { table, key, value, expiresAt: expiresAt ?? Number.POSITIVE_INFINITY };
+  return { table, key, value, expiresAt: expiresAt ?? Infinity, hasDefaultTtl };
 }

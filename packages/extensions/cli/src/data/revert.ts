@@ -101,7 +101,7 @@ async function revertBatch(batch: readonly RowDifference[], run: Revert): Promis
   const live = await Promise.all(batch.map(({ key }) => read(key)));
   const edits: RowEdit[] = [];
   for (const [at, { key, before, after }] of batch.entries()) {
-    const { value, expiresAt = Infinity } = before ?? {};
+    const { value, expiresAt = Infinity, hasDefaultTtl } = before ?? {};
     const hasExpired = live[at] === undefined && expiresAt <= Date.now();
     // A row that is gone only because of an expiry from the window is still as the window left it.
     const changedAt = run.later.get(showValue(key)) ?? Infinity;
@@ -109,7 +109,7 @@ async function revertBatch(batch: readonly RowDifference[], run: Revert): Promis
     const expected = { value: live[at]?.value };
     if (hasExpired || isSameRow(live[at], before)) run.counts.unchanged++;
     else if (isSwept || (changedAt === Infinity && isSameRow(live[at], after)))
-      edits.push({ table, key, value, expiresAt, expected, skipSchema: true });
+      edits.push({ table, key, value, expiresAt, hasDefaultTtl, expected, skipSchema: true });
     else await report("conflict", key, run, "The row has changed again.");
   }
   if (edits.length > 0) await applyEdits(edits, run);

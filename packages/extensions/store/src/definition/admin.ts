@@ -11,6 +11,8 @@ export interface Row {
   readonly value: unknown;
   /** The store time, in milliseconds since the epoch. Absent if the row does not expire. */
   readonly expiresAt?: number;
+  /** Set if `expiresAt` comes from the table's TTL, which `update` renews. */
+  readonly hasDefaultTtl?: true;
 }
 
 /** A table and its indexes. */
@@ -103,6 +105,8 @@ export interface RowEdit {
   readonly ttlMs?: number | undefined;
   /** An alternative to `ttlMs`: a store time, or Infinity. A past time deletes the row. */
   readonly expiresAt?: number | undefined;
+  /** Whether `update` renews `expiresAt`, as in `Row`. Default: false. */
+  readonly hasDefaultTtl?: boolean | undefined;
   /**
    * Stores the value as it is, without the table's schema. For one that the table has had before.
    */

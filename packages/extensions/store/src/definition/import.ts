@@ -7,6 +7,8 @@ export interface ImportRow {
   readonly value: unknown;
   /** A store time, or Infinity. A past time skips the row. Default: as in `Table.set`. */
   readonly expiresAt?: number | undefined;
+  /** Whether `update` renews `expiresAt`, as in `Row`. Default: false. */
+  readonly hasDefaultTtl?: boolean | undefined;
 }
 
 /** Up to 1,000 rows, and the rules for importing them. */

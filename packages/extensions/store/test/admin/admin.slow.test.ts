@@ -182,7 +182,7 @@ describe("an operator's reads", () => {
     expect(expected.pages).toHaveLength(15);
     expect(expected.sizes).toMatchObject([{ rows: 33 }, { rows: 33 }]);
     expect(expected.rows).toEqual([
-      { key: ["a", 1], value, expiresAt: expect.any(Number) },
+      { key: ["a", 1], value, expiresAt: expect.any(Number), hasDefaultTtl: true },
       undefined,
     ]);
     await run(admin.edit([addUser(26)]));

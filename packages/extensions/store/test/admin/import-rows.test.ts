@@ -12,8 +12,13 @@ const shop = defineStore({
   tables: {
     users: table(z.object({ name: z.string().trim(), age: z.coerce.number().default(0) })),
     carts: table<unknown, Key>(),
+    sessions: table<object>({ ttlMs: 60_000 }),
   },
   commands: {
+    touch({ db, now }, key: string) {
+      db.sessions.update(key, {});
+      return Number(db.sessions.getExpiry(key)) - now;
+    },
     issue({ db, revision, getRecoveryRevision }) {
       db.carts.set("last", revision);
       return { id: revision, offset: getRecoveryRevision() };
@@ -48,6 +53,7 @@ async function start() {
     run,
     admin,
     connectAs,
+    touch: (key: string) => run(follower().commands.touch(key)),
     issue: () => run(follower().commands.issue()),
     read: async (table: string, key: Key) => (await run(admin.get(table, key)))?.value,
     write: (...batch: Parameters<typeof toBatch>) => run(admin.importRows(toBatch(...batch))),
@@ -57,6 +63,23 @@ async function start() {
 }
 
 describe("an import", () => {
+  it.each([undefined, 30_000, Infinity])("keeps how update treats a TTL of %d", async (ttlMs) => {
+    const { run, admin, write, touch } = await start();
+    await run(admin.edit([{ table: "sessions", key: "a", value: {}, ttlMs }]));
+    const original = await run(admin.get("sessions", "a"));
+    const { changes } = await run(admin.readChanges("sessions", { revision: 0 }));
+    expect(changes).toEqual([{ ...original, revision: 1 }]);
+    const row = { table: "sessions", value: {}, expiresAt: Infinity, ...original };
+    await write([{ ...row, key: "imported" }]);
+    await run(admin.edit([{ ...row, key: "edited" }]));
+    for (const key of ["imported", "edited"]) {
+      expect(await run(admin.get("sessions", key))).toEqual({ ...original, key });
+      const leftMs = await touch(key);
+      if (ttlMs === 30_000) expect(leftMs).toBeLessThan(ttlMs);
+      else expect(leftMs).toBe(ttlMs ?? 60_000);
+    }
+  });
+
   it("replaces a row only when asked, and deletes none", async () => {
     const { write, check, read } = await start();
     await write([cart("same"), cart("other"), cart("renewed"), cart("permanent")]);

@@ -23,6 +23,8 @@ import { writeRow } from "./write-row.js";
 export interface TableBinding extends TableDefinition {
   /** A migration changes only the format of rows, so its writes keep their expiries. */
   readonly isMigration?: boolean;
+  /** Overrides the expiry of every write, for an operator who puts a row back. */
+  readonly expiry?: Expiry | undefined;
 }
 
 const isRecord = (value: unknown): value is object => hasFields(value) && !Array.isArray(value);
@@ -107,6 +109,7 @@ export class RowTable<Value, K extends Key>
 
   #getNewExpiry(ttlMs: number | undefined): Expiry | undefined {
     const { now } = this.access;
+    if (this.#definition?.expiry !== undefined) return this.#definition.expiry;
     if (ttlMs !== undefined) return { at: now + Math.ceil(ttlMs) };
     if (this.#definition?.ttlMs === undefined || this.#definition.isMigration) return undefined;
     if (this.#definition.ttlMs === Infinity) return noExpiry;

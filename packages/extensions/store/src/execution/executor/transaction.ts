@@ -13,8 +13,7 @@ import {
 import { timeOffsetKey } from "../../data/machine/store-machine.js";
 import type { ForeignFields } from "../../data/tables/foreign-fields.js";
 import type { RowAccess } from "../../data/tables/row-access.js";
-import { RowTable } from "../../data/tables/row-table.js";
-import type { TableDefinition } from "../../definition/define-table.js";
+import { RowTable, type TableBinding } from "../../data/tables/row-table.js";
 import { StoreError } from "../../definition/errors.js";
 import type { Key, ReadonlyTable, Table } from "../../definition/table.js";
 import type { Overlay, RowSource } from "./overlay.js";
@@ -31,7 +30,7 @@ export interface ReadTransaction extends RowAccess {
   /** Returns any table. The names of system tables start with `$`. */
   table<Value, K extends Key = string>(
     name: string,
-    definition?: TableDefinition,
+    definition?: TableBinding,
   ): ReadonlyTable<Value, K>;
   /** @throws {StoreError} `HANDLER_FAILED` if the work has returned. */
   checkOpen(): void;
@@ -59,7 +58,7 @@ export interface Transaction extends ReadTransaction {
   exemptBytes: number;
   /** The totals of the deduplication records. A change is lost unless a row is written too. */
   requests: RequestSummary;
-  table<Value, K extends Key = string>(name: string, definition?: TableDefinition): Table<Value, K>;
+  table<Value, K extends Key = string>(name: string, definition?: TableBinding): Table<Value, K>;
   /**
    * Like {@link attempt}, for work that is subject to the quota and to low disk space.
    * @throws {StoreError} `NO_SPACE` if space is short and the writes of `work` grow the data.
@@ -147,10 +146,7 @@ export class ReadView implements ReadTransaction {
     return this.#source.getStructures?.(table) ?? readStructures(this.#source.rows, table);
   }
 
-  table<Value, K extends Key = string>(
-    name: string,
-    definition?: TableDefinition,
-  ): Table<Value, K> {
+  table<Value, K extends Key = string>(name: string, definition?: TableBinding): Table<Value, K> {
     return new RowTable(name, this, definition);
   }
 

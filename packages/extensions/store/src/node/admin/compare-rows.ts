@@ -36,10 +36,13 @@ export async function* compareRows(
 ): AsyncGenerator<RowDifference, void, void> {
   const isSelected = createRangeFilter(range);
   async function* select(rows: AsyncIterable<Row>): AsyncGenerator<[string, Row], void, void> {
-    for await (const { key, value, expiresAt } of rows) {
+    for await (const { key, value, expiresAt, hasDefaultTtl } of rows) {
       const rowKey = encodeKey(range.table, key);
-      if (isSelected(rowKey))
-        yield [rowKey, expiresAt === undefined ? { key, value } : { key, value, expiresAt }];
+      const expiry = expiresAt !== undefined && {
+        expiresAt,
+        ...(hasDefaultTtl && { hasDefaultTtl }),
+      };
+      if (isSelected(rowKey)) yield [rowKey, { key, value, ...expiry }];
     }
   }
   const earlier = select(before);

@@ -10,6 +10,7 @@ import { shorten } from "../../definition/validate.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import type { OperatorTables } from "./operator-tables.js";
 import { createRowReader } from "./read-rows.js";
+import { toExpiry } from "./row-expiry.js";
 
 const maxEdits = 1_000;
 const editRules = {
@@ -18,6 +19,7 @@ const editRules = {
   value: anything,
   ttlMs: aTtl,
   expiresAt: rule("a time", (value) => typeof value === "number" && !Number.isNaN(value)),
+  hasDefaultTtl: boolean,
   expected: anObject,
   skipSchema: boolean,
 };
@@ -46,12 +48,12 @@ export function editRows(tx: Transaction, tables: Tables, edits: readonly RowEdi
 }
 
 function applyEdit(tx: Transaction, tables: Tables, edit: RowEdit): void {
-  const { table, key, value, expiresAt } = edit;
+  const { table, key, value, ttlMs } = edit;
+  const expiry = toExpiry(tx, edit);
   const own = tables[table];
-  const definition = own && edit.skipSchema ? { ...own, schema: undefined } : own;
+  const definition = own && { ...own, schema: edit.skipSchema ? undefined : own.schema, expiry };
   const rows = tx.table<unknown, Key>(table, definition);
-  const ttlMs = expiresAt === undefined ? edit.ttlMs : expiresAt + tx.timeOffsetMs - tx.now;
-  if (value === undefined || (ttlMs !== undefined && ttlMs <= 0)) rows.delete(key);
+  if (value === undefined || (expiry !== undefined && expiry.at <= tx.now)) rows.delete(key);
   else rows.set(key, value, { ttlMs });
 }
 

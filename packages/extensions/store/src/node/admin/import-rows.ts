@@ -27,6 +27,7 @@ import {
   skipRevisionsAfter,
 } from "../../features/feed/recovery.js";
 import { validateEdit, validateList } from "./edit-rows.js";
+import { toExpiry } from "./row-expiry.js";
 
 type Definition = Pick<StoreDefinition, "tables" | "version">;
 
@@ -104,11 +105,11 @@ export function importRow(
   validateEdit(tx, known, row);
   if (row.value === undefined) throw invalid(`${describeRow(row)} has no value.`);
   const { schema, ...definition } = known[table] as (typeof tables)[string];
+  const expiry = toExpiry(tx, row);
   // Write without the schema, because `validation` decides how it applies.
-  const rows = tx.table<unknown, Key>(table, { ...definition, schema: undefined });
+  const rows = tx.table<unknown, Key>(table, { ...definition, schema: undefined, expiry });
   const stored = rows.get(key);
-  const ttlMs = expiresAt === undefined ? undefined : expiresAt + tx.timeOffsetMs - tx.now;
-  if (ttlMs !== undefined && ttlMs <= 0) return "expired";
+  if (expiry !== undefined && expiry.at <= tx.now) return "expired";
   const value = schema && validation !== "none" ? applySchema(schema, validation, row) : row.value;
   if (stored !== undefined) {
     const isSameValue = isDeepStrictEqual(stored, value);
@@ -119,7 +120,7 @@ export function importRow(
     if (ifExists === "fail")
       throw reject("ROW_EXISTS", row, `${describeRow(row)} exists with another ${difference}.`);
   }
-  rows.set(key, value, { ttlMs });
+  rows.set(key, value);
   return stored === undefined ? "added" : "replaced";
 }
 

@@ -9,7 +9,6 @@ import { memoryEngine } from "../../data/engine/memory-engine.js";
 import { catalogKey, decodeCatalog } from "../../data/machine/catalog.js";
 import { readSnapshot } from "../../data/machine/snapshot.js";
 import { type Head, headKey } from "../../data/machine/store-machine.js";
-import { getRowExpiry } from "../../data/tables/expiries.js";
 import { toRowKey } from "../../data/tables/index-entries.js";
 import type { BackupReader, RowPage, RowSelection, TableSize } from "../../definition/admin.js";
 import type { Key } from "../../definition/table.js";
@@ -17,6 +16,7 @@ import { ReadView } from "../../execution/executor/transaction.js";
 import { listManifests, manifestsTable } from "../../schema/manifest.js";
 import { getOperatorTables } from "./operator-tables.js";
 import { describeState, RowReader } from "./read-rows.js";
+import { describeExpiry } from "./row-expiry.js";
 
 type StoredRow = [rowKey: string, stored: Uint8Array];
 type ReadRows = () => AsyncIterable<StoredRow[]>;
@@ -143,7 +143,6 @@ class Backup {
   async *rows(tables?: readonly string[]): ReturnType<BackupReader["rows"]> {
     for (const table of tables ?? []) this.reader().validateTable(table);
     const view = this.view();
-    const { timeOffsetMs } = view;
     const structures = new Map<string, Structures>();
     for await (const batch of this.#readRows())
       for (const [rowKey, stored] of batch) {
@@ -151,8 +150,7 @@ class Backup {
         if (!(tables?.includes(table) ?? table[0] !== "$")) continue;
         if (!structures.has(table)) structures.set(table, view.getStructures(table));
         const row = { table, key: decodeKey(rowKey), value: structures.get(table)?.decode(stored) };
-        const expiresAt = getRowExpiry(view, table, stored) - timeOffsetMs;
-        yield expiresAt === Infinity ? row : { ...row, expiresAt };
+        yield { ...row, ...describeExpiry(view, table, stored) };
       }
   }
 

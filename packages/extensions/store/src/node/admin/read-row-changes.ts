@@ -1,12 +1,12 @@
 import { checkArgument, integer, text } from "@octopii/common";
 import { decodeKey, encodeKey, getPrefixRange } from "../../data/encoding/keys.js";
 import { decodeValue } from "../../data/encoding/values.js";
-import { getRowExpiry } from "../../data/tables/expiries.js";
 import type { ChangePosition, RowChangePage } from "../../definition/admin.js";
 import type { ReadTransaction } from "../../execution/executor/transaction.js";
 import { checkResumeWindow } from "../../features/feed/expire-history.js";
 import { measureChange, type Position, readChanges } from "../../features/feed/history.js";
 import type { StoreParts } from "../../schema/store-parts.js";
+import { describeExpiry, type RowExpiry } from "./row-expiry.js";
 
 /** A page whose values are still encoded, so that its bytes alone decide whether it can be sent. */
 export interface EncodedChangePage {
@@ -14,7 +14,7 @@ export interface EncodedChangePage {
     revision: number,
     rowKey: string,
     value: Uint8Array | null,
-    expiresAt: number,
+    expiry: RowExpiry,
   ][];
   readonly next: Position;
 }
@@ -41,7 +41,7 @@ export function readRowChanges(
   const maxBytes = Math.min(maxPageBytes, maxEntryBytes / 2);
   const changes: EncodedChangePage["changes"] = [];
   const structures = view.getStructures(table);
-  const expiries = new Map<Uint8Array | null, number>();
+  const expiries = new Map<Uint8Array | null, RowExpiry>();
   let next: Position = {
     revision: after.revision,
     rowKey: after.key === undefined ? undefined : encodeKey(table, after.key),
@@ -49,19 +49,14 @@ export function readRowChanges(
   for (let step = 0, bytes = 0; step < maxSteps; step++) {
     const page = readChanges(view.reader, selection, next, head, (stored) => {
       const value = structures.expand(stored);
-      expiries.set(value, getRowExpiry(view, table, stored));
+      expiries.set(value, describeExpiry(view, table, stored));
       return value;
     });
     checkResumeWindow(parts, table, page, view.now);
     for (const [, rowKey, value] of page.changes) bytes += measureChange(rowKey, value);
     if (changes.length > 0 && bytes > maxBytes) break;
     for (const [revision, rowKey, value] of page.changes)
-      changes.push([
-        revision,
-        rowKey,
-        value,
-        (expiries.get(value) ?? Infinity) - view.timeOffsetMs,
-      ]);
+      changes.push([revision, rowKey, value, expiries.get(value) ?? {}]);
     next = { revision: page.revision, rowKey: page.rowKey };
     if (next.revision === head.revision && next.rowKey === undefined) break;
   }
@@ -71,11 +66,11 @@ export function readRowChanges(
 /** Decodes the result of {@link readRowChanges} in the client. */
 export function decodeChangePage({ changes, next }: EncodedChangePage): RowChangePage {
   return {
-    changes: changes.map(([revision, rowKey, value, expiresAt]) => ({
+    changes: changes.map(([revision, rowKey, value, expiry]) => ({
       revision,
       key: decodeKey(rowKey),
       value: value === null ? undefined : decodeValue(value),
-      ...(expiresAt < Infinity && { expiresAt }),
+      ...expiry,
     })),
     next: {
       revision: next.revision,

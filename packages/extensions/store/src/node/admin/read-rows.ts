@@ -27,6 +27,7 @@ import { getClusterId } from "../../features/feed/recovery.js";
 import { readSchema } from "../../schema/stored-schema.js";
 import { decodeMissing } from "./convert-missing.js";
 import type { OperatorTables } from "./operator-tables.js";
+import { describeExpiry } from "./row-expiry.js";
 
 /** One step of measuring a table or an index. `next` is the row key at which to continue. */
 export type SizeStep = [rows: number, bytes: number, next: string | undefined];
@@ -182,8 +183,8 @@ export class RowReader {
   }
 
   #toRow(table: string, key: Key, value: unknown): Row {
-    const expiresAt = this.#view.table<unknown, Key>(table).getExpiry(key) as number;
-    return expiresAt === Infinity ? { key, value } : { key, value, expiresAt };
+    const stored = this.#view.reader.get(encodeKey(table, key)) as Uint8Array;
+    return { key, value, ...describeExpiry(this.#view, table, stored) };
   }
 }
 
