@@ -50,6 +50,17 @@ export class RowIndex<Value, K extends Key>
       : undefined;
   }
 
+  /**
+   * A loop that raises an indexed field moves its row ahead of the scan, and would change it again.
+   * This therefore skips a row that it has returned, unless the range covers several items of an
+   * array, for each of which the row is due.
+   */
+  override iterate(options: Options = {}): IterableIterator<Entry<Value, K>> {
+    const fixedFields = Array.isArray(options?.prefix) ? options.prefix.length : 0;
+    const spansItems = this.#definition.fields.slice(fixedFields).some((one) => one.endsWith("[]"));
+    return super.iterate(options, spansItems ? undefined : new Set());
+  }
+
   status(): IndexStatus {
     const index = findIndex(this.access.catalog, this.table, this.#definition);
     if (index === undefined)

@@ -2,7 +2,7 @@ import { anything, boolean, checkOptions, integer } from "@octopii/common";
 import type { StandardSchema } from "@octopii/rpc";
 import { StoreError } from "../../definition/errors.js";
 import type { Entry, Key, OrderedRows, Page, Selection } from "../../definition/table.js";
-import { decodeKey, endOfKeys, validateBounds } from "../encoding/keys.js";
+import { decodeKey, encodeKey, endOfKeys, validateBounds } from "../encoding/keys.js";
 import type { Structures } from "../encoding/structures.js";
 import { countRows } from "../engine/count-rows.js";
 import type { EngineReader } from "../engine/engine.js";
@@ -136,25 +136,33 @@ export abstract class RowRange<Value, K extends Key, Cursor>
     return [entries, hasMore ? this.encodeCursor(positions.at(-1) as string) : undefined];
   }
 
-  iterate(options: Options = {}): IterableIterator<Entry<Value, K>> {
-    return this.#iterate(this.#select("iterate()", options));
+  /** @param returned - Collects the row keys of the returned rows, which are then skipped. */
+  iterate(options: Options = {}, returned?: Set<string>): IterableIterator<Entry<Value, K>> {
+    return this.#iterate(this.#select("iterate()", options), returned);
   }
 
   /**
    * Reads ahead in growing chunks. The handler may write between two steps, which is not allowed
    * while an engine iterator is open. After a write, the rest of the chunk is read again.
    */
-  *#iterate(span: Span): Generator<Entry<Value, K>, void, void> {
+  *#iterate(span: Span, returned?: Set<string>): Generator<Entry<Value, K>, void, void> {
     const { access } = this;
     for (let left = span.limit, size = 1; left > 0; ) {
       const { entries, positions } = this.#readChunk(span, Math.min(size, left));
       if (entries.length === 0) return;
       const { writeCount } = access;
       let count = 0;
-      while (count < entries.length && access.writeCount === writeCount)
-        yield entries[count++] as Entry<Value, K>;
+      while (count < entries.length && access.writeCount === writeCount) {
+        const entry = entries[count++] as Entry<Value, K>;
+        if (returned !== undefined) {
+          const rowKey = encodeKey(this.table, entry.key);
+          if (returned.has(rowKey)) continue;
+          returned.add(rowKey);
+        }
+        left--;
+        yield entry;
+      }
       skipThrough(span, positions[count - 1] as string);
-      left -= count;
       size = access.writeCount === writeCount ? Math.min(2 * size, maxChunkRows) : 1;
     }
   }
