@@ -76,8 +76,9 @@ export interface CommandContext<T = Tables, Commands = Inputs, Jobs = Inputs>
   /** Returns a number in [0, 1) from the node's random source, which a simulation seeds. */
   readonly random: () => number;
   /**
-   * Stores a timer that runs a command once, and replaces any timer with the same key.
-   * @throws {StoreError} `UNKNOWN_NAME`, `INVALID_INPUT`, `INVALID_VALUE` or `TOO_LARGE`.
+   * Stores a timer that runs a command once, and replaces that command's timer with the same key.
+   * @throws {StoreError} `UNKNOWN_NAME`, `INVALID_INPUT`, `TOO_LARGE`, or `INVALID_VALUE`, also if
+   *   a timer of another command has the key.
    */
   schedule(timer: TimerOptions, ...command: NameAndInput<Commands>): void;
   /** Deletes a timer, and returns whether it existed. */

@@ -107,6 +107,15 @@ describe("timers", () => {
     expect(await run(leader().commands.cancel("a"))).toBe(false);
   });
 
+  it("does not replace the timer of another command", async () => {
+    const { set, run, leader } = await start();
+    const timer = { key: "order", afterMs: 5_000 };
+    await set([timer, "note", "a"]);
+    await expect(set([timer, "checked", "b"])).rejects.toThrow("belongs to a timer of note");
+    expect(await run(leader().commands.cancel("order"))).toBe(true);
+    await set([timer, "checked", "b"]);
+  });
+
   it.each<[TimerOptions, string, unknown, string]>([
     [{ key: "a", afterMs: 1 }, "toString", 1, "UNKNOWN_NAME"],
     [{ key: "a", afterMs: 1 }, "checked", 1, "INVALID_INPUT"],

@@ -88,6 +88,12 @@ export function findPosition(view: ReadTransaction, key: string): Position | und
 export const holdsKey = (view: ReadTransaction, { id, row }: QueuedTimer): boolean =>
   findPosition(view, row.key)?.id === id;
 
+/** Returns the command of the timer that has a key. */
+export function findCommand(view: ReadTransaction, key: string): string | undefined {
+  const position = findPosition(view, key);
+  return position && readRow(view, position)?.name;
+}
+
 export const isPaused = (view: ReadTransaction, command: string): boolean =>
   view.table(pausedTable).get(command) !== undefined;
 

@@ -1,12 +1,13 @@
 import { types } from "node:util";
-import { aString, boolean, checkArgument, checkOptions, rule } from "@octopii/common";
+import { aString, boolean, checkArgument, checkOptions, formatValue, rule } from "@octopii/common";
 import type { Random } from "@octopii/interfaces";
 import { encodeValue } from "../../data/encoding/values.js";
 import { maxReservedInputBytes, reservedIdSuffix } from "../../data/machine/data-size.js";
+import { StoreError } from "../../definition/errors.js";
 import type { TimerOptions } from "../../definition/timers.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
 import { createId, inputsTable } from "../jobs/shared.js";
-import { assignKey, cancelTimer, countTimers, enqueue } from "./queue.js";
+import { assignKey, cancelTimer, countTimers, enqueue, findCommand } from "./queue.js";
 
 const timerRules = {
   key: aString,
@@ -32,6 +33,11 @@ export function scheduleTimer(
   checkOptions("schedule()", timer, timerRules, "timer");
   checkArgument("schedule()", "timer", timer, oneDueTime);
   const { key } = timer;
+  const pending = findCommand(tx, key);
+  if (pending !== undefined && pending !== command) {
+    const message = `Cannot schedule ${command}: the key ${formatValue(key)} belongs to a timer of ${pending}. Use another key to keep both, or call cancel(key) first.`;
+    throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
+  }
   const date = timer.at === undefined ? {} : { at: Math.ceil(Number(timer.at)) };
   const dueAt = date.at === undefined ? tx.now + (timer.afterMs ?? 0) : date.at + tx.timeOffsetMs;
   const row = { name: command, key, attempts: 0, ...date };
