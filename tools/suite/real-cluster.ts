@@ -51,6 +51,7 @@ export async function createRealCluster({ size = 3, cluster = "test" } = {}) {
   type Options = Awaited<ReturnType<typeof getOptions>>;
   return {
     root,
+    getOptions,
     addresses,
     members,
     authority,

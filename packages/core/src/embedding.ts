@@ -19,7 +19,6 @@ export type { BackupMoment, BackupProgress } from "./types/backup.js";
 export type {
   BackedUpNode,
   BackupExtension,
-  BackupHost,
   ConfiguredBackup,
   RunningBackup,
 } from "./types/backup-extension.js";

@@ -3,9 +3,12 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { replayBackup } from "../../../packages/extensions/backup/src/index.js";
 import { createCoordinator } from "../../../packages/extensions/coordination/src/index.js";
+import { createStoreMachine } from "../../../packages/extensions/store/src/admin.js";
 import {
   createStoreNode,
+  memoryEngine,
   restoreNode,
   type StoreNode,
 } from "../../../packages/extensions/store/src/index.js";
@@ -162,15 +165,13 @@ export const storeBackup: Format = {
     }),
 };
 
-const withLease = { backup: { destination: "/backup", restoreIfEmpty: true } };
-
 /** A destination with a snapshot and a log. It is packed, because its names are long for a path. */
 export const continuousBackup: Format = {
   record: () =>
     simulate(async (world) => {
       const process = spawn(world, 1);
       await process.fileSystem.makeDirectory("/backup");
-      const node = await start(process, idleLedger, withLease);
+      const node = await start(process, idleLedger, { backup: "/backup" });
       await sleep(world, 10_000);
       await writeRows(node);
       await node.close();
@@ -178,9 +179,13 @@ export const continuousBackup: Format = {
       return packMessages(new Map(files));
     }),
   verify: (files) =>
-    simulate(async (world) =>
-      verifyRows(await start(spawn(world, 1, unpackMessages(files)), idleLedger, withLease)),
-    ),
+    simulate(async (world) => {
+      const process = spawn(world, 1, unpackMessages(files));
+      const createStateMachine = () => createStoreMachine(idleLedger.name, memoryEngine(), process);
+      await replayBackup({ destination: "/backup" }, "/replayed", { createStateMachine }, process);
+      await restoreNode(idleLedger, "/replayed", options, getSystem(process));
+      await verifyRows(await start(process, idleLedger));
+    }),
 };
 
 /** LMDB needs a real directory. Returns the files that the node leaves in it. */

@@ -47,8 +47,7 @@ export const coreRecoveryMutants: readonly Mutant[] = [
         replace: "if (this.#config.id > 0) return null;",
       },
     ],
-    testFolder: "packages/extensions/backup/test/",
-    tests: ["restore-if-empty"],
+    tests: ["server/members"],
   },
   {
     name: "accept a directory that was replaced",

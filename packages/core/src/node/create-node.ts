@@ -37,7 +37,6 @@ export function createEmbeddedNode(
     throw configurationError([
       'backup needs the dependency continuousBackup. Run "npm install @octopii/backup", and pass its export of that name beside the stateMachine',
     ]);
-  const isSingle = config.members.length === 1 && !config.join && config.discovery === null;
-  const backup = continuousBackup.configure(options.backup, isSingle);
+  const backup = continuousBackup.configure(options.backup);
   return new ClusterNode({ ...config, backup }, dependencies);
 }

@@ -7,27 +7,28 @@ import type { EmbeddedStateMachine } from "./state-machine.js";
 export interface BackupExtension {
   /**
    * Validates the option `backup`. Performs no I/O.
-   * @param isSingle - Whether the node is the only initial member, without `join` or `discovery`.
    * @throws {CoreError} `CONFIGURATION_INVALID`.
    */
-  configure(options: string | object, isSingle: boolean): ConfiguredBackup;
+  configure(options: string | object): ConfiguredBackup;
   /** Yields a node's snapshot and log for a client, also if the node has no option `backup`. */
   streamHistory(node: BackedUpNode): AsyncIterable<Uint8Array | string>;
 }
 
+type DestinationDependencies = Pick<
+  BackedUpNode["dependencies"],
+  "fileSystem" | "random" | "scheduler"
+>;
+
 /** The continuous backup of one node. */
 export interface ConfiguredBackup {
   /** Runs before the node opens its data directory. A rejection fails the start. */
-  prepare(host: BackupHost, signal: AbortSignal): Promise<void>;
+  prepare(dependencies: DestinationDependencies, signal: AbortSignal): Promise<void>;
   /**
    * Runs before a new cluster bootstraps, unless it was restored.
    * @throws `DATA_DIRECTORY_MISMATCH` if the destination has a history, or
    *   `BACKUP_FAILED` if it cannot be read.
    */
-  expectNoHistory(
-    dependencies: Pick<BackupHost["dependencies"], "fileSystem" | "random" | "scheduler">,
-    signal: AbortSignal,
-  ): Promise<void>;
+  expectNoHistory(dependencies: DestinationDependencies, signal: AbortSignal): Promise<void>;
   /** Runs once the node's log is open. */
   start(node: BackedUpNode): RunningBackup;
 }
@@ -46,8 +47,8 @@ export interface RunningBackup {
   claim(limits: { timeoutMs: number; signal?: AbortSignal }): Promise<DisplacedHistory | null>;
 }
 
-/** What a continuous backup may use of a node that has not opened its data directory yet. */
-export interface BackupHost {
+/** What a continuous backup may use of a started node. */
+export interface BackedUpNode {
   readonly id: number;
   readonly cluster: string;
   readonly dependencies: {
@@ -60,29 +61,8 @@ export interface BackupHost {
     readonly random: Random;
     readonly logger: Logger;
   };
-  /** Returns the random ID of the data directory; 0 if it has none, or cannot be read. */
-  readStorageId(): Promise<number>;
-  /**
-   * If the data directory is empty, locks it and fills it from the backup file that `write` creates
-   * at `path`. It can be repeated after a crash.
-   * @param write - Receives the ID that the directory will have. Resolves to `empty` to give it
-   *   that ID without data, and to `none` to leave it alone.
-   */
-  restoreIfEmpty(
-    write: (
-      path: string,
-      stateDirectory: string,
-      storageId: number,
-    ) => Promise<"written" | "empty" | "none">,
-  ): Promise<void>;
-}
-
-/** What a continuous backup may use of a started node. */
-export interface BackedUpNode extends Pick<BackupHost, "id" | "cluster" | "dependencies"> {
   /** 0 until the cluster has bootstrapped. */
   readonly clusterId: number;
-  /** The random ID of its data directory. */
-  readonly storageId: number;
   readonly isStopped: boolean;
   /** False while the replica is halted or damaged, and so ignores entries that count as applied. */
   readonly isApplying: boolean;
@@ -127,6 +107,4 @@ export interface BackedUpNode extends Pick<BackupHost, "id" | "cluster" | "depen
   readonly expectSpace: (directory: string, bytes: number) => Promise<void>;
   /** Raises the alarm `backupLate`. Null clears it. */
   setAlarm(message: string | null): void;
-  /** Stops the node permanently. */
-  fail(error: Error): void;
 }

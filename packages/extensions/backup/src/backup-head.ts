@@ -24,7 +24,6 @@ export interface BackupHead extends Omit<HistoryEnd, "index"> {
   /** The end of the history that this one replaced; null if there was no head. */
   readonly parent: HistoryEnd | null;
   readonly cluster: string;
-  /** 0 from a claim by `restoreIfEmpty` until the restored node first leads. */
   readonly clusterId: number;
   /** See {@link fingerprintKey}. */
   readonly key: number;
@@ -48,17 +47,11 @@ export interface BackupHead extends Omit<HistoryEnd, "index"> {
   readonly writer: { readonly nonce: number; readonly index: number };
   /** For how long the history's owners have been running, by their monotonic clocks. */
   readonly ageMs: number;
-  /** The lease of `restoreIfEmpty`; null if the owner has not opted in. */
-  readonly lease: "held" | "released" | null;
-  /** The storage ID of the writer's data directory, which holds the lease if there is one. */
-  readonly holder?: number;
-  /** The holders from which `restoreIfEmpty` has taken the lease. They must not serve again. */
-  readonly displaced?: readonly number[];
   /** Grows with each write, so that no two heads have the same bytes and so the same ETag. */
   readonly writes: number;
 }
 
-/** How often an idle owner writes the head. */
+/** How often an idle owner writes the head, which advances `completeAt`. */
 export const renewalIntervalMs = 10_000;
 
 const headFormat = 1;
@@ -97,7 +90,7 @@ export function getEnd({ history, last, position, snapshot, completeAt }: Backup
 /** Returns the first head of a new history, which replaces `old`. */
 export function createHead(
   old: BackupHead | null,
-  own: Pick<BackupHead, "history" | "cluster" | "clusterId" | "key" | "lease" | "holder">,
+  own: Pick<BackupHead, "history" | "cluster" | "clusterId" | "key">,
 ): BackupHead {
   // A history without objects is never restored, so it hands its own parent on.
   const parent = old?.last === 0 ? old.parent : old && getEnd(old);

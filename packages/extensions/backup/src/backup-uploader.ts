@@ -1,6 +1,5 @@
-import { settlesWithin, sleep } from "@octopii/common";
+import { sleep } from "@octopii/common";
 import type { BackedUpNode, BackupMoment } from "@octopii/core/embedding";
-import { listMembers } from "@octopii/raft";
 import type { AppliedMoments } from "./applied-moments.js";
 import {
   type BackupHead,
@@ -11,7 +10,6 @@ import {
   fingerprintKey,
   getEnd,
   getTag,
-  renewalIntervalMs,
 } from "./backup-head.js";
 import {
   encodeLog,
@@ -24,7 +22,6 @@ import {
 import { DestinationError } from "./limit-operations.js";
 import { openDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
-import { describeLostLease } from "./prepare-backup.js";
 import { pruneBackup } from "./prune-backup.js";
 import type { BackupDestination } from "./types.js";
 import { readObjectEntries, type SnapshotParts, uploadParts } from "./upload-parts.js";
@@ -38,7 +35,6 @@ import {
 } from "./upload-rules.js";
 
 const stepMs = 100;
-/** Shorter than a lease, so that an owner renews it soon after an outage. */
 const maxRetryDelayMs = 5_000;
 /** How often the destination is checked for lost objects, and pruned. */
 const maxPruneIntervalMs = 600_000;
@@ -60,7 +56,7 @@ type SnapshotState =
 
 /** Writes to the destination during one term of this node's leadership. */
 export class BackupUploader {
-  /** Makes it upload without the usual delay, and then release its lease. */
+  /** Makes it upload without the usual delay. */
   isClosing = false;
   /** Set while an operator's claim is pending. `replaces` is the history that it first found. */
   claim: { replaces?: number; displaced?: BackupHead | null } | null = null;
@@ -142,7 +138,7 @@ export class BackupUploader {
     const barrier = await this.#passBarrier();
     if (step === "addSnapshot") return this.#addSnapshot(barrier);
     if (step === "addLog") return this.#addLog(barrier);
-    return this.#advance(step === "release" ? { lease: "released" } : {}, barrier);
+    return this.#advance({}, barrier);
   }
 
   /** Finds out whether this cluster owns the destination, and if so makes the head this term's. */
@@ -159,9 +155,7 @@ export class BackupUploader {
     const own = {
       cluster: node.cluster,
       clusterId: node.clusterId,
-      holder: node.storageId,
       key: fingerprintKey(this.#options.publicKey),
-      lease: this.#options.restoreIfEmpty ? ("held" as const) : null,
     };
     const hasNoHistory = head === null && (await isEmpty(this.#destination));
     // Without the barrier, a deposed leader would take its successor's head for a foreign one.
@@ -169,17 +163,14 @@ export class BackupUploader {
     const verdict = judgeHead(head, {
       ...own,
       hasUploaded: node.nonces.ownerId === node.clusterId,
-      hasLease: own.lease !== null,
       nonceIndex: node.nonces.getLastIndex(head?.writer.nonce ?? 0),
       isEmpty: hasNoHistory,
     });
     // A claim outlasts the renewals of the old owner, but gives way to another claim.
     if (claim !== null) claim.replaces ??= head?.history ?? 0;
-    if ("reason" in verdict && this.claim?.replaces !== (head?.history ?? 0)) {
+    if (verdict.action === "refuse" && this.claim?.replaces !== (head?.history ?? 0)) {
       this.#state = { name: "refused", reason: verdict.reason, readAt: clock.now() };
       Object.assign(node.report, { position: null, refusal: verdict.reason });
-      if (verdict.action === "stop")
-        node.fail(new Error(describeLostLease(node.id, this.#options)));
     } else if (verdict.action === "continue") {
       await this.#acquire({ ...(head as BackupHead), ...own }, version);
     } else {
@@ -217,9 +208,7 @@ export class BackupUploader {
     const writer = { nonce: this.#nonce, index: nonces.getLastIndex(this.#nonce) };
     // A deposed leader applies the entries of its successor, which its nonce does not cover.
     if (getEnd(next).index > writer.index) throw new Error("this node no longer leads");
-    // An empty disk must not take over from a cluster that has grown.
-    const isAlone = listMembers(this.#node.status().configuration).length === 1;
-    const head = { ...next, writer, lease: isAlone ? next.lease : null, writes: next.writes + 1 };
+    const head = { ...next, writer, writes: next.writes + 1 };
     try {
       const version = await this.#destination.putHead(encodeHead(head), expected);
       if (version === null) throw new Error("another writer has changed its head");
@@ -263,7 +252,7 @@ export class BackupUploader {
 
   /** Uploads the entries that have been applied, and advances the head after each object. */
   async #addLog(barrier: Barrier | null): Promise<void> {
-    const { random, scheduler } = this.#node.dependencies;
+    const { random } = this.#node.dependencies;
     this.#node.expectConsistentLog();
     for (const end = this.#moments.lastIndex; ; ) {
       const { head } = this.#owning;
@@ -275,10 +264,7 @@ export class BackupUploader {
       const name = this.#getObjects(head).getLogName(object);
       const { currentTerm } = this.#node.status();
       const bytes = encodeLog(name, entries, this.#moments.createDater(), currentTerm);
-      // On a slow link, one object takes longer than a lease lasts.
-      const stored = this.#destination.put(name, bytes);
-      while (!(await settlesWithin(stored, renewalIntervalMs, scheduler)))
-        await this.#advance({}, null);
+      await this.#destination.put(name, bytes);
       const snapshot = head.snapshot && {
         ...head.snapshot,
         logBytes: head.snapshot.logBytes + bytes.length,

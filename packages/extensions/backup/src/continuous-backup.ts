@@ -1,7 +1,8 @@
 import type { BackupExtension } from "@octopii/core/embedding";
+import { expectNoHistory } from "./expect-no-history.js";
 import { NodeBackup } from "./node-backup.js";
+import { openDestination } from "./open-destination.js";
 import { resolveBackupOptions } from "./options.js";
-import { expectNoHistory, prepareBackup } from "./prepare-backup.js";
 import { streamHistory } from "./stream-history.js";
 
 /**
@@ -9,10 +10,13 @@ import { streamHistory } from "./stream-history.js";
  * state machine. A store and `octopii node` include it.
  */
 export const continuousBackup: BackupExtension = {
-  configure(options, isSingle) {
-    const config = resolveBackupOptions(options, isSingle);
+  configure(options) {
+    const config = resolveBackupOptions(options);
     return {
-      prepare: (host, signal) => prepareBackup(host, config, signal),
+      async prepare(dependencies, signal) {
+        // Fail now on an invalid key or a missing package, and not when this node first leads.
+        await openDestination(config, dependencies, signal);
+      },
       expectNoHistory: (dependencies, signal) => expectNoHistory(config, dependencies, signal),
       start: (node) => new NodeBackup(node, config),
     };

@@ -45,11 +45,8 @@ export class NodeBackup implements RunningBackup {
     const { report } = this.#node;
     for (this.#followLeadership(); this.#leading !== null; this.#followLeadership()) {
       const { uploader } = this.#leading;
-      const { state } = uploader;
-      const mayHoldLease =
-        state.name === "owning" ? state.head.lease === "held" : this.#options.restoreIfEmpty;
       const isUploaded = (report.position?.index ?? 0) >= appliedIndex;
-      if (report.refusal !== null || (isUploaded && !mayHoldLease)) break;
+      if (report.refusal !== null || isUploaded) break;
       this.#moments.recordApplied(this.#node);
       uploader.isClosing = true;
       if (clock.now() >= deadline) {

@@ -42,24 +42,21 @@ const backupTable: OptionTable<BackupConfig> = {
   retentionMs: [7 * 24 * 3_600_000, integer(1_000)],
   prune: [true, boolean],
   maxLagMs: [5_000, integer(200, 3_600_000)],
-  restoreIfEmpty: [false, boolean],
 };
 
 /** Implements the validation of `BackupExtension.configure`. */
-export function resolveBackupOptions(backup: string | object, isSingle: boolean): BackupConfig {
+export function resolveBackupOptions(backup: string | object): BackupConfig {
   const validator = new OptionValidator();
   const given = typeof backup === "string" ? { destination: backup } : backup;
+  if (Object(given).restoreIfEmpty !== undefined)
+    validator.add(
+      "backup.restoreIfEmpty",
+      'must be removed, because an automatic restore cannot know that the previous node has stopped. To fill an empty data directory, stop that node and run "octopii restore"',
+    );
   const config = validator.resolve(backupTable, given, "backup.");
   for (const name of ["publicKey", "privateKey"] as const)
     if (!["string", "undefined"].includes(typeof Object(given)[name]))
       validator.add(`backup.${name}`, "must be the text of an age key");
-  if (config.restoreIfEmpty && config.publicKey !== undefined && config.privateKey === undefined)
-    validator.add("backup.restoreIfEmpty", "needs backup.privateKey to read an encrypted backup");
-  if (config.restoreIfEmpty && !isSingle)
-    validator.add(
-      "backup.restoreIfEmpty",
-      "needs members to list only this node, without join or discovery",
-    );
   validator.throwIfInvalid(
     "node",
     (message, details) => new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),

@@ -43,7 +43,7 @@ export interface BackupSource {
   readonly destination: string | BackupDestination;
   /**
    * The age identity (`AGE-SECRET-KEY-1…`) that decrypts the backup, or the text of a key file with
-   * several. A node needs it only for `restoreIfEmpty`. Unencrypted objects are read too.
+   * several. A node does not need it. Unencrypted objects are read too.
    */
   readonly privateKey?: string | undefined;
 }
@@ -61,11 +61,6 @@ export interface ContinuousBackupOptions extends BackupSource {
   readonly prune?: boolean;
   /** How far a healthy backup may be behind. Uploads start after half of it. Default: 5,000. */
   readonly maxLagMs?: number;
-  /**
-   * Makes the only node of a cluster restore the newest state if its data directory is empty.
-   * Default: false.
-   */
-  readonly restoreIfEmpty?: boolean;
 }
 
 /** What one owner of a destination has uploaded. Each claim starts a new history. */

@@ -10,22 +10,18 @@ const minLogBytesPerSnapshot = 256 * 1024 * 1024;
 /** What a leader knows of itself, after a read barrier that followed its read of the head. */
 export interface OwnerFacts {
   readonly clusterId: number;
-  /** The storage ID of its data directory. */
-  readonly holder: number;
   readonly key: number;
   readonly hasUploaded: boolean;
-  /** Whether it has the option `restoreIfEmpty`. */
-  readonly hasLease: boolean;
   /** The last index of the term that has the head's nonce; 0 if it has no such term. */
   readonly nonceIndex: number;
   /** Whether the destination has no history. Matters only if it has no head. */
   readonly isEmpty: boolean;
 }
 
-/** `refuse` keeps the node serving, and `stop` does not. */
+/** After `refuse`, the node keeps serving but uploads nothing. */
 export type Verdict =
   | { readonly action: "continue" | "create" }
-  | { readonly action: "refuse" | "stop"; readonly reason: string };
+  | { readonly action: "refuse"; readonly reason: string };
 
 /** Decides whether a cluster may write to a destination. */
 export function judgeHead(head: BackupHead | null, own: OwnerFacts): Verdict {
@@ -36,16 +32,8 @@ export function judgeHead(head: BackupHead | null, own: OwnerFacts): Verdict {
       ? refuse("it is empty, although this cluster has uploaded before. Check that it is mounted")
       : { action: "create" };
   }
-  // `restoreIfEmpty` claims the destination before its node has a cluster ID.
-  const isOwn =
-    head.clusterId === 0 ? head.holder === own.holder : head.clusterId === own.clusterId;
-  if (!isOwn) {
-    // The head remembers only the latest holders, so it may have forgotten one that has uploaded.
-    const hasHeld = own.hasUploaded || head.displaced?.includes(own.holder);
-    const isTakenOver = own.hasLease && hasHeld && head.lease !== null;
-    const reason = `its history ${head.history} belongs to another cluster, named ${head.cluster}`;
-    return { action: isTakenOver ? "stop" : "refuse", reason };
-  }
+  if (head.clusterId !== own.clusterId)
+    return refuse(`its history ${head.history} belongs to another cluster, named ${head.cluster}`);
   if (own.nonceIndex < head.writer.index)
     return refuse(
       `its history ${head.history} has entries that this cluster lacks, so a data directory was copied or rolled back`,
@@ -85,18 +73,14 @@ export interface StepFacts {
 export function chooseStep(
   state: UploaderState,
   facts: StepFacts,
-): "readHead" | "addSnapshot" | "addLog" | "renew" | "release" | "wait" {
+): "readHead" | "addSnapshot" | "addLog" | "renew" | "wait" {
   const { now, isClosing, pendingSince } = facts;
   if (state.name === "unknown" || facts.isClaiming) return "readHead";
   if (state.name === "refused") return now - state.readAt < renewalIntervalMs ? "wait" : "readHead";
-  const { head } = state;
-  if (head.lease === "released") return "wait";
   if (facts.hasSnapshot) return "addSnapshot";
-  if (!hasGap(head, facts.compactedIndex)) {
-    if (pendingSince !== undefined && (isClosing || now - pendingSince >= facts.maxLagMs / 2))
-      return "addLog";
-    if (isClosing && head.lease === "held") return "release";
-  }
+  const isDue =
+    pendingSince !== undefined && (isClosing || now - pendingSince >= facts.maxLagMs / 2);
+  if (isDue && !hasGap(state.head, facts.compactedIndex)) return "addLog";
   return now - state.writtenAt < renewalIntervalMs ? "wait" : "renew";
 }
 

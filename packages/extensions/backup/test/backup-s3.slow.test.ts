@@ -11,7 +11,7 @@ import {
   S3Client,
 } from "@aws-sdk/client-s3";
 import { noopLogger } from "@octopii/common";
-import { createNode, keyValueClient, keyValueStore } from "@octopii/core";
+import { createNode, keyValueClient, keyValueStore, restoreBackup } from "@octopii/core";
 import { createRandom } from "@octopii/testing";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
@@ -151,7 +151,7 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
     };
     await expect(start("invalid", { publicKey: "age1typo" })).rejects.toThrow("age recipient");
 
-    const first = await start("first", { restoreIfEmpty: true, privateKey });
+    const first = await start("first", {});
     const waitForBackup = (time: number) =>
       vi.waitUntil(() => (first.status().lastBackupAt ?? 0) > time, wait);
     await keyValueClient(first).put("early", Buffer.from("1"));
@@ -163,11 +163,17 @@ describe("a backup in MinIO", { timeout: 180_000 }, () => {
     const file = join(real.root, "replayed");
     const options = { createStateMachine: keyValueStore };
     await expect(replayBackup({ destination }, file, options)).rejects.toThrow("is encrypted");
-    const wrong = { restoreIfEmpty: true, privateKey: await generateIdentity() };
+    const wrong = { privateKey: await generateIdentity() };
     await expect(start("second", wrong)).rejects.toThrow("does not match");
-    const otherPair = { ...wrong, publicKey: await identityToRecipient(wrong.privateKey) };
-    await expect(start("second", otherPair)).rejects.toThrow("private key is the wrong one");
-    const second = await start("second", { restoreIfEmpty: true, privateKey });
+    await expect(replayBackup({ destination, ...wrong }, file, options)).rejects.toThrow(
+      "private key is the wrong one",
+    );
+    await replayBackup({ destination, privateKey }, file, options);
+    await restoreBackup(file, {
+      ...(await real.getOptions(1)),
+      directory: join(real.root, "second"),
+    });
+    const second = await start("second", {});
     for (const [key, value] of Object.entries({ early: "1", late: "2" }))
       expect(Buffer.from((await keyValueClient(second).get(key)) ?? []).toString()).toBe(value);
   });

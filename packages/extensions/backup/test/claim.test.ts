@@ -37,6 +37,27 @@ describe("a new cluster", () => {
     await cluster.world.runUntil(() => other.status().lastBackupAt !== null);
   });
 
+  it("fails to start over a history if no member could reach it", async () => {
+    const cluster = await start({}, { size: 1 });
+    const other = createOther(cluster, { listenAddress: "other:0" });
+    await expect(cluster.run(other.start())).rejects.toThrow("octopii restore");
+  });
+
+  it("refuses the option restoreIfEmpty, and says how to restore", async () => {
+    const options: object = { restoreIfEmpty: true };
+    await expect(start(options, { size: 1 })).rejects.toThrow('run "octopii restore"');
+  });
+
+  it("can be closed while the destination hangs", async () => {
+    const cluster = await start({}, { size: 1 });
+    cluster.destination.before = () => new Promise(() => undefined);
+    const other = createOther(cluster, { listenAddress: "other:0" });
+    const started = other.start().catch((error: unknown) => error);
+    await cluster.world.runFor(1_000);
+    await cluster.run(other.close());
+    expect(await started).toMatchObject({ code: "OCTOPII_CLOSED" });
+  });
+
   it("is not what a member with a new disk starts", async () => {
     const cluster = await start();
     cluster.wipe(1);

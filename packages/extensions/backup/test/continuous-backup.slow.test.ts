@@ -231,14 +231,7 @@ describe("a continuous backup", () => {
     expect((await cluster.replay()).rows).toEqual(rows);
   });
 
-  it.each([
-    null,
-    {},
-    "",
-    "ftp://host",
-    { directory: "/b" },
-    { destination: "/b", restoreIfEmpty: true },
-  ])("rejects the option %j", (value) => {
+  it.each([null, {}, "", "ftp://host", { directory: "/b" }])("rejects the option %j", (value) => {
     const create = () =>
       createCluster(keyValueStore).create(1, {
         dependencies: { continuousBackup },

@@ -9,7 +9,7 @@ import {
 } from "../src/backup-head.js";
 import { chooseSnapshot, chooseStep, judgeHead, type UploaderState } from "../src/upload-rules.js";
 
-const own = { history: 1, cluster: "shop", clusterId: 7, key: 0, lease: null };
+const own = { history: 1, cluster: "shop", clusterId: 7, key: 0 };
 const snapshot = { index: 10, time: 0, bytes: 100, logBytes: 0 };
 const head: BackupHead = {
   ...createHead(null, own),
@@ -22,15 +22,11 @@ const head: BackupHead = {
 describe("judgeHead", () => {
   const owner = {
     clusterId: 7,
-    holder: 3,
     key: 0,
     hasUploaded: true,
-    hasLease: false,
     nonceIndex: 20,
     isEmpty: false,
   };
-  const writer = { nonce: 0, index: 0 };
-  const reserved = { clusterId: 0, holder: 4, lease: "held", writer } as const;
   const [fresh, other] = [{ hasUploaded: false, nonceIndex: 0 }, { clusterId: 8 }];
   it.each([
     ["the owner", {}, {}, "continue"],
@@ -41,18 +37,8 @@ describe("judgeHead", () => {
     ["another key", {}, { key: 1 }, "refuse"],
     ["a new cluster and an empty destination", null, { ...fresh, isEmpty: true }, "create"],
     ["a new cluster and objects without a head", null, fresh, "refuse"],
-    ["an unmounted share", null, { isEmpty: true, hasLease: true }, "refuse"],
-    [
-      "the node that reserved a lease",
-      reserved,
-      { ...fresh, hasLease: true, holder: 4 },
-      "continue",
-    ],
-    ["another restored node", reserved, { ...fresh, hasLease: true }, "refuse"],
-    ["a displaced one", { ...reserved, displaced: [3] }, { ...fresh, hasLease: true }, "stop"],
-    ["the old holder of a lease", reserved, { hasLease: true }, "stop"],
-    ["a holder after an operator's claim", other, { hasLease: true }, "refuse"],
-    ["an owner that never opted in", { ...other, lease: "held" }, {}, "refuse"],
+    ["an unmounted share", null, { isEmpty: true }, "refuse"],
+    ["the old owner after a claim", other, {}, "refuse"],
   ] as const)("judges %s", (_, change, facts, action) => {
     expect(judgeHead(change && { ...head, ...change }, { ...owner, ...facts }).action).toBe(action);
   });
@@ -86,10 +72,8 @@ describe("chooseStep", () => {
     [owning(), { pendingSince: 500 }, "addLog"],
     [owning(), { pendingSince: 0, compactedIndex: 21 }, "wait"],
     [owning(), { pendingSince: 0, hasSnapshot: true }, "addSnapshot"],
-    [owning({ lease: "held" }), { pendingSince: 3_000, isClosing: true }, "addLog"],
-    [owning({ lease: "held" }), { isClosing: true }, "release"],
-    [owning({ lease: "held", position: null }), { isClosing: true }, "wait"],
-    [owning({ lease: "released" }), { now: 10_000, hasSnapshot: true }, "wait"],
+    [owning(), { pendingSince: 3_000, isClosing: true }, "addLog"],
+    [owning({ position: null }), { pendingSince: 3_000, isClosing: true }, "wait"],
   ] as const)("chooses step %#", (state, facts, step) => {
     expect(chooseStep(state, { ...idle, ...facts })).toBe(step);
   });

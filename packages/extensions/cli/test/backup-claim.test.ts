@@ -1,9 +1,10 @@
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
 import { createTransport } from "@octopii/core";
 import { createStoreNode } from "@octopii/store";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
@@ -57,3 +58,20 @@ it("claims the destination of another cluster, and deletes only the earlier hist
   expect((await octopii("backup", "delete", destination, `${old}`)).code).toBe(0);
   expect(await list()).toEqual([current]);
 });
+
+it.each(["file", "variable"])(
+  "refuses restoreIfEmpty in a %s, and names the remedy",
+  async (source) => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    if (source === "variable") vi.stubEnv("OCTOPII_BACKUP_RESTORE_IF_EMPTY", "true");
+    const backup = { destination: "backups", ...(source === "file" && { restoreIfEmpty: true }) };
+    const members = [{ id: 1, address: "127.0.0.1:7001" }];
+    const options = { cluster, id: 1, members, directory: "empty", certificates: ".", backup };
+    const config = join(directory, "automatic.json");
+    writeFileSync(config, JSON.stringify(options));
+    expect(await octopii("node", "--config", config)).toMatchObject({
+      code: 2,
+      stderr: expect.stringMatching(/restoreIfEmpty.*"octopii restore"/),
+    });
+  },
+);

@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { noopLogger } from "@octopii/common";
 import { coordination } from "@octopii/coordination";
@@ -268,18 +268,20 @@ it("lists and reverts changes from a continuous backup", async () => {
 it("finds a mistake from before a restore, and keeps the changes after that", async () => {
   const destination = join(directory, "histories");
   mkdirSync(destination);
-  const backup = { destination, maxLagMs: 200, restoreIfEmpty: true };
+  const backup = { destination, maxLagMs: 200 };
   const run = (line: string) => data(line, "--backup", destination);
-  const startOn = async (disk: string): Promise<void> => {
-    await replaceNode(disk, { backup });
-    const getBackupTime = () => app.node.cluster.status().lastBackupAt;
-    await expect.poll(getBackupTime, { timeout: 60_000 }).toBeTruthy();
-  };
-  await startOn("old-disk");
+  await replaceNode("old-disk", { backup });
+  await expect.poll(() => app.node.cluster.status().lastBackupAt, { timeout: 60_000 }).toBeTruthy();
   await write("things", ["x", 1], ["y", 1]);
   const mistake = await write("things", ["x"], ["y"]);
   const [{ history }] = JSON.parse((await octopii("backup", "list", destination, "--json")).stdout);
-  await startOn("new-disk");
+  const restore = async (options: object): Promise<void> => {
+    const config = join(directory, "new-disk.json");
+    writeFileSync(config, JSON.stringify(options));
+    expect(await octopii("restore", destination, "--config", config)).toMatchObject({ code: 0 });
+  };
+  await replaceNode("new-disk", { backup, prepare: restore });
+  await app.node.cluster.claimBackup({ timeoutMs: 60_000 });
   await write("things", ["y", 2]);
   const last = await write("things", ["y"]);
   await expect

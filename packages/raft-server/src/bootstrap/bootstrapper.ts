@@ -55,8 +55,6 @@ export interface BootstrapLayer {
 export interface MemberBootstrap {
   /** A random ID that was chosen when the cluster was created; 0 until this node knows it. */
   readonly clusterId: number;
-  /** A random ID of the data directory. */
-  readonly storageId: number;
   /** Whether the directory was filled from a backup. */
   readonly isRestored: boolean;
   /** Whether the node was restored and still waits for the other restored members. */
@@ -166,10 +164,6 @@ export class Bootstrapper implements MemberBootstrap {
 
   get clusterId(): number {
     return this.#protocol.identity.clusterId;
-  }
-
-  get storageId(): number {
-    return this.#protocol.identity.storageId;
   }
 
   get isRestored(): boolean {

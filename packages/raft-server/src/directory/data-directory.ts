@@ -33,15 +33,8 @@ export class DataDirectory {
   /** Serializes writes. */
   #written: Promise<unknown> = Promise.resolve();
 
-  /**
-   * Performs no I/O.
-   * @param storageId - The ID of a new directory. Default: a random one.
-   */
-  constructor(
-    { config, dependencies }: StorageContext,
-    owner: DirectoryOwner = {},
-    storageId?: number,
-  ) {
+  /** Performs no I/O. */
+  constructor({ config, dependencies }: StorageContext, owner: DirectoryOwner = {}) {
     const { fileSystem, clock, random } = dependencies;
     this.#fileSystem = fileSystem;
     this.#path = config.directory;
@@ -50,7 +43,7 @@ export class DataDirectory {
     // Peers detect a replaced directory by its new ID. A seeded `random` repeats its sequence after
     // every restart, so the time is mixed in. The ID 0 is reserved for "unknown".
     const randomId = (random.fork("disk").uint32() ^ Math.floor(clock.wallTime())) >>> 0;
-    this.#newStorageId = storageId ?? Math.max(1, randomId);
+    this.#newStorageId = Math.max(1, randomId);
     this.#appliedMarker = new AppliedMarker(fileSystem, config.directory);
     this.quarantine = new Quarantine(fileSystem, config.directory);
   }

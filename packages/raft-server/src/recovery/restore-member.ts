@@ -1,9 +1,13 @@
 import { ChunkReader } from "@octopii/common";
 import { emptyConfiguration, encodeConfiguration, type SnapshotMetadata } from "@octopii/raft";
 import { recoveringIndex } from "@octopii/raft/internal";
-import type { DataDirectory } from "../directory/data-directory.js";
+import { DataDirectory } from "../directory/data-directory.js";
 import { openLog } from "../directory/open-log.js";
-import { createSnapshotStorage, type StorageContext } from "../directory/storage-context.js";
+import {
+  createSnapshotStorage,
+  type DirectoryOwner,
+  type StorageContext,
+} from "../directory/storage-context.js";
 import { AddressBook } from "../membership/address-book.js";
 import { WalLogStorage } from "../storage/wal-log-storage.js";
 
@@ -25,14 +29,15 @@ interface RestoredSnapshot extends Pick<SnapshotMetadata, "index" | "term"> {
  */
 export async function restoreMember(
   context: StorageContext,
-  directory: DataDirectory,
+  owner: DirectoryOwner,
   { index, term, voters, checksum, chunks }: RestoredSnapshot,
-  onLocked?: () => Promise<void>,
+  onLocked: () => Promise<void>,
 ): Promise<void> {
   const metadata = { index, term, configuration: { ...emptyConfiguration, voters } };
+  const directory = new DataDirectory(context, owner);
   const log = await openLog(context, directory);
   try {
-    await onLocked?.();
+    await onLocked();
     await writeSnapshot(context, chunks, metadata);
     // The node votes only after the members have agreed on a cluster ID.
     const hardState = {

@@ -4,10 +4,9 @@ import { readIdentity } from "@octopii/raft-server/internal";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
 import { encodeNonce } from "../../protocol/envelope.js";
 import type { BackupReport } from "../../types/backup.js";
-import type { BackedUpNode, BackupHost } from "../../types/backup-extension.js";
+import type { BackedUpNode } from "../../types/backup-extension.js";
 import type { StorageContext } from "../directory/recover-cluster.js";
 import { expectSpaceForFile } from "../space/expect-space.js";
-import { restoreIfEmpty } from "./restore-if-empty.js";
 import {
   openOldestSnapshot,
   openSnapshotBackup,
@@ -28,26 +27,16 @@ export interface BackupParts extends SnapshotParts {
 /** Runs the steps of a continuous backup that precede the opening of the data directory. */
 export async function prepareBackup(context: BackupSettings, signal: AbortSignal): Promise<void> {
   const { config, dependencies } = context;
-  const { id, cluster, backup, directory } = config;
-  // Ignore an unreadable file here, because opening the directory reports it later.
-  const read = () =>
-    readIdentity(dependencies.fileSystem, directory).catch(() => "corrupt" as const);
-  const host: BackupHost = {
-    id,
-    cluster,
-    dependencies,
-    async readStorageId() {
-      const identity = await read();
-      return identity === null || identity === "corrupt" ? 0 : identity.storageId;
-    },
-    restoreIfEmpty: (write) => restoreIfEmpty(context, write),
-  };
-  await backup?.prepare(host, signal);
+  const { backup, directory } = config;
+  await backup?.prepare(dependencies, signal);
   // No member can dial a port that the system chooses, so this node is certain to bootstrap. It
   // fails at once, which leaves the directory empty for a restore.
   const isAlone =
     config.members.length === 1 && !config.join && config.listenAddress.endsWith(":0");
-  if (isAlone && (await read()) === null) await backup?.expectNoHistory(dependencies, signal);
+  if (!isAlone) return;
+  // Ignore an unreadable file here, because opening the directory reports it later.
+  const identity = await readIdentity(dependencies.fileSystem, directory).catch(() => "corrupt");
+  if (identity === null) await backup?.expectNoHistory(dependencies, signal);
 }
 
 /** Returns the view that a continuous backup has of a started node. */
@@ -61,9 +50,6 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
     dependencies,
     get clusterId() {
       return bootstrap.clusterId;
-    },
-    get storageId() {
-      return bootstrap.storageId;
     },
     get isStopped() {
       return group.raft.stoppedBy !== null;
@@ -93,6 +79,5 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
       if (message === null) group.alarms.clear("backupLate");
       else group.alarms.raise({ type: "backupLate", message });
     },
-    fail: (error) => group.raft.fail(error),
   };
 }

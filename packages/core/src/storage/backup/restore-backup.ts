@@ -1,7 +1,7 @@
 import { aPath, ChunkReader, checkArgument, getErrorMessage, ifMissing } from "@octopii/common";
 import type { File, FileSystem } from "@octopii/interfaces";
 import { RaftServerError } from "@octopii/raft-server";
-import { DataDirectory, restoreMember } from "@octopii/raft-server/internal";
+import { restoreMember } from "@octopii/raft-server/internal";
 import { resolveNodeOptions } from "../../options/resolve-options.js";
 import { skipOwnState } from "../../replication/replicated-state-machine.js";
 import type { BackupInfo } from "../../types/backup.js";
@@ -99,14 +99,6 @@ export async function restoreBackup(
   );
 }
 
-/** Like {@link restoreBackup}, for a caller that has locked the directory and removed its data. */
-export async function restoreInto(
-  context: StorageContext & { readonly storageId: number },
-  path: string,
-): Promise<void> {
-  await withBackup(path, context.dependencies.fileSystem, (one) => fillDirectory(context, one));
-}
-
 /** Throws if the data directory has an entry other than `own`, which the restore has created. */
 async function expectEmpty(
   { config, dependencies }: StorageContext,
@@ -139,15 +131,14 @@ async function withBackup(
 }
 
 function fillDirectory(
-  context: StorageContext & { readonly storageId?: number },
+  context: StorageContext,
   backup: VerifiedBackup,
-  onLocked?: () => Promise<void>,
+  onLocked: () => Promise<void>,
 ): Promise<void> {
   const { info, term, checksum } = backup;
   const owner = createDirectoryOwner(context.config, info.stateMachine ?? "");
-  const directory = new DataDirectory(context, owner, context.storageId);
   const index = info.index + skippedIndexes;
   const voters = context.config.members.map(({ id }) => id);
   const snapshot = { index, term, voters, checksum, chunks: backup.read() };
-  return restoreMember(context, directory, snapshot, onLocked);
+  return restoreMember(context, owner, snapshot, onLocked);
 }

@@ -49,11 +49,9 @@ export class BackupChecker {
     const head = decodeHead(bytes);
     const { last } = this;
     if (last?.head.history === head.history) {
-      expect([0, head.clusterId], `${site.name} continues the history`).toContain(
-        last.head.clusterId,
-      );
+      expect(head.clusterId, `${site.name} continues the history`).toBe(last.head.clusterId);
       if (last.head.last !== 0) expect(key, "the key of a history").toBe(last.key);
-    } else if (!wasEmpty && !(site.backup.restoreIfEmpty && last?.head.lease))
+    } else if (!wasEmpty)
       expect(site.claims--, `${site.name} takes over without a command`).toBeGreaterThan(0);
     this.owners.set(head.history, (this.owners.get(head.history) ?? new Set<Site>()).add(site));
     this.last = { head, site, key };

@@ -9,7 +9,7 @@ import { Site } from "./site.js";
 
 const stepCount = 40;
 const maxRunningSites = 3;
-/** Longer than a request's retries, a lease and the delay of an alarm together. */
+/** Longer than a request's retries and the delay of an alarm together. */
 const settleMs = 60_000;
 
 const ignore = (): void => undefined;
@@ -40,7 +40,6 @@ export class Scenario {
   async run(): Promise<void> {
     const random = this.#random;
     const first = this.#addSite(random.pick([[1], [1], [1, 2, 3]]));
-    if (first.ids.length === 1) first.backup = { restoreIfEmpty: random.chance(1, 3) };
     this.#startAll(first);
     await this.#work(random.pick([0, 3_000, 3_000]));
     // Each seed has only some kinds of action, so that those occur often.

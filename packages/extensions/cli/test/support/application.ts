@@ -67,8 +67,13 @@ export async function startApplication(
   include: readonly ModuleDefinition[] = [],
   {
     logger,
+    prepare,
     ...options
-  }: Pick<NodeOptions, "trailingEntries" | "backup"> & { logger?: Logger } = {},
+  }: Pick<NodeOptions, "trailingEntries" | "backup"> & {
+    logger?: Logger;
+    /** Runs before the first start, while the data directory is empty. */
+    prepare?: (options: NodeOptions) => Promise<unknown>;
+  } = {},
 ): Promise<RunningApplication> {
   const { authority, port, data } = await createSingleNode(directory);
   const address = `127.0.0.1:${port}`;
@@ -101,5 +106,6 @@ export async function startApplication(
     const node = await startNode(extended, nodeOptions, logger && { logger });
     return { node, ...clients, migrate: () => node.close().then(() => start(version + 1)) };
   };
+  await prepare?.(nodeOptions);
   return start(1);
 }
