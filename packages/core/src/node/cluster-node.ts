@@ -450,17 +450,19 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   async #shutDown(): Promise<void> {
+    const { config, lane, dependencies } = this.#context;
+    // The last quarter is for closing the connections and the files.
+    const uploadDeadline = dependencies.clock.now() + 0.75 * config.closeTimeoutMs;
     this.#leaderPolls.close();
     this.#closed.abort(closed());
     const stopAccepting = (): boolean => (this.#isAccepting = false);
     if (this.#running === null) stopAccepting();
     else await drainNode(this.#context, this.#running, this.#pending, stopAccepting);
-    await this.#continuousBackup?.flush(this.#context.config.closeTimeoutMs / 4);
+    await this.#continuousBackup?.flush(uploadDeadline);
     this.#retryTimers.close(closed());
     this.#running?.forwarder.close(closed("unknown"));
     // Let a start in progress finish, or fail and clean up, before closing anything.
     await this.#starting?.catch(() => undefined);
-    const { lane, dependencies } = this.#context;
     await lane.close();
     await (this.#running?.close() ?? dependencies.closeTasks());
   }

@@ -181,6 +181,9 @@ export interface Node extends ClusterAdmin {
    * leadership to the most up-to-date voter that responds. Pending proposals and queries then
    * finish, unless the leader is unreachable or three election timeouts pass. Repeated calls return
    * the same promise.
+   *
+   * A node that still leads then uploads its last writes to the continuous backup, until three
+   * quarters of `closeTimeoutMs` have passed. If some remain, it logs an error and closes anyway.
    * @throws {CoreError} `TIMEOUT` after `closeTimeoutMs`.
    */
   close(): Promise<void>;

@@ -37,8 +37,11 @@ export interface ConfiguredBackup {
 export interface RunningBackup {
   /** The node's `lastBackupAt`. */
   readonly restorableAt: number | null;
-  /** Uploads the last entries, for at most `timeoutMs`, and stops. */
-  flush(timeoutMs: number): Promise<void>;
+  /**
+   * Uploads the last entries and stops. Logs an error if some remain and no other node leads.
+   * @param deadline - In milliseconds on the node's monotonic clock.
+   */
+  flush(deadline: number): Promise<void>;
   /**
    * Starts a new history in the destination, unless this cluster owns the current one. Resolves
    * when the history has a snapshot.

@@ -5,6 +5,7 @@ import { AppliedMoments } from "./applied-moments.js";
 import { BackupUploader } from "./backup-uploader.js";
 import { describeDestination } from "./open-destination.js";
 import type { BackupConfig } from "./options.js";
+import { hasGap } from "./upload-rules.js";
 
 /** The precision of a restore to a time. */
 const pollMs = 100;
@@ -37,26 +38,46 @@ export class NodeBackup implements RunningBackup {
     return position && Math.max(position.time, this.#completeAt);
   }
 
-  /** Uploads the last entries if this node still leads, for at most `timeoutMs`, and stops. */
-  async flush(timeoutMs: number): Promise<void> {
-    const { clock, scheduler, logger } = this.#node.dependencies;
-    const deadline = clock.now() + timeoutMs;
+  async flush(deadline: number): Promise<void> {
+    const { report, dependencies } = this.#node;
+    const { clock, scheduler } = dependencies;
     const { appliedIndex } = this.#node.status();
-    const { report } = this.#node;
-    for (this.#followLeadership(); this.#leading !== null; this.#followLeadership()) {
-      const { uploader } = this.#leading;
-      const isUploaded = (report.position?.index ?? 0) >= appliedIndex;
-      if (report.refusal !== null || isUploaded) break;
+    const isUploaded = (): boolean => (report.position?.index ?? 0) >= appliedIndex;
+    this.#followLeadership();
+    const wasLeading = this.#leading !== null;
+    while (this.#leading !== null && clock.now() < deadline) {
+      if (report.refusal !== null || isUploaded()) break;
       this.#moments.recordApplied(this.#node);
-      uploader.isClosing = true;
-      if (clock.now() >= deadline) {
-        logger.warn({ timeoutMs }, "Closing before the backup has the last writes");
-        break;
-      }
+      this.#leading.uploader.isClosing = true;
       await sleep(scheduler, pollMs / 4);
+      this.#followLeadership();
     }
+    // A node that has had no leader since its start knows nothing about the backup.
+    const isKnown = wasLeading || report.position !== null || report.refusal !== null;
+    if (isKnown && !isUploaded()) this.#reportMissingWrites(appliedIndex);
     this.#isStopped = true;
     this.#leading?.stopping.abort();
+  }
+
+  /** Logs the entries that the backup lacks, unless another leader is responsible for them. */
+  #reportMissingWrites(appliedIndex: number): void {
+    const { id, report, dependencies } = this.#node;
+    const { leaderId } = this.#node.status();
+    if (leaderId !== 0 && leaderId !== id) return;
+    const { failures, lastError } = this.#leading?.uploader ?? {};
+    const failure = failures?.get("head") ?? failures?.get("snapshot") ?? lastError;
+    const obstacle =
+      this.#leading === null
+        ? "no leader can upload them"
+        : "closeTimeoutMs is too short for the upload";
+    const fields = {
+      destination: describeDestination(this.#options),
+      cause: report.refusal ?? getErrorMessage(failure ?? obstacle),
+      backedUpIndex: report.position?.index ?? null,
+      appliedIndex,
+      remedy: "Keep the data directory, fix the cause, and start the cluster again",
+    };
+    dependencies.logger.error(fields, "Closing with writes that are not in the backup");
   }
 
   async claim({
@@ -97,10 +118,25 @@ export class NodeBackup implements RunningBackup {
     }
   }
 
-  /** Runs an uploader exactly while this node leads. */
+  /**
+   * When a whole cluster stops, its leader loses the quorum and steps down, and no successor would
+   * upload the last entries. The closing node therefore finishes that upload. The entries are
+   * committed, and the conditional write of the head fails if a successor has written it.
+   */
+  #isFinishingUpload(): boolean {
+    const uploader = this.#leading?.uploader;
+    if (this.#isStopped || !uploader?.isClosing || uploader.state.name !== "owning") return false;
+    const { head } = uploader.state;
+    const { leaderId, compactedIndex } = this.#node.status();
+    const hasEntries = (head.position?.index ?? 0) < this.#moments.lastIndex;
+    return leaderId === 0 && hasEntries && !hasGap(head, compactedIndex);
+  }
+
+  /** Runs an uploader while this node leads, or finishes its last upload. */
   #followLeadership(): void {
     const { role, currentTerm } = this.#node.status();
     this.#isStopped ||= this.#node.isStopped;
+    if (this.#isFinishingUpload()) return;
     const isLeader = role === "leader" && this.#node.clusterId !== 0 && !this.#isStopped;
     if (!isLeader || this.#leading?.term !== currentTerm) {
       this.#leading?.stopping.abort();

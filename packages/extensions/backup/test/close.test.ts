@@ -1,0 +1,82 @@
+import { noopLogger } from "@octopii/common";
+import { keyValueClient } from "@octopii/core";
+import { describe, expect, it, vi } from "vitest";
+import { start } from "./support/start-cluster.js";
+
+const report = "Closing with writes that are not in the backup";
+
+async function writeLast({ run, leader }: Awaited<ReturnType<typeof start>>): Promise<void> {
+  await run(keyValueClient(leader()).put("last", Buffer.from("write")));
+}
+
+describe("close()", () => {
+  it.each([1, 3])("waits for a slow destination when all of %i nodes close", async (size) => {
+    const cluster = await start({}, { size });
+    await cluster.write();
+    cluster.destination.before = () => cluster.sleep(2_000);
+    await writeLast(cluster);
+    const { id } = cluster.leader();
+    await cluster.run(Promise.all(cluster.nodes.map((node) => node.close())));
+    expect(cluster.logs).not.toContain(`${id} error ${report}`);
+    cluster.destination.before = () => undefined;
+    expect((await cluster.replay()).rows.get("last")).toBe("write");
+  });
+
+  it.each([
+    ["503 Slow Down", () => Promise.reject(new Error("503 Slow Down"))],
+    ["closeTimeoutMs", () => new Promise<void>(() => undefined)],
+  ])(
+    "reports missing writes with the cause %s, and the next start uploads them",
+    async (cause, fault) => {
+      const cluster = await start({}, { size: 1 });
+      const error = vi.fn();
+      const node = await cluster.startNode(1, {
+        dependencies: { logger: { ...noopLogger, error } },
+      });
+      await cluster.write();
+      cluster.destination.before = fault;
+      await writeLast(cluster);
+      const { appliedIndex } = node.status();
+      await cluster.run(node.close());
+      const fields = {
+        cause: expect.stringContaining(cause),
+        backedUpIndex: appliedIndex - 1,
+        appliedIndex,
+      };
+      expect(error.mock.calls).toMatchObject([[fields, report]]);
+      cluster.destination.before = () => undefined;
+      await cluster.start(1);
+      await cluster.world.runFor(5_000);
+      expect((await cluster.replay()).rows.get("last")).toBe("write");
+    },
+  );
+
+  it("reports missing writes if the cluster may not upload", async () => {
+    const cluster = await start({}, { size: 1 });
+    cluster.destination.objects.clear();
+    await cluster.write();
+    await cluster.run(cluster.leader().close());
+    expect(cluster.logs).toContain(`1 error ${report}`);
+  });
+
+  it("reports missing writes if the cluster has lost its leader", async () => {
+    const cluster = await start();
+    await cluster.write();
+    await writeLast(cluster);
+    await cluster.world.runFor(300);
+    const last = cluster.follower();
+    cluster.crash(...[1, 2, 3].filter((id) => id !== last.id));
+    await cluster.world.runUntil(() => last.leader === null);
+    await cluster.run(last.close());
+    expect(cluster.logs).toContain(`${last.id} error ${report}`);
+  });
+
+  it("leaves the last writes to the next leader without a report", async () => {
+    const cluster = await start();
+    await writeLast(cluster);
+    await cluster.run(cluster.leader().close());
+    await cluster.world.runFor(5_000);
+    expect(cluster.logs.join()).not.toContain(report);
+    expect((await cluster.replay()).rows.get("last")).toBe("write");
+  });
+});
