@@ -162,6 +162,7 @@ export class BackupUploader {
     await node.readIndex(this.#signal);
     const verdict = judgeHead(head, {
       ...own,
+      nodeId: node.id,
       hasUploaded: node.nonces.ownerId === node.clusterId,
       nonceIndex: node.nonces.getLastIndex(head?.writer.nonce ?? 0),
       isEmpty: hasNoHistory,

@@ -9,6 +9,7 @@ const minLogBytesPerSnapshot = 256 * 1024 * 1024;
 
 /** What a leader knows of itself, after a read barrier that followed its read of the head. */
 export interface OwnerFacts {
+  readonly nodeId: number;
   readonly clusterId: number;
   readonly key: number;
   readonly hasUploaded: boolean;
@@ -29,7 +30,9 @@ export function judgeHead(head: BackupHead | null, own: OwnerFacts): Verdict {
   if (head === null) {
     if (!own.isEmpty) return refuse("it has objects but no head");
     return own.hasUploaded
-      ? refuse("it is empty, although this cluster has uploaded before. Check that it is mounted")
+      ? refuse(
+          `it is empty on node ${own.nodeId}, although this cluster has uploaded before. Check that it is mounted there`,
+        )
       : { action: "create" };
   }
   if (head.clusterId !== own.clusterId)

@@ -99,6 +99,7 @@ describe("the owner of a backup", () => {
     expect(destination.objects.size).toBe(0);
     for (const node of owner.nodes) {
       expect(owner.getAlarm(node)).toContain("Check that it is mounted");
+      expect(owner.getAlarm(node)).toContain(`empty on node ${owner.leader().id}`);
       expect(node.status().lastBackupAt).toBeNull();
       const index = await owner.run(node.snapshot());
       await owner.world.runUntil(() => node.status().compactedIndex === index);

@@ -21,6 +21,7 @@ const head: BackupHead = {
 
 describe("judgeHead", () => {
   const owner = {
+    nodeId: 1,
     clusterId: 7,
     key: 0,
     hasUploaded: true,
