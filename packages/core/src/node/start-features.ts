@@ -7,6 +7,7 @@ import { Timekeeper } from "../cluster/time/timekeeper.js";
 import { AlarmMonitor } from "../monitoring/alarm-monitor.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
 import type { Settings } from "../options/settings.js";
+import { watchMissingBackup } from "../storage/backup/watch-missing-backup.js";
 import { DiskMonitor } from "../storage/space/disk-monitor.js";
 import { expireLog } from "../storage/space/expire-log.js";
 import type { BackupReport } from "../types/backup.js";
@@ -55,6 +56,7 @@ export function startFeatures(
     new UnfitLeaderRelief(context, parts),
     reports,
     alarmMonitor,
+    watchMissingBackup(context.config, group),
   ];
   const runRound = (): void => {
     if (group.raft.stoppedBy !== null) return;

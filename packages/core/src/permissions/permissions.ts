@@ -64,6 +64,7 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
   skip: admins,
   resetTime: admins,
   claimBackup: admins,
+  turnOffBackup: admins,
   internal: ["member", "learner"],
 };
 

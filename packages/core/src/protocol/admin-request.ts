@@ -15,6 +15,7 @@ export type AdminRequest =
   | { readonly type: "skip"; readonly index: number }
   | { readonly type: "resetTime" }
   | { readonly type: "claimBackup" }
+  | { readonly type: "turnOffBackup" }
   | { readonly type: "revoke"; readonly serialNumber: string }
   | {
       readonly type: "replace";
@@ -42,6 +43,7 @@ const withoutAddress: readonly unknown[] = [
  */
 export function findAdminRequestError(request: AdminRequest): string | null {
   if (request?.type === "resetTime" || request?.type === "claimBackup") return null;
+  if (request?.type === "turnOffBackup") return null;
   if (request?.type === "revoke")
     return parseSerialNumber(request.serialNumber) === null
       ? `The serial number must be hexadecimal, got ${formatValue(request.serialNumber)}.`
@@ -73,7 +75,7 @@ const isPositiveInteger = (value: unknown): boolean =>
  * certificate may close the connection that carries the response.
  */
 export const isIdempotent = ({ type }: AdminRequest): boolean =>
-  type === "updateAddress" || type === "revoke" || type === "resetTime";
+  type === "updateAddress" || type === "revoke" || type === "resetTime" || type === "turnOffBackup";
 
 function checkRequest(value: unknown): AdminRequest {
   const problem = findAdminRequestError(value as AdminRequest);

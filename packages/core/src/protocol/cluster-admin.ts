@@ -84,6 +84,13 @@ export interface ClusterAdmin {
    */
   claimBackup(options?: CallOptions): Promise<DisplacedHistory | null>;
   /**
+   * Records that this cluster needs no continuous backup, so that a leader without the option
+   * `backup` no longer raises `backupLate`. Deletes nothing. A later leader that has the option
+   * turns the backup on again.
+   * @throws {CoreError} `CHANGE_REJECTED` if the leader still has the option.
+   */
+  turnOffBackup(options?: CallOptions): Promise<void>;
+  /**
    * Revokes a node or client certificate permanently. Each member closes the certificate's
    * connections when it applies the change, and rejects new ones. Resolves once the leader has.
    * Rejected for the caller's own certificate, and if the voters that use other certificates could
@@ -150,6 +157,10 @@ export abstract class AdminBase implements ClusterAdmin {
 
   revokeCertificate(serialNumber: string, options: CallOptions = {}): Promise<void> {
     return this.#change({ type: "revoke", serialNumber }, options);
+  }
+
+  turnOffBackup(options: CallOptions = {}): Promise<void> {
+    return this.#change({ type: "turnOffBackup" }, options);
   }
 
   claimBackup(options: CallOptions = {}): Promise<DisplacedHistory | null> {

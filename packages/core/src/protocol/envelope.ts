@@ -13,7 +13,7 @@ import { parseSerialNumber } from "./serial-number.js";
  * - 3 close: `session u64`.
  * - 4 skip: `index u64`.
  * - 5 revoke: the certificate's serial number, as ASCII text.
- * - 6 backup: `nonce u64, headNonce u64, ownerId u64`.
+ * - 6 backup: `nonce u64, headNonce u64, ownerId u64`. The nonce 0 turns the backup off.
  */
 export type Envelope =
   | { readonly kind: "plain"; readonly command: Uint8Array }
@@ -34,6 +34,9 @@ export interface NonceEntry {
   /** The cluster's ID if it has written that head; otherwise 0. */
   readonly ownerId: number;
 }
+
+/** Records that an operator has turned the backup off. A leader's own nonce is never 0. */
+export const backupOffEntry: NonceEntry = { nonce: 0, headNonce: 0, ownerId: 0 };
 
 /** A command that is applied once, even if it appears in the log several times. */
 export interface SessionCommand {

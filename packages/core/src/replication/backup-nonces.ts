@@ -7,7 +7,7 @@ import {
   writeU64,
 } from "@octopii/common";
 import type { Entry, Index } from "@octopii/raft";
-import type { NonceEntry } from "../protocol/envelope.js";
+import { backupOffEntry, type NonceEntry } from "../protocol/envelope.js";
 
 interface TermNonce {
   readonly nonce: number;
@@ -27,7 +27,7 @@ const recordBytes = 24;
  * the test needs no log.
  */
 export class BackupNonces {
-  /** The last cluster ID that has owned a backup with this state; 0 if none has. */
+  /** The last cluster ID that has owned a backup of this state; 0 if none, or if turned off. */
   ownerId = 0;
   /** In the order of the log. */
   #nonces: TermNonce[] = [];
@@ -40,6 +40,11 @@ export class BackupNonces {
   apply({ index, term }: Entry, { nonce, headNonce, ownerId }: NonceEntry): void {
     // A rebuild of the state machine applies entries again.
     if (index <= getEnd(this.#nonces)) return;
+    if (nonce === backupOffEntry.nonce) {
+      // The nonces stay, so that a backup that is turned on again continues its history.
+      this.ownerId = 0;
+      return;
+    }
     this.ownerId = ownerId || this.ownerId;
     if (this.getLastIndex(nonce) === 0) this.#nonces.push({ nonce, term, lastIndex: index });
     // No later head can name a nonce before that of the head which the leader has seen.

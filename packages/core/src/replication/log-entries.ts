@@ -9,7 +9,7 @@ import { decodeEnvelope } from "../protocol/envelope.js";
  * - `session`: opens or closes a session.
  * - `skip`: an operator's decision to skip an entry.
  * - `revoke`: revokes a certificate.
- * - `backup`: appended by a leader before it uploads to a continuous backup.
+ * - `backup`: appended by a leader before it uploads to a continuous backup, or to turn it off.
  * - `malformed`: an invalid envelope, which every replica rejects.
  */
 export interface LogEntry {

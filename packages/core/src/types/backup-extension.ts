@@ -73,7 +73,7 @@ export interface BackedUpNode {
   readonly report: BackupReport;
   /** The replicated state that identifies this cluster's log. */
   readonly nonces: {
-    /** The last cluster ID that has owned a backup with this state; 0 if none has. */
+    /** The last cluster ID that has owned a backup of this state; 0 if none, or if turned off. */
     readonly ownerId: number;
     /** Returns the last applied index of the term that has `nonce`; 0 if no term has it. */
     getLastIndex(nonce: number): number;

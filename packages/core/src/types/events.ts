@@ -177,10 +177,10 @@ export interface TimeAlarm {
 }
 
 /**
- * Writes continue during this alarm. Clears when the backup has caught up.
+ * Writes continue during this alarm. Clears when the backup has caught up, or is turned off.
  * - `backupLate`: The continuous backup fails, is over 10 seconds and twice `maxLagMs` behind, or
- *   does not own its destination. Remedy: Fix the cause in the leader's alarm, and back up by hand
- *   meanwhile.
+ *   does not own its destination, or the leader lacks the option `backup` although the cluster has
+ *   had a backup. Remedy: Fix the cause in the leader's alarm, and back up by hand meanwhile.
  */
 export interface BackupAlarm {
   readonly type: "backupLate";

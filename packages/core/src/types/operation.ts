@@ -27,7 +27,8 @@ export type NodeOperation =
   | "transfer"
   | "skip"
   | "resetTime"
-  | "claimBackup";
+  | "claimBackup"
+  | "turnOffBackup";
 
 /** Returns true to permit an operation that the peer's role already permits. */
 export type Authorize = (peer: PeerIdentity, operation: NodeOperation) => boolean;

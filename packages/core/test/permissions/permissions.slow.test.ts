@@ -104,6 +104,7 @@ const calls: Record<string, (client: Client) => Promise<unknown>> = {
   transfer: (client) => client.transferLeadership(1),
   skip: (client) => client.skipEntry(1),
   resetTime: (client) => client.resetTime(),
+  turnOffBackup: (client) => client.turnOffBackup(),
   claimBackup: (client) => client.claimBackup(),
 };
 const reads = ["status", "query", "staleQuery", "service"];

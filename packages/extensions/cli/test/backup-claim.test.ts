@@ -13,20 +13,20 @@ import { writeClient } from "./support/lossy-node.js";
 const directory = temporaryDirectory();
 const cluster = "shop";
 
-it("claims the destination of another cluster, and deletes only the earlier history", async () => {
+it("claims a destination, deletes only the earlier history, and turns the backup off", async () => {
   const authority = await createAuthority({ cluster });
   const members = [{ id: 1, address: `127.0.0.1:${(await reservePorts(1))[0]}` }];
   const config = await writeClient(directory, cluster, authority, members);
   const own = await issueNodeCertificate(authority, { cluster, nodeId: 1, name: "node-1" });
   const credentials = { ...own, authorities: authority.certificate };
   const destination = join(directory, "backups");
-  const start = async (disk: string, backup: string) => {
+  const start = async (disk: string, backup?: string) => {
     const options = {
       cluster,
       id: 1,
       members,
       directory: join(directory, disk),
-      backup,
+      ...(backup && { backup }),
       tickMs: 10,
     };
     const node = createStoreNode(coordinationStore, options, {
@@ -47,7 +47,7 @@ it("claims the destination of another cluster, and deletes only the earlier hist
       ({ history }: { history: number }) => history,
     );
   const [old] = await list();
-  await using _node = await start("new", destination);
+  await using owner = await start("new", destination);
   const { stdout } = await octopii("backup", "claim", "--config", config);
   expect(stdout).toContain(`History ${old} of cluster shop has ended`);
   const [, current] = await list();
@@ -57,6 +57,13 @@ it("claims the destination of another cluster, and deletes only the earlier hist
   });
   expect((await octopii("backup", "delete", destination, `${old}`)).code).toBe(0);
   expect(await list()).toEqual([current]);
+
+  await owner.close();
+  await using _node = await start("new");
+  const getStatus = async () => (await octopii("status", "--config", config)).stdout;
+  await expect.poll(getStatus, { timeout: 20_000 }).toContain("backupLate");
+  expect((await octopii("backup", "off", "--config", config)).code).toBe(0);
+  await expect.poll(getStatus, { timeout: 20_000 }).not.toContain("backupLate");
 });
 
 it.each(["file", "variable"])(

@@ -18,6 +18,7 @@ import {
   findAdminRequestError,
   isIdempotent,
 } from "../../protocol/admin-request.js";
+import { backupOffEntry, encodeNonce } from "../../protocol/envelope.js";
 import { type AttemptLimits, type RetryContext, RetryState } from "../../protocol/retry.js";
 import type { RunningBackup } from "../../types/backup-extension.js";
 import { CoreError, isCoreError } from "../../types/errors.js";
@@ -120,6 +121,7 @@ function runChange(
   limits: AttemptLimits,
 ): Promise<void> {
   if (request.type === "resetTime") return resetTime(node, running, limits);
+  if (request.type === "turnOffBackup") return turnOffBackup(node, running, limits);
   if (request.type === "revoke")
     return revokeOnLeader(running, request.serialNumber, caller, limits);
   // A member's request may be queued behind its own removal, and must not undo that.
@@ -139,6 +141,19 @@ async function claimBackup(
   if (backup !== undefined) return backup.claim(limits);
   const message = "The leader has no continuous backup. Give every node the option backup.";
   throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+}
+
+async function turnOffBackup(
+  { config }: Context,
+  { group }: Parts,
+  limits: AttemptLimits,
+): Promise<void> {
+  await group.raft.readIndex(limits);
+  if (config.backup !== null) {
+    const message = `The leader, node ${config.id}, still has the option backup. Restart every node without it, and retry.`;
+    throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
+  }
+  await group.raft.propose(encodeNonce(backupOffEntry), limits);
 }
 
 async function resetTime(

@@ -29,7 +29,10 @@ interface Limits {
  */
 export async function runOnLeader(
   leader: LeaderContext,
-  request: Exclude<AdminRequest, { type: "revoke" | "resetTime" | "claimBackup" }>,
+  request: Exclude<
+    AdminRequest,
+    { type: "revoke" | "resetTime" | "claimBackup" | "turnOffBackup" }
+  >,
   limits: Limits,
 ): Promise<void> {
   if (request.type === "skip") return skipOnLeader(leader, request.index, limits);

@@ -16,6 +16,17 @@ Example:
 
 Exit codes: 0 success; 1 failure or unknown outcome; 2 invalid input.`;
 
+const offHelp = `
+A cluster that has had a continuous backup raises an alarm while its leader has
+none. Restart every node without the backup option, then run this command to
+end the alarm. Nothing is deleted. The connection options are those of
+"octopii backup".
+
+Example:
+  octopii backup off
+
+Exit codes: 0 success; 1 failure or unknown outcome; 2 invalid input.`;
+
 const deleteHelp = `
 The current history cannot be deleted. If it is interrupted, run it again.
 
@@ -25,14 +36,20 @@ Example:
 Exit codes: 0 success; 1 failure; 2 invalid input.`;
 
 const claimTimeoutMs = 600_000;
+const offTimeoutMs = 10_000;
 
-/** Adds `claim` and `delete` to the command `backup`, whose options they use. */
+/** Adds `claim`, `off` and `delete` to the command `backup`, whose options they use. */
 export function addOwnershipCommands(backup: Command, io: Io): void {
   backup
     .command("claim")
     .description("Make a running cluster the owner of its backup destination")
     .addHelpText("after", claimHelp)
     .action(() => withCluster(backup, io, claim));
+  backup
+    .command("off")
+    .description("Confirm that a running cluster needs no continuous backup")
+    .addHelpText("after", offHelp)
+    .action(() => withCluster(backup, io, turnOff));
   backup
     .command("delete")
     .description("Delete an earlier history, without a cluster")
@@ -58,4 +75,15 @@ async function claim(call: ClusterCall): Promise<void> {
     : "";
   const text = `This cluster owns its backup destination.${note}`;
   io.stdout.write(`${json ? JSON.stringify({ displaced }) : text}\n`);
+}
+
+async function turnOff(call: ClusterCall): Promise<void> {
+  const { client, timeoutMs = offTimeoutMs, json, io } = call;
+  await runChange((limits) => client.turnOffBackup(limits), {
+    what: "the backup was turned off",
+    check: "octopii status",
+    timeoutMs,
+  });
+  const text = "The continuous backup is off, until a node with the backup option leads.";
+  io.stdout.write(`${json ? JSON.stringify({ off: true }) : text}\n`);
 }
