@@ -4,6 +4,7 @@ import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { coordinationStore } from "@octopii/coordination";
 import { createTransport } from "@octopii/core";
 import { createStoreNode } from "@octopii/store";
+import { systemClock } from "@octopii/system";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { reservePorts } from "../../../../tools/suite/reserve-ports.js";
 import { temporaryDirectory } from "./support/directories.js";
@@ -59,6 +60,12 @@ it("claims a destination, deletes only the earlier history, and turns the backup
   expect(await list()).toEqual([current]);
 
   await owner.close();
+  const wallTime = vi.spyOn(systemClock, "wallTime").mockReturnValue(Date.now() + 3.5 * 86_400_000);
+  const verified = await octopii("backup", "verify", destination).finally(() =>
+    wallTime.mockRestore(),
+  );
+  expect(verified.stdout).toMatch(/^The newest backed-up moment is 3 days old/);
+
   await using _node = await start("new");
   const getStatus = async () => (await octopii("status", "--config", config)).stdout;
   await expect.poll(getStatus, { timeout: 20_000 }).toContain("backupLate");

@@ -12,6 +12,7 @@ import { withProgress } from "../lane/progress.js";
 import { formatSize } from "../terminal/text.js";
 import {
   addMomentOptions,
+  hasMoment,
   type MomentOptions,
   toBackupSource,
   withBackupFile,
@@ -74,11 +75,32 @@ export function addBackupCommand(program: Command, { io }: CommandContext): void
             "OCTOPII_CLI_FAILED",
             `${location} can be restored, but only with the warnings above.`,
           );
-        const text = `${location} is an intact ${describeBackup(info)}.`;
+        const text = `${describeAge(info, moment)}\n${location} is an intact ${describeBackup(info)}.`;
         io.stdout.write(`${command.opts().json ? JSON.stringify(info) : text}\n`);
       }),
     );
   addOwnershipCommands(command, io);
+}
+
+/** An intact backup may have stopped long ago. An idle cluster still advances `completeAt`. */
+function describeAge(
+  info: BackupInfo & { readonly completeAt?: number },
+  moment: MomentOptions,
+): string {
+  const completeAt = info.completeAt ?? 0;
+  if (completeAt === 0 && hasMoment(moment))
+    return "The newest backed-up moment is unknown. Verify without --at and --at-revision.";
+  const newestAt = Math.max(info.createdAt, completeAt);
+  const ageMs = systemClock.wallTime() - newestAt;
+  const age = ageMs < 0 ? "ahead of this machine's clock" : `${formatAge(ageMs)} old`;
+  return `The newest backed-up moment is ${age} (${showTime(newestAt)}).`;
+}
+
+function formatAge(ms: number): string {
+  const units = { days: 86_400_000, hours: 3_600_000, minutes: 60_000 };
+  for (const [name, unitMs] of Object.entries(units))
+    if (ms >= 2 * unitMs) return `${Math.floor(ms / unitMs)} ${name}`;
+  return `${(ms / 1_000).toFixed(1)} seconds`;
 }
 
 async function printHistories(destination: string, json: boolean, io: Io): Promise<void> {
