@@ -157,3 +157,19 @@ it("uses a node of startNode, whose second call explains how to share it", async
   await store.start();
   expect(await store.queries.word()).toBe("first");
 });
+
+it("reads an input at the call, also while the node starts", async () => {
+  const echo = (_: unknown, input: { id: number; bytes: Uint8Array }) => [input.id, ...input.bytes];
+  const definition = defineStore({
+    name: "echo",
+    tables: {},
+    commands: { write: echo },
+    queries: { read: echo },
+  });
+  await using store = openStore(definition, { directory });
+  const input = { id: 1, bytes: Uint8Array.of(2) };
+  const calls = [store.commands.write(input), store.queries.read(input)];
+  input.id = 9;
+  input.bytes.fill(9);
+  for (const result of await Promise.all(calls)) expect(result).toEqual([1, 2]);
+});

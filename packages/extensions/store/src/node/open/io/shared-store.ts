@@ -12,6 +12,7 @@ import type { Logger } from "@octopii/interfaces";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { StoreError } from "../../../definition/errors.js";
 import type { Store } from "../../../definition/store.js";
+import { pack, unpack } from "../../../execution/requests/batch.js";
 import { FeedClient } from "../../../features/feed/feed-client.js";
 import { subscribe, watch } from "../../../features/feed/iterators.js";
 import { JobService } from "../../../features/jobs/job-client.js";
@@ -68,8 +69,10 @@ export class SharedStore {
     this.#release = { version: definition.version, number: definition.release };
     this.logger = adaptLogger(dependencies.logger ?? createDefaultLogger(undefined, printToStderr));
     this.#feeds = [this.#createFeed(), this.#createFeed()];
-    const command: Caller["command"] = (...call) => this.#call((one) => one.command(...call));
-    const query: Caller["query"] = (...call) => this.#call((one) => one.query(...call));
+    const command: Caller["command"] = (name, input, ...rest) =>
+      this.#call((one, own) => one.command(name, own, ...rest), input);
+    const query: Caller["query"] = (name, input, ...rest) =>
+      this.#call((one, own) => one.query(name, own, ...rest), input);
     const live = subscribe.bind(null, this.#feeds[0]);
     const { recordStacks = true, tracing } = options;
     const { logger } = this;
@@ -179,8 +182,14 @@ export class SharedStore {
     return this.#candidate;
   }
 
-  async #call(call: (caller: Caller) => Promise<unknown>): Promise<unknown> {
+  async #call(
+    call: (caller: Caller, input: unknown) => Promise<unknown>,
+    input?: unknown,
+  ): Promise<unknown> {
     const { isReady, ready, options } = this.#getCandidate();
+    // A running node encodes the input at once, so a loop may change it for the next call. During a
+    // start, all of that loop's calls would send its last value, so each waits with its own copy.
+    const own = isReady ? input : unpack(pack(input, "The input"));
     // Replaying a long log must not use up the call's timeout.
     if (!isReady) await ready;
     if (this.#candidate?.state === "failed") throw this.#candidate.lastError;
@@ -189,7 +198,7 @@ export class SharedStore {
         .send(request, timeoutMs)
         .catch((error: unknown) => Promise.reject(toRetryable(error)));
     this.#caller ??= new Caller(send, options, system, () => this.#candidate?.link?.reader);
-    return call(this.#caller);
+    return call(this.#caller, own);
   }
 
   #getLink(): Link {
