@@ -56,8 +56,9 @@ export interface File {
    */
   read(buffer: Uint8Array, position: number): Promise<number>;
   /**
-   * Resolves once all earlier writes and the file size are on stable storage. Do not retry after a
-   * rejection: the kernel may have dropped the data (invariant: a failed fsync is fatal).
+   * Resolves once all earlier writes and the file size are on stable storage. After a rejection,
+   * the kernel may have dropped the data (invariant: a failed fsync is fatal). A file of the
+   * default file system then rejects every later call of this method.
    */
   sync(): Promise<void>;
   /**

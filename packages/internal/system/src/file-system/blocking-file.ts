@@ -49,6 +49,8 @@ class BlockingFile implements File {
   #isClosed = false;
   /** `fdatasync` does not persist attributes. */
   #needsFullSync = false;
+  /** The kernel reports lost writes to one fsync only, so later calls repeat its error. */
+  #syncError: unknown = null;
 
   constructor(path: string, descriptor: number, syncAfterWrite: boolean) {
     this.#path = path;
@@ -99,7 +101,13 @@ class BlockingFile implements File {
 
   async sync(): Promise<void> {
     this.#assertOpen();
-    (this.#needsFullSync ? fsyncSync : fdatasyncSync)(this.#descriptor);
+    if (this.#syncError !== null) throw this.#syncError;
+    try {
+      (this.#needsFullSync ? fsyncSync : fdatasyncSync)(this.#descriptor);
+    } catch (error) {
+      this.#syncError = error;
+      throw error;
+    }
   }
 
   truncate(size: number): Promise<void> {

@@ -104,6 +104,8 @@ class NodeFile implements File {
   #closed: Promise<void> | null = null;
   /** `fdatasync` does not persist attributes. */
   #needsFullSync = false;
+  /** The kernel reports lost writes to one fsync only, so later calls repeat its error. */
+  #syncError: Error | null = null;
 
   constructor(path: string, descriptor: number, syncAfterWrite: boolean) {
     this.#path = path;
@@ -181,7 +183,13 @@ class NodeFile implements File {
   }
 
   sync(): Promise<void> {
-    return this.#call((done) => (this.#needsFullSync ? fsync : fdatasync)(this.#descriptor, done));
+    const flush = this.#needsFullSync ? fsync : fdatasync;
+    return this.#call((done) =>
+      flush(this.#descriptor, (error) => {
+        this.#syncError ??= error;
+        done(this.#syncError);
+      }),
+    );
   }
 
   truncate(size: number): Promise<void> {
