@@ -78,7 +78,8 @@ async function openGroup(context: NodeContext, storage: ReplicaStorage): Promise
     },
     onResumed: () => events.emit("replica:resumed"),
   };
-  const group = await claimStateMachine(stateMachine, stateMachine.reset !== undefined, () =>
+  const canReset = stateMachine.reset !== undefined;
+  const group = await claimStateMachine(stateMachine, config.id, canReset, () =>
     RaftGroup.open(config, stateMachine, groupDependencies, observer),
   );
   // The member starts its handshakes next, so the revocations must be in force by then.

@@ -24,3 +24,8 @@ it("restarts with the same state machine if it has reset()", async () => {
   await restart(1);
   expect(await run(node(1).propose(bytes("add")))).toEqual(Uint8Array.of(2));
 });
+
+it("refuses to share a state machine between members, even if it has reset()", async () => {
+  const shared = { ...createCounter().machine, reset: () => undefined };
+  await expect(startCluster(() => shared)).rejects.toThrow("already used this stateMachine");
+});

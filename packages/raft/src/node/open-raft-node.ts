@@ -31,7 +31,8 @@ import { RaftNodeContext } from "./raft-node-context.js";
  *   and is awaited, so that the state machine is not in use afterwards.
  * @param onEvent - called synchronously for every event; must not throw.
  * @throws {RaftError} `STORAGE_INCONSISTENT`, or an error from storage.
- * @throws {TypeError} if another node has used the state machine, unless it has `resume`.
+ * @throws {TypeError} if another node has used the state machine. A node may restart with its own
+ *   if that has `resume`.
  */
 export async function openRaftNode<Result>(
   identity: RaftNodeIdentity,
@@ -48,7 +49,8 @@ export async function openRaftNode<Result>(
   validateDependencies(dependencies);
   signal?.throwIfAborted();
   const { stateMachine } = dependencies;
-  const start = await claimStateMachine(stateMachine, stateMachine.resume !== undefined, () =>
+  const canResume = stateMachine.resume !== undefined;
+  const start = await claimStateMachine(stateMachine, identity.id, canResume, () =>
     loadNodeStart(identity, dependencies, signal),
   );
   return new RaftNode(
