@@ -52,6 +52,7 @@ export const sidebar: DefaultTheme.SidebarItem[] = [
     text: "Concepts",
     items: [
       { text: "Guarantees", collapsed: true, items: linkTo(...listFolder("guarantees", "index")) },
+      ...linkTo("known-limits"),
       ...linkTo("comparison", "scaling", "benchmarks", "compatibility", "bundling"),
     ],
   },
