@@ -184,6 +184,7 @@ export interface Node extends ClusterAdmin {
    *
    * A node that still leads then uploads its last writes to the continuous backup, until three
    * quarters of `closeTimeoutMs` have passed. If some remain, it logs an error and closes anyway.
+   * A follower waits as long for that upload if the leader would lose its quorum without it.
    * @throws {CoreError} `TIMEOUT` after `closeTimeoutMs`.
    */
   close(): Promise<void>;

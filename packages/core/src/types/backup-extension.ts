@@ -86,6 +86,8 @@ export interface BackedUpNode {
   /** Resolves to an applied index that includes every write acknowledged before the call. */
   readIndex(signal: AbortSignal): Promise<number>;
   status(): RaftStatus;
+  /** Whether the node has a connection to another member. */
+  isConnected(member: number): boolean;
   /** Returns the time of a majority, in milliseconds since 1970; null until it is known. */
   getClusterTime(): number | null;
   /** Reads at least one committed entry of `[from, to]`, or none if `from` has been compacted. */

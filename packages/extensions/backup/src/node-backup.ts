@@ -41,6 +41,7 @@ export class NodeBackup implements RunningBackup {
   async flush(deadline: number): Promise<void> {
     const { report, dependencies } = this.#node;
     const { clock, scheduler } = dependencies;
+    await this.#keepQuorumForUpload(deadline);
     const { appliedIndex } = this.#node.status();
     const isUploaded = (): boolean => (report.position?.index ?? 0) >= appliedIndex;
     this.#followLeadership();
@@ -57,6 +58,31 @@ export class NodeBackup implements RunningBackup {
     if (isKnown && !isUploaded()) this.#reportMissingWrites(appliedIndex);
     this.#isStopped = true;
     this.#leading?.stopping.abort();
+  }
+
+  /**
+   * When the nodes of a cluster close in turn, the leadership moves to the last one. A new leader
+   * needs a quorum before its first upload, so the last writes would miss the backup. A follower
+   * whose departure would end the quorum therefore stays until the leader has uploaded its log.
+   */
+  async #keepQuorumForUpload(deadline: number): Promise<void> {
+    const { report, dependencies } = this.#node;
+    const { clock, scheduler } = dependencies;
+    const { lastIndex } = this.#node.status();
+    // Without a position, the leader has no backup that it could continue.
+    const isPending = (): boolean => report.position !== null && report.position.index < lastIndex;
+    while (isPending() && this.#isNeededByLeader() && clock.now() < deadline)
+      await sleep(scheduler, pollMs / 4);
+  }
+
+  /** Whether another node leads, and would lose its quorum without this one. */
+  #isNeededByLeader(): boolean {
+    const node = this.#node;
+    const { leaderId, configuration } = node.status();
+    const { voters } = configuration;
+    if (node.isStopped || !voters.includes(node.id)) return false;
+    const others = voters.filter((id) => id !== node.id && node.isConnected(id));
+    return others.includes(leaderId) && others.length === Math.floor(voters.length / 2);
   }
 
   /** Logs the entries that the backup lacks, unless another leader is responsible for them. */

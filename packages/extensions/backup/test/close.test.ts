@@ -23,6 +23,39 @@ describe("close()", () => {
   });
 
   it.each([
+    ["first", 0],
+    ["second", 1],
+    ["last", 2],
+  ])("uploads everything when the nodes close in turn, and the leader is %s", async (_, place) => {
+    const cluster = await start();
+    await cluster.write();
+    cluster.destination.before = () => cluster.sleep(30);
+    await writeLast(cluster);
+    const followers = cluster.nodes.filter(({ isLeader }) => !isLeader);
+    for (const node of followers.toSpliced(place, 0, cluster.leader())) {
+      await cluster.run(node.close());
+      await cluster.world.runFor(10);
+    }
+    cluster.destination.before = () => undefined;
+    expect((await cluster.replay()).rows.get("last")).toBe("write");
+    expect(cluster.logs.join()).not.toContain(report);
+  });
+
+  it.each(["leader", "follower"] as const)(
+    "does not delay the restart of one %s for a hung destination",
+    async (role) => {
+      const cluster = await start();
+      await cluster.write();
+      cluster.destination.before = () => new Promise<void>(() => undefined);
+      await writeLast(cluster);
+      const onClosed = vi.fn();
+      void cluster[role]().close().then(onClosed);
+      await cluster.world.runFor(500);
+      expect(onClosed).toHaveBeenCalled();
+    },
+  );
+
+  it.each([
     ["503 Slow Down", () => Promise.reject(new Error("503 Slow Down"))],
     ["closeTimeoutMs", () => new Promise<void>(() => undefined)],
   ])(

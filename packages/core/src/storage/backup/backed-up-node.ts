@@ -2,6 +2,7 @@ import { raftDefaults } from "@octopii/raft";
 import type { RaftMember } from "@octopii/raft-server";
 import { readIdentity } from "@octopii/raft-server/internal";
 import type { Timekeeper } from "../../cluster/time/timekeeper.js";
+import type { ConnectedPeers } from "../../network/node-lane.js";
 import { encodeNonce } from "../../protocol/envelope.js";
 import type { BackupReport } from "../../types/backup.js";
 import type { BackedUpNode } from "../../types/backup-extension.js";
@@ -21,6 +22,7 @@ export interface BackupParts extends SnapshotParts {
   readonly bootstrap: RaftMember["bootstrap"];
   readonly wal: RaftMember["wal"];
   readonly timekeeper: Timekeeper;
+  readonly peers: ConnectedPeers;
   readonly backup: BackupReport;
 }
 
@@ -62,6 +64,7 @@ export function createBackedUpNode(context: BackupSettings, running: BackupParts
     proposeNonce: (entry, signal) => group.raft.propose(encodeNonce(entry), { signal }),
     readIndex: (signal) => group.raft.readIndex({ signal }),
     status: () => group.raft.status(),
+    isConnected: (member) => running.peers.connectionTo(member) !== null,
     getClusterTime: () => timekeeper.now(),
     readEntries: (from, to) => group.history.read(from, to),
     // Stop retaining at `maxCatchUpBytes`, because a gap in the backup is better than a full disk.
