@@ -52,7 +52,7 @@ export async function* streamHistory(
     yield name;
     firstIndex = index + 1;
   }
-  const own = { history: clusterId, cluster, clusterId, key: 0, lease: null };
+  const own = { history: clusterId, cluster, clusterId, key: 0 };
   const position = { ...moment, index: appliedIndex };
   yield encodeHead({ ...createHead(null, own), last, position, completeAt });
   yield "head";
