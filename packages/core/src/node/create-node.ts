@@ -30,13 +30,13 @@ export function createEmbeddedNode(
   const given = resolveNodeOptions(options, dependencies.transport !== undefined);
   const config = { ...given, directory: resolvePath(given.directory, dependencies.fileSystem) };
   if (options.backup === undefined) return new ClusterNode(config, dependencies);
-  const { stateMachine, continuousBackup } = dependencies;
+  const { stateMachine, continuousBackup, fileSystem } = dependencies;
   if (stateMachine.snapshot === undefined)
     throw configurationError(["backup needs a state machine with snapshot() and restore()"]);
   if (continuousBackup === undefined)
     throw configurationError([
       'backup needs the dependency continuousBackup. Run "npm install @octopii/backup", and pass its export of that name beside the stateMachine',
     ]);
-  const backup = continuousBackup.configure(options.backup);
+  const backup = continuousBackup.configure(options.backup, config.directory, fileSystem);
   return new ClusterNode({ ...config, backup }, dependencies);
 }

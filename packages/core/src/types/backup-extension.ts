@@ -7,9 +7,11 @@ import type { EmbeddedStateMachine } from "./state-machine.js";
 export interface BackupExtension {
   /**
    * Validates the option `backup`. Performs no I/O.
+   * @param directory - The node's data directory.
+   * @param fileSystem - Default: the real one, on which a relative destination is resolved now.
    * @throws {CoreError} `CONFIGURATION_INVALID`.
    */
-  configure(options: string | object): ConfiguredBackup;
+  configure(options: string | object, directory: string, fileSystem?: FileSystem): ConfiguredBackup;
   /** Yields a node's snapshot and log for a client, also if the node has no option `backup`. */
   streamHistory(node: BackedUpNode): AsyncIterable<Uint8Array | string>;
 }

@@ -10,8 +10,8 @@ import { streamHistory } from "./stream-history.js";
  * state machine. A store and `octopii node` include it.
  */
 export const continuousBackup: BackupExtension = {
-  configure(options) {
-    const config = resolveBackupOptions(options);
+  configure(options, directory, fileSystem) {
+    const config = resolveBackupOptions(options, directory, fileSystem);
     return {
       async prepare(dependencies, signal) {
         // Fail now on an invalid key or a missing package, and not when this node first leads.

@@ -10,6 +10,8 @@ import {
   withMethods,
 } from "@octopii/common";
 import { CoreError } from "@octopii/core";
+import type { FileSystem } from "@octopii/interfaces";
+import { resolvePath } from "@octopii/system";
 import type { ContinuousBackupOptions } from "./types.js";
 
 /** The `backup` option, with defaults filled in. */
@@ -44,8 +46,15 @@ const backupTable: OptionTable<BackupConfig> = {
   maxLagMs: [5_000, integer(200, 3_600_000)],
 };
 
+const isWithin = (path: string, directory: string): boolean =>
+  ["/", "\\"].some((separator) => `${path}${separator}`.startsWith(`${directory}${separator}`));
+
 /** Implements the validation of `BackupExtension.configure`. */
-export function resolveBackupOptions(backup: string | object): BackupConfig {
+export function resolveBackupOptions(
+  backup: string | object,
+  directory: string,
+  fileSystem?: FileSystem,
+): BackupConfig {
   const validator = new OptionValidator();
   const given = typeof backup === "string" ? { destination: backup } : backup;
   if (Object(given).restoreIfEmpty !== undefined)
@@ -57,9 +66,18 @@ export function resolveBackupOptions(backup: string | object): BackupConfig {
   for (const name of ["publicKey", "privateKey"] as const)
     if (!["string", "undefined"].includes(typeof Object(given)[name]))
       validator.add(`backup.${name}`, "must be the text of an age key");
+  let { destination } = config;
+  if (typeof destination === "string" && !destination.startsWith("s3://")) {
+    destination = resolvePath(destination, fileSystem);
+    if (isWithin(destination, directory))
+      validator.add(
+        "backup.destination",
+        `must be outside the data directory ${directory}, because emptying that for a repair or a restore would delete the backup`,
+      );
+  }
   validator.throwIfInvalid(
     "node",
     (message, details) => new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),
   );
-  return config;
+  return { ...config, destination };
 }
