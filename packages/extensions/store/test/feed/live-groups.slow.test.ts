@@ -129,6 +129,15 @@ describe("a group of live queries", () => {
     expect(countRuns()).toBe(2);
   });
 
+  it("does not fail a slow page when an equal one opens before its first results", () => {
+    const { open, step, time } = createGroups();
+    const first = open(listSlow(200));
+    for (let turn = 0; turn < 90; turn++) step();
+    time.now += 1_000;
+    const second = open(listSlow(200), "bob");
+    for (const page of [first, second]) expect(page.next()).toEqual(Array(200).fill(0));
+  });
+
   it("frees its memory soon after it closes", () => {
     const { open, step } = createGroups(30_000);
     for (const bytes of [25_000, 25_001]) {

@@ -53,8 +53,12 @@ export class LiveGroup {
     caller.retain();
   }
 
-  /** Joins the queries, and uses the results of those that are not stale. */
-  start(queries: readonly SharedQuery[]): void {
+  /**
+   * Joins the queries, and uses the results of those that are not stale.
+   * @param minRanAt - This group reruns a query that last ran before this monotonic time. The query
+   *   stays current for other groups, which would otherwise wait for it or exceed their time limit.
+   */
+  start(queries: readonly SharedQuery[], minRanAt: number): void {
     for (const [index, query] of queries.entries()) {
       const listener = {
         onStale: () => this.#markStale(member),
@@ -68,8 +72,8 @@ export class LiveGroup {
       this.#markStale(member);
     }
     for (const member of this.#members) {
-      const { isStale, outcome } = member.query;
-      if (!isStale && outcome !== null) this.#record(member, outcome, false);
+      const { isStale, outcome, ranAt } = member.query;
+      if (!isStale && outcome !== null && ranAt >= minRanAt) this.#record(member, outcome, false);
     }
   }
 

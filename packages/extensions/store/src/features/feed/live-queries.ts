@@ -133,7 +133,7 @@ export class LiveQueryRunner {
     });
     const queries = requests.map((request) => this.#acquire(request));
     for (const query of queries) if (!this.#isReusable(query)) this.#markStale(query);
-    group.start(queries);
+    group.start(queries, clock.now() - maxResultAgeMs);
     return {
       hasUnread: () => group.unread.size > 0,
       read: () => {
@@ -189,7 +189,6 @@ export class LiveQueryRunner {
   #isReusable(query: SharedQuery): boolean {
     const { isStale, outcome, tables } = query;
     if (isStale || tables === null || outcome === null || "error" in outcome) return false;
-    if (this.#dependencies.clock.now() - query.ranAt > maxResultAgeMs) return false;
     return (this.#deadlines.get(query) ?? Infinity) > this.#readTime();
   }
 
