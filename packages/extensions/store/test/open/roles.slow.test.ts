@@ -57,6 +57,12 @@ async function serve(...args: Parameters<typeof open>) {
   return store;
 }
 
+/** A new node can answer a query before it has declared its code, but not a command. */
+async function readDeclared(store: ReturnType<typeof open>) {
+  await store.commands.note();
+  return store.queries.declared();
+}
+
 it("keeps an undeclared process a client, which creates nothing", async () => {
   await using client = open("client");
   await expect(client.queries.owner(undefined, soon)).rejects.toThrow(/start\(\).*startAlone\(\)/);
@@ -162,14 +168,14 @@ it("lets a rollback take the node from a release whose migration fails", async (
 it("keeps a newer release declared until an older server starts without it", async () => {
   await using first = await serve("first");
   await using next = await serve("next", { release: 2 });
-  expect(await next.queries.declared()).toEqual([2]);
+  expect(await readDeclared(next)).toEqual([2]);
   await next.close();
-  expect(await first.queries.declared()).toEqual([1, 2]);
+  expect(await readDeclared(first)).toEqual([1, 2]);
   const advice = expect.stringContaining("to finish a rollback");
   expect(logger.warn).toHaveBeenCalledWith(expect.objectContaining({ newer: ["1-2"] }), advice);
   await using rollback = await serve("rollback");
   await first.close();
-  expect(await rollback.queries.declared()).toEqual([1]);
+  expect(await readDeclared(rollback)).toEqual([1]);
 });
 
 it("keeps a newer release declared in a server that was paused while it ran", async () => {
@@ -187,7 +193,7 @@ it("keeps a newer release declared in a server that was paused while it ran", as
   await next.close();
   resume();
   await using paused = await starting;
-  expect(await paused.queries.declared()).toEqual([1, 2]);
+  expect(await readDeclared(paused)).toEqual([1, 2]);
 });
 
 it.each([
@@ -198,7 +204,7 @@ it.each([
   await next.commands.note();
   await using old = await serve("old");
   await next.close();
-  expect(await old.queries.declared()).toEqual([1, 2]);
+  expect(await readDeclared(old)).toEqual([1, 2]);
 });
 
 it("keeps a newer release declared in an older script", async () => {
@@ -207,7 +213,25 @@ it("keeps a newer release declared in an older script", async () => {
   await next.close();
   await using script = open("script");
   await script.startAlone();
-  expect(await script.queries.declared()).toEqual([1, 2]);
+  expect(await readDeclared(script)).toEqual([1, 2]);
+});
+
+it("keeps a newer release declared in an older script without NODE_ENV", async () => {
+  vi.stubEnv("NODE_ENV", undefined);
+  await using next = await serve("next", { release: 2 });
+  await next.commands.note();
+  await next.close();
+  await using script = open("script");
+  expect(await readDeclared(script)).toEqual([1, 2]);
+});
+
+it("keeps a newer release declared in an older server that makes a last call", async () => {
+  await using old = await serve("old");
+  await using next = await serve("next", { release: 2 });
+  await next.commands.note();
+  await next.close();
+  process.emit("beforeExit", 0);
+  expect(await readDeclared(old)).toEqual([1, 2]);
 });
 
 it("stops the running node only once for a release that cannot start", async () => {

@@ -64,6 +64,11 @@ const pollMs = 250;
 const successorPollMs = 20;
 const retryMs = 2_000;
 const pingTimeoutMs = 5_000;
+/**
+ * The applications that have run beside a process that has, or may have, newer code. This outlives
+ * a candidate, because a call during the process's exit creates another one.
+ */
+const superseded = new WeakSet<Application>();
 
 /** Keeps the process alive until the returned function is called. */
 export const holdProcess = (): (() => void) =>
@@ -94,8 +99,6 @@ export class Candidate {
   readonly #done: Promise<void>;
   #remote: RemoteLink | null = null;
   #hasFailed = false;
-  /** Whether this process has seen another that has, or may have, newer code. */
-  #hasSeenNewer = false;
   #onReady: () => void = () => undefined;
 
   /**
@@ -149,6 +152,7 @@ export class Candidate {
     this.link = null;
     this.#onReady();
     await this.#remote?.close();
+    if (this.#registry.isSuperseded()) superseded.add(this.#application);
     await this.#registry.withdraw();
   }
 
@@ -181,7 +185,7 @@ export class Candidate {
       if (code !== "ELOCKED" && code !== "OCTOPII_WALRUS_LOCKED") throw error;
       // Only a node of `startNode` locks the log alone, and it closes for no other process.
       // That node does not register its release, so it may be newer.
-      if (code !== "ELOCKED") this.#hasSeenNewer = true;
+      if (code !== "ELOCKED") superseded.add(this.#application);
       if (standing === "tied" || code !== "ELOCKED") return this.#attach(error);
       await this.#wait(error);
       return successorPollMs;
@@ -205,9 +209,8 @@ export class Candidate {
       return "outranked";
     }
     const { version, release } = this.#application.definition;
-    const isDevelopment = !isProductionDirectory(this.#directory);
     // A reloaded process counts as a server, so that an edit takes effect wherever the node ran.
-    const reloadedAt = (isDevelopment && this.#application.reloadedAt) || 0;
+    const reloadedAt = this.#getReloadTime();
     const isServer = this.#role.kind === "server" || reloadedAt > 0;
     const own = isServer ? { version, release, reloadedAt, hasFailed: this.#hasFailed } : null;
     if (own === null) await registry.withdraw();
@@ -216,8 +219,14 @@ export class Candidate {
       await markIfProduction(this.#directory);
     }
     const others = await registry.listOthers();
-    this.#hasSeenNewer ||= others.some((other) => hasNewerCode(other, { version, release }));
+    if (others.some((other) => hasNewerCode(other, { version, release })))
+      superseded.add(this.#application);
     return getStanding(own, others, await registry.readDataVersion());
+  }
+
+  /** Returns the wall time of the last hot reload in development, or 0. */
+  #getReloadTime(): number {
+    return isProductionDirectory(this.#directory) ? 0 : (this.#application.reloadedAt ?? 0);
   }
 
   /** Returns why this process may never run the node, or undefined if it may. */
@@ -288,7 +297,8 @@ export class Candidate {
       }
     }
     // Only a server that has never run beside newer code is a rollback.
-    if (role.kind === "script" || this.#hasSeenNewer || this.#registry.isSuperseded())
+    const isServer = role.kind === "server" || this.#getReloadTime() > 0;
+    if (!isServer || superseded.has(this.#application) || this.#registry.isSuperseded())
       dependencies = { ...dependencies, keepsNewerReleases: true };
     // Only members use QUIC, and a node warns if a bundle lacks its binary.
     if (isSingleNode(this.options) && !this.options.transport)
