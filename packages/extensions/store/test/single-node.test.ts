@@ -2,7 +2,7 @@ import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, expect, it } from "vitest";
 import { asNode, getSystem } from "../../../../tools/suite/simulated-cluster.js";
-import { memoryEngine, startNode } from "../src/index.js";
+import { createStoreNode, memoryEngine, startNode } from "../src/index.js";
 import { defineCounter } from "./remote/support.js";
 
 beforeAll(() => prepareWalrus());
@@ -33,7 +33,7 @@ it("accepts the first write of a single node before the first tick", async () =>
   for (const ms of await measureStarts("n1", "test")) expect(ms).toBeLessThan(100);
 });
 
-it("never shares the rows of an engine in memory between two nodes", async () => {
+it.each(["startNode", "createStoreNode"])("%s never shares an engine in memory", async (call) => {
   const world = createSimulation({ seed: 1 });
   const engine = memoryEngine();
   const start = (host: string) => {
@@ -41,11 +41,14 @@ it("never shares the rows of an engine in memory between two nodes", async () =>
     const members = [{ id: 1, address: `${host}:7000` }];
     const options = { id: 1, cluster: "test", directory: "/data", members, engine };
     const dependencies = { ...getSystem(process), fileSystem: process.fileSystem };
-    return world.runUntilSettled(startNode(defineCounter(), options, dependencies));
+    if (call === "startNode")
+      return world.runUntilSettled(startNode(defineCounter(), options, dependencies));
+    const node = createStoreNode(defineCounter(), options, dependencies);
+    return world.runUntilSettled(node.start().then(() => node));
   };
   const first = await start("first");
   await world.runUntilSettled(first.commands.add({ by: 1 }));
-  await expect(start("second")).rejects.toThrow("another node uses options.engine");
+  await expect(start("second")).rejects.toThrow("node uses options.engine");
   expect(await world.runUntilSettled(first.commands.add({ by: 1 }))).toBe(2);
   await world.runUntilSettled(first.close());
   const third = await start("third");

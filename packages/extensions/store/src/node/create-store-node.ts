@@ -52,6 +52,7 @@ import { addMonitor } from "./add-monitor.js";
 import { createAdminFeature } from "./admin/admin-feature.js";
 import { aDefinition, anEngine } from "./argument-rules.js";
 import { createHandlers } from "./create-handlers.js";
+import { startWithEngine } from "./engine-claims.js";
 import { HealthMonitor } from "./health-monitor.js";
 import { Leadership } from "./leadership.js";
 import { addNodeLink } from "./node-link.js";
@@ -73,7 +74,8 @@ const serviceOperations = [
 ] as const;
 
 /**
- * Creates a node without starting it.
+ * Creates a node without starting it. Its `start()` rejects with a `TypeError` if an open node uses
+ * the same engine in memory.
  * @throws {CoreError} `CONFIGURATION_INVALID`.
  */
 export function createStoreNode<D extends StoreDefinition>(
@@ -138,7 +140,7 @@ export function createStoreNode<D extends StoreDefinition>(
     jobs: jobs.createClient<D>(),
     instrument: (metrics) => storeMetrics.instrument(metrics),
     async start() {
-      await cluster.start();
+      await startWithEngine(engine, cluster);
       if (worker) worker.start();
     },
     backup: (target, limits) => cluster.backup(target, limits),

@@ -4,7 +4,7 @@ import type { Engine } from "../data/engine/engine.js";
 import type { JobService } from "../features/jobs/job-client.js";
 import type { Caller } from "../remote/client/caller.js";
 import type { StoreParts } from "../schema/store-parts.js";
-import { releaseEngine } from "./claim-engine.js";
+import { releaseEngine } from "./engine-claims.js";
 import type { Leadership } from "./leadership.js";
 
 /** Equals the default of core's option `closeTimeoutMs`. */
@@ -76,7 +76,7 @@ export class Shutdown {
 
   async #closeEngine(deadline: number): Promise<void> {
     const { engine, cluster, clock, scheduler } = this.#parts;
-    releaseEngine(engine, cluster);
+    releaseEngine(cluster);
     const closed = Promise.resolve(engine.close());
     if (await settlesWithin(closed, Math.max(0, deadline - clock.now()), scheduler)) return;
     const message = `The store's engine did not close within ${this.#timeoutMs} ms. Check the disk and end the process; acknowledged writes are safe.`;

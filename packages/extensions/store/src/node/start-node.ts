@@ -16,7 +16,6 @@ import type { StoreDefinition } from "../definition/definition.js";
 import { checkRuntime } from "../remote/client/io/check-runtime.js";
 import { type CertificateOptions, loadCredentials } from "../remote/client/io/load-credentials.js";
 import { aDefinition } from "./argument-rules.js";
-import { claimEngine } from "./claim-engine.js";
 import { createStoreNode } from "./create-store-node.js";
 import {
   extendJobTimeouts,
@@ -137,7 +136,6 @@ async function createAndStart<D extends StoreDefinition>(
       })
     : createStoreNode(released, options, dependencies);
   try {
-    if (options.engine) await claimEngine(options.engine, node.cluster);
     await node.start();
   } catch (error) {
     await node.close();
