@@ -91,7 +91,7 @@ const defineUsers = (build: number) =>
         } else if (db.users.expire(toKey(id), write.ttlMs)) {
           // Without a TTL of its own, this write keeps the new expiry.
           const user = { ...(old as User), expiresAt: now + write.ttlMs };
-          db.users.set(toKey(id), user);
+          db.users.update(toKey(id), { expiresAt: user.expiresAt });
           db.model.set(id, user);
         }
       },
@@ -103,7 +103,7 @@ const defineUsers = (build: number) =>
         if (state !== "failed" || problems[0] === undefined) return;
         sometimes("duplicate fixed");
         const user = { ...(db.users.get(problems[0].key as string) as User), handle: null };
-        db.users.set(toKey(user.id), user);
+        db.users.update(toKey(user.id), { handle: null });
         db.model.set(user.id, user);
         db.revision.set("", revision);
       },

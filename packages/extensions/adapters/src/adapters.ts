@@ -85,7 +85,8 @@ function increment(context: Writer, { key, ttlMs }: ExpiryInput): LiveRow {
   const hits = context.db.adapterRows.get(key)?.value as number | undefined;
   const row = { value: (hits ?? 0) + 1 };
   // Only the first hit sets the expiry, which is the end of the window.
-  context.db.adapterRows.set(key, row, hits === undefined ? { ttlMs } : {});
+  if (hits === undefined) context.db.adapterRows.set(key, row, { ttlMs });
+  else context.db.adapterRows.update(key, row);
   return addTtl(context, key, row);
 }
 
@@ -120,7 +121,7 @@ const definition = defineModule({
       input: keyInput,
       run({ db }, key) {
         const hits = (db.adapterRows.get(key)?.value ?? 0) as number;
-        if (hits > 0) db.adapterRows.set(key, { value: hits - 1 });
+        if (hits > 0) db.adapterRows.update(key, { value: hits - 1 });
       },
     },
     adapterClear: {

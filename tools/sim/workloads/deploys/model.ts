@@ -30,7 +30,7 @@ export interface Order {
 
 export type Input = { readonly number: number; readonly note?: string };
 
-/** Returns the TTL that a write leaves. A `set` keeps an explicit one only without a default. */
+/** Returns the TTL that a write leaves. Only `update` keeps an explicit one. */
 export function getTtl(
   old: ModelRow | undefined,
   now: number,
@@ -39,7 +39,7 @@ export function getTtl(
   isUpdate: boolean,
 ): Pick<ModelRow, "writtenAt" | "ttlMs" | "isExplicit"> {
   if (explicitMs !== undefined) return { writtenAt: now, ttlMs: explicitMs, isExplicit: true };
-  if (old?.isExplicit && (isUpdate || defaultMs === Infinity))
+  if (old?.isExplicit && isUpdate)
     return { writtenAt: old.writtenAt, ttlMs: old.ttlMs, isExplicit: true };
   return { writtenAt: now, ttlMs: defaultMs, isExplicit: false };
 }

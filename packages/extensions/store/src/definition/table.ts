@@ -161,7 +161,7 @@ export interface Table<Value, K extends Key = string, Indexes = unknown>
   /**
    * Replaces the whole row with a copy of `value`, which must not be undefined. If it throws, it
    * has changed nothing. The row gets the TTL of `options`, or else the table's. Without either, it
-   * keeps an expiry that it was given explicitly. In a migration it keeps any expiry, and the
+   * never expires, even if the replaced row did. In a migration it keeps any expiry, and the
    * table's TTL does not apply.
    * @throws {StoreRejection} `UNIQUE_VIOLATION` if another row has its values of a unique index.
    * @throws {StoreError} `INVALID_VALUE` or `TOO_LARGE`.

@@ -44,6 +44,14 @@ async function startLinks(ttlMs?: number, size = 3) {
   };
 }
 
+it("set without any TTL makes an expiring row permanent", async () => {
+  const { add, keysAfter, countStored } = await startLinks(undefined, 1);
+  for (const key of ["trial", "upgraded"]) await add(key, 1_000);
+  await add("upgraded");
+  expect(await keysAfter(2_000)).toEqual(["upgraded"]);
+  expect(countStored()).toEqual([1, 0, 0]);
+});
+
 describe("a default TTL", () => {
   it.each([undefined, 60_000])("of a canary deletes nothing that %s would keep", async (ttlMs) => {
     const { add, deploy, keysAfter } = await startLinks(ttlMs);

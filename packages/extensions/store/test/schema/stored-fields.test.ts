@@ -144,7 +144,7 @@ describe("update", () => {
       new OverlayTransaction(overlay, now, 1, 2 ** 20).table("t", definition);
     const earlier = openAt(0, table());
     earlier.set("earlier", tea, { ttlMs });
-    earlier.set("earlier", mug);
+    earlier.update("earlier", mug);
     updateCatalog(new OverlayTransaction(overlay, 0, 1, 2 ** 20), (catalog) => {
       addTable(catalog, "t").ttlMs = 1_000;
     });

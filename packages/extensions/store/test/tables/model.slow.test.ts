@@ -81,9 +81,7 @@ function set(tx: Transaction, model: Model, key: number, value: Row, ttlMs: numb
     return;
   }
   expect(isReady && isDuplicate).toBe(false);
-  const { expiresAt = 0 } = model.get(key) ?? {};
-  const kept = expiresAt > tx.now ? expiresAt : Infinity;
-  model.set(key, { value, expiresAt: ttlMs === null ? kept : tx.now + ttlMs });
+  model.set(key, { value, expiresAt: tx.now + (ttlMs ?? Infinity) });
 }
 
 function runStep(tx: Transaction, model: Model, step: Step): void {

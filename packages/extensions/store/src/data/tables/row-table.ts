@@ -72,7 +72,7 @@ export class RowTable<Value, K extends Key>
 
   #write(rowKey: string, value: unknown, expiry: Expiry | undefined): void {
     const { table, access } = this;
-    const { schema, isMigration = false } = this.#definition ?? {};
+    const schema = this.#definition?.schema;
     const row =
       schema === undefined ? value : validateRow(access, { table, rowKey, schema }, value);
     if (row === undefined) {
@@ -80,11 +80,7 @@ export class RowTable<Value, K extends Key>
       throw new StoreError("OCTOPII_STORE_INVALID_VALUE", message);
     }
     const encoded = access.getStructures(table).encode(access, rowKey, row);
-    writeRow(access, table, rowKey, encoded, {
-      expiry,
-      clearsDefaultExpiry: !isMigration,
-      indexes: this.#definition?.indexes,
-    });
+    writeRow(access, table, rowKey, encoded, { expiry, indexes: this.#definition?.indexes });
   }
 
   update(key: K, changes: unknown, options?: ExpiryOptions): boolean {
@@ -111,9 +107,9 @@ export class RowTable<Value, K extends Key>
     const { now } = this.access;
     if (this.#definition?.expiry !== undefined) return this.#definition.expiry;
     if (ttlMs !== undefined) return { at: now + Math.ceil(ttlMs) };
-    if (this.#definition?.ttlMs === undefined || this.#definition.isMigration) return undefined;
-    if (this.#definition.ttlMs === Infinity) return noExpiry;
-    return { at: now + Math.ceil(this.#definition.ttlMs), writtenAt: now };
+    if (this.#definition?.isMigration) return undefined;
+    const defaultMs = this.#definition?.ttlMs ?? Infinity;
+    return defaultMs === Infinity ? noExpiry : { at: now + Math.ceil(defaultMs), writtenAt: now };
   }
 
   expire(key: K, ttlMs: number): boolean {

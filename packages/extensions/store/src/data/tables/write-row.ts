@@ -18,8 +18,6 @@ import { addTable, type RowAccess, updateCatalog } from "./row-access.js";
 export interface WriteOptions {
   /** Default: the row keeps its expiry. */
   readonly expiry?: Expiry | undefined;
-  /** Without `expiry`, makes a row permanent if it expires only because of a default TTL. */
-  readonly clearsDefaultExpiry?: boolean;
   /** The indexes as the running code names them. Another member may use other names. */
   readonly indexes?: readonly IndexDefinition[] | undefined;
 }
@@ -45,9 +43,7 @@ export function writeRow(
     const previous = access.reader.get(rowKey);
     const old = previous === undefined ? noExpiry : readExpiry(previous);
     const isKept = () =>
-      old !== noExpiry &&
-      !(options.clearsDefaultExpiry && old.writtenAt !== undefined) &&
-      getRowExpiry(access, table, previous as Uint8Array) > access.now;
+      old !== noExpiry && getRowExpiry(access, table, previous as Uint8Array) > access.now;
     const next = (value && (options.expiry ?? (isKept() ? old : undefined))) ?? noExpiry;
     moveExpiry(access, table, rowKey, [old, next]);
     if (storedTable !== undefined && storedTable.indexes.length > 0) {
