@@ -87,7 +87,7 @@ export const storeMutants: readonly Mutant[] = [
   {
     name: "commit a dead letter before its command",
     file: "packages/extensions/store/src/features/jobs/run-dead-letter-command.ts",
-    patches: [{ find: "if (!tryCommand(parts, tx, command, read()))", replace: "" }],
+    patches: [{ find: "!tryCommand(parts, tx, command, read())", replace: "true" }],
     profile: "store-jobs",
   },
   {

@@ -1,5 +1,6 @@
 import { topic } from "../../../packages/extensions/coordination/src/index.js";
 import { decodeRow } from "../../../packages/extensions/store/src/admin.js";
+import { mayHaveStoppedLeaders } from "../../../packages/extensions/store/src/features/jobs/run-dead-letter-command.js";
 import {
   type CommandContext,
   type DeadLetter,
@@ -267,7 +268,7 @@ export function jobService(): SimulatedService<Order, null> {
       checkRate(jobs, "rated", typeClaims);
       checkRate(jobs, "metered", groupClaims);
       checkKeys(jobs);
-      checkDeadLetters(db, jobs);
+      checkDeadLetters(db, rows, jobs);
     },
     checkFinalState: (db) => {
       const stored = new Set(db.orders.range().map(({ value }) => value.number));
@@ -340,9 +341,11 @@ function checkOrders(db: TablesOf<Jobs>, jobs: Map<string, JobRow>, returned: Re
 }
 
 /** Checks that no state has a dead letter without its command's write, or the reverse. */
-function checkDeadLetters(db: TablesOf<Jobs>, jobs: Map<string, JobRow>): void {
-  for (const [id, { name, state }] of jobs) {
+function checkDeadLetters(db: TablesOf<Jobs>, rows: EngineReader, jobs: Map<string, JobRow>): void {
+  for (const [id, job] of jobs) {
+    const { name, state } = job;
     if (name !== "doomed") continue;
+    if (state === "failed" && mayHaveStoppedLeaders(rows, job)) continue;
     const isRecorded = db.deadLetters.get(id) === true;
     if (isRecorded !== (state === "failed"))
       throw new OracleViolation("dead letter", `job ${id} is ${state}, recorded: ${isRecorded}`);

@@ -32,7 +32,7 @@ export function createHandlers(
     random,
     retryTimer,
     startTimer: (tx, key, command, input) =>
-      scheduleTimer(tx, random, { key, afterMs: 0 }, command, input),
+      scheduleTimer(tx, random, { key, afterMs: 0 }, command, input, 1),
     cancelTimer,
     recordStacks,
     maxCallBytes: Math.min(maxJobCallBytes, maxEntryBytes / 4),

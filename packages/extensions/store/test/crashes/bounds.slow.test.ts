@@ -175,3 +175,30 @@ it("fires a timer on time behind a backlog of another command's slow timers", as
   expect(await run(queries.notes())).toEqual(["a"]);
   expect(seen.spentAtNote).toBeLessThan(150);
 });
+
+describe("onDeadLetter", () => {
+  const refuse = () => Promise.reject(new Error("Refused"));
+
+  // Three leaders lose the job as its workers, ten run the command, and ten run its timer.
+  it.each([
+    ["exit", 0],
+    ["abort", 23],
+  ] as const)("stops a command that calls %s within %d crashes", async (how, maxDeaths) => {
+    const { world, run, client, state } = await startSupervised(
+      (host) =>
+        defineStore({
+          name: "hooks",
+          commands: { die: () => host[how]() },
+          jobs: { deliver: { maxAttempts: 1, leaseMs: 1_000, onDeadLetter: "die", run: refuse } },
+        }),
+      { retryDelayMs: 10 },
+    );
+    await run(client.jobs.enqueue("deliver"));
+    await world.runFor(100_000);
+    expect(state.deaths).toBeLessThanOrEqual(maxDeaths);
+    expect(await run(client.jobs.status())).toMatchObject([
+      { name: "deliver", counts: { failed: 1 } },
+      { name: "timer:die", counts: { failed: 1 } },
+    ]);
+  });
+});

@@ -151,6 +151,68 @@ describe("onDeadLetter", () => {
     expect(await run(jobs.status())).toMatchObject([{ counts }]);
   });
 
+  it("commits with the dead letter at the quota", async () => {
+    const { add, readEnding } = await start(
+      hang,
+      ({ db }, { id }) => db.failures.set(`${id} details`, new Uint8Array(30_000)),
+      { maxDataBytes: 20_000 },
+    );
+    const id = await add();
+    expect(await readEnding(id)).toMatchObject(["failed", { id }]);
+    await expect(add()).rejects.toMatchObject({ code: "OCTOPII_NO_SPACE" });
+  });
+
+  it("runs after the deploy if only a follower's release names it", async () => {
+    const { world, run, definition, restart, leader, follower, add, read } = await start(refuse);
+    const older = defineStore({
+      name: "hooks",
+      jobs: { deliver: { maxAttempts: 1, run: refuse } },
+    });
+    const olderId = follower().cluster.id;
+    await restart(olderId, older);
+    await world.runFor(1_000);
+    await run(leader().cluster.transferLeadership(olderId));
+    await world.runFor(1_000);
+    const id = await add();
+    await world.runFor(1_000);
+    expect(await run(leader().jobs.get(id))).toMatchObject({ state: "failed" });
+    await restart(olderId, definition);
+    await world.runFor(12_000);
+    expect(await read(id)).toMatchObject(["failed", { id }]);
+  });
+
+  it("runs after a migration during which an older worker reports the failure", async () => {
+    let fail: ((error: Error) => void) | undefined;
+    const deliver = () =>
+      new Promise((_, reject) => {
+        fail = reject;
+      });
+    const cluster = await start(deliver, undefined, { worker: false });
+    const { world, definition, restart, add, read } = cluster;
+    const addresses = members.map(({ address }) => address);
+    const process = world.process("worker", { identity: asClient() });
+    connect<typeof definition>({ addresses }, getSystem(process)).jobs.startWorker(definition);
+    const id = await add();
+    await world.runFor(100);
+    const next = defineStore({
+      name: "hooks",
+      include: [definition],
+      version: 2,
+      migrations: {
+        2({ db, jobs }, step = 0) {
+          fail?.(new UnrecoverableError("Gone"));
+          if (jobs.get(id)?.state !== "failed") return step + 1;
+          // This would erase the write of a command that ran during the migration.
+          db.failures.delete(id);
+          return undefined;
+        },
+      },
+    });
+    for (const member of members) await restart(member.id, next);
+    await world.runFor(3_000);
+    expect(await read(id)).toMatchObject(["failed", { id }]);
+  });
+
   it("must name a command that accepts the dead letter", () => {
     const jobs = { send: { onDeadLetter: "record", run: (to: string) => to } } as const;
     expect(() => defineStore({ name: "a", jobs })).toThrow("must be the name of a command");

@@ -7,7 +7,10 @@ import { deadLetterKeyPrefix, timerPrefix } from "./shared.js";
 export interface TimerHost {
   /** Queues the dead letter of a timer as a timer again. Its input still exists. */
   readonly retryTimer: (tx: Transaction, id: string, command: string, key: string) => void;
-  /** Stores a timer that is due at once. This node need not have its command. */
+  /**
+   * Stores a timer that is due at once. This node need not have its command. The timer starts with
+   * one failed attempt, so that a command that the guard has just stopped stays under the guard.
+   */
   readonly startTimer: (tx: Transaction, key: string, command: string, input: unknown) => void;
   readonly cancelTimer: (tx: Transaction, key: string) => void;
 }

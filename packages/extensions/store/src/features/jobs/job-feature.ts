@@ -23,7 +23,7 @@ import {
   type SyncResponse,
   toCompleted,
 } from "./protocol.js";
-import { runDeadLetterCommand } from "./run-dead-letter-command.js";
+import { recordLeaderStart, runDeadLetterCommand } from "./run-dead-letter-command.js";
 import { timerPrefix } from "./shared.js";
 
 const leaseList = listOf(aLease);
@@ -49,6 +49,7 @@ export function createJobFeature(
     sync(tx, host, polls, request, isRunHere);
   let scheduler: JobScheduler | undefined;
   return {
+    prepare: (tx) => recordLeaderStart(tx, host),
     lead(signal) {
       onAbort(signal, () => polls.end());
       const names = listTypes();
@@ -97,15 +98,18 @@ export function createJobFeature(
 
 /**
  * Adds the job types that only other members declare, so that their workers can claim the jobs. The
- * leader's settings apply, but a finished job is kept for as long as any member would keep it.
+ * leader's settings apply, but a finished job is kept for as long as any member would keep it, and
+ * another member's `onDeadLetter` applies if the leader has none.
  */
 function adoptPolicies({ policies, releaseGate }: JobHost): void {
   policies.clear();
   for (const { jobs } of [...releaseGate.members, releaseGate.manifest])
     for (const [name, { policy }] of jobs) {
       const other = policies.get(name) ?? policy;
+      const onDeadLetter = policy.onDeadLetter ?? other.onDeadLetter;
       policies.set(name, {
         ...policy,
+        ...(onDeadLetter !== undefined && { onDeadLetter }),
         retentionMs: Math.max(policy.retentionMs, other.retentionMs),
         deadLetterRetentionMs: Math.max(policy.deadLetterRetentionMs, other.deadLetterRetentionMs),
       });

@@ -1,11 +1,49 @@
+import { encodeKey } from "../../data/encoding/keys.js";
+import { decodeValue, encodeValue } from "../../data/encoding/values.js";
 import type { DeadLetter } from "../../definition/jobs.js";
+import { maxInterruptions } from "../../execution/executor/attempts.js";
 import type { Transaction } from "../../execution/executor/transaction.js";
+import { listManifests } from "../../schema/manifest.js";
 import type { StoreParts } from "../../schema/store-parts.js";
 import { getSchema, isMatching } from "../../schema/stored-schema.js";
 import { decodeJobInput, type StoredInput } from "./job-input.js";
 import type { JobRow, JobWriter } from "./job-rows.js";
 import type { JobHost } from "./job-table.js";
 import { deadLetterKeyPrefix } from "./shared.js";
+
+type Reader = Pick<Transaction["reader"], "get">;
+
+/** The log times at which the last {@link maxInterruptions} leaders started, oldest first. */
+const leaderStartsKey = encodeKey("$settings", "leaderStarts");
+
+function readLeaderStarts(reader: Reader): number[] {
+  const stored = reader.get(leaderStartsKey);
+  return stored === undefined ? [] : (decodeValue(stored) as number[]);
+}
+
+/** Records a new leader for {@link mayHaveStoppedLeaders}, if any job type has a command. */
+export function recordLeaderStart(tx: Transaction, { releaseGate }: JobHost): void {
+  const manifests = [releaseGate.manifest, ...listManifests(tx)];
+  const types = manifests.flatMap(({ jobs }) => [...jobs.values()]);
+  if (types.every(({ policy }) => policy.onDeadLetter === undefined)) return;
+  const starts = [...readLeaderStarts(tx.reader), tx.now];
+  tx.write(leaderStartsKey, encodeValue(starts.slice(-maxInterruptions)));
+}
+
+/**
+ * Whether {@link maxInterruptions} leaders have started during a job's last attempt.
+ *
+ * The guard cannot stop a command that runs out of memory, and one that blocks until the guard ends
+ * it can cost the leadership. Nothing commits then, so every next leader would end the same attempt
+ * and stop too. The command of such a job therefore runs as a timer, whose attempts are counted.
+ */
+export function mayHaveStoppedLeaders(
+  reader: Reader,
+  job: { startedAt?: number | undefined },
+): boolean {
+  const startedAt = job.startedAt ?? Infinity;
+  return readLeaderStarts(reader).filter((at) => at >= startedAt).length >= maxInterruptions;
+}
 
 /**
  * Runs the `onDeadLetter` command of a job that `writer` has just made a dead letter.
@@ -37,7 +75,7 @@ export function runDeadLetterCommand(
   writer.flush(host);
   try {
     tx.attemptWithReserve(host.maxCallBytes, () => {
-      if (!tryCommand(parts, tx, command, read()))
+      if (mayHaveStoppedLeaders(tx.reader, job) || !tryCommand(parts, tx, command, read()))
         host.startTimer(tx, deadLetterKeyPrefix + id, command, read());
     });
   } catch (error) {

@@ -29,6 +29,7 @@ export function scheduleTimer(
   timer: TimerOptions,
   command: string,
   input: unknown,
+  attempts = 0,
 ): void {
   checkOptions("schedule()", timer, timerRules, "timer");
   checkArgument("schedule()", "timer", timer, oneDueTime);
@@ -40,7 +41,7 @@ export function scheduleTimer(
   }
   const date = timer.at === undefined ? {} : { at: Math.ceil(Number(timer.at)) };
   const dueAt = date.at === undefined ? tx.now + (timer.afterMs ?? 0) : date.at + tx.timeOffsetMs;
-  const row = { name: command, key, attempts: 0, ...date };
+  const row = { name: command, key, attempts, ...date };
   const bytes = encodeValue(input, `The input of ${command}`);
   // A handler that catches an error from here must not commit half of a timer.
   tx.attempt(() => {
