@@ -5,7 +5,7 @@ const operatorMarks = [
   "single node restarted to grow",
   "outdated list of one refused",
   "join with a list of one refused",
-  "only founder wiped",
+  "first member wiped",
   "recovered from data loss",
 ];
 

@@ -69,7 +69,7 @@ describe.each(kinds)("a member of %s()", (kind) => {
     expect(await write()).toEqual([2]);
   });
 
-  it("creates no second cluster as a wiped founder, however long it is cut off", async () => {
+  it("creates no second cluster after its disk is wiped, however long it is cut off", async () => {
     const { world, wipe, start, crash, write } = await startGrown();
     wipe(1);
     world.network.isolate("n1");

@@ -56,10 +56,8 @@ describe("RateLimitStore", () => {
 
   it("requires a prefix, so that two limiters do not share counters by default", async () => {
     const { node } = await start();
-    // @ts-expect-error The options are missing.
-    expect(() => new RateLimitStore(node)).toThrow("options.prefix");
-    // @ts-expect-error The prefix is missing.
-    expect(() => new RateLimitStore(node, {})).toThrow("options.prefix");
+    expect(() => new RateLimitStore(node, undefined as never)).toThrow("options.prefix");
+    expect(() => new RateLimitStore(node, {} as never)).toThrow("options.prefix");
   });
 
   it("rejects a malformed command", async () => {

@@ -92,8 +92,8 @@ export class BootstrapProtocol {
     const isJoining = initialIds.length === 0;
     // A joining node forgets its cluster until it has entries, so that its seed can be corrected.
     const isUnbound = isJoining && !hasHistory && this.#isLogEmpty;
-    // An empty node adopts the cluster ID of the first peer that has one, listed or not, because the
-    // listed members may all have been replaced. An unlisted peer may instead belong to another
+    // An empty node adopts the cluster ID of the first peer that has one, listed or not, because
+    // the listed members may all have been replaced. An unlisted peer may instead belong to another
     // cluster with this name, and the real members would then be rejected forever. A restart
     // therefore forgets an ID that has brought neither entries nor a listed peer. The node still
     // counts as used, because that peer may have had the only copy of the data.

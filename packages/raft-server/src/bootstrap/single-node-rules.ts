@@ -45,7 +45,7 @@ export class SingleNodeRules {
   /** Whether this node would create a cluster by itself if its directory were empty. */
   readonly #isAlone: boolean;
 
-  /** @throws {RangeError} if the options break rule 3. */
+  /** @throws {RangeError} if a joining node lists only itself. */
   constructor(config: BootstrapConfig, discovery: MemberDiscovery | undefined) {
     const { id, members, join } = config;
     this.#config = config;
@@ -58,7 +58,7 @@ export class SingleNodeRules {
       );
   }
 
-  /** Rule 1. Returns why a membership change is refused, or null. */
+  /** Returns an error if the change would give a single node a second member, or else null. */
   findChangeError({ changes }: ConfigurationChange): Error | null {
     if (!this.#isAlone) return null;
     const { id } = this.#config;
@@ -74,8 +74,8 @@ export class SingleNodeRules {
   }
 
   /**
-   * Rule 2, for a node whose files were quarantined. Its directory no longer shows the members, so
-   * it learns of them only when their leader starts to repair it.
+   * Returns an error if a single node follows another leader. A quarantined directory no longer
+   * shows the members, so the node learns of them only when their leader starts to repair it.
    */
   findLeaderError(leaderId: NodeId): Error | null {
     if (!this.#isAlone || leaderId === 0 || leaderId === this.#config.id) return null;
@@ -83,7 +83,8 @@ export class SingleNodeRules {
   }
 
   /**
-   * Rules 2 and 4, at startup.
+   * Refuses a list of one in a larger cluster, and `join` in a cluster that this node created
+   * alone.
    * @throws {RaftServerError} `MEMBERS_MISMATCH`
    */
   async checkDirectory(stored: StoredMembership): Promise<void> {

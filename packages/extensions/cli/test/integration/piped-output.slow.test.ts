@@ -98,11 +98,11 @@ describe.each([
     const runClient = (line: string, output = "", code = 0) =>
       runPiped(`${line} --config client.json`, output, code);
 
-    const founder = startService("node --config node.json");
-    await founder.run.seen(/Node started/);
+    const first = startService("node --config node.json");
+    await first.run.seen(/Node started/);
     await runClient("members add 2 127.0.0.1:1", "List node 2 in members too", 1);
-    founder.stop();
-    await expectExit(founder.run);
+    first.stop();
+    await expectExit(first.run);
     configure("node", {
       members: [
         { id: 1, address },

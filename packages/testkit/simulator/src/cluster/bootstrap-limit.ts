@@ -1,6 +1,6 @@
 import type { MemberOptions } from "./simulated-member.js";
 
-/** What decides whether a machine takes part in creating a cluster. */
+/** The state and options that decide whether a machine bootstraps a cluster. */
 export interface MachineState {
   readonly options: MemberOptions;
   /** Whether its disk records that it belongs to a cluster. */
@@ -26,10 +26,10 @@ export function reachesBootstrapLimit(
   const { members } = restarted.options;
   if (members.length === 1 && accepted.members.length === 1) return false;
   const list = formatIds(restarted.options);
-  const founders = [restarted, ...others].filter(
+  const emptyMembers = [restarted, ...others].filter(
     ({ options, hasHistory }) => !hasHistory && !options.join && formatIds(options) === list,
   );
-  return founders.length === members.length;
+  return emptyMembers.length === members.length;
 }
 
 function formatIds({ members }: MemberOptions): string {

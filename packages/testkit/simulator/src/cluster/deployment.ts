@@ -147,7 +147,7 @@ export class Deployment {
     this.#wiped.set(member, null);
     this.#run.oracle.loseData(member.id, 0, 0, true);
     this.#run.world.note(member.host, "operator:wipe", member.id);
-    if (member.id === 1 && this.#run.plan.nodes === 1) this.#run.mark("only founder wiped");
+    if (member.id === 1 && this.#run.plan.nodes === 1) this.#run.mark("first member wiped");
   }
 
   #isolate({ host }: SimulatedMember, durationMs: number): void {
