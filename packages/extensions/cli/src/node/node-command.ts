@@ -173,10 +173,16 @@ async function runNode(
       process.send?.({ type: "started" } satisfies NodeMessage);
     }
     const reason = await shutdown.stopped;
-    if (reason.by === "failure")
-      io.stderr.write(`octopii: Node ${node.cluster.id} stopped: ${describeError(reason.error)}\n`);
     await etcdServer?.close();
-    await closeOrKill(node, io);
+    // A stopped node still logs the calls that reach it. The cause is therefore printed after the
+    // close, so that it is the last line.
+    const close = (): Promise<void> =>
+      node.close().finally(() => {
+        if (reason.by !== "failure") return;
+        const cause = describeError(reason.error);
+        io.stderr.write(`octopii: Node ${node.cluster.id} stopped: ${cause}\n`);
+      });
+    await closeOrKill({ close }, io);
     if (reason.by === "request") logger.info({ node: node.cluster.id }, "Node closed");
     return reason.by === "request" ? 0 : 1;
   } finally {
