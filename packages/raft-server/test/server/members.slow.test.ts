@@ -1,12 +1,9 @@
 import type { Entry, StateMachine } from "@octopii/raft";
 import { createRandom } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, expect, it, vi } from "vitest";
+import { expect, it, vi } from "vitest";
 import { type RaftServer, recoverRaftServer } from "../../src/index.js";
 import { captureError } from "../support/promises.js";
 import { createCluster, createCounter, toMembers } from "./cluster.js";
-
-beforeAll(prepareWalrus);
 
 async function startCluster(ids: number[], seed = 1) {
   const cluster = createCluster(seed);

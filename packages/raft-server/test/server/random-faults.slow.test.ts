@@ -1,9 +1,6 @@
 import { createRandom, type SeededRandom } from "@octopii/testing";
-import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { createCluster, toMembers } from "./cluster.js";
-
-beforeAll(prepareWalrus);
 
 /** Multiplies the number of seeds. `OCTOPII_TEST_LONG=1` gives 20; another number is used as is. */
 const effort =
