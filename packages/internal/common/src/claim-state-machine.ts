@@ -1,6 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
+import { shareAcrossCopies } from "./share-across-copies.js";
 
-const owners = /* @__PURE__ */ new WeakMap<object, NodeId>();
+const owners = /* @__PURE__ */ shareAcrossCopies(
+  "stateMachineOwners.v1",
+  () => new WeakMap<object, NodeId>(),
+);
 
 /**
  * Runs `open`, which starts node `id` on `machine`. A node replays its log into the machine. An
