@@ -17,7 +17,7 @@ await Promise.all(nodes.map((node) => node.start()));
 const client = core.keyValueClient(nodes[0]);
 await client.put("before", new Uint8Array(1));
 
-const transport = core.createTransport({ credentials: first.credentials, transport: "tcp" });
+const transport = await core.createTransport({ credentials: first.credentials, transport: "tcp" });
 const listener = await transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
 const connection = await transport.connect(listener.address);
 const lane = createShippingLane();
