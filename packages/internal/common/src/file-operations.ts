@@ -29,6 +29,23 @@ export function trackFileOperation<T>(start: () => Promise<T>): Promise<T> {
 }
 
 /**
+ * Like {@link trackFileOperation}, for an operation with a callback. It creates one promise instead
+ * of two, which every write of a log would pay for.
+ * @param start - Either throws, or calls `done` once.
+ */
+export function trackFileCallback(start: (done: (error?: Error) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) => {
+    if (operations.isStopped) return;
+    start((error) => {
+      operations.pending--;
+      if (error === undefined) resolve();
+      else reject(error);
+    });
+    operations.pending++;
+  });
+}
+
+/**
  * Prevents all further file operations of this thread. Only an `exit` listener may call it.
  * @returns False if one is pending. Nothing is stopped then.
  */

@@ -56,7 +56,7 @@ export {
   getMessageWithCause,
   ifMissing,
 } from "./errors.js";
-export { stopFileOperations, trackFileOperation } from "./file-operations.js";
+export { stopFileOperations, trackFileCallback, trackFileOperation } from "./file-operations.js";
 export { addLengthPrefix, FrameReader } from "./frame-reader.js";
 export { freeBytes, markFreeable } from "./free-bytes.js";
 export { HappyEyeballs } from "./happy-eyeballs.js";

@@ -14,7 +14,7 @@ import {
   write,
   writev,
 } from "node:fs";
-import { trackFileOperation } from "@octopii/common";
+import { trackFileCallback, trackFileOperation } from "@octopii/common";
 import type { File, FileAttributes, FileStats, OpenOptions } from "@octopii/interfaces";
 import { toFileStats, toUnixTime, waitForNextTimestamp } from "./attributes.js";
 import { bufferedFiles } from "./buffered-files.js";
@@ -114,14 +114,10 @@ class NodeFile implements File {
   }
 
   write(buffers: readonly Uint8Array[], position: number): Promise<void> {
-    return trackFileOperation(() => this.#write(buffers, position));
-  }
-
-  #write(buffers: readonly Uint8Array[], position: number): Promise<void> {
-    const written = new Promise<void>((resolve, reject) => {
-      if (this.#rejectIfClosed(reject)) return;
+    const written = trackFileCallback((done) => {
+      if (this.#rejectIfClosed(done)) return;
       checkPosition(position);
-      this.#writeFrom(buffers, position, resolve, reject);
+      this.#writeFrom(buffers, position, done, done);
     });
     return this.#syncAfterWrite ? written.then(() => this.sync()) : written;
   }
