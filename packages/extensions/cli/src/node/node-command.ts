@@ -174,15 +174,7 @@ async function runNode(
     }
     const reason = await shutdown.stopped;
     await etcdServer?.close();
-    // A stopped node still logs the calls that reach it. The cause is therefore printed after the
-    // close, so that it is the last line.
-    const close = (): Promise<void> =>
-      node.close().finally(() => {
-        if (reason.by !== "failure") return;
-        const cause = describeError(reason.error);
-        io.stderr.write(`octopii: Node ${node.cluster.id} stopped: ${cause}\n`);
-      });
-    await closeOrKill({ close }, io);
+    await closeOrKill(node, reason, io);
     if (reason.by === "request") logger.info({ node: node.cluster.id }, "Node closed");
     return reason.by === "request" ? 0 : 1;
   } finally {
@@ -220,9 +212,18 @@ function readBoolean(io: Io, variable: string): boolean {
   throw usageError(`${variable} must be true or false, not "${text}"`);
 }
 
-async function closeOrKill(node: { close(): Promise<void> }, io: Io): Promise<void> {
+async function closeOrKill(
+  node: { readonly cluster: { readonly id: number }; close(): Promise<void> },
+  reason: StopReason,
+  io: Io,
+): Promise<void> {
   try {
-    await node.close();
+    // A stopped node still logs the calls that reach it. The cause is therefore printed after the
+    // close, so that it is the last line.
+    await node.close().finally(() => {
+      if (reason.by !== "failure") return;
+      io.stderr.write(`octopii: Node ${node.cluster.id} stopped: ${describeError(reason.error)}\n`);
+    });
   } catch (error) {
     if (!isCoreError(error, "OCTOPII_TIMEOUT")) throw error;
     io.stderr.write(`octopii: ${describeError(error)}\n`);
