@@ -55,7 +55,7 @@ export interface RpcCloseOptions extends CloseOptions {
   /**
    * Also waits until the peers have read all responses. Set it if the connections are closed next,
    * which discards the responses that are still in transit. Requests in transit then fail with the
-   * outcome `failed`, and the peers send no more. Default: false.
+   * outcome `failed`, and channels send their new calls elsewhere at once. Default: false.
    */
   readonly waitForPeers?: boolean;
 }

@@ -63,8 +63,8 @@ interface Backoff {
 }
 
 /**
- * A channel's connections, at most one per address, and the address to use next. Concurrent calls
- * share a connection, its dial and its backoff.
+ * A channel's connections, and the address to use next. New calls to an address share one
+ * connection, its dial and its backoff.
  *
  * With a backoff only per call, a busy client would dial a restarting server continuously.
  */
@@ -73,6 +73,8 @@ export class ConnectionPool {
   readonly #settings: PoolSettings;
   readonly #servers: ServerList;
   readonly #links = new Map<string, Link>();
+  /** Connections that get no new calls, and close when their calls have ended. */
+  readonly #retired = new Set<Link>();
   readonly #dials = new Map<string, Promise<Link>>();
   readonly #backoffs = new Map<string, Backoff>();
   /** When each address may be used again after it was abandoned or, with round robin, failed. */
@@ -107,7 +109,7 @@ export class ConnectionPool {
       const address = servers[this.#turn] as string;
       if (this.#isSkipped(address)) continue;
       const link = this.#links.get(address);
-      if (link !== undefined && !link.client.hasGoneAway) return link;
+      if (link !== undefined) return link;
       if (!this.#dials.has(address)) this.#getLink(address, false).catch(() => this.#skip(address));
     }
     return undefined;
@@ -129,7 +131,7 @@ export class ConnectionPool {
   }
 
   get links(): Iterable<Link> {
-    return this.#links.values();
+    return [...this.#links.values(), ...this.#retired];
   }
 
   /** Prefers `address`, and wakes the calls that are waiting to connect or retry. */
@@ -149,17 +151,39 @@ export class ConnectionPool {
   abandon(address: string, reason: string): void {
     this.#skip(address);
     this.failOverFrom(address);
-    const link = this.#links.get(address);
-    if (link === undefined) return;
-    this.#links.delete(address);
-    link.isAbandoned = true;
-    const { client, keptCalls } = link;
-    const remaining: Promise<unknown>[] = [];
-    for (const call of [...client.pendingCalls]) {
-      if (keptCalls.has(call.response)) remaining.push(call.response);
-      else client.abandon(call, reason);
+    for (const link of this.links) {
+      if (link.address !== address) continue;
+      link.isAbandoned = true;
+      for (const call of [...link.client.pendingCalls])
+        if (!link.keptCalls.has(call.response)) link.client.abandon(call, reason);
+      this.#retire(link, "abandoned");
     }
-    void Promise.allSettled(remaining).then(() => client.connection.close(0, "abandoned"));
+  }
+
+  #isCurrent(link: Link): boolean {
+    return this.#links.get(link.address) === link;
+  }
+
+  /** Frees the address of `link` for a new connection, and lets its running calls finish. */
+  #retire(link: Link, reason: string): void {
+    if (!this.#isCurrent(link)) return;
+    this.#links.delete(link.address);
+    this.#retired.add(link);
+    void closeWhenIdle(link.client, reason);
+  }
+
+  #onServerClosing(link: Link): void {
+    if (!this.#isCurrent(link)) return;
+    this.#retire(link, "the server is closing");
+    // On QUIC, a dial to a server that has stopped listening gets no response.
+    this.failOverFrom(link.address);
+    this.#paceRedial(link, () => Promise.reject(new Error("The server is closing.")));
+  }
+
+  /** A server that accepts connections only to close them must not be dialed in a loop. */
+  #paceRedial(link: Link, replay: Backoff["replay"]): void {
+    if (link.usedAt !== null) this.#backoffs.delete(link.address);
+    else this.#backOff(link.address, replay);
   }
 
   /** Prefers a later address, unless another call has already moved on from `address`. */
@@ -230,15 +254,13 @@ export class ConnectionPool {
       };
       this.#wasAccepted = true;
       this.#links.set(address, link);
+      link.client.onServerClosing = () => this.#onServerClosing(link);
       void connection.closed.then((close) => {
         link.close = close;
-        if (link.isAbandoned) return;
+        this.#retired.delete(link);
+        if (!this.#isCurrent(link)) return;
         this.#links.delete(address);
-        // On QUIC, a dial to a server that has shut down gets no response.
-        if (link.client.hasGoneAway) this.failOverFrom(address);
-        // A server that accepts connections only to close them must not be dialed in a loop.
-        if (link.usedAt !== null) this.#backoffs.delete(address);
-        else this.#backOff(address, () => Promise.resolve(link));
+        this.#paceRedial(link, () => Promise.resolve(link));
       });
       return link;
     } catch (error) {
@@ -263,6 +285,18 @@ export class ConnectionPool {
     const until = clock.now() + this.getBackoffMs(failures);
     this.#backoffs.set(address, { replay, failures, until });
   }
+}
+
+/**
+ * Closes a connection once it has no pending call. A call that selected the connection earlier may
+ * start during the wait. Closing would make its outcome unknown, so the check is repeated.
+ */
+async function closeWhenIdle(client: ConnectionClient, reason: string): Promise<void> {
+  const listResponses = () => Array.from(client.pendingCalls, (call) => call.response);
+  do {
+    await Promise.allSettled(listResponses());
+  } while (listResponses().length > 0);
+  client.connection.close(0, reason);
 }
 
 /** The result of {@link happyEyeballs}. */

@@ -20,6 +20,8 @@ import type { OutboundCall, OutboundCallOwner } from "./outbound-call.js";
 export interface ClientStreamOwner {
   /** Called when a call settles, the write queue empties, or the stream is lost. */
   onProgress(): void;
+  /** Called when the server announces that it has started to close. */
+  readonly onServerClosing: (() => void) | null;
 }
 
 /** The client side of an RPC stream. Sends requests and receives responses. */
@@ -123,6 +125,10 @@ export class ClientStream implements FrameStreamOwner, OutboundCallOwner {
       const streaming = this.#pending.get(callId);
       if (streaming?.duplex && !streaming.unsent)
         return streaming.duplex.onFrame(type, bytes, start, end);
+    }
+    if (type === frameTypes.draining) {
+      this.#owner.onServerClosing?.();
+      return null;
     }
     if (type === frameTypes.goAway) {
       this.#hasGoneAway = true;

@@ -136,6 +136,7 @@ export interface RpcClient extends CallTarget {
 export class ConnectionClient implements RpcClient {
   readonly connection: Connection;
   onDrain: (() => void) | null = null;
+  onServerClosing: (() => void) | null = null;
   readonly #endpoint: Endpoint;
   readonly #onClosed: (client: ConnectionClient) => void;
   #stream: ClientStream | null = null;
@@ -157,11 +158,6 @@ export class ConnectionClient implements RpcClient {
 
   get peer(): PeerIdentity {
     return this.connection.peer;
-  }
-
-  /** Whether the server has sent GOAWAY. */
-  get hasGoneAway(): boolean {
-    return this.#stream?.hasGoneAway === true;
   }
 
   /** The calls awaiting a response, oldest first. */
@@ -352,7 +348,7 @@ export class ConnectionClient implements RpcClient {
     if (this.#drain !== null) return new Error("The client is closed. Create a new one.");
     if (this.#closeReason !== null) return new Error(this.#closeReason);
     if (this.#stream?.open) return this.#stream;
-    if (this.hasGoneAway) return new Error("The server is closing.");
+    if (this.#stream?.hasGoneAway) return new Error("The server is closing.");
     try {
       this.#stream = new ClientStream(
         this.#endpoint,

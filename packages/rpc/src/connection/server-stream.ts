@@ -246,6 +246,10 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
       if (isSelected(call)) this.fail(call, new RpcError("UNAVAILABLE", message));
   }
 
+  sendDraining(): void {
+    this.#frames.send(new PlainFrame({ frameType: frameTypes.draining, callId: 0 }));
+  }
+
   /**
    * Sends GOAWAY and ends the sending side. Every request that has run must have its response. A
    * request can cross the end of the stream, and GOAWAY shows its caller that it did not run.

@@ -49,6 +49,7 @@ export class RpcServer implements ServerStreamOwner {
     } else {
       const serverStream = new ServerStream(this, stream, connection, load);
       this.#streams.add(serverStream);
+      if (this.closing) serverStream.sendDraining();
       serverStream.start();
     }
     return true;
@@ -79,11 +80,14 @@ export class RpcServer implements ServerStreamOwner {
 
   /** Rejects new requests, ends `cancelOnClose` streams and waits for the rest until `deadline`. */
   close(deadline: number, waitForPeers: boolean): Promise<void> {
-    for (const stream of this.#streams)
+    for (const stream of this.#streams) {
+      // DRAINING goes first, so that a caller reopens a cancelled stream on another connection.
+      if (waitForPeers) stream.sendDraining();
       stream.failCalls(
         (call) => call.cancelOnClose,
         "The server is closing. Retry later or on another node.",
       );
+    }
     if (this.#drain === null) this.#isAwaitingPeers = waitForPeers;
     this.#drain ??= new Drain(
       this.endpoint,

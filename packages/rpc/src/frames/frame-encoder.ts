@@ -73,7 +73,7 @@ export function encodePrefix(
   return offset + size;
 }
 
-/** A frame without a call object: CANCEL, ONE_WAY, GOAWAY, or the ERROR for a rejected request. */
+/** A frame without a call object, such as CANCEL, ONE_WAY or the ERROR for a rejected request. */
 export class PlainFrame implements OutgoingFrame {
   readonly frameType: number;
   readonly flags: number;

@@ -21,11 +21,13 @@ import { readU32, writeU32 } from "@octopii/common";
  *                     Together, those bytes form a second sequence of frames.
  *           GOAWAY:   empty, with call ID 0. The server is closing. It has responded to every
  *                     request that it ran, and runs no more.
+ *           DRAINING: empty, with call ID 0. The server has started to close. Running calls
+ *                     continue, and new calls need another connection. It precedes GOAWAY.
  *
  * A metadata block is a u16 length followed by entries: u8 key length, key, u16 value length and
  * value, in UTF-8.
  *
- * Types 12 to 15 are reserved. A receiver skips and counts
+ * Types 13 to 15 are reserved. A receiver skips and counts
  * frames of unknown types, and responds with UNIMPLEMENTED to a request with an unknown flag. Later
  * releases can therefore extend version 1 compatibly.
  */
@@ -65,6 +67,7 @@ export const frameTypes = {
   end: 9,
   fragment: 10,
   goAway: 11,
+  draining: 12,
 } as const;
 
 export const frameFlags = {

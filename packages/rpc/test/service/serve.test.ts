@@ -9,6 +9,8 @@ import {
 } from "@octopii/certificates";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { connect, defineService, serve, unary } from "../../src/index.js";
+import { loadTransport } from "../../src/service/io/load-transport.js";
+import { defer } from "../support/harness.js";
 
 const service = defineService("app", { whoami: unary<void, string>() });
 const address = "127.0.0.1:0";
@@ -46,6 +48,27 @@ it("balances calls over socket paths, and continues when a server closes", async
 });
 
 describe.each(["tcp", "quic"] as const)("serve and connect on %s", (transport) => {
+  it("sends new calls to the successor at its only address while a call drains", async () => {
+    const dev = { dev: true, certificates: createDirectory(), transport };
+    const result = defer<string>();
+    const whoami = vi.fn(() => result.promise);
+    const old = closeLater(await serve(service, { whoami }, { ...dev, address }));
+    const successor = closeLater(await serve(service, handlers, { ...dev, address }));
+    const dialer = await loadTransport(dev);
+    const dial = dialer.connect.bind(dialer);
+    const client = closeLater(
+      await connect(service, { transport: dialer, addresses: [old.address] }),
+    );
+    const running = client.whoami(undefined, { timeoutMs: 60_000 });
+    await expect.poll(() => whoami.mock.calls.length, { timeout: 20_000 }).toBe(1);
+    dialer.connect = (_, options) => dial(successor.address, options);
+    const closed = old.close({ timeoutMs: 60_000 });
+    expect(await client.whoami()).toBe("anonymous");
+    result.resolve("old");
+    expect(await running).toBe("old");
+    await closed;
+  });
+
   it("uses certificate directories, and finishes a running call on close", async () => {
     const cluster = "shop";
     const ca = await createAuthority({ cluster });

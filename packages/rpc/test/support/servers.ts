@@ -8,6 +8,7 @@ import {
   createRpc,
   defineMethod,
   type Method,
+  type Rpc,
   type RpcRouter,
   textCodec,
 } from "../../src/index.js";
@@ -28,6 +29,9 @@ export interface Servers {
   readonly dialErrors: Map<string, Error>;
   /** Closes the connections that a server has accepted. */
   disconnect(name: string): void;
+  /** Starts to close a server's endpoint. Its listener stays open. */
+  drain(name: string): void;
+  countConnections(name: string): number;
   restart(name: "a" | "b"): Promise<void>;
   /** Runs the world until the promise settles, and returns its value or error. */
   settle(promise: Promise<unknown>): Promise<unknown>;
@@ -39,11 +43,15 @@ export async function startServers(
 ): Promise<Servers> {
   const world = createSimulation({ seed: 1, transport: { idleTimeoutMs: 30_000 } });
   const routers = { a: createRouter(), b: createRouter() };
-  const accepted: { name: string; connection: Connection }[] = [];
+  const accepted = new Set<{ name: string; connection: Connection }>();
+  const endpoints = new Map<string, Rpc>();
   const listen = async (name: "a" | "b", { transport, clock, scheduler } = world.process(name)) => {
     const rpc = createRpc({ clock, scheduler, router: routers[name] });
+    endpoints.set(name, rpc);
     const onConnection = (connection: Connection): void => {
-      accepted.push({ name, connection });
+      const entry = { name, connection };
+      accepted.add(entry);
+      void connection.closed.then(() => accepted.delete(entry));
       rpc.serve(connection);
     };
     await world.runUntilSettled(transport.listen({ address: `${name}:1`, onConnection }));
@@ -81,6 +89,8 @@ export async function startServers(
     disconnect: (name) => {
       for (const one of accepted) if (one.name === name) one.connection.close(0, "restarting");
     },
+    drain: (name) => void endpoints.get(name)?.close({ timeoutMs: 60_000, waitForPeers: true }),
+    countConnections: (name) => [...accepted].filter((one) => one.name === name).length,
     restart: (name) => listen(name, world.process(name).restart()),
     settle: (promise) => world.runUntilSettled(promise.catch((error: unknown) => error)),
   };
