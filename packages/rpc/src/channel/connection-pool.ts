@@ -10,9 +10,7 @@ import type {
 import type { ConnectionClient } from "../connection/client.js";
 import { RpcError } from "../errors.js";
 import type { Rpc } from "../rpc.js";
-
-/** The minimum time between two lookups of a name, in addition to those of its dials. */
-const minRefreshMs = 1_000;
+import { ServerList } from "./server-list.js";
 
 /**
  * The first retry delay: short compared with a restart or an election, long compared with a call.
@@ -88,7 +86,10 @@ export class ConnectionPool {
   constructor(settings: PoolSettings) {
     this.#settings = settings;
     const { addresses, random } = settings;
-    this.#servers = new ServerList(addresses, settings, (address) => this.#release(address));
+    this.#servers = new ServerList(addresses, settings, {
+      onRemoved: (record, name) => this.#onRemoved(record, name),
+      release: (record) => this.#release(record),
+    });
     // A random start spreads clients with the same list across the servers.
     this.#turn = random.uint32() % addresses.length;
     this.preferred = addresses[this.#turn] as string;
@@ -103,6 +104,7 @@ export class ConnectionPool {
 
   /** Returns the next usable connection, and dials the unconnected servers that it passes. */
   #rotate(): Link | undefined {
+    this.#servers.poll();
     const { servers } = this.#servers;
     for (let tried = 0; tried < servers.length; tried += 1) {
       this.#turn = (this.#turn + 1) % servers.length;
@@ -216,7 +218,9 @@ export class ConnectionPool {
     return (resolve, reject) =>
       happyEyeballs(dials, scheduler, timeoutMs, ({ winner, failures }) => {
         if (winner !== null) {
-          if (pinned === undefined) this.preferred = winner.address;
+          // DNS may have dropped the address during the dial.
+          if (pinned === undefined && this.addresses.includes(winner.address))
+            this.preferred = winner.address;
           return resolve(winner);
         }
         // A short deadline may allow only a few dials. Start the next call with the other
@@ -267,6 +271,19 @@ export class ConnectionPool {
       // A rejected identity is not retried, and the next call must see a renewed certificate.
       if (getIdentityRejection(error) === null) this.#backOff(address, () => Promise.reject(error));
       throw error;
+    }
+  }
+
+  /** Round robin leaves a server that DNS no longer lists. Pick-first uses it until it fails. */
+  #onRemoved(record: string, name: string): void {
+    if (this.#settings.loadBalancing === "pick-first") return;
+    if (this.preferred === record) this.preferred = name;
+    // A connection that was dialed by name may lead to the same server.
+    for (const address of [record, name]) {
+      const retire = (link: Link): void => this.#retire(link, "removed from DNS");
+      const link = this.#links.get(address);
+      if (link !== undefined) retire(link);
+      else this.#dials.get(address)?.then(retire, () => undefined);
     }
   }
 
@@ -344,70 +361,6 @@ function happyEyeballs<Value>(
   };
   attempts.startNext();
   return stop;
-}
-
-/** A configured address, and the servers behind it. */
-interface Name {
-  readonly address: string;
-  records: readonly string[];
-  refreshAt: number;
-}
-
-/**
- * The addresses that a channel fails over between: each configured one, followed by its records if
- * it has several. The name stays listed, so a call never waits for {@link ServerList.refresh}.
- */
-class ServerList {
-  addresses: readonly string[];
-  /** `addresses` without the names that have records, so that each server appears once. */
-  servers: readonly string[];
-  readonly #names: readonly Name[];
-  readonly #dependencies: { readonly transport: Transport; readonly clock: Clock };
-  readonly #release: (address: string) => boolean;
-
-  /** @param release - Called for a record that DNS no longer has. Returns false to keep it. */
-  constructor(
-    configured: readonly string[],
-    dependencies: { readonly transport: Transport; readonly clock: Clock },
-    release: (address: string) => boolean,
-  ) {
-    this.addresses = configured;
-    this.servers = configured;
-    const refreshAt = Number.NEGATIVE_INFINITY;
-    this.#names = configured.map((address) => ({ address, records: [], refreshAt }));
-    this.#dependencies = dependencies;
-    this.#release = release;
-  }
-
-  /** Looks up the name that `address` belongs to, in the background. */
-  refresh(address: string): void {
-    const { transport, clock } = this.#dependencies;
-    for (const name of this.#names) {
-      if (name.address !== address && !name.records.includes(address)) continue;
-      if (clock.now() < name.refreshAt) continue;
-      name.refreshAt = clock.now() + minRefreshMs;
-      transport.resolve?.(name.address).then(
-        (found) => this.#update(name, found),
-        // The known records stay, and a dial of the name reports the failure.
-        () => undefined,
-      );
-    }
-  }
-
-  #update(name: Name, found: readonly string[]): void {
-    const ipv6Count = found.filter((one) => one.startsWith("[")).length;
-    // One address of each family, as `localhost` has, is one server.
-    const isOneServer = ipv6Count <= 1 && found.length - ipv6Count <= 1;
-    const current = isOneServer && name.records.length === 0 ? [] : found;
-    // Known records keep their order, although DNS rotates them, so that failover reaches each.
-    const kept = name.records.filter((one) => current.includes(one) || !this.#release(one));
-    name.records = [...new Set([...kept, ...current])];
-    this.addresses = [...new Set(this.#names.flatMap((one) => [one.address, ...one.records]))];
-    const servers = this.#names.flatMap((one) =>
-      one.records.length > 0 ? one.records : one.address,
-    );
-    this.servers = [...new Set(servers)];
-  }
 }
 
 /** A server that could not be reached. `failure` is `undefined` if it did not respond in time. */

@@ -67,7 +67,8 @@ export interface ChannelCallOptions extends CallOptions {
 export interface Channel extends CallTarget<ChannelCallOptions> {
   /**
    * The configured addresses, each followed by its DNS records if it names several servers. A dial
-   * or a failover refreshes the records and replaces the array.
+   * or a failover refreshes the records and replaces the array. With `round-robin`, calls also do
+   * so every 10 seconds.
    */
   readonly addresses: readonly string[];
   /**

@@ -1,8 +1,10 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { defer } from "../support/harness.js";
 import { ask, startServers } from "../support/servers.js";
 
-async function start() {
-  const servers = await startServers({ loadBalancing: "round-robin" });
+async function start(lookUp?: () => string[]) {
+  const addresses = lookUp ? ["service:1"] : ["a:1", "b:1"];
+  const servers = await startServers({ addresses, loadBalancing: "round-robin" }, {}, lookUp);
   const callFour = async (): Promise<string> => {
     const calls = Array.from({ length: 4 }, () => servers.channel.call(ask, ""));
     const names = (await servers.settle(Promise.all(calls))) as string[];
@@ -10,7 +12,14 @@ async function start() {
     return names.sort().join("");
   };
   await callFour();
-  return { ...servers, callFour };
+  const callAfterLookup = async (): Promise<string> => {
+    await servers.world.runFor(10_000);
+    // The first round starts the lookup, and the second one the dials.
+    await callFour();
+    await callFour();
+    return callFour();
+  };
+  return { ...servers, callFour, callAfterLookup };
 }
 
 it("spreads calls evenly, over one connection per server", async () => {
@@ -38,4 +47,43 @@ it("skips a server on which a call timed out", async () => {
   routers.b.handle(ask, () => new Promise<string>(() => undefined));
   await settle(Promise.allSettled([1, 2].map(() => channel.call(ask, "", { timeoutMs: 500 }))));
   expect(await callFour()).toBe("aaaa");
+});
+
+it.each([
+  [["a:1"], ["a:1", "b:1"], "aabb"],
+  [["a:1", "b:1"], ["b:1"], "bbbb"],
+  [["a:1"], ["b:1"], "bbbb"],
+])("follows a name from %j to %j", async (before, after, expected) => {
+  const lookUp = vi.fn(() => before);
+  const { callAfterLookup } = await start(lookUp);
+  await callAfterLookup();
+  lookUp.mockReturnValue(after);
+  expect(await callAfterLookup()).toBe(expected);
+});
+
+it("keeps its servers if a lookup fails, and does not look up for each call", async () => {
+  const lookUp = vi.fn(() => ["a:1", "b:1"]);
+  const { callAfterLookup } = await start(lookUp);
+  await callAfterLookup();
+  lookUp.mockClear().mockImplementation(() => {
+    throw new Error("EAI_AGAIN");
+  });
+  expect(await callAfterLookup()).toBe("aabb");
+  expect(lookUp).toHaveBeenCalledTimes(1);
+});
+
+it("disconnects from a removed server after its running call", async () => {
+  const lookUp = vi.fn(() => ["a:1", "b:1"]);
+  const { channel, routers, world, settle, callAfterLookup, countConnections } =
+    await start(lookUp);
+  const slow = { ...ask, name: "slow" };
+  const result = defer<string>();
+  routers.a.handle(slow, () => result.promise);
+  const running = channel.call(slow, "", { address: "a:1", timeoutMs: 60_000 });
+  lookUp.mockReturnValue(["b:1"]);
+  expect(await callAfterLookup()).toBe("bbbb");
+  result.resolve("done");
+  expect(await settle(running)).toBe("done");
+  await world.runFor(100);
+  expect(countConnections("a")).toBe(0);
 });

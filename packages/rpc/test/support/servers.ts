@@ -40,6 +40,8 @@ export interface Servers {
 export async function startServers(
   options: Partial<ChannelOptions> = {},
   policy: ChannelPolicy = {},
+  /** Returns the records of `service:1`. */
+  lookUp?: () => string[],
 ): Promise<Servers> {
   const world = createSimulation({ seed: 1, transport: { idleTimeoutMs: 30_000 } });
   const routers = { a: createRouter(), b: createRouter() };
@@ -68,8 +70,10 @@ export async function startServers(
     connect: (address, given) => {
       dials.push({ address, at: world.now() });
       const error = dialErrors.get(address);
-      return error === undefined ? inner.connect(address, given) : Promise.reject(error);
+      const record = address === "service:1" ? lookUp?.()[0] : undefined;
+      return error === undefined ? inner.connect(record ?? address, given) : Promise.reject(error);
     },
+    ...(lookUp && { resolve: async () => lookUp() }),
     close: () => inner.close(),
   };
   // Even numbers select the first of two addresses.
