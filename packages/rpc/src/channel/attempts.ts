@@ -18,7 +18,6 @@ export interface ChannelState extends PoolSettings {
   readonly pool: ConnectionPool;
   readonly policy: ChannelPolicy;
   readonly defaultTimeoutMs: number;
-  readonly maxTimeoutMs: number;
   /** The calls that are watched for a silent server. */
   readonly watched: DeadlineQueue;
   readonly slowCalls: SlowCalls;
@@ -101,6 +100,7 @@ export class Attempts {
     this.isRequestError = failure.kind === "request";
     if (this.isRequestError || address !== undefined) throw reported;
     pool.failOverFrom(link.address);
+    if (failure.kind === "server") void pool.leaveIfFrozen(link);
     this.#refusals = failure.kind === "refused" ? this.#refusals + 1 : 0;
     if (failure.kind === "server" || this.#refusals >= pool.addresses.length) throw reported;
     const mayHaveRun = (reported as CodedError | null)?.outcome !== "failed";

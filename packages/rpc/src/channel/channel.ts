@@ -104,7 +104,8 @@ class FailoverChannel implements Channel {
       policy = {},
     } = dependencies;
     const rpc = createRpc({ clock, scheduler, logger }, config);
-    const settings = { ...options, transport, rpc, clock, scheduler, random };
+    const { maxTimeoutMs } = config;
+    const settings = { ...options, maxTimeoutMs, transport, rpc, clock, scheduler, random };
     const pool = new ConnectionPool(settings);
     this.#state = {
       ...settings,
@@ -112,7 +113,6 @@ class FailoverChannel implements Channel {
       slowCalls: new SlowCalls(pool, policy, clock, scheduler),
       policy,
       defaultTimeoutMs: config.defaultTimeoutMs,
-      maxTimeoutMs: config.maxTimeoutMs,
       watched: new DeadlineQueue(clock, scheduler),
       closing: this.#closing.signal,
     };

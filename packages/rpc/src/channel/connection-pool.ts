@@ -8,7 +8,8 @@ import type {
   Transport,
 } from "@octopii/interfaces";
 import type { ConnectionClient } from "../connection/client.js";
-import { RpcError } from "../errors.js";
+import { isRpcError, RpcError } from "../errors.js";
+import { noBytes } from "../frames/frame-format.js";
 import type { Rpc } from "../rpc.js";
 import { ServerList } from "./server-list.js";
 
@@ -17,12 +18,18 @@ import { ServerList } from "./server-list.js";
  */
 export const minBackoffMs = 50;
 
+/** Needs no handler, because a rejection also shows that the server is running. */
+const pingMethod = "octopii.ping";
+
 /** An established connection to one server. */
 export interface Link {
   readonly address: string;
   readonly client: ConnectionClient;
   /** The responses of the calls that `abandon` leaves running. */
   readonly keptCalls: WeakSet<object>;
+  /** The responses of the calls that round robin retries elsewhere if the server is frozen. */
+  readonly movableCalls: WeakSet<object>;
+  isPinging: boolean;
   isAbandoned: boolean;
   /** When the last successful call was sent, or null if there was none. */
   usedAt: number | null;
@@ -42,6 +49,7 @@ export interface PoolSettings {
   readonly loadBalancing: "pick-first" | "round-robin";
   readonly connectTimeoutMs: number;
   readonly maxBackoffMs: number;
+  readonly maxTimeoutMs: number;
 }
 
 /** Starts an operation and returns a function that stops it. */
@@ -174,6 +182,34 @@ export class ConnectionPool {
     void closeWhenIdle(link.client, reason);
   }
 
+  /**
+   * A frozen server keeps its connections open, so round robin would return to it after each skip.
+   * A ping distinguishes it from a slow handler. Without a response, the connection is retired, and
+   * the server gets calls again only after a new handshake. Calls that are unsafe to repeat keep
+   * waiting, because the server may resume.
+   */
+  async leaveIfFrozen(link: Link): Promise<void> {
+    const { loadBalancing, connectTimeoutMs, maxTimeoutMs } = this.#settings;
+    if (loadBalancing === "pick-first" || link.isPinging) return;
+    const { client, responses } = link;
+    const timeoutMs = Math.min(connectTimeoutMs, maxTimeoutMs);
+    link.isPinging = true;
+    const isSilent = await client.callEncoded(pingMethod, noBytes, { timeoutMs }).then(
+      () => false,
+      (error: unknown) => isRpcError(error, "OCTOPII_RPC_DEADLINE_EXCEEDED"),
+    );
+    link.isPinging = false;
+    if (!isSilent || link.responses > responses) return;
+    const hasOtherServer = this.#servers.servers.some(
+      (one) => one !== link.address && this.#links.has(one),
+    );
+    if (!hasOtherServer) return;
+    this.#retire(link, "no response to a ping");
+    const reason = `The server did not respond to a ping within ${timeoutMs} ms.`;
+    for (const call of [...client.pendingCalls])
+      if (link.movableCalls.has(call.response)) client.abandon(call, reason);
+  }
+
   #onServerClosing(link: Link): void {
     if (!this.#isCurrent(link)) return;
     this.#retire(link, "the server is closing");
@@ -251,6 +287,8 @@ export class ConnectionPool {
         address,
         client: rpc.client(connection) as ConnectionClient,
         keptCalls: new WeakSet(),
+        movableCalls: new WeakSet(),
+        isPinging: false,
         isAbandoned: false,
         usedAt: null,
         responses: 0,

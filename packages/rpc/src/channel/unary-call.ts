@@ -55,7 +55,8 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
 
   /** Fails over, unless the server responds to other calls or is sending a large response. */
   expire(): void {
-    const { address, client, responses } = this.#link as Link;
+    const link = this.#link as Link;
+    const { address, client, responses } = link;
     const { bytesReceived } = client.connection.stats();
     const isAlive =
       this.#bytesReceived === null ||
@@ -65,7 +66,10 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     if (this.#bytesReceived !== null) this.#responses = responses;
     this.#bytesReceived = bytesReceived;
     if (isAlive) this.#watch(this.channel.clock.now());
-    else this.channel.pool.failOverFrom(address);
+    else {
+      this.channel.pool.failOverFrom(address);
+      void this.channel.pool.leaveIfFrozen(link);
+    }
   }
 
   /** The slow path: connects, probes and retries. */
@@ -94,7 +98,13 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
   }
 
   #send(link: Link, now: number, timeoutMs: number): Promise<Uint8Array> {
-    const { signal, metadata, address } = this.options;
+    const { signal, metadata, address, idempotent, retry } = this.options;
+    // Only the first attempt moves, or a request that blocks its server would block them all.
+    const isMovable =
+      this.channel.loadBalancing === "round-robin" &&
+      this.#link === null &&
+      idempotent &&
+      retry !== false;
     if (address === undefined && this.channel.pool.addresses.length > 1) {
       this.#link = link;
       this.#bytesReceived = null;
@@ -108,7 +118,10 @@ export class UnaryCall<Response> extends Attempts implements DeadlineEntry {
     } as CallOptions);
     if (address !== undefined || this.channel.policy.waitsForSilentServer?.(this.method))
       link.keptCalls.add(response);
-    else this.channel.slowCalls.watch();
+    else {
+      if (isMovable) link.movableCalls.add(response);
+      this.channel.slowCalls.watch();
+    }
     return response;
   }
 

@@ -87,3 +87,29 @@ it("disconnects from a removed server after its running call", async () => {
   await world.runFor(100);
   expect(countConnections("a")).toBe(0);
 });
+
+it("fails no idempotent call on a frozen server, and repeats no other call", async () => {
+  const { channel, world, settle, callAfterLookup } = await start();
+  world.process("b").pause();
+  const unsafe = [1, 2].map(() => channel.call(ask, "", { timeoutMs: 60_000 }));
+  const calls: Promise<string>[] = [];
+  for (let call = 0; call < 100; call++) {
+    calls.push(channel.call(ask, "", { idempotent: true }).catch(String));
+    await world.runFor(150);
+  }
+  world.process("b").resume();
+  expect(await settle(Promise.all(calls))).toEqual(Array(100).fill("a"));
+  expect(await settle(Promise.all(unsafe))).toEqual(expect.arrayContaining(["a", "b"]));
+  expect(await callAfterLookup()).toBe("aabb");
+});
+
+it("leaves an idempotent call on a server whose handler is only slow", async () => {
+  const { channel, routers, world, settle } = await start();
+  const result = defer<string>();
+  routers.b.remove(ask.name);
+  routers.b.handle(ask, () => result.promise);
+  const calls = [1, 2].map(() => channel.call(ask, "", { idempotent: true }));
+  await world.runFor(8_000);
+  result.resolve("b");
+  expect(await settle(Promise.all(calls))).toContain("b");
+});
