@@ -35,7 +35,7 @@ import { UnaryCall } from "./unary-call.js";
 
 const aTransport = withMethods("a transport", "connect", "close");
 const anAddress = rule(
-  "host:port or a socket path",
+  "host:port or a socket path such as /run/app.sock, without a scheme",
   (value) =>
     typeof value === "string" &&
     (isSocketPath(value) || parseAddress(value, { minPort: 1 }) !== null),
@@ -43,7 +43,7 @@ const anAddress = rule(
 const optionRules = {
   addresses: rule(
     "a non-empty array of host:port strings or socket paths",
-    (value) => Array.isArray(value) && value.length > 0 && value.every(anAddress.accepts),
+    (value) => Array.isArray(value) && value.length > 0,
   ),
   loadBalancing: rule(
     '"pick-first" or "round-robin"',
@@ -76,7 +76,11 @@ export function createChannel(options: ChannelOptions, dependencies: ChannelDepe
     maxBackoffMs = 1_000,
     ...limits
   } = options;
-  new OptionValidator()
+  const validator = new OptionValidator();
+  if (Array.isArray(addresses))
+    for (const address of addresses)
+      validator.check({ addresses: address }, { addresses: anAddress });
+  validator
     .check({ addresses, loadBalancing, connectTimeoutMs, maxBackoffMs }, optionRules)
     .include(() => resolveRpcOptions(limits))
     .throwIfInvalid("channel");

@@ -245,3 +245,9 @@ describe("a channel", () => {
     ).toThrow(/addresses must .*maxBackoffMs must .*maxFrameBytes must/);
   });
 });
+
+it("names an address with a scheme, and shows how to write a socket path", async () => {
+  await expect(startServers({ addresses: ["a:1", "unix:///tmp/a"] })).rejects.toThrow(
+    'such as /run/app.sock, without a scheme, not "unix:///tmp/a"',
+  );
+});
