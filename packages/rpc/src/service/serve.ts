@@ -58,8 +58,7 @@ export async function serve<Definition extends Service>(
     });
   const close = async (closeOptions?: CloseOptions): Promise<void> => {
     checkOptions("close()", closeOptions, closeRules);
-    await listener.close();
-    await rpc.close({ ...closeOptions, waitForPeers: true });
+    await Promise.all([listener.close(), rpc.close({ ...closeOptions, waitForPeers: true })]);
     await transport.close();
   };
   return {
