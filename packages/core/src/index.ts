@@ -17,6 +17,7 @@ export {
   type ClientOptions,
   createClient,
 } from "./client/client.js";
+export { type ConnectOptions, connect } from "./client/connect.js";
 export { type KeyValueClient, keyValueClient } from "./machines/key-value/key-value-client.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";
 export {

@@ -31,7 +31,7 @@ import {
 } from "../protocol/admin-request.js";
 import { AdminBase, type ClusterAdmin } from "../protocol/cluster-admin.js";
 import { encodePlain } from "../protocol/envelope.js";
-import { getErrorKind, isCoreErrorCode, toCallerError } from "../protocol/error-mapping.js";
+import { getErrorKind, isClusterError, toCallerError } from "../protocol/error-mapping.js";
 import {
   backupMethod,
   isOwnMethod,
@@ -55,12 +55,7 @@ import type { NodeStatus } from "../types/status.js";
 import { LeaderTracker } from "./leader-tracker.js";
 import { writeBackup } from "./write-backup.js";
 
-/**
- * The statuses that the channel raises itself. An application method's other errors are its own.
- */
-const channelStatuses: readonly string[] = ["UNAVAILABLE", "DEADLINE_EXCEEDED"];
-
-const optionRules: Rules<ClientOptions> = {
+export const clientOptionRules: Rules<ClientOptions> = {
   addresses: anything,
   requestTimeoutMs: between(0, Number.MAX_SAFE_INTEGER),
   connectTimeoutMs: between(1, maxCallTimeoutMs),
@@ -104,9 +99,9 @@ export interface ClientDependencies {
 }
 
 /**
- * A cluster client for programs that are not members. Create one with {@link createClient}.
+ * A cluster client for programs that are not members. Create one with `connect`.
  *
- * `call` and `stream` reach an application method (see `services`) on any member, preferably the
+ * `call` and `stream` reach an application method (see `Node.serve`) on any member, preferably the
  * leader, and retry like a `Channel` of `@octopii/rpc`. They throw the handler's `RpcError`, or a
  * `CoreError`: `UNAVAILABLE` or `TIMEOUT`, also if the handler returned the equivalent status;
  * `IDENTITY_REJECTED`, `PERMISSION_DENIED`, `TOO_MANY_CLIENTS` or `CLOSED`.
@@ -169,11 +164,11 @@ const maxBackoffMs = 100;
 const envelopeBytes = 64 * 1024;
 
 /**
- * Creates a client. It connects on the first call.
+ * Creates a client on a given transport. It connects on the first call.
  * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
  */
 export function createClient(options: ClientOptions, provided: ClientDependencies): Client {
-  checkOptions("createClient()", options, optionRules);
+  checkOptions("createClient()", options, clientOptionRules);
   checkArgument("createClient()", "options.addresses", options?.addresses, arrayOf(aString));
   checkDependencies("createClient()", provided, { transport: aTransport });
   checkArgument("createClient()", "dependencies.transport", provided?.transport, aTransport);
@@ -417,7 +412,7 @@ function toClientError(error: unknown, method: string, isClosed: boolean): unkno
 function isApplicationError(error: unknown, method: string): boolean {
   if (isOwnMethod(method)) return false;
   if (!isRpcError(error)) return (error as Error | null)?.name !== "TimeoutError";
-  return !channelStatuses.includes(error.status) && !isCoreErrorCode(error.details?.code);
+  return !isClusterError(error);
 }
 
 /** Returns `HALTED`, `IDENTITY_REJECTED` or `TOO_MANY_CLIENTS` if the member refuses every call. */

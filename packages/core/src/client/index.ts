@@ -27,3 +27,4 @@ export {
   type ClientOptions,
   createClient,
 } from "./client.js";
+export { type ConnectOptions, connect } from "./connect.js";

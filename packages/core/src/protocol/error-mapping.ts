@@ -45,7 +45,7 @@ const errorTable: Record<CoreErrorCode, readonly [ErrorKind, RpcStatus]> = {
 };
 
 /** Whether `code` is one of core's. The errors of a store share some of them. */
-export const isCoreErrorCode = (code: unknown): code is CoreErrorCode =>
+const isCoreErrorCode = (code: unknown): code is CoreErrorCode =>
   typeof code === "string" && Object.hasOwn(errorTable, code);
 
 /** Whether `code` is one that core shares with the store. */
@@ -71,6 +71,14 @@ export function isRetryable(error: unknown, isIdempotent: boolean): boolean {
   if (kind === "overload") return isIdempotent;
   return kind === "unavailable" && (isIdempotent || getOutcome(error) === "failed");
 }
+
+/** The statuses that an outage causes. An application method's other statuses are its own. */
+const outageStatuses: readonly RpcStatus[] = ["UNAVAILABLE", "DEADLINE_EXCEEDED"];
+
+/** Whether the caller of an application method receives this `RpcError` as a `CoreError`. */
+export const isClusterError = (error: unknown): boolean =>
+  isRpcError(error) &&
+  (outageStatuses.includes(error.status) || isCoreErrorCode(error.details?.code));
 
 const rejectionCode = "OCTOPII_CORE_REJECTED";
 

@@ -1,3 +1,4 @@
+import { loadDevCertificates } from "@octopii/certificates";
 import {
   adaptLogger,
   anObject,
@@ -13,8 +14,8 @@ import type { EmbeddedNode } from "@octopii/core/embedding";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { printToStderr } from "@octopii/system";
 import type { StoreDefinition } from "../definition/definition.js";
+import type { CertificateOptions } from "../remote/client/certificate-options.js";
 import { checkRuntime } from "../remote/client/io/check-runtime.js";
-import { type CertificateOptions, loadCredentials } from "../remote/client/io/load-credentials.js";
 import { aDefinition } from "./argument-rules.js";
 import { createStoreNode } from "./create-store-node.js";
 import {
@@ -119,7 +120,7 @@ async function getCredentials(
   run: RunCredentials | undefined,
 ): Promise<TlsCredentials | undefined> {
   if (options.credentials) return options.credentials;
-  if (options.dev) return loadCredentials(options as CertificateOptions);
+  if (options.dev) return loadDevCertificates((options as CertificateOptions).certificates);
   return isSingleNode(options) ? run?.node : undefined;
 }
 

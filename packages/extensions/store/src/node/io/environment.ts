@@ -4,7 +4,7 @@ import { type NodeOptions, readEnvironment } from "@octopii/core";
 import { configurationError } from "@octopii/core/embedding";
 import type { Logger } from "@octopii/interfaces";
 import type { StoreDefinition } from "../../definition/definition.js";
-import type { CertificateOptions } from "../../remote/client/io/load-credentials.js";
+import type { CertificateOptions } from "../../remote/client/certificate-options.js";
 import { debugTimeoutMs, isDebugging } from "./development.js";
 import { getTestDirectory } from "./test-directory.js";
 

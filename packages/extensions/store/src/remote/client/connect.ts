@@ -1,4 +1,4 @@
-import { withCertificateReload } from "@octopii/certificates";
+import { loadDevCertificates } from "@octopii/certificates";
 import {
   adaptLogger,
   anObject,
@@ -25,11 +25,11 @@ import {
   type Client,
   type ClientDependencies,
   type ClientOptions,
+  connect as connectToCluster,
   createClient,
-  createTransport,
   toCallerError,
 } from "@octopii/core/client";
-import type { Clock, DuplexTransport, TlsCredentials, Transport } from "@octopii/interfaces";
+import type { Clock, DuplexTransport, TlsCredentials } from "@octopii/interfaces";
 import { isRpcError, type Method } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { AdminClient } from "../../definition/admin.js";
@@ -68,9 +68,9 @@ import {
   defaultRequestTimeoutMs,
 } from "./caller.js";
 import { startCausalSession } from "./causal-session.js";
+import type { CertificateOptions } from "./certificate-options.js";
 import { createCallers } from "./create-callers.js";
 import { checkRuntime } from "./io/check-runtime.js";
-import { type CertificateOptions, loadCredentials } from "./io/load-credentials.js";
 import { createOwnerTransport } from "./io/owner-file.js";
 
 /**
@@ -294,37 +294,26 @@ async function openClient(
   dependencies: Partial<ClientDependencies> & { readonly clock: Clock },
 ): Promise<Client> {
   const { name, version, release, recordStacks, tracing, directory, ...shared } = options;
-  const {
-    certificates,
-    dev,
-    credentials,
-    transport: _,
-    addresses = [ownerAddress],
-    ...rest
-  } = shared;
+  const { certificates, dev, credentials, transport, addresses = [ownerAddress], ...rest } = shared;
   try {
-    const transport = dependencies.transport ?? (await openTransport(options, dependencies));
-    return createClient({ ...rest, addresses }, { ...dependencies, transport });
+    const given = dependencies.transport ?? findOwnerTransport(directory, dependencies);
+    if (given) return createClient({ ...rest, addresses }, { ...dependencies, transport: given });
+    const fixed = credentials ?? (dev ? await loadDevCertificates(certificates) : undefined);
+    const identity = { certificates, credentials: fixed };
+    return await connectToCluster({ ...rest, ...identity, addresses, transport }, dependencies);
   } catch (cause) {
     const message = `The client cannot connect with these credentials: ${getErrorMessage(cause)}`;
     throw new StoreError("OCTOPII_IDENTITY_REJECTED", message, { cause });
   }
 }
 
-async function openTransport(
-  options: ConnectOptions,
+function findOwnerTransport(
+  directory: string | undefined,
   { logger, scheduler }: Partial<ClientDependencies>,
-): Promise<Transport> {
-  const { certificates, directory, transport: kind = "auto" } = options;
-  const logging = { ...(logger && { logger }) };
-  if (directory !== undefined) {
-    const background = scheduler?.isBackground && { scheduler };
-    return createOwnerTransport({ directory }, { ...logging, ...background });
-  }
-  const credentials = (options.credentials ?? (await loadCredentials(options))) as TlsCredentials;
-  const transport = await createTransport({ transport: kind, credentials }, logging);
-  if (options.credentials || options.dev || certificates === undefined) return transport;
-  return withCertificateReload(transport, { certificates, credentials, ...logging });
+) {
+  if (directory === undefined) return undefined;
+  const background = scheduler?.isBackground && { scheduler };
+  return createOwnerTransport({ directory }, { ...(logger && { logger }), ...background });
 }
 
 /** Returns a `SendBatch` that sends a hedge through a member with no attempt of its batch. */

@@ -1,6 +1,3 @@
-import { loadDevCertificates, readCertificateDirectory } from "@octopii/certificates";
-import type { TlsCredentials } from "@octopii/interfaces";
-
 /** Where a node or a client finds its certificates. */
 export interface CertificateOptions {
   /**
@@ -14,14 +11,4 @@ export interface CertificateOptions {
    * false.
    */
   readonly dev?: boolean;
-}
-
-/** Returns undefined if the options name no certificates. */
-export async function loadCredentials({
-  certificates,
-  dev,
-}: CertificateOptions): Promise<TlsCredentials | undefined> {
-  if (dev) return loadDevCertificates(certificates);
-  if (certificates === undefined) return undefined;
-  return readCertificateDirectory(certificates);
 }
