@@ -13,15 +13,12 @@ import { decodeEnvelope, encodeSkip } from "../../../packages/core/src/protocol/
 import { leaderMethod, serialNumbersMethod } from "../../../packages/core/src/protocol/methods.js";
 import { encodeForwarded, getForwardedCaller } from "../../../packages/core/src/rpc/forwarder.js";
 import { diskLowMethod } from "../../../packages/core/src/storage/space/disk-monitor.js";
+import { totalsService } from "../../../packages/extensions/store/src/node/serve-calls.js";
 import {
-  handlerTotalsMethod,
   inputLimitMethod,
   queryMethod,
 } from "../../../packages/extensions/store/src/remote/rpc/protocol.js";
-import {
-  announceMethod,
-  reportMethod,
-} from "../../../packages/extensions/store/src/schema/schema-migrator.js";
+import { codeService } from "../../../packages/extensions/store/src/schema/schema-migrator.js";
 import type { Connection, Stream } from "../../../packages/interfaces/src/index.js";
 import { hashBytes, hashText, hashWord } from "../../../packages/internal/common/src/hash.js";
 import { bulkProtocol } from "../../../packages/raft-server/src/network/peers/bulk-connection.js";
@@ -34,9 +31,23 @@ import {
 import { snapshotProtocol } from "../../../packages/raft-server/src/network/snapshot-transfers.js";
 import { raftProtocol } from "../../../packages/raft-server/src/network/transport-peer-network.js";
 import { frameFlags, frameTypes } from "../../../packages/rpc/src/frames/frame-format.js";
-import { rpcStreamCodes } from "../../../packages/rpc/src/index.js";
+import { rpcStreamCodes, type Service } from "../../../packages/rpc/src/index.js";
+import { compileService } from "../../../packages/rpc/src/service/compile-service.js";
 import { encodeText, type Format } from "../fixture.js";
 import { createConstants, createSample, defineSamples } from "../samples.js";
+
+/** Returns the wire name and the codecs of a service's method. */
+function getMethod<Methods extends Service["methods"], Key extends keyof Methods>(
+  service: Service<Methods>,
+  key: Key,
+) {
+  const method = compileService("getMethod()", service).find((one) => one.key === key);
+  return { name: method?.name, ...method?.codecs } as { name: string } & Required<Methods[Key]>;
+}
+
+const reportMethod = getMethod(codeService, "schema");
+const announceMethod = getMethod(codeService, "announce");
+const handlerTotalsMethod = getMethod(totalsService, "handler-totals");
 
 const release = { version: 3, number: 7 };
 const manifest = {

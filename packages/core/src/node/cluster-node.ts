@@ -1,6 +1,5 @@
 import {
   aNumber,
-  anObject,
   checkArgument,
   checkOptions,
   copyBytes,
@@ -9,7 +8,7 @@ import {
   settlesWithin,
 } from "@octopii/common";
 import type { Metrics, NodeId, Outcome, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
-import type { Method, RpcContext, RpcMetadata } from "@octopii/rpc";
+import { createServiceClient, type Method, type RpcContext } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { serveHandover } from "../cluster/leadership/handover.js";
 import { CommitTimer } from "../monitoring/commit-timer.js";
@@ -32,9 +31,11 @@ import { handOver, runAdminRequest } from "../rpc/admin/run-admin-request.js";
 import { authorizeCommand } from "../rpc/authorize-command.js";
 import { Forwarder } from "../rpc/forwarder.js";
 import { LeaderPolls } from "../rpc/leader-polls.js";
+import { createMemberTarget } from "../rpc/member-target.js";
 import { type ServedNode, serveNode } from "../rpc/node-service.js";
 import { proposeOnce, validateRemoteEntry } from "../rpc/propose-once.js";
 import { canReadNow, catchUpForQuery, expectRecovered, QueryRunner } from "../rpc/query-runner.js";
+import { ServiceRegistry } from "../rpc/service-registry.js";
 import { createBackedUpNode, prepareBackup } from "../storage/backup/backed-up-node.js";
 import { NodeBackups } from "../storage/backup/node-backups.js";
 import { purgeLogOnRequest } from "../storage/space/purge-log.js";
@@ -103,6 +104,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     this.#context = {
       config,
       dependencies,
+      services: new ServiceRegistry(dependencies),
       lane,
       permissions,
       retryTimers: this.#retryTimers,
@@ -226,7 +228,12 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   }
 
   async memberStatus(member: NodeId, options: CallOptions = {}): Promise<NodeStatus> {
-    return member === this.id ? this.status() : this.call(member, statusMethod, undefined, options);
+    checkArgument("memberStatus()", "member", member, integer(1));
+    if (member === this.id) return this.status();
+    const { memberCalls } = this.#expectRunning();
+    const attempts = this.#createRetryContext(options);
+    const client = await attempts.run(async () => memberCalls.requireClient(member));
+    return client.call(statusMethod, undefined, attempts.limits);
   }
 
   get clusterId(): number {
@@ -300,24 +307,18 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     return this.#expectRunning().group.readEntries(from, options);
   }
 
-  async call<Request, Response>(
-    member: NodeId,
-    method: Method<Request, Response>,
-    request: Request,
-    options: CallOptions & { readonly metadata?: RpcMetadata } = {},
-  ): Promise<Response> {
-    checkArgument("call()", "member", member, integer(1));
-    checkArgument("call()", "options", options, anObject);
-    const { metadata, ...limits } = options;
-    const { memberCalls } = this.#expectRunning();
-    return memberCalls.call(
-      member,
-      method,
-      request,
-      this.#createRetryContext(limits),
-      metadata === undefined ? {} : { metadata },
+  serve: EmbeddedNode["serve"] = (...call) => this.#context.services.serve(...call);
+
+  service: EmbeddedNode["service"] = (service, member, options) => {
+    checkArgument("service()", "member", member, integer(1));
+    const target = createMemberTarget(
+      () => this.#expectRunning().memberCalls.requireClient(member),
+      (limits) => this.#createRetryContext(limits),
     );
-  }
+    return createServiceClient(target, service, options);
+  };
+
+  onNotify: EmbeddedNode["onNotify"] = (...call) => this.#context.services.onNotify(...call);
 
   stream: EmbeddedNode["stream"] = (...call) =>
     this.#expectRunning().memberCalls.streamNow(...call);

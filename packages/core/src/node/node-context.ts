@@ -2,6 +2,7 @@ import type { ShippingLane } from "@octopii/shipping-lane";
 import type { CommitTimer } from "../monitoring/commit-timer.js";
 import type { Recorders } from "../monitoring/recorders.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
+import type { ServiceRegistry } from "../rpc/service-registry.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { Components } from "./components.js";
 import type { EmbeddedNode } from "./node.js";
@@ -11,6 +12,7 @@ import type { Features } from "./start-features.js";
 export interface NodeContext extends Pick<Components, "permissions" | "events" | "retryTimers"> {
   readonly config: NodeConfig;
   readonly dependencies: ResolvedDependencies;
+  readonly services: ServiceRegistry;
   readonly lane: ShippingLane;
   readonly recorders: Recorders;
   readonly commitTimer: CommitTimer;

@@ -7,11 +7,14 @@ import type {
   Transport,
 } from "@octopii/interfaces";
 import type {
+  Interceptor,
   Method,
   NotifyOptions,
   OneWayMethod,
   RpcContext,
-  RpcMetadata,
+  Service,
+  ServiceClient,
+  ServiceHandlers,
   StreamMethod,
 } from "@octopii/rpc";
 import type { NodeEvents } from "../monitoring/node-event-emitter.js";
@@ -19,6 +22,7 @@ import type { NodeLane } from "../network/node-lane.js";
 import type { ClusterAdmin } from "../protocol/cluster-admin.js";
 import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
+import type { NodeServiceOptions } from "../rpc/service-registry.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
@@ -106,19 +110,44 @@ export interface Node extends ClusterAdmin {
    */
   logEntries(from: number, options?: LogEntriesOptions): Promise<readonly LogEntry[]>;
   /**
-   * Calls an application method (see `services`) on another member. Waits for a connection if
-   * necessary, then sends the request once.
-   * @throws {RpcError} from the member's handler, or as `RpcClient.call`.
-   * @throws {CoreError} `UNAVAILABLE` or `CLOSED`; the request was not sent.
+   * Serves a service of `@octopii/rpc` on the node's port, by default to members only. Call it
+   * before `start()`, or else earlier calls fail with `UNIMPLEMENTED`.
+   *
+   * If a handler throws a `CoreError`, its caller receives the code with the outcome `unknown`,
+   * because the handler may have done other work. A handler that had no other effect can throw
+   * `toRpcError(error)`, which keeps the outcome.
+   * @throws {TypeError} if a handler is missing.
+   * @throws {RangeError} if a method is already served, or its name starts with `octopii.`.
    */
-  call<Request, Response>(
-    member: NodeId,
-    method: Method<Request, Response>,
-    request: Request,
-    options?: CallOptions & { readonly metadata?: RpcMetadata },
-  ): Promise<Response>;
+  serve<Definition extends Service>(
+    service: Definition,
+    handlers: NoInfer<ServiceHandlers<Definition>>,
+    options?: NodeServiceOptions,
+  ): void;
   /**
-   * Sends a one-way message to the application on another member.
+   * Returns a typed client of a service on a member, which may be this node. It needs no closing.
+   * Each call waits for a connection, and is sent once, even if it is idempotent. `timeoutMs`
+   * defaults to `requestTimeoutMs`, but an open stream has no default deadline.
+   *
+   * Calls throw the handler's `RpcError`, or a `CoreError`: `UNAVAILABLE` or `TIMEOUT`, also if the
+   * handler returned the equivalent status; `PERMISSION_DENIED`; `CLOSED`; or the handler's own.
+   */
+  service<Definition extends Service>(
+    service: Definition,
+    member: NodeId,
+    options?: { readonly interceptors?: readonly Interceptor[] },
+  ): ServiceClient<Definition>;
+  /**
+   * Handles the one-way messages that members send with {@link Node.notify}. Messages of other
+   * peers are dropped, and errors of the handler are logged.
+   * @throws {RangeError} as {@link Node.serve}.
+   */
+  onNotify<Message>(
+    method: OneWayMethod<Message>,
+    handler: (message: Message, context: RpcContext) => void | Promise<void>,
+  ): void;
+  /**
+   * Sends a one-way message to the `onNotify` handler of a member, which may be this node.
    * @returns False if it will not be sent.
    */
   notify<Message>(
@@ -129,7 +158,7 @@ export interface Node extends ClusterAdmin {
   ): boolean;
   /**
    * Checks the role of `peer` and calls `authorize`, as the node does for its built-in methods. Use
-   * it in a handler of `services` that `serviceOperations` cannot cover, such as a long stream.
+   * it during a long stream, because a service's `callers` is checked only when a call starts.
    * @param operation - `internal` permits only voters and learners, and skips `authorize`.
    * @throws {CoreError} `PERMISSION_DENIED`, or `CLOSED` while the membership is unknown.
    */
@@ -163,7 +192,8 @@ export interface Node extends ClusterAdmin {
   instrument(metrics: Metrics): Instrumentation;
   /**
    * Requests the status of a member, which may be this node.
-   * @throws as {@link Node.call}.
+   * @throws {CoreError} `UNAVAILABLE` or `CLOSED` if the request was not sent.
+   * @throws {RpcError} as `RpcClient.call`.
    */
   memberStatus(member: NodeId, options?: CallOptions): Promise<NodeStatus>;
   /** Whether this node believes it is the leader. Another node may have been elected since. */
@@ -242,7 +272,7 @@ export interface EmbeddedNode extends Node {
     options?: LeaderCallOptions,
   ): Promise<Response>;
   /**
-   * Like {@link Node.call}, for a streaming method. It has no deadline, and ends with `signal`.
+   * Calls a streaming method of `services` on a member. It has no deadline, and ends with `signal`.
    * @throws {CoreError} `UNAVAILABLE` if there is no connection to the member now.
    */
   stream<Request, Response>(

@@ -94,17 +94,6 @@ export interface NodeDependencies {
    */
   readonly onMessage?: MessageTap;
   /**
-   * The application's RPC handlers, served on the node's port. Each must authorize its caller using
-   * `context.peer`, for example with `node.checkPermission`. Method names starting with `octopii.`
-   * are reserved.
-   */
-  readonly services?: RpcRouter;
-  /**
-   * Names, by method, the operation that a method of `services` performs. The node then checks the
-   * caller's role and calls `authorize` before the handler runs. Default: none.
-   */
-  readonly serviceOperations?: ReadonlyMap<string, "query" | "propose" | "internal">;
-  /**
    * Accepts (`offer.saveTo`, `offer.toMemory`) or rejects files and bytes offered by members and
    * clients, based on `offer.peer`, `name`, `size` and `metadata`. Default: rejects every offer.
    */
@@ -115,8 +104,8 @@ export interface NodeDependencies {
    * forwarded admin operation, the leader calls it too, with the original caller. Default: the role
    * alone decides.
    *
-   * It is not called for Raft traffic, this node's own methods, or methods of `services` that are
-   * not in `serviceOperations`.
+   * It is not called for Raft traffic, this node's own methods, or services that only members may
+   * call.
    */
   readonly authorize?: Authorize;
   /**
@@ -140,6 +129,14 @@ export interface NodeDependencies {
 /** The dependencies of `createEmbeddedNode`: those of any node, and the hooks of a layer. */
 export interface EmbeddedNodeDependencies extends NodeDependencies {
   readonly stateMachine: EmbeddedStateMachine;
+  /** The layer's RPC handlers. Unlike `Node.serve`, the node does not convert their errors. */
+  readonly services?: RpcRouter;
+  /**
+   * Names, by method of `services`, the operation that its callers need the permission for.
+   * `describe` permits every client and member, without `authorize`. Default: `internal`, which
+   * permits only members.
+   */
+  readonly serviceOperations?: ReadonlyMap<string, "query" | "propose" | "describe" | "internal">;
   /**
    * Lets the application finish its own requests. `close()` calls it first, and the node keeps
    * serving until the promise settles. `signal` aborts when the node stops waiting, at the latest

@@ -31,10 +31,10 @@ const missingSerialNumber =
 
 /**
  * The operations that `authorize` does not see:
- * - `internal`: any unlisted built-in method.
- * - `service`: an application method, whose handler authorizes the caller.
+ * - `internal`: any method that only members may call.
+ * - `describe`: a layer's method that reports the node's limits or the caller's own rights.
  */
-export type AnyOperation = NodeOperation | "internal" | "service";
+export type AnyOperation = NodeOperation | "internal" | "describe";
 
 const admins: readonly Role[] = ["admin", "member"];
 const writers: readonly Role[] = [...admins, "learner", "read-write"];
@@ -42,7 +42,7 @@ const readers: readonly Role[] = [...writers, "read-only"];
 
 /** The roles that may perform each operation. Every other combination is denied. */
 const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
-  service: [...readers, "non-member", "foreign"],
+  describe: readers,
   // A joining node polls the status to find out whether it has been added.
   status: [...readers, "non-member"],
   query: readers,
@@ -140,7 +140,7 @@ export class Permissions {
       );
     if (!roles.includes(role) && !(role === "removed" && this.#mayReturn(peer, operation)))
       return createDeniedError(peer, role, operation, getRemedy(peer, role, operation));
-    if (operation === "internal" || operation === "service" || this.#isAuthorized(peer, operation))
+    if (operation === "internal" || operation === "describe" || this.#isAuthorized(peer, operation))
       return null;
     const remedy = "The node's authorize() function denied it. Use a certificate that it accepts.";
     return createDeniedError(peer, role, operation, remedy);

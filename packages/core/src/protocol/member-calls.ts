@@ -9,9 +9,8 @@ import type {
   StreamMethod,
 } from "@octopii/rpc";
 import { CoreError } from "../types/errors.js";
-import type { RetryContext } from "./retry.js";
 
-/** Makes RPC calls to other members over the node's existing connections. */
+/** Makes RPC calls to members over the node's existing connections. */
 export class MemberCalls {
   readonly #rpc: Rpc;
   readonly #connectionTo: (member: NodeId) => Connection | null;
@@ -20,18 +19,6 @@ export class MemberCalls {
   constructor(rpc: Rpc, connectionTo: (member: NodeId) => Connection | null) {
     this.#rpc = rpc;
     this.#connectionTo = connectionTo;
-  }
-
-  /** Waits for a connection until the deadline, then sends the request once. */
-  async call<Request, Response>(
-    member: NodeId,
-    method: Method<Request, Response>,
-    request: Request,
-    attempts: RetryContext,
-    options: Pick<RpcCallOptions, "metadata">,
-  ): Promise<Response> {
-    const client = await attempts.run(async () => this.#requireClient(member));
-    return client.call(method, request, { ...options, ...attempts.limits });
   }
 
   /**
@@ -44,7 +31,7 @@ export class MemberCalls {
     request: Request,
     options: RpcCallOptions,
   ): Promise<Response> {
-    return this.#requireClient(member).call(method, request, options);
+    return this.requireClient(member).call(method, request, options);
   }
 
   /** Like {@link callNow}, for a streaming call. */
@@ -54,7 +41,7 @@ export class MemberCalls {
     requests: Iterable<Request> | AsyncIterable<Request>,
     signal: AbortSignal,
   ): AsyncIterable<Response> {
-    return this.#requireClient(member).stream(method, requests, { signal });
+    return this.requireClient(member).stream(method, requests, { signal });
   }
 
   notify<Message>(
@@ -67,7 +54,8 @@ export class MemberCalls {
     return connection !== null && this.#clientFor(connection).notify(method, message, options);
   }
 
-  #requireClient(member: NodeId): RpcClient {
+  /** @throws {CoreError} `UNAVAILABLE` if there is no connection to the member now. */
+  requireClient(member: NodeId): RpcClient {
     const connection = this.#connectionTo(member);
     if (connection !== null) return this.#clientFor(connection);
     const message = `Cannot reach node ${member}: it is not a member, or it is not connected.`;

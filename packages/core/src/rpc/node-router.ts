@@ -1,5 +1,5 @@
+import type { Logger } from "@octopii/interfaces";
 import { createRouter, type RpcContext, type RpcRouter } from "@octopii/rpc";
-import type { ResolvedDependencies } from "../options/dependencies.js";
 import { audit } from "../permissions/audit.js";
 import {
   type AnyOperation,
@@ -22,6 +22,7 @@ import {
   statusMethod,
 } from "../protocol/methods.js";
 import { getForwardedCaller, isForwarded } from "./forwarder.js";
+import type { ServiceRegistry } from "./service-registry.js";
 
 /** The operation of each built-in method. Only members may call a method that is not listed. */
 const operations = new Map<string, AnyOperation>([
@@ -41,22 +42,17 @@ type Handler<Input, Result> = (input: Input, context: RpcContext) => Result;
 
 /**
  * Creates the router for a node's port, which checks the caller's permission before each handler.
- * The application may add and remove handlers while the node runs.
+ * The application may add handlers while the node runs.
  */
 export function createNodeRouter(
-  {
-    services: application,
-    serviceOperations,
-    logger,
-  }: Pick<ResolvedDependencies, "services" | "serviceOperations" | "logger">,
+  services: ServiceRegistry,
   permissions: Permissions,
+  logger: Logger,
 ): RpcRouter {
   const own = createRouter();
   const guarded = new WeakMap<Handler<never, unknown>, Handler<never, unknown>>();
   const getOperation = (method: string): AnyOperation =>
-    isOwnMethod(method)
-      ? (operations.get(method) ?? "internal")
-      : (serviceOperations.get(method) ?? "service");
+    isOwnMethod(method) ? (operations.get(method) ?? "internal") : services.find(method).operation;
   const guard = <Input, Result>(handler: Handler<Input, Result> | undefined, method: string) => {
     if (handler === undefined) return undefined;
     const known = guarded.get(handler);
@@ -75,19 +71,10 @@ export function createNodeRouter(
     guarded.set(handler, wrapped);
     return wrapped;
   };
-  const handle: RpcRouter["handle"] = (method, handler) => {
-    const { name } = method;
-    if (application?.find(name) !== undefined) {
-      logger.warn(
-        { method: name },
-        `The services handler for "${name}" will never be called: names starting with "octopii." are reserved.`,
-      );
-    }
-    own.handle(method, handler);
-  };
-  const getRouter = (method: string): RpcRouter | null => (isOwnMethod(method) ? own : application);
+  const getRouter = (method: string): RpcRouter | null =>
+    isOwnMethod(method) ? own : services.find(method).router;
   return {
-    handle,
+    handle: own.handle,
     handleStream: own.handleStream,
     onOneWay: own.onOneWay,
     remove: (method) => own.remove(method),

@@ -1,11 +1,10 @@
 import {
-  createRouter,
+  bidiStream,
   createServiceClient,
   defineMethod,
   defineService,
   defineStream,
   RpcError,
-  registerService,
   serverStream,
   textCodec,
   unary,
@@ -17,6 +16,7 @@ import { createClient, keyValueStore } from "../../src/index.js";
 const codecs = { request: textCodec, response: textCodec };
 const whoami = defineMethod("app.whoami", codecs);
 const feed = defineStream("app.feed", codecs);
+const app = defineService("app", { whoami: unary(codecs), feed: bidiStream(codecs) });
 const typed = defineService("typed", {
   double: unary<number, number>({ idempotent: true }),
   repeat: serverStream<string, string>({ idempotent: true }),
@@ -24,27 +24,34 @@ const typed = defineService("typed", {
 
 /** Starts a cluster with application methods, and a client that tries a follower first. */
 async function createHarness() {
-  const { world, nodes, leader, follower } = await startCluster(keyValueStore, {
-    seed: 140,
-    dependencies: (id) => {
-      const services = createRouter();
-      services.handle(whoami, (request) => {
-        if (request === "missing") throw new RpcError("NOT_FOUND", "No.", { outcome: "failed" });
-        return `n${id}`;
-      });
-      services.handleStream(feed, async function* (_, { signal }) {
-        yield `n${id}`;
-        await new Promise((resolve) => signal.addEventListener("abort", resolve));
-      });
-      registerService(services, typed, {
+  const { world, nodes, leader, follower } = await startCluster(keyValueStore, { seed: 140 });
+  const options = { callers: "read-write" } as const;
+  for (const node of nodes) {
+    node.serve(
+      app,
+      {
+        whoami(request) {
+          if (request === "missing") throw new RpcError("NOT_FOUND", "No.", { outcome: "failed" });
+          return `n${node.id}`;
+        },
+        async *feed(_, { signal }) {
+          yield `n${node.id}`;
+          await new Promise((resolve) => signal.addEventListener("abort", resolve));
+        },
+      },
+      options,
+    );
+    node.serve(
+      typed,
+      {
         double: (value) => value * 2,
         async *repeat(text) {
           for (;;) yield text;
         },
-      });
-      return { services };
-    },
-  });
+      },
+      options,
+    );
+  }
   const first = follower();
   const addresses = [first, ...nodes.filter((node) => node !== first)].map(
     ({ id }) => `n${id}:7000`,

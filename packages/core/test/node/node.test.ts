@@ -1,6 +1,7 @@
 import type { PeerIdentity } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { members, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import { createEmbeddedNode } from "../../src/embedding.js";
 import {
   createClient,
   createNetworkFaults,
@@ -146,8 +147,8 @@ it("rejects invalid dependencies, and a transfer from a node to itself, immediat
   expect(() => createNode("data" as never, { stateMachine: keyValueStore() })).toThrow(
     /options must be an object with id, cluster/,
   );
-  const services = { greet: () => "hello" } as unknown as NonNullable<NodeDependencies["services"]>;
-  expect(() => createNode(options, { stateMachine: keyValueStore(), services })).toThrow(
+  const services = { greet: () => "hello" } as never;
+  expect(() => createEmbeddedNode(options, { stateMachine: keyValueStore(), services })).toThrow(
     /services must be a router created by createRouter/,
   );
   const { world, leader } = await startCluster(keyValueStore, { seed: 117 });

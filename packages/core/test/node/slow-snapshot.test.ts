@@ -1,13 +1,11 @@
-import { createRouter, defineMethod, textCodec } from "@octopii/rpc";
+import { defineService, unary } from "@octopii/rpc";
 import { expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { createNetworkFaults, keyValueClient, keyValueStore } from "../../src/index.js";
 
-const echo = defineMethod("echo", { request: textCodec, response: textCodec });
+const app = defineService("app", { echo: unary<string, string>() });
 
 it("keeps heartbeats and calls flowing to a member that receives a large snapshot", async () => {
-  const services = createRouter();
-  services.handle(echo, (text) => text);
   const faults = [1, 2, 3].map(() => createNetworkFaults());
   const received: { to: number; type: string; at: number }[] = [];
   let now = (): number => 0;
@@ -16,7 +14,6 @@ it("keeps heartbeats and calls flowing to a member that receives a large snapsho
   const cluster = await startCluster(keyValueStore, {
     options,
     dependencies: (id) => ({
-      services,
       faults: faults[id - 1] ?? createNetworkFaults(),
       onMessage: (direction, { to, type }) => {
         if (direction === "received") received.push({ to, type, at: now() });
@@ -24,6 +21,7 @@ it("keeps heartbeats and calls flowing to a member that receives a large snapsho
     }),
   });
   const { world } = cluster;
+  for (const node of cluster.nodes) node.serve(app, { echo: (text) => text });
   now = () => world.now();
   const [leader, follower] = [cluster.leader(), cluster.follower()];
   const { term } = leader.status();
@@ -43,7 +41,10 @@ it("keeps heartbeats and calls flowing to a member that receives a large snapsho
   while (follower.status().appliedIndex < index) {
     const before = world.now();
     await world.runUntilSettled(
-      Promise.all([leader.call(follower.id, echo, "a"), follower.call(leader.id, echo, "b")]),
+      Promise.all([
+        leader.service(app, follower.id).echo("a"),
+        follower.service(app, leader.id).echo("b"),
+      ]),
     );
     slowestCallMs = Math.max(slowestCallMs, world.now() - before);
   }

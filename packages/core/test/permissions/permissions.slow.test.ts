@@ -3,7 +3,7 @@ import { addLengthPrefix } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
 import { emptyConfiguration, encodeMessages } from "@octopii/raft";
 import { raftProtocol, SnapshotTransfers } from "@octopii/raft-server/internal";
-import { createRouter, createRpc, defineMethod, textCodec } from "@octopii/rpc";
+import { createRpc, createServiceClient, defineService, unary } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { systemClock } from "@octopii/system";
 import type { World } from "@octopii/testing";
@@ -120,19 +120,18 @@ it.each([
   ["a peer with only a name", { name: "ada" } as PeerIdentity, []],
   ["a client that claims the role of a node", asClient("member"), []],
   ["a read-only client", asClient("read-only"), reads],
-  ["a node that is not a member", asNode(6), ["status", "service"]],
-  ["an admin of another cluster", { ...asClient("admin"), cluster: "other" }, ["service"]],
+  ["a node that is not a member", asNode(6), ["status"]],
+  ["an admin of another cluster", { ...asClient("admin"), cluster: "other" }, []],
   ["a removed node", asNode(5), []],
 ])("permits %s exactly its operations", async (_name, identity, expected) => {
-  const echo = defineMethod("app.echo", { request: textCodec, response: textCodec });
-  const services = createRouter();
-  services.handle(echo, (text) => text);
-  const { world, run } = await start({ services, onOffer: (offer) => void offer.toMemory() });
+  const app = defineService("app", { echo: unary<string, string>() });
+  const { world, nodes, run } = await start({ onOffer: (offer) => void offer.toMemory() });
+  for (const node of nodes) node.serve(app, { echo: (text) => text }, { callers: "read-only" });
   const client = connect(world, identity);
   const { connection, rpc, lane } = await dial(world, identity, 1);
   const all: typeof calls = {
     ...calls,
-    service: () => rpc.call(echo, ""),
+    service: () => createServiceClient(rpc, app).echo(""),
     offer: () => lane.sendBytes(connection, bytes("x"), { name: "x" }),
   };
   const permitted: string[] = [];

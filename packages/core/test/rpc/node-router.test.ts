@@ -3,13 +3,15 @@ import { createRouter, type RpcContext } from "@octopii/rpc";
 import { expect, it, vi } from "vitest";
 import { Permissions } from "../../src/permissions/permissions.js";
 import { createNodeRouter } from "../../src/rpc/node-router.js";
+import { ServiceRegistry } from "../../src/rpc/service-registry.js";
 import { bytesOneWay } from "../support/bytes-method.js";
 
 it("drops an internal report from a non-member without an error", () => {
   const permissions = new Permissions("test", null, noopLogger);
   const router = createNodeRouter(
-    { services: createRouter(), serviceOperations: new Map(), logger: noopLogger },
+    new ServiceRegistry({ services: createRouter(), serviceOperations: new Map() }),
     permissions,
+    noopLogger,
   );
   const handler = vi.fn();
   router.onOneWay(bytesOneWay("octopii.report"), handler);

@@ -1,53 +1,54 @@
 import type { PeerIdentity } from "@octopii/interfaces";
 import {
+  bidiStream,
   createRouter,
   createRpc,
-  defineMethod,
+  createServiceClient,
   defineOneWay,
+  defineService,
   defineStream,
   type RpcClient,
-  RpcError,
   textCodec,
+  unary,
 } from "@octopii/rpc";
 import { describe, expect, it } from "vitest";
 import { startCluster } from "../../../../tools/suite/simulated-cluster.js";
 import { keyValueStore, type Node, type NodeDependencies } from "../../src/index.js";
 import { bytesMethod } from "../support/bytes-method.js";
-import { bytes, createRecordingLogger } from "../support/nodes.js";
+import { bytes } from "../support/nodes.js";
 import { getOutcome } from "../support/promises.js";
 
-const greet = defineMethod("app.greet", { request: textCodec, response: textCodec });
+const app = defineService("app", {
+  greet: unary<string, string>(),
+  feed: bidiStream({ request: textCodec, response: textCodec }),
+});
 const feed = defineStream("app.feed", { request: textCodec, response: textCodec });
 const shout = defineOneWay("app.shout", textCodec);
 
 /** Starts three nodes that serve application methods. */
 async function start(seed: number, dependencies: Partial<NodeDependencies> = {}) {
   const observed: string[] = [];
-  const { warnings, logger } = createRecordingLogger();
-  const createServices = (id: number) => {
-    const services = createRouter();
-    services.handle(greet, (name, { peer }) => {
-      if (peer.cluster !== "test")
-        throw new RpcError("PERMISSION_DENIED", "Only members are greeted.", { outcome: "failed" });
-      return `node ${id} greets ${name}, connected as ${peer.name}`;
-    });
-    services.onOneWay(shout, (message, { peer }) => {
-      observed.push(`${id} received ${message} from ${peer.name}`);
-    });
-    services.handleStream(feed, async function* (requests, { peer }) {
-      for await (const request of requests) yield `${request} from ${peer.name}`;
-    });
-    // These handlers use reserved names and must never be called.
-    services.handle(bytesMethod("octopii.propose"), () => bytes("taken over"));
-    services.handleStream({ ...feed, name: "octopii.feed" }, (requests) => requests);
-    services.handle(bytesMethod("octopii.made-up"), () => bytes("taken over"));
-    return services;
-  };
+  const services = createRouter();
+  // These handlers use reserved names and must never be called.
+  services.handle(bytesMethod("octopii.propose"), () => bytes("taken over"));
+  services.handleStream({ ...feed, name: "octopii.feed" }, (requests) => requests);
+  services.handle(bytesMethod("octopii.made-up"), () => bytes("taken over"));
   const { world, nodes } = await startCluster(keyValueStore, {
     seed,
-    dependencies: (id) => ({ services: createServices(id), logger, ...dependencies }),
+    dependencies: { services, ...dependencies },
     simulation: { transport: {} },
   });
+  for (const node of nodes) {
+    node.serve(app, {
+      greet: (name, { peer }) => `node ${node.id} greets ${name}, connected as ${peer.name}`,
+      async *feed(requests, { peer }) {
+        for await (const request of requests) yield `${request} from ${peer.name}`;
+      },
+    });
+    node.onNotify(shout, (message, { peer }) => {
+      observed.push(`${node.id} received ${message} from ${peer.name}`);
+    });
+  }
   /** Connects an RPC client with the given identity to node 1. */
   const client = async (name: string, identity: Omit<PeerIdentity, "name">) => {
     const { transport, clock, scheduler } = world.process(name, {
@@ -56,20 +57,20 @@ async function start(seed: number, dependencies: Partial<NodeDependencies> = {})
     const connection = await world.runUntilSettled(transport.connect("n1:7000"));
     return { client: createRpc({ clock, scheduler }).client(connection), connection };
   };
-  return { world, nodes, observed, warnings, client };
+  return { world, nodes, observed, client };
 }
 
 describe("application methods on a node's port", () => {
   it("serves calls from other members and passes the caller's identity", async () => {
     const { world, nodes } = await start(1);
     const [one, two] = nodes as [Node, Node];
-    expect(await world.runUntilSettled(one.call(2, greet, "Ada"))).toBe(
+    expect(await world.runUntilSettled(one.service(app, 2).greet("Ada"))).toBe(
       "node 2 greets Ada, connected as n1",
     );
-    expect(await world.runUntilSettled(two.call(1, greet, "Bob"))).toBe(
+    expect(await world.runUntilSettled(two.service(app, 1).greet("Bob"))).toBe(
       "node 1 greets Bob, connected as n2",
     );
-    const many = Array.from({ length: 100 }, (_, i) => one.call(2, greet, `${i}`));
+    const many = Array.from({ length: 100 }, (_, i) => one.service(app, 2).greet(`${i}`));
     expect(new Set(await world.runUntilSettled(Promise.all(many))).size).toBe(100);
   });
 
@@ -97,7 +98,10 @@ describe("application methods on a node's port", () => {
   });
 
   it("receives one-way messages", async () => {
-    const { world, nodes, observed } = await start(2);
+    const { world, nodes, observed, client } = await start(2);
+    const admin = await client("admin", { cluster: "test", nodeId: null, role: "admin" });
+    admin.client.notify(shout, "from a client");
+    await world.runFor(100);
     expect(nodes[0]?.notify(3, shout, "ping")).toBe(true);
     await world.runUntil(() => observed.length > 0);
     expect(observed).toEqual(["3 received ping from n1"]);
@@ -106,33 +110,68 @@ describe("application methods on a node's port", () => {
 
   it("reports an unknown method, and a member that is unavailable", async () => {
     const { world, nodes } = await start(3);
-    const unknown = defineMethod("app.unknown", { request: textCodec, response: textCodec });
+    const unknown = defineService("unknown", app.methods);
     const [one] = nodes as [Node];
-    expect(await world.runUntilSettled(getOutcome(one.call(2, unknown, "x")))).toMatchObject({
+    expect(
+      await world.runUntilSettled(getOutcome(one.service(unknown, 2).greet("x"))),
+    ).toMatchObject({
       code: "OCTOPII_RPC_UNIMPLEMENTED",
     });
-    const unknownMember = getOutcome(one.call(9, greet, "x", { timeoutMs: 300 }));
+    const unknownMember = getOutcome(one.service(app, 9).greet("x", { timeoutMs: 300 }));
     expect(await world.runUntilSettled(unknownMember)).toMatchObject({
       code: "OCTOPII_UNAVAILABLE",
       outcome: "failed",
     });
   });
 
+  it("permits exactly the declared callers, and by default only members", async () => {
+    const { world, nodes, client } = await start(8);
+    const [node] = nodes as [Node];
+    const roles = ["admin", "read-write", "read-only"] as const;
+    const define = (name: string) => defineService(name, { ping: unary() });
+    node.serve(define("default"), { ping() {} });
+    for (const callers of roles) node.serve(define(callers), { ping() {} }, { callers });
+    expect(() => node.serve(define("default"), { ping() {} }, { callers: "read-only" })).toThrow(
+      "already has a handler",
+    );
+    await world.runUntilSettled(node.addLearner(4, "n4:7000"));
+    await world.runFor(500);
+    const listPermitted = async (identity: Pick<PeerIdentity, "nodeId" | "role">) => {
+      const caller = await client(`as-${identity.role ?? identity.nodeId}`, {
+        cluster: "test",
+        ...identity,
+      });
+      const permitted: string[] = [];
+      for (const name of ["default", ...roles]) {
+        const call = createServiceClient(caller.client, define(name)).ping();
+        const error = await world.runUntilSettled(getOutcome(call));
+        if (error === undefined) permitted.push(name);
+        else expect(error).toMatchObject({ status: "PERMISSION_DENIED", outcome: "failed" });
+      }
+      return permitted;
+    };
+    for (const [index, role] of roles.entries())
+      expect(await listPermitted({ nodeId: null, role })).toEqual(roles.slice(index));
+    expect(await listPermitted({ nodeId: 2 })).toEqual(["default", ...roles]);
+    expect(await listPermitted({ nodeId: 4 })).toEqual(["default", "read-write", "read-only"]);
+    expect(await listPermitted({ nodeId: 9 })).toEqual([]);
+  });
+
   it("authorizes by the identity that the transport authenticated", async () => {
     const { world, client } = await start(4);
     const foreign = await client("outsider", { cluster: "elsewhere", nodeId: 2 });
-    expect(await world.runUntilSettled(getOutcome(foreign.client.call(greet, "me")))).toMatchObject(
-      {
-        code: "OCTOPII_RPC_PERMISSION_DENIED",
-        message: "Only members are greeted.",
-      },
-    );
+    expect(
+      await world.runUntilSettled(getOutcome(createServiceClient(foreign.client, app).greet("me"))),
+    ).toMatchObject({
+      code: "OCTOPII_RPC_PERMISSION_DENIED",
+      details: { role: "foreign" },
+    });
   });
 });
 
 describe("built-in methods", () => {
   it("never passes a reserved name to an application handler", async () => {
-    const { world, client, warnings } = await start(5);
+    const { world, client, nodes } = await start(5);
     const member = await client("member", { cluster: "test", nodeId: null, role: "read-write" });
     const status = await world.runUntilSettled(
       member.client.call(bytesMethod("octopii.status"), bytes("")),
@@ -149,9 +188,10 @@ describe("built-in methods", () => {
     ).toMatchObject({
       code: "OCTOPII_RPC_UNIMPLEMENTED",
     });
-    expect(
-      warnings.filter((text) => text.includes('"octopii.propose" will never be called')),
-    ).toHaveLength(3);
+    const reserved = defineService("octopii", { propose: unary() });
+    expect(() => nodes[0]?.serve(reserved, { propose() {} })).toThrow(
+      '"octopii.propose" is reserved',
+    );
   });
 
   it("rejects calls and Raft streams from a peer of another cluster", async () => {

@@ -1,3 +1,4 @@
+import { defineService, unary } from "@octopii/rpc";
 import { describe, expect, it } from "vitest";
 import { makeBlockable } from "../../../../tools/suite/make-blockable.js";
 import { asClient, getSystem, members } from "../../../../tools/suite/simulated-cluster.js";
@@ -141,7 +142,11 @@ it("joins a hedge to its original, and records the refusal of any other retry", 
   const send = (id: string, length: number, timeoutMs: number, isSuspect = false) => {
     const calls = Array.from({ length }, () => ["work", null] as const);
     const batch = { id, time, calls, caller: "a", isSuspect };
-    const reply = follower().cluster.call(leader().cluster.id, commandMethod, batch, { timeoutMs });
+    const { request, response } = commandMethod;
+    const store = defineService("octopii-store.v1", { command: unary({ request, response }) });
+    const reply = follower()
+      .cluster.service(store, leader().cluster.id)
+      .command(batch, { timeoutMs });
     return reply as Promise<BatchResponse>;
   };
   const first = send("first", 250, 10_000);

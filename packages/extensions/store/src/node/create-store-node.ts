@@ -12,7 +12,7 @@ import {
 import type { Alarm, NodeEvent, NodeOptions } from "@octopii/core";
 import { createEmbeddedNode, type EmbeddedNode } from "@octopii/core/embedding";
 import type { Clock, Logger } from "@octopii/interfaces";
-import { createRouter, type RpcRouter } from "@octopii/rpc";
+import { createRouter } from "@octopii/rpc";
 import { printToStderr, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { memoryEngine } from "../data/engine/memory-engine.js";
 import { StoreMachine } from "../data/machine/store-machine.js";
@@ -38,7 +38,8 @@ import { monitorMethod } from "../remote/rpc/monitor.js";
 import {
   commandMethod,
   handlerStatsMethod,
-  handlerTotalsMethod,
+  inputLimitMethod,
+  mayEditMethod,
   queryMethod,
 } from "../remote/rpc/protocol.js";
 import { forwardLiveQueries, watchMethod } from "../remote/rpc/serve-feed.js";
@@ -46,7 +47,7 @@ import { IndexBuilder } from "../schema/index-builder.js";
 import { createManifest } from "../schema/manifest.js";
 import { ManifestRecorder } from "../schema/manifest-recorder.js";
 import { ReleaseGate } from "../schema/release-gate.js";
-import { announceMethod, reportMethod, SchemaMigrator } from "../schema/schema-migrator.js";
+import { SchemaMigrator } from "../schema/schema-migrator.js";
 import type { Feature, StoreParts } from "../schema/store-parts.js";
 import { addMonitor } from "./add-monitor.js";
 import { createAdminFeature } from "./admin/admin-feature.js";
@@ -67,10 +68,9 @@ const serviceOperations = [
   [queryMethod.name, "query"],
   [watchMethod.name, "query"],
   [handlerStatsMethod.name, "query"],
-  [handlerTotalsMethod.name, "internal"],
+  [inputLimitMethod.name, "describe"],
+  [mayEditMethod.name, "describe"],
   [monitorMethod.name, "internal"],
-  [reportMethod.name, "internal"],
-  [announceMethod.name, "internal"],
 ] as const;
 
 /**
@@ -176,8 +176,8 @@ function createParts(
     ...forCore,
     continuousBackup,
     stateMachine: wrapStateMachine?.(machine) ?? machine,
-    services: addServices(router, dependencies.services),
-    serviceOperations: new Map([...(dependencies.serviceOperations ?? []), ...serviceOperations]),
+    services: router,
+    serviceOperations: new Map(serviceOperations),
     // Reject entries that clients propose directly, because they would bypass the handlers.
     remoteProposals: false,
     ...hooks,
@@ -250,19 +250,6 @@ function withSmallApplyBatches(options: NodeOptions): NodeOptions {
   // Pass an invalid value on unchanged, so that core's validation reports it.
   if (!anObject.accepts(tuning)) return options;
   return { ...options, tuning: { maxApplyBytes: 128 * 1024, ...tuning } };
-}
-
-/** Returns a router that serves the store's methods and the application's. It modifies neither. */
-function addServices(own: RpcRouter, application: RpcRouter | undefined): RpcRouter {
-  if (application === undefined) return own;
-  // Pass an invalid router on unchanged, so that core's validation of the options reports it.
-  if (typeof application?.find !== "function") return application;
-  return {
-    ...own,
-    find: (method) => own.find(method) ?? application.find(method),
-    findOneWay: (method) => application.findOneWay(method),
-    findStream: (method) => own.findStream(method) ?? application.findStream(method),
-  };
 }
 
 /** Any caller can make a handler fail, so each handler's failures are logged at most this often. */

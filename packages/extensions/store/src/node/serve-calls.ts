@@ -1,7 +1,14 @@
 import type { Node } from "@octopii/core";
-import type { RpcRouter } from "@octopii/rpc";
+import {
+  type Codec,
+  defineService,
+  type RpcRouter,
+  type Service,
+  type ServiceMethod,
+  unary,
+} from "@octopii/rpc";
 import { isOverloadRefusal, StoreError } from "../definition/errors.js";
-import type { HandlerStats } from "../definition/operations.js";
+import type { HandlerStats, HandlerTotals } from "../definition/operations.js";
 import { boundsMs } from "../execution/executor/call-counter.js";
 import { createNotLeaderError } from "../execution/executor/executor.js";
 import { type Handlers, maxGuardedMs } from "../execution/executor/handlers.js";
@@ -22,11 +29,7 @@ import { findJobName, isAttemptCommand, runWithoutClaims } from "../features/job
 import type { LongPolls } from "../features/jobs/long-polls.js";
 import type { Link } from "../remote/client/connect.js";
 import { Gateway, type LocalStore, type RunQuery } from "../remote/rpc/gateway.js";
-import {
-  type BatchRequest,
-  handlerStatsMethod,
-  handlerTotalsMethod,
-} from "../remote/rpc/protocol.js";
+import { type BatchRequest, handlerStatsMethod } from "../remote/rpc/protocol.js";
 import { serveFeed } from "../remote/rpc/serve-feed.js";
 import { hasIndexes } from "../schema/derive-schema.js";
 import type { CallerRelease } from "../schema/release.js";
@@ -239,14 +242,23 @@ export function serveCalls(parts: StoreParts, services: Services): Omit<Link, "o
 /** A member that is down delays the response by this much at most. */
 const maxStatsWaitMs = 1_000;
 
+/** Returns the call statistics of the receiving node only. */
+export const totalsService: Service<{
+  "handler-totals": ServiceMethod<"unary", Codec<null>, Codec<HandlerTotals[]>>;
+}> = defineService("octopii-store.v1", {
+  "handler-totals": unary<null, HandlerTotals[]>(),
+});
+
 /** Collects the totals from the members, because a client may be unable to reach them all. */
 function serveHandlerStats(router: RpcRouter, cluster: Node, handlers: Handlers): void {
   const readOwn = () => handlers.readTotals().filter(({ calls }) => calls > 0);
-  router.handle(handlerTotalsMethod, readOwn);
+  cluster.serve(totalsService, { "handler-totals": readOwn });
   router.handle(handlerStatsMethod, async (_request, context): Promise<HandlerStats> => {
     const timeoutMs = Math.min(maxStatsWaitMs, context.remainingMs() / 2);
     const read = async (id: number) =>
-      id === cluster.id ? readOwn() : cluster.call(id, handlerTotalsMethod, null, { timeoutMs });
+      id === cluster.id
+        ? readOwn()
+        : cluster.service(totalsService, id)["handler-totals"](null, { timeoutMs });
     const nodes = cluster
       .status()
       .members.map(async ({ id }) => ({ id, handlers: await read(id).catch(() => undefined) }));

@@ -1,7 +1,7 @@
 import { getErrorMessage, sleep } from "@octopii/common";
 import type { NodeEvent } from "@octopii/core";
 import type { NodeId } from "@octopii/interfaces";
-import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
+import { type Codec, defineService, type Service, type ServiceMethod, unary } from "@octopii/rpc";
 import type { CheckedRows } from "../data/machine/checked-rows.js";
 import { findRowExpiry } from "../data/tables/expiries.js";
 import { deleteExpiredRows, maxRowsPerSweep } from "../data/tables/write-row.js";
@@ -33,18 +33,16 @@ export interface CodeReport extends Release {
   readonly isReady: boolean;
 }
 
-export const reportMethod: Method<null, CodeReport> = defineMethod("octopii-store.v1.schema", {
-  request: cborCodec<null>(),
-  response: cborCodec<CodeReport>(),
-});
-
 type Announcement = readonly [report: CodeReport, manifest: Manifest, keepsNewer: boolean];
 
-/** Carries a follower's code to the leader. Returns false if the follower must repeat it. */
-export const announceMethod: Method<Announcement, boolean> = defineMethod(
-  "octopii-store.v1.announce",
-  { request: cborCodec<Announcement>(), response: cborCodec<boolean>() },
-);
+export const codeService: Service<{
+  schema: ServiceMethod<"unary", Codec<null>, Codec<CodeReport>>;
+  announce: ServiceMethod<"unary", Codec<Announcement>, Codec<boolean>>;
+}> = defineService("octopii-store.v1", {
+  schema: unary<null, CodeReport>(),
+  /** Carries a follower's code to the leader. Returns false if the follower must repeat it. */
+  announce: unary<Announcement, boolean>(),
+});
 
 /** The interval and the timeout of a leader's requests for the voters' releases. */
 const pollMs = 500;
@@ -80,23 +78,25 @@ export class SchemaMigrator {
 
   constructor(parts: StoreParts, recorder: ManifestRecorder) {
     this.#parts = { ...parts, release: parts.releaseGate.release, engine: parts.machine.rows };
-    const { definition, router } = parts;
+    const { definition, cluster } = parts;
     this.#version = definition.version;
     this.#migratesFrom = definition.version;
     while (definition.migrations[this.#migratesFrom] !== undefined) this.#migratesFrom--;
-    router.handle(reportMethod, () => this.#report());
-    router.handle(announceMethod, async ([report, manifest, keepsNewer]) => {
-      if (this.#leading.aborted) return false;
-      await recorder.record(report.id, manifest, keepsNewer);
-      return this.#receive(report);
+    cluster.serve(codeService, {
+      schema: () => this.#report(),
+      announce: async ([report, manifest, keepsNewer]) => {
+        if (this.#leading.aborted) return false;
+        await recorder.record(report.id, manifest, keepsNewer);
+        return this.#receive(report);
+      },
     });
-    const { cluster, reads, scheduler, releaseGate, keepsNewerReleases } = parts;
+    const { reads, scheduler, releaseGate, keepsNewerReleases } = parts;
     this.#announcer = new Announcer(cluster.id, scheduler, async (leaderId, signal) => {
       // Catch up before announcing. If a lagging node became the leader, calls would wait for it.
       if (!this.#hasCaughtUp) await reads.barrier({ signal });
       this.#hasCaughtUp = true;
       const announcement = [this.#report(), releaseGate.manifest, keepsNewerReleases] as const;
-      return cluster.call(leaderId, announceMethod, announcement, { signal });
+      return cluster.service(codeService, leaderId).announce(announcement, { signal });
     });
   }
 
@@ -349,7 +349,9 @@ export class SchemaMigrator {
     const { cluster } = this.#parts;
     const calls = this.#getVoters()
       .filter((id) => id !== cluster.id)
-      .map(async (id) => cluster.call(id, reportMethod, null, { timeoutMs: pollMs, signal }));
+      .map(async (id) =>
+        cluster.service(codeService, id).schema(null, { timeoutMs: pollMs, signal }),
+      );
     const results = await Promise.allSettled(calls);
     return [
       this.#report(),

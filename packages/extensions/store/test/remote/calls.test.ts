@@ -1,5 +1,5 @@
 import { createClient } from "@octopii/core";
-import { createRouter, defineMethod, textCodec } from "@octopii/rpc";
+import { defineService, unary } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { asClient, asNode, getSystem } from "../../../../../tools/suite/simulated-cluster.js";
@@ -161,11 +161,10 @@ describe("calls", () => {
   });
 
   it("keeps serving the application's own methods", async () => {
-    const echo = defineMethod("echo", { request: textCodec, response: textCodec });
-    const services = createRouter();
-    const { nodes, run } = await startCounter({ seed: 8, dependencies: { services } });
-    services.handle(echo, (text) => text);
-    expect(await run(nodes[0]?.cluster.call(2, echo, "hi") as Promise<string>)).toBe("hi");
+    const app = defineService("app", { echo: unary<string, string>() });
+    const { leader, follower, run } = await startCounter({ seed: 8 });
+    leader().cluster.serve(app, { echo: (text) => text });
+    expect(await run(follower().cluster.service(app, leader().cluster.id).echo("hi"))).toBe("hi");
   });
 
   it("rejects invalid options", async () => {

@@ -3,7 +3,7 @@ import type { Consistency } from "@octopii/core";
 import { toRpcError } from "@octopii/core/client";
 import { cborCodec, defineMethod, type Method } from "@octopii/rpc";
 import { isStoreError, StoreError } from "../../definition/errors.js";
-import type { HandlerStats, HandlerTotals } from "../../definition/operations.js";
+import type { HandlerStats } from "../../definition/operations.js";
 import { aTraceContext } from "../../definition/tracing-rules.js";
 import {
   type Batch,
@@ -67,12 +67,6 @@ export const mayEditMethod: Method<null, boolean> = defineMethod("octopii-store.
 export const handlerStatsMethod: Method<null, HandlerStats> = defineMethod(
   "octopii-store.v1.handler-stats",
   { request: cborCodec<null>(), response: cborCodec<HandlerStats>() },
-);
-
-/** Returns the call statistics of the receiving node only. */
-export const handlerTotalsMethod: Method<null, HandlerTotals[]> = defineMethod(
-  "octopii-store.v1.handler-totals",
-  { request: cborCodec<null>(), response: cborCodec<HandlerTotals[]>() },
 );
 
 /** @throws {StoreError} `STATE_MACHINE_MISMATCH` if the caller expects another store. */
