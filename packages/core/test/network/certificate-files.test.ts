@@ -11,7 +11,13 @@ import { noopLogger } from "@octopii/common";
 import { systemScheduler } from "@octopii/system";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { reservePort } from "../../../../tools/suite/reserve-ports.js";
-import { createNode, createTransport, keyValueStore, type NodeOptions } from "../../src/index.js";
+import {
+  connect,
+  createNode,
+  createTransport,
+  keyValueStore,
+  type NodeOptions,
+} from "../../src/index.js";
 
 const cluster = "reef";
 const waitFor = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000 });
@@ -65,7 +71,7 @@ async function setUp() {
     }
   };
   const count = (text: string) => logs.filter((line) => line.includes(text)).length;
-  return { secret, mount, create, getServerName, count };
+  return { address, secret, mount, create, getServerName, count };
 }
 
 async function issueSecret(authority: IssuedCertificate, name: string) {
@@ -89,6 +95,27 @@ it("loads a renewed Kubernetes secret, and keeps the old certificate while it is
   await waitFor(() => expect(count("Loaded new certificate")).toBe(1));
   expect(await getServerName(authority)).toBe("second");
   expect([count("does not match"), count("Loaded new certificate")]).toEqual([1, 1]);
+});
+
+it("connects a client with only addresses and a certificate directory", async () => {
+  const [server, own] = [await setUp(), await setUp()];
+  const authority = await createAuthority({ cluster });
+  const { certificate, privateKey } = await issueClientCertificate(authority, {
+    cluster,
+    name: "ada",
+    role: "read-only",
+  });
+  own.mount({ "ca.crt": authority.certificate, "tls.crt": certificate, "tls.key": privateKey });
+  server.mount(await issueSecret(authority, "first"));
+  await server.create().start();
+  const addresses = [server.address];
+  const client = await connect({ addresses, certificates: own.secret });
+  onTestFinished(() => client.close());
+  await waitFor(async () => expect(await client.status(server.address)).toMatchObject({ id: 1 }));
+  await expect(connect({ addresses })).rejects.toThrow("options.certificates");
+  await expect(connect({ addresses: [], certificates: own.secret })).rejects.toThrow(
+    "at least one member",
+  );
 });
 
 it("restarts with an authority that it loaded while running", async () => {

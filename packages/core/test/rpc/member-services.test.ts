@@ -31,7 +31,7 @@ const app = defineService("app", {
   count: clientStream<Uint8Array, number>(),
   echo: bidiStream<number, number>(),
   idle: serverStream<void, number>(),
-  disconnect: unary(),
+  disconnect: unary<void>(),
   fail: unary<Failure>(),
   failLater: serverStream<Failure, number>(),
   relay: unary<Failure>(),

@@ -128,12 +128,13 @@ describe("application methods on a node's port", () => {
     const { world, nodes, client } = await start(8);
     const [node] = nodes as [Node];
     const roles = ["admin", "read-write", "read-only"] as const;
-    const define = (name: string) => defineService(name, { ping: unary() });
-    node.serve(define("default"), { ping() {} });
-    for (const callers of roles) node.serve(define(callers), { ping() {} }, { callers });
-    expect(() => node.serve(define("default"), { ping() {} }, { callers: "read-only" })).toThrow(
-      "already has a handler",
-    );
+    const define = (name: string) => defineService(name, { ping: unary<void>() });
+    node.serve(define("default"), { ping: () => undefined });
+    for (const callers of roles)
+      node.serve(define(callers), { ping: () => undefined }, { callers });
+    expect(() =>
+      node.serve(define("default"), { ping: () => undefined }, { callers: "read-only" }),
+    ).toThrow("already has a handler");
     await world.runUntilSettled(node.addLearner(4, "n4:7000"));
     await world.runFor(500);
     const listPermitted = async (identity: Pick<PeerIdentity, "nodeId" | "role">) => {
@@ -188,8 +189,8 @@ describe("built-in methods", () => {
     ).toMatchObject({
       code: "OCTOPII_RPC_UNIMPLEMENTED",
     });
-    const reserved = defineService("octopii", { propose: unary() });
-    expect(() => nodes[0]?.serve(reserved, { propose() {} })).toThrow(
+    const reserved = defineService("octopii", { propose: unary<void>() });
+    expect(() => nodes[0]?.serve(reserved, { propose: () => undefined })).toThrow(
       '"octopii.propose" is reserved',
     );
   });

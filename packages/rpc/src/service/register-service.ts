@@ -47,7 +47,7 @@ type Handler<Request = unknown, Result = unknown> = (
 type Messages = AsyncIterable<unknown>;
 
 /**
- * Adds a service to an existing router, such as the `services` of an `@octopii/core` node.
+ * Adds a service to an existing router, such as that of a server from `serve()`.
  * @throws {TypeError} if a handler is missing.
  * @throws {RangeError} if a method is already registered.
  */

@@ -163,8 +163,8 @@ describe("calls", () => {
   it("keeps serving the application's own methods", async () => {
     const app = defineService("app", { echo: unary<string, string>() });
     const { leader, follower, run } = await startCounter({ seed: 8 });
-    leader().cluster.serve(app, { echo: (text) => text });
-    expect(await run(follower().cluster.service(app, leader().cluster.id).echo("hi"))).toBe("hi");
+    leader.node.cluster.serve(app, { echo: (text) => text });
+    expect(await run(follower.node.cluster.service(app, leader.id).echo("hi"))).toBe("hi");
   });
 
   it("rejects invalid options", async () => {
