@@ -19,14 +19,16 @@ import type { CodedError, CodedErrorClass, CodedErrorGuard, Outcome } from "@oct
  *   the disk, then reopen the log.
  * - `OCTOPII_WALRUS_POISONED`: An earlier write or fsync failed. Remedy: Fix `cause`, then close
  *   and reopen the log.
- * - `OCTOPII_WALRUS_CLOSED`: The log is closed, or the cursor was dropped. Remedy: Open it again.
+ * - `OCTOPII_WALRUS_CLOSED`: The log is closed, or the cursor was dropped or its topic deleted.
+ *   Remedy: Open it again.
  * - `OCTOPII_WALRUS_BUSY`: `maxQueuedBytes` is reached. Remedy: Retry after some appends have
  *   resolved.
  * - `OCTOPII_WALRUS_FULL`: The log is at `maxDiskBytes`. Remedy: Call `truncateFront()` or raise
  *   the limit. First fix any `cause`, which prevented reclaiming.
  * - `OCTOPII_WALRUS_LIMIT_EXCEEDED`: A size or count exceeds the limit in the message. Remedy:
  *   Split the data, or use fewer topics or cursors.
- * - `OCTOPII_WALRUS_TRUNCATED`: The entry was dropped. Remedy: Read from `details.first`.
+ * - `OCTOPII_WALRUS_TRUNCATED`: The entry was dropped, or its topic deleted. Remedy: Read from
+ *   `details.first`.
  */
 export type WalrusErrorCode =
   | "OCTOPII_WALRUS_CORRUPT"

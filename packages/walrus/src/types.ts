@@ -233,6 +233,17 @@ export interface Walrus extends WriteAheadLog {
    */
   truncateFront(topic: string, index: number, options?: AppendOptions): Promise<void>;
   /**
+   * Deletes a topic with its entries and cursors, atomically, and resolves after an fsync. Does
+   * nothing on disk if there is no such topic.
+   *
+   * From the call on, they no longer count against `maxTopics` and `maxCursors`, and an append
+   * creates a new topic that starts at index 1. So does an earlier append that still waits for
+   * space. Open cursors reject with `OCTOPII_WALRUS_CLOSED`. Iterators reject with
+   * `OCTOPII_WALRUS_TRUNCATED`, at the latest after the entries that they have read ahead.
+   * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED`, `_POISONED`, `_CLOSED`
+   */
+  deleteTopic(topic: string): Promise<void>;
+  /**
    * Returns the entry at `index`, or null if the topic does not have it.
    * @throws {WalrusError} as {@link Walrus.read}, except `_TRUNCATED`
    */
@@ -273,6 +284,12 @@ export interface Walrus extends WriteAheadLog {
   bounds(topic: string): IndexRange;
   /** Returns the number of entries within {@link Walrus.bounds}. */
   count(topic: string): number;
+  /**
+   * Returns the total payload bytes of the topic's acknowledged entries, or 0 for an unknown topic.
+   * Reads no entries, but may read the index of a segment in which the topic was truncated.
+   * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `_IO_FAILED`, `_POISONED`, `_CLOSED`
+   */
+  size(topic: string): Promise<number>;
   /** Returns the names of all topics, including empty ones, in order of creation. */
   topics(): string[];
   /**

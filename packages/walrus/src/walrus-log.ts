@@ -34,7 +34,7 @@ import type {
 import type { ActiveSegment } from "./write/active-segment.js";
 import { AppendAdmission } from "./write/append-admission.js";
 import { type DirectoryDependencies, writeCleanShutdownMarker } from "./write/atomic-file.js";
-import { checkIndex } from "./write/batch-plan.js";
+import { checkIndex, checkName } from "./write/batch-plan.js";
 import { CommitQueue } from "./write/commit-queue.js";
 import { DiskBudget } from "./write/disk-budget.js";
 import { LogWriter, SyncPolicy } from "./write/log-writer.js";
@@ -61,6 +61,11 @@ export interface WalrusLogDependencies extends DirectoryDependencies {
 }
 
 const unknownTopic: IndexRange = { first: 1, next: 1 };
+
+function deletedError(topic: string, from: number, first: number): WalrusError {
+  const message = `Topic "${topic}" was deleted before entry ${from} was read. To read a new topic with that name, start at ${first}.`;
+  return new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, { details: { topic, from, first } });
+}
 
 /** Implements {@link Walrus} by wiring together the writer, reader, cursors and reclaimer. */
 export class WalrusLog implements Walrus {
@@ -191,6 +196,19 @@ export class WalrusLog implements Walrus {
     }
   }
 
+  deleteTopic(topic: string): Promise<void> {
+    try {
+      checkArgument("deleteTopic()", "topic", topic, aString);
+      checkName("topic", topic);
+      this.#checkOpen();
+
+      this.#cursors.forgetTopic(topic);
+      return this.#admission.deleteTopic(topic);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
   /** Validates a call that writes, and returns whether it must wait for an fsync. */
   #checkWrite(call: string, options: AppendOptions | undefined): boolean {
     this.#checkOpen();
@@ -233,16 +251,39 @@ export class WalrusLog implements Walrus {
     return this.#reader.readReverse(topic, from, options);
   }
 
+  /**
+   * Binds an iterator to the topic that has this name now, or else to the first one that it finds.
+   * Its position would skip entries of any later topic with the name, so its reads fail after a
+   * deletion. For the same reason, it does not see an earlier topic that is still being deleted.
+   */
+  #bindTopic(topic: string) {
+    const admission = this.#admission;
+    let bound = admission.bounds(topic);
+    const isDeleted = (): boolean => {
+      bound ??= admission.bounds(topic);
+      return bound !== admission.bounds(topic);
+    };
+    const read = async (from: number, options: ReadOptions): Promise<WalrusEntry[]> => {
+      this.#checkOpen();
+      if (isDeleted()) throw deletedError(topic, from, this.bounds(topic).first);
+      return admission.isDeleting(topic) ? [] : this.read(topic, from, options);
+    };
+    const getIndex = () =>
+      isDeleted() || admission.isDeleting(topic) ? undefined : this.#context.state.topic(topic);
+    return { isDeleted, read, getIndex };
+  }
+
   async *entries(
     topic: string,
     from: number,
     options: ReadOptions = {},
   ): AsyncIterableIterator<WalrusEntry> {
+    const { read } = this.#bindTopic(topic);
     let next = from;
     for (
-      let batch = await this.read(topic, next, options);
+      let batch = await read(next, options);
       batch.length > 0;
-      batch = await this.read(topic, next, options)
+      batch = await read(next, options)
     ) {
       yield* batch;
       next += batch.length;
@@ -255,15 +296,16 @@ export class WalrusLog implements Walrus {
     this.#checkOpen();
     checkIndex(from);
     const { state } = this.#context;
+    const { isDeleted, read, getIndex } = this.#bindTopic(topic);
     const source = {
       read: (next: number, { maxEntries, maxBytes }: TailOptions) =>
-        this.read(topic, next, { maxEntries, maxBytes }),
+        read(next, { maxEntries, maxBytes }),
       until: (isDue: () => boolean, signal: AbortSignal) => this.#changes.until(isDue, signal),
       isClosed: () => this.#closing !== null,
-      hasFailed: () => this.#writer.failure !== null,
-      bounds: () => state.topic(topic) ?? unknownTopic,
-      backTruncations: () => state.topic(topic)?.backTruncations ?? 0,
-      getResumeIndex: (index: number) => state.topic(topic)?.getResumeIndex(index) ?? index,
+      hasFailed: () => this.#writer.failure !== null || isDeleted(),
+      bounds: () => getIndex() ?? unknownTopic,
+      backTruncations: () => getIndex()?.backTruncations ?? 0,
+      getResumeIndex: (index: number) => getIndex()?.getResumeIndex(index) ?? index,
       watch: (location: LiveCursor) => state.watch(topic, location),
       unwatch: (location: LiveCursor) => state.unwatch(topic, location),
     };
@@ -280,6 +322,12 @@ export class WalrusLog implements Walrus {
     checkArgument("count()", "topic", topic, aString);
     const { first, next } = this.bounds(topic);
     return next - first;
+  }
+
+  async size(topic: string): Promise<number> {
+    checkArgument("size()", "topic", topic, aString);
+    this.#checkOpen();
+    return this.#reader.size(topic);
   }
 
   topics(): string[] {

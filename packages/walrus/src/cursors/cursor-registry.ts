@@ -62,14 +62,15 @@ export class CursorRegistry {
       const message = `Cursor ${name} of topic ${topic} is already open as ${known.mode}, not ${mode}. Pass the same mode, or reopen the log to change it.`;
       throw new WalrusError("OCTOPII_INVALID_ARGUMENT", message, { outcome: "failed" });
     }
-    const index = this.#context.state.topic(topic);
+    const { admission, state } = this.#context;
+    const index = admission.isDeleting(topic) ? undefined : state.topic(topic);
     if (index === undefined) checkName("topic", topic);
     this.#checkLimit(key);
     const stored = this.#dropping.has(key) ? undefined : index?.cursors.get(name);
     const position = stored ?? index?.first ?? 1;
     const cursor = new LogCursor(this.#owner, topic, name, position, mode);
     this.#open.set(key, cursor);
-    for (const location of [cursor, cursor.delivered]) this.#context.state.watch(topic, location);
+    for (const location of [cursor, cursor.delivered]) state.watch(topic, location);
     // After a restart, another cursor may consume the topic before this one is opened again.
     // Retention would then drop entries that this cursor has not seen, so it is stored at once. If
     // that fails, it still holds entries back while it is open, and its next checkpoint stores it.
@@ -96,8 +97,16 @@ export class CursorRegistry {
     checkOpen();
   }
 
-  async drop(topic: string, name: string): Promise<void> {
-    checkName("cursor", name);
+  /** Closes the cursors of a topic whose deletion is admitted. Its record removes them on disk. */
+  forgetTopic(topic: string): void {
+    const stored = this.#context.state.topic(topic)?.cursors.keys() ?? [];
+    for (const name of stored) this.#forget(topic, name);
+    for (const cursor of this.#open.values()) {
+      if (cursor.topic === topic) this.#forget(topic, cursor.name);
+    }
+  }
+
+  #forget(topic: string, name: string): void {
     const key = toCursorKey(topic, name);
     const cursor = this.#open.get(key);
     if (cursor !== undefined)
@@ -105,6 +114,12 @@ export class CursorRegistry {
         this.#context.state.unwatch(topic, location);
     this.#open.delete(key);
     this.#keys.delete(key);
+  }
+
+  async drop(topic: string, name: string): Promise<void> {
+    checkName("cursor", name);
+    this.#forget(topic, name);
+    const key = toCursorKey(topic, name);
     const dropped = this.#context.admission.dropCursor(topic, name);
     this.#dropping.set(key, dropped);
     this.#context.wakeWriter();
@@ -147,7 +162,7 @@ export class CursorRegistry {
     this.#context.checkOpen();
     const { topic, name } = cursor;
     if (this.#open.get(toCursorKey(topic, name)) === cursor) return;
-    const message = `Cursor ${name} of topic ${topic} was dropped and its position is gone. Call cursor() to create a new one.`;
+    const message = `Cursor ${name} of topic ${topic} was dropped, or its topic deleted, and its position is gone. Call cursor() to create a new one.`;
     throw new WalrusError("OCTOPII_WALRUS_CLOSED", message, { outcome: "failed" });
   }
 

@@ -51,6 +51,8 @@ export const RecordType = {
   cursor: 6,
   /** Removes a cursor. The payload is the cursor name. */
   dropCursor: 7,
+  /** Removes a topic with its entries and cursors, which frees its name and its ID. */
+  deleteTopic: 8,
   /** In a seal: the locations of a run of consecutive entries starting at `index`. */
   run: 128,
   /** The last record of a seal: lists all runs of the segment and the offsets of their records. */
@@ -67,6 +69,9 @@ export const maxRunEntries = 65_536;
 
 /** The bytes before the name in a topic record's payload. */
 export const topicPayloadPrefixBytes = 8;
+
+/** A topic ID has 24 bits, and is never 0. */
+export const maxTopicId = 0xff_ffff;
 
 /** The longest name of a topic or cursor. */
 export const maxNameBytes = 255;

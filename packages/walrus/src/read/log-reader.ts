@@ -5,7 +5,7 @@ import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { recordIndex, recordLength, recordTopic, recordType } from "../format/record-codec.js";
 import { RecordHasher } from "../format/record-hasher.js";
-import type { Run } from "../state/entry-table.js";
+import { type Run, recordBytes } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
 import type { ReadOptions, WalrusEntry } from "../types.js";
@@ -67,6 +67,25 @@ export class LogReader {
   /** Reads entries backwards from `from`, or from the last entry if `from` is past the end. */
   async readReverse(name: string, from: number, options: ReadOptions): Promise<WalrusEntry[]> {
     return this.#begin(name, from, -1, options);
+  }
+
+  /** Sums the payload lengths of the entries that a topic has at the time of the call. */
+  async size(name: string): Promise<number> {
+    const estimated: Run[] = [];
+    let bytes = 0;
+    for (const run of this.#state.topic(name)?.runs ?? []) {
+      if (run.isEstimated) estimated.push({ ...run });
+      else bytes += run.bytes;
+      bytes -= (run.next - run.first) * recordHeaderBytes;
+    }
+    for (const { table } of estimated) this.#files.hold(table.segment);
+    try {
+      for (const { table, first, next } of estimated)
+        bytes += recordBytes(table, await this.#index.locations(table), first, next);
+    } finally {
+      for (const { table } of estimated) this.#files.release(table.segment);
+    }
+    return bytes;
   }
 
   #begin(

@@ -192,7 +192,7 @@ async function scanLast(
       new FrameRecords(),
       {
         checkpoint: (records) =>
-          state.loadCheckpoint(records) ?? indexSealed(state, sealedSegments, number, log.path),
+          state.loadCheckpoint(records) ?? indexSealed(state, sealedSegments, number),
         commit: (records) => state.applyCommit(records, number),
         seal: () => null,
       },
@@ -222,18 +222,15 @@ export function indexSealed(
   state: LogState,
   sealedSegments: readonly SegmentMetadata[],
   last: number,
-  getPath: (number: number) => string,
 ): null {
   const head = headBytes(state);
   state.segments.countOverhead(last, head);
   for (const { number, runs, trailer } of sealedSegments) {
-    // Its checkpoint was not read. Estimate the size from the newest one, since topics are never
-    // removed, and cap it so that the entries fit.
+    // Its checkpoint was not read. Estimate the size from the newest one, and cap it so that the
+    // entries fit.
     const entries = runs.reduce((sum, { bytes }) => sum + bytes, 0);
     state.segments.countOverhead(number, Math.max(0, Math.min(head, trailer.sealAt - entries)));
-    const problem = state.addSealedRuns(number, runs);
-    if (problem !== null)
-      throw corruptionError(getPath(number), trailer.directoryAt, `its directory lists ${problem}`);
+    state.addSealedRuns(number, runs);
   }
   return null;
 }

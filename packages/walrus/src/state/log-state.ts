@@ -1,4 +1,4 @@
-import { RecordType } from "../format/format.js";
+import { maxTopicId, RecordType } from "../format/format.js";
 import type { CursorRecord, TopicDeclaration } from "../format/record-codec.js";
 import type { RunEntry } from "../format/segment-footer.js";
 import type { FrameBuilder } from "../write/frame-builder.js";
@@ -17,6 +17,24 @@ export class LogState {
   readonly #byName = new Map<string, TopicIndex>();
   /** Positions watched in topics that do not exist yet, by topic name. */
   readonly #pendingCursors = new Map<string, Set<LiveCursor>>();
+  #highestId = 0;
+
+  /** The highest topic ID in the records and indexes applied so far, even of a deleted topic. */
+  get highestId(): number {
+    return this.#highestId;
+  }
+
+  /**
+   * Returns the first ID after `previous` that no topic has, wrapping around at the end. IDs are
+   * reused as late as possible: a repair that cannot read a deletion and the next declaration would
+   * otherwise put the new topic's entries into the old one.
+   */
+  findFreeId(previous: number): number {
+    let id = previous;
+    do id = (id % maxTopicId) + 1;
+    while (this.#byId.has(id));
+    return id;
+  }
 
   topic(name: string): TopicIndex | undefined {
     return this.#byName.get(name);
@@ -124,17 +142,24 @@ export class LogState {
     }
   }
 
-  /** Indexes the runs of a sealed segment. Returns a description of any inconsistency. */
-  addSealedRuns(segment: number, runs: readonly RunEntry[]): string | null {
+  /**
+   * Indexes the runs of a sealed segment. Call it in segment order. A run of a deleted topic may
+   * have the ID of a newer one, but each live entry of that topic is in a later run, which wins.
+   */
+  addSealedRuns(segment: number, runs: readonly RunEntry[]): void {
     for (const { topic: id, first, count, bytes, recordAt } of runs) {
+      this.#highestId = Math.max(this.#highestId, id);
       const topic = this.#byId.get(id);
-      if (topic === undefined)
-        return `entries of topic ${id}, which is unknown to the newest segment`;
+      if (topic === undefined) {
+        // The topic was deleted, so its entries count as written and then dropped.
+        this.segments.countBytes(segment, bytes);
+        this.segments.countBytes(segment, -bytes);
+        continue;
+      }
       const table = new EntryTable(segment, first, count, null);
       table.recordAt = recordAt;
       topic.addSealedRun(table, bytes);
     }
-    return null;
   }
 
   /** Returns a topic with live entries that are in no segment, or null. */
@@ -157,8 +182,8 @@ export class LogState {
    */
   declare(topic: TopicDeclaration | undefined): string | null {
     if (topic === undefined) return "invalid topic record";
-    if (topic.id !== this.#byId.size + 1)
-      return `topic "${topic.name}" has ID ${topic.id} instead of ${this.#byId.size + 1}`;
+    if (topic.id === 0 || this.#byId.has(topic.id))
+      return `topic "${topic.name}" has ID ${topic.id}, which is not free`;
     if (this.#byName.has(topic.name)) return `topic "${topic.name}" is declared twice`;
     const index = new TopicIndex(
       topic.id,
@@ -171,7 +196,22 @@ export class LogState {
     this.#pendingCursors.delete(topic.name);
     this.#byId.set(topic.id, index);
     this.#byName.set(topic.name, index);
+    this.#highestId = Math.max(this.#highestId, topic.id);
     return null;
+  }
+
+  /**
+   * Removes a topic. A cursor that was opened while the deletion was being written belongs to the
+   * next topic of that name, so watched positions move to the start of that one.
+   */
+  delete(topic: TopicIndex): void {
+    topic.truncateBack(topic.first);
+    this.#byId.delete(topic.id);
+    this.#byName.delete(topic.name);
+    for (const location of topic.liveCursors) {
+      location.position = 1;
+      this.watch(topic.name, location);
+    }
   }
 
   #setCursor(type: number, cursor: CursorRecord | undefined): string | null {
@@ -217,6 +257,9 @@ export class LogState {
         if (index <= topic.first)
           return `front truncation of topic "${topic.name}" at ${index} is out of range`;
         topic.truncateFront(index);
+        return null;
+      case RecordType.deleteTopic:
+        this.delete(topic);
         return null;
       default:
         return `unknown record type ${type}`;

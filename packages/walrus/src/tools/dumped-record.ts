@@ -16,6 +16,7 @@ export interface DumpedRecord {
     | "move"
     | "cursor"
     | "dropCursor"
+    | "deleteTopic"
     | "unknown";
   readonly topic: string;
   readonly index: number;
@@ -54,7 +55,16 @@ export class RecordReceiver {
 
 const types: Readonly<Record<number, DumpedRecord["type"]>> = Object.fromEntries(
   (
-    ["append", "truncateBack", "truncateFront", "topic", "move", "cursor", "dropCursor"] as const
+    [
+      "append",
+      "truncateBack",
+      "truncateFront",
+      "topic",
+      "move",
+      "cursor",
+      "dropCursor",
+      "deleteTopic",
+    ] as const
   ).map((name) => [RecordType[name], name]),
 );
 
@@ -64,6 +74,10 @@ export class TopicNames {
 
   learn(records: FrameRecords): void {
     for (const { id, name } of records.declarations) this.#names.set(id, name);
+  }
+
+  forget(id: number): void {
+    this.#names.delete(id);
   }
 
   get(id: number): string {
@@ -94,5 +108,6 @@ export function emitRecords(
       bytes: records.lengths[at] ?? 0,
       ...(cursor === undefined ? {} : { cursor }),
     });
+    if (type === "deleteTopic") names.forget(records.topics[at] ?? 0);
   }
 }

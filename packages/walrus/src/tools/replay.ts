@@ -282,8 +282,7 @@ export class Replayer {
     addSealed(state, this.#sealedSegments);
     state.segments.add(number, size, 0);
     const inconsistency =
-      state.loadCheckpoint(records) ??
-      indexSealed(state, this.#sealedSegments, number, this.#log.path);
+      state.loadCheckpoint(records) ?? indexSealed(state, this.#sealedSegments, number);
     if (inconsistency !== null) return inconsistency;
     this.#state = state;
     this.#resumes = false;

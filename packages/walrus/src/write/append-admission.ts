@@ -46,6 +46,8 @@ export class AppendAdmission {
   readonly #config: WalrusConfig;
   readonly #budget: DiskBudget;
   readonly #wakeWriter: () => void;
+  readonly #state: LogState;
+  #lastId: number;
 
   constructor(
     state: LogState,
@@ -56,15 +58,24 @@ export class AppendAdmission {
   ) {
     for (const { id, name, first, next } of state.topics())
       this.#topics.set(name, { id, first, next });
-    this.truncations = new PendingTruncations(state);
+    this.truncations = new PendingTruncations(state, (name) => this.isDeleting(name));
+    this.#state = state;
+    this.#lastId = state.highestId;
     this.#queue = queue;
     this.#config = config;
     this.#budget = budget;
     this.#wakeWriter = wakeWriter;
   }
 
+  /** Returns the same object for as long as the topic exists. */
   bounds(name: string): IndexRange | undefined {
     return this.#topics.get(name);
+  }
+
+  /** Whether the log state still has a topic of this name whose deletion is admitted. */
+  isDeleting(name: string): boolean {
+    const written = this.#state.topic(name);
+    return written !== undefined && written.id !== this.#topics.get(name)?.id;
   }
 
   names(): string[] {
@@ -175,10 +186,22 @@ export class AppendAdmission {
 
   dropCursor(name: string, cursor: string): Promise<void> {
     const known = this.#topics.get(name);
-    if (known === undefined) return Promise.resolve();
+    if (known === undefined) return this.barrier(true);
     const group = this.#queue.gather(recordHeaderBytes + encodeCursorName(cursor).length, true);
     group.frame.add(RecordType.dropCursor, known.id, 1, encodeCursorName(cursor));
     return group.wait(undefined);
+  }
+
+  /** Deletes a topic durably. Bypasses the limits, because it frees space. */
+  deleteTopic(name: string): Promise<void> {
+    const known = this.#topics.get(name);
+    // An earlier deletion of this topic may not be durable yet.
+    if (known === undefined) return this.barrier(true);
+    const group = this.#queue.gather(recordHeaderBytes, true);
+    group.frame.add(RecordType.deleteTopic, known.id, 1, null);
+    this.#topics.delete(name);
+    this.truncations.addDeletion(name);
+    return this.#write(group);
   }
 
   /**
@@ -256,7 +279,7 @@ export class AppendAdmission {
     const queued = this.#queue.callersBytes;
     if (newTopics > 0 && this.#topics.size + newTopics > maxTopics) {
       throw limitError(
-        `The log has ${this.#topics.size} topics and maxTopics is ${maxTopics}. Raise the limit or use fewer topics.`,
+        `The log has ${this.#topics.size} topics and maxTopics is ${maxTopics}. Delete unused topics or raise the limit.`,
       );
     }
     if (queued + bytes <= maxQueuedBytes) return;
@@ -268,7 +291,8 @@ export class AppendAdmission {
   }
 
   #declare(name: string, group: Group): AdmittedTopic {
-    const topic: AdmittedTopic = { id: this.#topics.size + 1, first: 1, next: 1 };
+    this.#lastId = this.#state.findFreeId(this.#lastId);
+    const topic: AdmittedTopic = { id: this.#lastId, first: 1, next: 1 };
     group.frame.addTopic(topic.id, name, 1, 1);
     this.#topics.set(name, topic);
     return topic;
@@ -298,13 +322,18 @@ interface AdmittedTruncations {
  * Tracks back truncations that are admitted but not yet written. Entries below them can still be
  * read, moved and dropped. Waiting until none is pending could block indefinitely if a writer keeps
  * replacing the last entry.
+ *
+ * A deletion counts as a truncation at index 1. Otherwise a rewrite, an eviction or a cursor could
+ * apply the entries or indexes of the deleted topic to a new one with its name.
  */
 class PendingTruncations {
   readonly #state: LogState;
   readonly #admitted = new Map<string, AdmittedTruncations>();
   readonly #watches = new Set<{ readonly topic: string; lowest: number }>();
+  readonly #isDeleting: (topic: string) => boolean;
 
-  constructor(state: LogState) {
+  constructor(state: LogState, isDeleting: (topic: string) => boolean) {
+    this.#isDeleting = isDeleting;
     this.#state = state;
   }
 
@@ -314,6 +343,15 @@ class PendingTruncations {
     this.#admitted.set(topic, admitted);
     admitted.count++;
     admitted.indexes.push(index);
+    this.#lowerWatches(topic, index);
+  }
+
+  addDeletion(topic: string): void {
+    this.#admitted.delete(topic);
+    this.#lowerWatches(topic, 1);
+  }
+
+  #lowerWatches(topic: string, index: number): void {
     for (const watch of this.#watches) {
       if (watch.topic === topic) watch.lowest = Math.min(watch.lowest, index);
     }
@@ -321,6 +359,7 @@ class PendingTruncations {
 
   /** Returns the lowest index that is about to be truncated, or Infinity. */
   lowest(topic: string): number {
+    if (this.#isDeleting(topic)) return 1;
     const indexes = this.#unwritten(topic)?.indexes ?? [];
     return indexes.reduce((lowest, index) => Math.min(lowest, index), Number.POSITIVE_INFINITY);
   }
@@ -343,6 +382,7 @@ class PendingTruncations {
   }
 
   #written(topic: string): number {
+    if (this.#isDeleting(topic)) return 0;
     return this.#state.topic(topic)?.backTruncations ?? 0;
   }
 }

@@ -38,7 +38,7 @@ export interface SegmentEnd {
  */
 export async function readCorruptSegment(
   part: CorruptSegment,
-  emit: (records: FrameRecords) => void,
+  emit: (records: FrameRecords, isWholeCheckpoint: boolean) => void,
   onSkip: (unread: Unread) => void,
 ): Promise<SegmentEnd> {
   const { file, size, seed, hasher } = part;
@@ -55,7 +55,7 @@ export async function readCorruptSegment(
       onSkip({ at, next: at, records: Number.POSITIVE_INFINITY });
     if (header?.kind === FrameKind.seal) return { isSealed: true, checksum: header.checksum };
     if (!frame.corrupt) {
-      emit(records);
+      emit(records, frame.header.kind === FrameKind.checkpoint);
       ({ checksum } = frame.header);
       at = frame.end;
       continue;
@@ -76,7 +76,7 @@ export async function readCorruptSegment(
     for (const { before, records: row } of rows) {
       const room = Math.max(0, before.next - Math.max(before.at, from));
       onSkip({ ...before, records: Math.min(missing, Math.floor(room / recordHeaderBytes)) });
-      emit(row);
+      emit(row, false);
     }
     checksum = isKnown ? header.checksum : null;
     if (isSeal) return { isSealed: true, checksum: null };

@@ -109,7 +109,10 @@ class DamageScan {
     const end = await withFile(fileSystem, path, (file, size) =>
       readCorruptSegment(
         { ...part, file, size },
-        (records) => this.#salvage.apply(records, number),
+        (records, isWholeCheckpoint) => {
+          if (isWholeCheckpoint) this.#salvage.keepOnly(records.declarations);
+          this.#salvage.apply(records, number);
+        },
         skip,
       ),
     );

@@ -108,11 +108,14 @@ function isLikely(view: DataView, at: number, room: number): boolean {
   if (length > room || recordFlags(view, at) !== 0 || !Number.isSafeInteger(recordIndex(view, at)))
     return false;
   if (type === RecordType.run || type === RecordType.directory) return true;
-  if (type < RecordType.append || type > RecordType.dropCursor || recordTopic(view, at) === 0)
+  if (type < RecordType.append || type > RecordType.deleteTopic || recordTopic(view, at) === 0)
     return false;
   if (type === RecordType.append || type === RecordType.move) return true;
-  const isTruncation = type === RecordType.truncateBack || type === RecordType.truncateFront;
-  return length <= (isTruncation ? recordHeaderBytes : maxTopicRecordBytes);
+  const isEmpty =
+    type === RecordType.truncateBack ||
+    type === RecordType.truncateFront ||
+    type === RecordType.deleteTopic;
+  return length <= (isEmpty ? recordHeaderBytes : maxTopicRecordBytes);
 }
 
 /** Reads the record at `at`. Returns null unless it has a valid checksum and decodes. */

@@ -45,9 +45,11 @@ const maxStemCharacters = 56;
 export class Salvage {
   /** Its topics are named by their IDs, because the record with the real name may be unreadable. */
   readonly state: LogState = new LogState();
-  /** Whether a record implied a back truncation that was not read. */
+  /** Whether a record implied a back truncation or a deletion that was not read. */
   hasInferredTruncation = false;
-  readonly #topics: SalvagedTopic[] = [];
+  readonly #topics = new Map<number, SalvagedTopic>();
+  /** The topics whose names are known. */
+  readonly #byName = new Map<string, SalvagedTopic>();
   #unread = 0;
   /** The unreadable records, less one for each gap that shows which topic a record belonged to. */
   #unexplained = 0;
@@ -55,7 +57,7 @@ export class Salvage {
   /** Notes that any topic may have had entries among up to `records` unreadable records. */
   suspectAll(records: number): void {
     this.#unexplained += records;
-    for (const salvaged of this.#topics) salvaged.isEndKnown = false;
+    for (const salvaged of this.#topics.values()) salvaged.isEndKnown = false;
   }
 
   /**
@@ -69,7 +71,7 @@ export class Salvage {
   /** Applies records from `segment`. */
   apply(records: FrameRecords, segment: number): void {
     if (this.#unread > 0 && records.count > 0) {
-      for (const salvaged of this.#topics) {
+      for (const salvaged of this.#topics.values()) {
         salvaged.unread += this.#unread;
         salvaged.rewritten.clear();
       }
@@ -83,6 +85,14 @@ export class Salvage {
       else if (type === RecordType.cursor || type === RecordType.dropCursor)
         this.#setCursor(type, records.cursors[cursors++]);
       else at += this.#change(records, at, segment);
+    }
+  }
+
+  /** Deletes the topics that a whole checkpoint does not list. */
+  keepOnly(listed: readonly TopicDeclaration[]): void {
+    const ids = new Set(listed.map(({ id }) => id));
+    for (const [id, salvaged] of this.#topics) {
+      if (!ids.has(id)) this.#inferDeletion(salvaged);
     }
   }
 
@@ -108,8 +118,9 @@ export class Salvage {
       moved: [],
       loss: { places, mayLackTopics },
     };
-    const names = new Set(this.#topics.map(({ name }) => name));
-    for (const salvaged of this.#topics) {
+    const topics = [...this.#topics.values()].sort((a, b) => a.topic.id - b.topic.id);
+    const names = new Set(topics.map(({ name }) => name));
+    for (const salvaged of topics) {
       const { topic, name } = salvaged;
       const splits = [...getPlaces(earlier, name), ...getFinalSplits(salvaged)].sort(ascending);
       // Moved ranges are readable without an acceptance, so none of them may span a split.
@@ -161,6 +172,9 @@ export class Salvage {
       case RecordType.truncateFront:
         if (index > topic.first) topic.truncateFront(index);
         return 0;
+      case RecordType.deleteTopic:
+        this.#delete(salvaged);
+        return 0;
       default:
         return 0;
     }
@@ -170,11 +184,37 @@ export class Salvage {
   #declare(declaration: TopicDeclaration | undefined): void {
     if (declaration === undefined) return;
     const { id, name, first, next } = declaration;
+    this.#deletePredecessors(declaration);
     const salvaged = this.#getTopic(id);
     salvaged.name = name;
+    this.#byName.set(name, salvaged);
     if (first > salvaged.topic.first) salvaged.topic.truncateFront(first);
     this.hasInferredTruncation ||= next < salvaged.topic.next;
     this.#setNextIndex(salvaged, next);
+  }
+
+  /**
+   * Only a deletion frees a name or an ID. If its record is unreadable, the new topic would inherit
+   * the entries and cursors of the old one, so the declaration deletes that one instead.
+   */
+  #deletePredecessors({ id, name, next }: TopicDeclaration): void {
+    const sameName = this.#byName.get(name);
+    if (sameName !== undefined && sameName.topic.id !== id) this.#inferDeletion(sameName);
+    const sameId = this.#topics.get(id);
+    if (sameId === undefined) return;
+    const hasOtherName = sameId.name !== name && this.#byName.get(sameId.name) === sameId;
+    if (hasOtherName || next < sameId.topic.first) this.#inferDeletion(sameId);
+  }
+
+  #inferDeletion(salvaged: SalvagedTopic): void {
+    this.hasInferredTruncation = true;
+    this.#delete(salvaged);
+  }
+
+  #delete({ topic, name }: SalvagedTopic): void {
+    this.state.delete(topic);
+    this.#topics.delete(topic.id);
+    this.#byName.delete(name);
   }
 
   #setCursor(type: number, cursor: CursorRecord | undefined): void {
@@ -185,21 +225,20 @@ export class Salvage {
   }
 
   #getTopic(id: number): SalvagedTopic {
-    // IDs are contiguous, so also create any topics whose declarations were corrupt.
-    for (let next = this.#topics.length + 1; next <= id; next++) {
-      const name = `(topic ${next})`;
-      this.state.declare({ id: next, name, first: 1, next: 1 });
-      const topic = this.state.topic(name) as TopicIndex;
-      this.#topics.push({
-        topic,
-        name,
-        unread: 0,
-        isEndKnown: true,
-        splits: [],
-        rewritten: new Set(),
-      });
-    }
-    return this.#topics[id - 1] as SalvagedTopic;
+    const known = this.#topics.get(id);
+    if (known !== undefined) return known;
+    const name = `(topic ${id})`;
+    this.state.declare({ id, name, first: 1, next: 1 });
+    const salvaged: SalvagedTopic = {
+      topic: this.state.topic(name) as TopicIndex,
+      name,
+      unread: 0,
+      isEndKnown: true,
+      splits: [],
+      rewritten: new Set(),
+    };
+    this.#topics.set(id, salvaged);
+    return salvaged;
   }
 
   /** Makes `index` the topic's next index. */
