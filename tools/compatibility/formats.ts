@@ -14,7 +14,7 @@ import {
   storeDirectory,
 } from "./formats/store-directories.js";
 import { transportFrames } from "./formats/transport-frames.js";
-import { wal } from "./formats/wal.js";
+import { wal, walDeletedTopics } from "./formats/wal.js";
 
 /** All formats, by the name of their fixture directory. */
 export const formats: Readonly<Record<string, Format>> = {
@@ -35,4 +35,5 @@ export const formats: Readonly<Record<string, Format>> = {
   "store-directory": storeDirectory,
   "transport-frames": transportFrames,
   wal,
+  "wal-deleted-topics": walDeletedTopics,
 };

@@ -11,6 +11,7 @@ import { describeLog, Model, payload } from "./support/model.js";
 type Step =
   | { readonly kind: "append"; readonly topic: string; readonly lengths: readonly number[] }
   | { readonly kind: "back" | "front"; readonly topic: string; readonly share: number }
+  | { readonly kind: "delete"; readonly topic: string }
   | { readonly kind: "reopen" | "crash" };
 
 const topic = fc.constantFrom("a", "b", "c");
@@ -31,13 +32,14 @@ const step: fc.Arbitrary<Step> = fc.oneof(
       share: fc.double({ min: 0, max: 1.3, noNaN: true }),
     }),
   },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant("delete" as const), topic }) },
   {
     weight: 1,
     arbitrary: fc.record({ kind: fc.constantFrom("reopen" as const, "crash" as const) }),
   },
 );
 
-test("matches the model through truncation, rolling, reclaim, restarts and crashes", async () => {
+test("matches the model through truncation, deletion, reclaim, restarts and crashes", async () => {
   const options = { directory: "/log", segmentBytes: 4096 };
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
@@ -49,6 +51,9 @@ test("matches the model through truncation, rolling, reclaim, restarts and crash
           if (next.kind === "reopen") await log.close();
           else disk = new CrashDisk(disk.files());
           log = await openWalrus(options, { fileSystem: disk });
+        } else if (next.kind === "delete") {
+          model.apply({ deleteTopic: next.topic });
+          await log.deleteTopic(next.topic);
         } else if ("lengths" in next) {
           const append = next.lengths.map((length, at) =>
             payload(`${next.topic} ${number}.${at}`, length),
@@ -66,6 +71,8 @@ test("matches the model through truncation, rolling, reclaim, restarts and crash
           await log.appendBatch([operation]);
         }
       }
+      for (const [name, { entries }] of model.topics)
+        expect(await log.size(name)).toBe(Buffer.concat(entries).length);
       expect(await describeLog(log)).toBe(model.describe());
       await log.close();
       expect(await describeLog(await openWalrus(options, { fileSystem: disk }))).toBe(

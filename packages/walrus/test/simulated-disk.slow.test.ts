@@ -1,8 +1,7 @@
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { beforeAll, expect, test } from "vitest";
 import { isWalrusError, openWalrus, prepareWalrus, type Walrus } from "../src/index.js";
-import type { BatchOperation } from "../src/types.js";
-import { describeLog, Model, payload } from "./support/model.js";
+import { type Call, describeLog, execute, Model, payload } from "./support/model.js";
 
 beforeAll(prepareWalrus);
 
@@ -15,7 +14,7 @@ const options = {
 
 /** All calls made on one disk, in order, and how many were acknowledged. */
 class History {
-  calls: BatchOperation[][] = [];
+  calls: Call[] = [];
   acknowledged = 0;
 
   describeAfter(count: number): string {
@@ -55,7 +54,7 @@ async function live(process: SimulatedProcess, history: History, counts: Counts)
     history.calls.push(...burst);
     const results = await Promise.allSettled(
       burst.map(async (operations, at) => {
-        await log.appendBatch(operations);
+        await execute(log, operations);
         history.acknowledged = base + at + 1;
       }),
     );
@@ -74,7 +73,7 @@ async function live(process: SimulatedProcess, history: History, counts: Counts)
   }
 }
 
-function call(log: Walrus, dice: number): BatchOperation[] {
+function call(log: Walrus, dice: number): Call {
   const topic = `topic ${dice % 3}`;
   const { next } = log.bounds(topic);
   const size = (dice >>> 8) % 900;
@@ -82,6 +81,7 @@ function call(log: Walrus, dice: number): BatchOperation[] {
     payload(`${dice}.${at}`, size),
   );
   // No call of the burst is admitted yet, so use only operations that are valid in any order.
+  if (dice % 17 === 0) return { deleteTopic: topic };
   if (dice % 11 === 0) return [{ topic, truncateFront: Math.max(1, next - 2) }];
   if (dice % 13 === 0)
     return [

@@ -50,3 +50,33 @@ export const wal: Format = {
       assert.equal(await log.append("orders", encodeText("new")), 10);
     }),
 };
+
+/** A sealed segment lists two deleted topics, and the name of one is in use again. */
+export const walDeletedTopics: Format = {
+  record: () =>
+    simulate(async (world) => {
+      const process = spawn(world, 1);
+      const log = await open(process);
+      for (const topic of ["kept", "deleted", "reused"]) {
+        await log.append(topic, encodeText("old"));
+        await log.cursor(topic, "billing").seek(2);
+      }
+      for (let index = 1; index <= 6; index++)
+        await log.append("kept", encodeText(getOrder(index)));
+      await log.deleteTopic("deleted");
+      await log.deleteTopic("reused");
+      await log.append("reused", encodeText("new"));
+      await log.close();
+      return copyDisk(process);
+    }),
+  verify: (files) =>
+    simulate(async (world) => {
+      const log = await open(spawn(world, 1, files));
+      assert.deepEqual(log.topics(), ["kept", "reused"]);
+      const entries = await log.cursor("reused", "billing").consume();
+      assert.deepEqual(
+        entries.map(({ index, payload }) => [index, decodeText(payload)]),
+        [[1, "new"]],
+      );
+    }),
+};

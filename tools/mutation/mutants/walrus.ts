@@ -186,4 +186,16 @@ export const walrusMutants: readonly Mutant[] = [
     patches: [{ find: "isIntact ? this.#logId : null", replace: "this.#logId" }],
     tests: ["repair-log-id"],
   },
+  {
+    name: "keep the cursors of a deleted topic open",
+    file: "packages/walrus/src/walrus-log.ts",
+    patches: [{ find: "this.#cursors.forgetTopic(topic);", replace: "" }],
+    tests: ["delete-topic"],
+  },
+  {
+    name: "rewrite the entries of a deleted topic",
+    file: "packages/walrus/src/write/append-admission.ts",
+    patches: [{ find: "this.#lowerWatches(topic, 1);", replace: "" }],
+    tests: ["delete-topic"],
+  },
 ];

@@ -14,6 +14,13 @@ export interface CursorMove {
   readonly position: number;
 }
 
+/** One call that writes: a batch, or the deletion of a topic. */
+export type Call = readonly BatchOperation[] | { readonly deleteTopic: string };
+
+export function execute(log: Walrus, call: Call): Promise<unknown> {
+  return "deleteTopic" in call ? log.deleteTopic(call.deleteTopic) : log.appendBatch(call);
+}
+
 export function joinParts(payload: Payload): Uint8Array {
   return ArrayBuffer.isView(payload) ? payload : new Uint8Array(Buffer.concat(payload));
 }
@@ -22,8 +29,9 @@ export function joinParts(payload: Payload): Uint8Array {
 export class Model {
   readonly topics: Map<string, ModelTopic> = new Map();
 
-  apply(operations: readonly BatchOperation[]): void {
-    for (const operation of operations) this.#step(operation);
+  apply(call: Call): void {
+    if ("deleteTopic" in call) this.topics.delete(call.deleteTopic);
+    else for (const operation of call) this.#step(operation);
     for (const topic of this.topics.values()) {
       const end = topic.first + topic.entries.length;
       for (const [name, position] of topic.cursors)

@@ -1,8 +1,7 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { expect } from "vitest";
 import { openWalrus, type Walrus, type WalrusOptions } from "../../src/index.js";
-import type { BatchOperation } from "../../src/types.js";
-import { Model } from "./model.js";
+import { type Call, execute, Model } from "./model.js";
 import { type Burst, type Consumption, isConsumption } from "./workloads.js";
 
 /** Runs a workload and tracks which log contents are valid if it crashes now. */
@@ -45,7 +44,7 @@ export class WorkloadRun {
         if (this.closesCleanly)
           expect(log.status().recovery).toMatchObject({ clean: true, tornBytes: 0 });
       } else {
-        await Promise.all(burst.map((operations) => this.#call(log, operations)));
+        await Promise.all(burst.map((call) => this.#call(log, call)));
         continue;
       }
       this.#acknowledged = this.#made;
@@ -76,11 +75,11 @@ export class WorkloadRun {
     expect(cursor.position).toBe(position);
   }
 
-  async #call(log: Walrus, operations: readonly BatchOperation[]): Promise<void> {
-    this.#model.apply(operations);
+  async #call(log: Walrus, call: Call): Promise<void> {
+    this.#model.apply(call);
     this.#after.push(this.#model.describe());
     const number = this.#after.length - 1;
-    await log.appendBatch(operations);
+    await execute(log, call);
     expect(this.#made, "promises resolve in the order of the calls").toBe(number - 1);
     this.#made = number;
     if (this.#options.sync === undefined) this.#acknowledged = number;

@@ -1,7 +1,7 @@
 import type { WalrusOptions } from "../../src/index.js";
 import type { BatchOperation } from "../../src/types.js";
 import { type Agreement, agreeOnLast, agreeOnUnread } from "./dropped-front.js";
-import { payload } from "./model.js";
+import { type Call, payload } from "./model.js";
 
 /** Entries that a cursor consumes. */
 export interface Consumption {
@@ -11,7 +11,7 @@ export interface Consumption {
 }
 
 /** Concurrent calls, or `reopen` (close and open), or `sync` (a barrier), or a cursor read. */
-export type Burst = readonly (readonly BatchOperation[])[] | "reopen" | "sync" | Consumption;
+export type Burst = readonly Call[] | "reopen" | "sync" | Consumption;
 
 /** Many topics, cross-topic batches, short and long entries, and segment rolls. */
 const manyTopics: readonly Burst[] = [
@@ -135,6 +135,26 @@ const consumers: readonly Burst[] = [
   { topic: "jobs", cursor: "fast", count: 1 },
 ];
 
+/**
+ * A name is reused while sealed segments still list the deleted topic, and again after the segments
+ * with the entries and with the deletion are gone.
+ */
+const deletions: readonly Burst[] = [
+  [[{ topic: "pin", append: [payload("p1", 2600)] }]],
+  step(1),
+  { topic: "jobs", cursor: "reader", count: 2 },
+  step(2),
+  [{ deleteTopic: "jobs" }, [{ topic: "jobs", append: [payload("second", 40)] }]],
+  ...busy(1, 3),
+  "reopen",
+  { topic: "jobs", cursor: "reader", count: 1 },
+  [{ deleteTopic: "pin" }, { deleteTopic: "jobs" }, { deleteTopic: "unknown" }],
+  ...busy(4, 4),
+  [{ deleteTopic: "busy" }],
+  "reopen",
+  step(3),
+];
+
 /** For deferred fsync: several writes between barriers, across segment boundaries. */
 const relaxed: readonly Burst[] = [
   [[{ topic: "a", append: [payload("a1", 100)] }]],
@@ -188,6 +208,7 @@ export const workloads: readonly (readonly [string, readonly Burst[], Partial<Wa
   ["a slow topic beside a busy one", slowAndBusy, {}],
   ["two consumers", consumers, {}],
   ["a log that is synced by barriers", relaxed, { sync: "never" }],
+  ["deleted topics", deletions, {}],
   ["one writer", oneWriter, {}],
 ];
 

@@ -245,6 +245,7 @@ export class FormatReader {
       Object.assign(topic, { first: index, next: Math.max(index, next) });
     else if (type === 6) cursors.set(utf8.decode(payload), index);
     else if (type === 7) cursors.delete(utf8.decode(payload));
+    else if (type === 8) this.topics.delete(id);
     else if (type !== 5 || index < first || index >= next)
       fail(`a record of type ${type} that does not fit`);
     if (type === 1 || type === 5) entries.set(index, { segment: segment.number, offset, payload });
@@ -260,7 +261,7 @@ export class FormatReader {
     fail: (problem: string) => never,
   ): void {
     const next = Number(toDataView(payload).getBigUint64(0, true));
-    if (id !== this.topics.size + 1 || next < first || (!atHead && (first !== 1 || next !== 1)))
+    if (id === 0 || this.topics.has(id) || next < first || (!atHead && (first !== 1 || next !== 1)))
       fail("a topic that does not fit");
     this.topics.set(id, {
       name: utf8.decode(payload.subarray(8)),
