@@ -19,7 +19,7 @@ import type {
  * - `OCTOPII_LANE_REJECTED`: The receiver rejected the offer. Remedy: Resolve its reason, which is
  *   in the message.
  * - `OCTOPII_LANE_TOO_LARGE`: The size exceeds the receiver's limit. Remedy: Raise its `maxBytes`.
- * - `OCTOPII_LANE_EXISTS`: The destination exists, is being received, or is not a regular file.
+ * - `OCTOPII_LANE_EXISTS`: The destination has different content, or is not a regular file.
  *   Remedy: Use another path, or `replace` for a regular file.
  * - `OCTOPII_LANE_BUSY`: Too many transfers are queued. Remedy: Retry later.
  * - `OCTOPII_LANE_CORRUPT`: A checksum did not match, and nothing was published. Remedy: Send

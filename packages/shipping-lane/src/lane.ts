@@ -116,7 +116,7 @@ class Lane implements ShippingLane {
     this.#dependencies = dependencies;
     this.#config = config;
     this.#partials = new PartialFileStore(dependencies, config);
-    this.#inbox = new Inbox(dependencies, this.#partials);
+    this.#inbox = new Inbox(dependencies, this.#partials, config.noProgressTimeoutMs);
     this.#budget = new MemoryBudget(config.maxMemoryTotalBytes);
     this.#rates = createRates(config.maxBytesPerSecond);
   }

@@ -93,7 +93,8 @@ export interface ReceiveOptions {
 export interface SaveOptions extends ReceiveOptions {
   /**
    * Whether to replace an existing regular file. The new file gets no permission bit that the old
-   * one lacks. Default: false, which fails the transfer with `EXISTS`.
+   * one lacks. A file that a concurrent transfer has just published is never replaced.
+   * Default: false, which fails the transfer with `EXISTS` unless the file has the same content.
    */
   readonly replace?: boolean;
   /**

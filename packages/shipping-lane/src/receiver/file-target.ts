@@ -218,7 +218,7 @@ export async function checkDestination(
   throw createLocalError(
     "OCTOPII_LANE_EXISTS",
     stats.isFile
-      ? `${path} already exists. Choose another path or set the 'replace' option.`
+      ? `${path} already exists. Choose another path, or repeat the transfer with the 'replace' option.`
       : `${path} already exists and is not a regular file. Choose another path.`,
     "a file with that name already exists",
   );

@@ -34,6 +34,7 @@ import type {
   TransferResult,
 } from "../transfer.js";
 import type { Inbox } from "./inbox.js";
+import type { LockRequester } from "./path-locks.js";
 import { aSink, createSinkWriter, SinkTarget } from "./sink-target.js";
 import { type MemoryBudget, MemoryTarget, type Target } from "./target.js";
 
@@ -150,12 +151,8 @@ export class Receiver {
   }
 
   #createIncomingOffer(offer: Offer): IncomingOffer {
-    const { config, inbox, budget, peer, connection } = this.#options;
-    const requester = {
-      connection,
-      signal: this.#controller.signal,
-      abort: (reason: unknown) => this.#abort(reason),
-    };
+    const { config, inbox, budget, peer } = this.#options;
+    const requester = this.#createLockRequester();
     return {
       id: toHex(offer.id),
       name: offer.name,
@@ -173,7 +170,7 @@ export class Receiver {
           const onWork = (): void => this.#reportWork();
           const open = (): Promise<Target> =>
             entries === undefined
-              ? inbox.open(path, replace, requester, offer.attributes)
+              ? inbox.open(path, replace, requester, offer)
               : inbox.openBatch({ root: path, entries, replace, onWork }, requester);
           const { result } = await this.#receive(offer, options, config.maxFileBytes, open);
           return { ...result, path };
@@ -204,6 +201,17 @@ export class Receiver {
         this.#assertUndecided();
         this.#reject(reason);
       },
+    };
+  }
+
+  #createLockRequester(): LockRequester {
+    return {
+      connection: this.#options.connection,
+      signal: this.#controller.signal,
+      abort: (reason) => this.#abort(reason),
+      getIdleMs: () => this.#watchdog.idleMs,
+      isAwaitingSender: () => this.#frames.isAwaitingPeer,
+      keepAlive: () => this.#reportWork(),
     };
   }
 

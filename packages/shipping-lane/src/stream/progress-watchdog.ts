@@ -25,6 +25,11 @@ export class ProgressWatchdog {
     this.#timer = this.#arm(timeoutMs);
   }
 
+  /** The time since the last progress. */
+  get idleMs(): number {
+    return this.#clock.now() - this.#lastProgressAt;
+  }
+
   recordProgress(): void {
     this.#lastProgressAt = this.#clock.now();
   }
