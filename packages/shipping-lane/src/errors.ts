@@ -16,8 +16,8 @@ import type {
  *   send a copy.
  * - `OCTOPII_LANE_NAME_INVALID`: The name is unsafe, or it or the metadata is invalid or too long.
  *   Remedy: Change or shorten it.
- * - `OCTOPII_LANE_REJECTED`: The receiver rejected the offer. Remedy: Resolve its reason, which is
- *   in the message.
+ * - `OCTOPII_LANE_REJECTED`: The peer rejected the offer or request. Remedy: Resolve its reason,
+ *   which is in the message.
  * - `OCTOPII_LANE_TOO_LARGE`: The size exceeds the receiver's limit. Remedy: Raise its `maxBytes`.
  * - `OCTOPII_LANE_EXISTS`: The destination has different content, or is not a regular file.
  *   Remedy: Use another path, or `replace` for a regular file.

@@ -10,9 +10,11 @@ export { createShippingLane } from "./lane.js";
 export { resolveShippingLaneOptions, type ShippingLaneOptions } from "./options.js";
 export type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
 export type {
+  FetchOptions,
   IncomingOffer,
   OfferHandler,
   OnProgress,
+  RequestHandler,
   SendOptions,
   SinkFunction,
   TransferProgress,

@@ -32,23 +32,26 @@ import {
   type ShippingLaneOptions,
 } from "./options.js";
 import { failureNumbers, toFailureNumber } from "./protocol/failure-codes.js";
-import { idBytes, laneProtocol } from "./protocol/frame-format.js";
+import { fetchProtocol, idBytes, laneProtocol } from "./protocol/frame-format.js";
 import { createAbortFrame } from "./protocol/incoming-protocol.js";
 import { Inbox } from "./receiver/inbox.js";
 import { PartialFileStore } from "./receiver/partial-file-store.js";
-import { Receiver } from "./receiver/receiver.js";
+import { fetchRules, Receiver } from "./receiver/receiver.js";
 import { MemoryBudget } from "./receiver/target.js";
 import { listDirectory, openBatch, sendBatches } from "./sender/directory.js";
 import { openFileSource, type SourceLimits } from "./sender/file-source.js";
 import { type Pacing, RateLimit } from "./sender/paced-writer.js";
+import { Responder } from "./sender/responder.js";
 import { openStream, Sender } from "./sender/sender.js";
 import { createMemorySource, type Source, StreamSource } from "./sender/source.js";
 import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
 import { sendEmptyReceipt } from "./stream/frame-stream.js";
 import type {
   DirectoryResult,
+  FetchOptions,
   OfferHandler,
   OnProgress,
+  RequestHandler,
   SendOptions,
   TransferResult,
 } from "./transfer.js";
@@ -88,10 +91,14 @@ interface PendingSource {
   readonly open: (limits: SourceLimits) => Promise<Source>;
   /** The rate limit that the batches of a directory share. */
   readonly rates?: readonly RateLimit[];
+  /** Returns the stream of the request that the transfer responds to. Default: a new stream. */
+  readonly takeStream?: () => Stream;
+  readonly onActivity?: () => void;
 }
 
 class Lane implements ShippingLane {
   onOffer: OfferHandler | null = null;
+  onRequest: RequestHandler | null = null;
   readonly #dependencies: ResolvedDependencies;
   readonly #config: ShippingLaneConfig;
   readonly #partials: PartialFileStore;
@@ -188,11 +195,29 @@ class Lane implements ShippingLane {
     return withStream(source, () => this.#send(connection, { name: options.name, open }, options));
   }
 
+  async fetchFile(
+    connection: LaneConnection,
+    name: string,
+    path: string,
+    options: FetchOptions = {},
+  ): Promise<TransferResult> {
+    checkArgument("fetchFile()", "connection", connection, aConnection);
+    checkArgument("fetchFile()", "name", name, aString);
+    checkArgument("fetchFile()", "path", path, aPath);
+    checkOptions("fetchFile()", options, fetchRules);
+    const noProgressTimeoutMs = options.noProgressTimeoutMs ?? this.#config.noProgressTimeoutMs;
+    const config = { ...this.#config, noProgressTimeoutMs };
+    return this.#start(connection, name, options, (signal) => {
+      const stream = openStream(connection, name, fetchProtocol);
+      return this.#createReceiver(stream, connection, config).fetch(name, path, options, signal);
+    });
+  }
+
   acceptStream(stream: Stream, connection: LaneConnection): boolean {
     checkArgument("acceptStream()", "stream.protocol", stream?.protocol, aString);
     checkArgument("acceptStream()", "connection", connection, aConnection);
-    if (stream.protocol !== laneProtocol) return false;
-    const rejection = this.#findRejection(connection.peer);
+    if (stream.protocol !== laneProtocol && stream.protocol !== fetchProtocol) return false;
+    const rejection = this.#findRejection(stream, connection.peer);
     if (rejection !== null) this.#rejectStream(stream, connection.peer, rejection);
     else if (this.#hasSlotFor(connection.peer)) this.#receive(stream, connection);
     else {
@@ -248,21 +273,31 @@ class Lane implements ShippingLane {
     await Promise.allSettled(this.#running);
   }
 
-  async #send(
+  #send(
     connection: LaneConnection,
     pending: PendingSource,
     options: SendOptions,
   ): Promise<TransferResult> {
+    return this.#start(connection, pending.name, options, (signal) =>
+      this.#sendNow(connection, pending, options, signal),
+    );
+  }
+
+  /** Queues, runs and counts a transfer that this lane starts. */
+  async #start(
+    connection: LaneConnection,
+    name: string,
+    options: SendOptions,
+    run: (signal: AbortSignal) => Promise<TransferResult>,
+  ): Promise<TransferResult> {
     options.signal?.throwIfAborted();
     if (this.#closed !== null) throw createClosedError();
-    checkName(pending.name);
+    checkName(name);
     encodeMetadata(options.metadata ?? {});
     this.#sending += 1;
     try {
       const result = await this.#track(
-        this.#withSignal(options, (signal) =>
-          this.#sendWhenReady(connection, pending, options, signal),
-        ),
+        this.#withSignal(options, (signal) => this.#runInSlot(connection, run, signal)),
       );
       this.#sent += 1;
       return result;
@@ -292,10 +327,9 @@ class Lane implements ShippingLane {
     }
   }
 
-  async #sendWhenReady(
+  async #runInSlot(
     connection: LaneConnection,
-    pending: PendingSource,
-    options: SendOptions,
+    run: (signal: AbortSignal) => Promise<TransferResult>,
     signal: AbortSignal,
   ): Promise<TransferResult> {
     const slots = this.#getSlots(connection);
@@ -303,7 +337,7 @@ class Lane implements ShippingLane {
       this.#checkSendQueue(slots);
       await slots.acquire(signal);
       try {
-        return await this.#sendNow(connection, pending, options, signal);
+        return await run(signal);
       } finally {
         slots.release();
       }
@@ -334,7 +368,7 @@ class Lane implements ShippingLane {
         metadata,
         entries: source.entries,
       };
-      const stream = openStream(connection, pending.name);
+      const stream = pending.takeStream?.() ?? openStream(connection, pending.name);
       const onProgress = this.#guardCallback(options.onProgress);
       const sender = new Sender({
         dependencies: this.#dependencies,
@@ -348,6 +382,7 @@ class Lane implements ShippingLane {
         ),
         noProgressTimeoutMs,
         onProgress,
+        onActivity: pending.onActivity,
       });
       return await sender.run(signal);
     } finally {
@@ -377,9 +412,11 @@ class Lane implements ShippingLane {
   }
 
   /** Returns the reason to reject a new transfer from `peer`, or null to admit it. */
-  #findRejection(peer: PeerIdentity): LaneError | null {
+  #findRejection({ protocol }: Stream, peer: PeerIdentity): LaneError | null {
     if (this.#closed !== null) return createClosedError();
-    if (this.onOffer === null)
+    if (protocol === fetchProtocol && this.onRequest === null)
+      return new LaneError("OCTOPII_LANE_REJECTED", "The peer has no onRequest handler.");
+    if (protocol === laneProtocol && this.onOffer === null)
       return new LaneError("OCTOPII_LANE_REJECTED", "The receiver does not accept transfers.");
     const queued = [...this.#queued.values()];
     const fromPeer = queued.filter((connection) => connection.peer.name === peer.name).length;
@@ -415,12 +452,11 @@ class Lane implements ShippingLane {
     stream.stop(toFailureNumber(rejection));
   }
 
-  #receive(stream: Stream, connection: LaneConnection): void {
+  #createReceiver(stream: Stream, connection: LaneConnection, config = this.#config): Receiver {
     const { peer } = connection;
-    this.#queued.delete(stream);
-    const receiver = new Receiver({
+    return new Receiver({
       dependencies: this.#dependencies,
-      config: this.#config,
+      config,
       peer,
       connection,
       stream,
@@ -430,11 +466,41 @@ class Lane implements ShippingLane {
       closing: this.#closing.signal,
       onProgress: () => this.#reportToQueue(),
     });
+  }
+
+  /**
+   * A response runs in the slot of its request. If it needed a send slot too, two lanes whose slots
+   * are full of fetches from each other would deadlock.
+   */
+  #createResponder(stream: Stream, connection: LaneConnection): Responder {
+    return new Responder({
+      dependencies: this.#dependencies,
+      peer: connection.peer,
+      stream,
+      timeoutMs: this.#config.noProgressTimeoutMs,
+      closing: this.#closing.signal,
+      sendRules,
+      send: ({ name, path, takeStream }, options) => {
+        const open = (limits: SourceLimits) => openFileSource(this.#dependencies, path, limits);
+        const pending = { name, open, takeStream, onActivity: () => this.#reportToQueue() };
+        return this.#withSignal(options, (signal) =>
+          this.#sendNow(connection, pending, options, signal),
+        );
+      },
+    });
+  }
+
+  #receive(stream: Stream, connection: LaneConnection): void {
+    const { peer } = connection;
+    this.#queued.delete(stream);
     this.#receiving += 1;
     this.#receivingFrom.set(peer.name, (this.#receivingFrom.get(peer.name) ?? 0) + 1);
-    const handler: OfferHandler = (offer) => this.onOffer?.(offer);
+    const running =
+      stream.protocol === fetchProtocol
+        ? this.#createResponder(stream, connection).run((request) => this.onRequest?.(request))
+        : this.#createReceiver(stream, connection).run((offer) => this.onOffer?.(offer));
     void this.#track(
-      receiver.run(handler).then(() => {
+      running.then(() => {
         this.#receiving -= 1;
         const left = (this.#receivingFrom.get(peer.name) ?? 1) - 1;
         if (left === 0) this.#receivingFrom.delete(peer.name);

@@ -1,8 +1,18 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import type { LaneConnection } from "./dependencies.js";
-import type { DirectoryResult, OfferHandler, SendOptions, TransferResult } from "./transfer.js";
+import type {
+  DirectoryResult,
+  FetchOptions,
+  OfferHandler,
+  RequestHandler,
+  SendOptions,
+  TransferResult,
+} from "./transfer.js";
 
-/** Gauges and counters of a shipping lane. Counters start when the lane is created. */
+/**
+ * Gauges and counters of a shipping lane. Counters start when the lane is created. A fetch counts
+ * as outgoing on the lane that calls `fetchFile()`, and as incoming on the holder.
+ */
 export interface ShippingLaneStats {
   /** Outgoing transfers in progress. */
   readonly sending: number;
@@ -28,6 +38,24 @@ export interface ShippingLaneStats {
 export interface ShippingLane {
   /** Accepts or rejects incoming offers. While it is null, all offers are rejected. */
   onOffer: OfferHandler | null;
+  /** Accepts or rejects the `fetchFile()` calls of peers. While it is null, all are rejected. */
+  onRequest: RequestHandler | null;
+  /**
+   * Requests the file `name` from the peer's `onRequest`, and saves it at `path` with the
+   * guarantees of `IncomingOffer.saveTo`. After an interruption, call it again to resume. This lane
+   * needs neither `onOffer` nor `serve()`.
+   * @param name - A single path component.
+   * @param path - Its directory must exist.
+   * @throws {LaneError} `REJECTED` if the peer rejects the request, `SOURCE_FAILED` if its file is
+   *   missing or unreadable, `NAME_INVALID`, and the errors of `IncomingOffer.saveTo`.
+   * @throws the signal's reason if it aborts.
+   */
+  fetchFile(
+    connection: LaneConnection,
+    name: string,
+    path: string,
+    options?: FetchOptions,
+  ): Promise<TransferResult>;
   /**
    * Sends a file in constant memory. Resolves once the peer has verified and published it. After
    * `INTERRUPTED`, `CLOSED` or a crash, call it again to resume: chunks that the peer

@@ -171,3 +171,42 @@ export interface IncomingOffer {
  * rejected. Exceptions are logged, and their text is not sent to the peer.
  */
 export type OfferHandler = (offer: IncomingOffer) => void | Promise<void>;
+
+/** Options of `fetchFile()`. */
+export interface FetchOptions
+  extends ReceiveOptions,
+    Pick<SaveOptions, "replace">,
+    Pick<SendOptions, "noProgressTimeoutMs"> {
+  /**
+   * The SHA-256 that the file must have, in hexadecimal. Other content fails with `CORRUPT` and is
+   * not published. Default: any content that the peer sends.
+   */
+  readonly checksum?: string;
+}
+
+/** A peer's `fetchFile()` call. Call exactly one of `sendFile()` and `reject()`. */
+export interface IncomingRequest {
+  /** The name chosen by the peer: a single path component, which is safe to join to a path. */
+  readonly name: string;
+  readonly peer: PeerIdentity;
+  /** Aborts when the request fails, for example because the peer cancels or the lane closes. */
+  readonly signal: AbortSignal;
+  /**
+   * Sends the file at `path`, and resolves once the peer has verified and published it.
+   * @param path - Not revealed to the peer. Symbolic links are followed.
+   * @throws {LaneError} as `ShippingLane.sendFile`. If the file is missing, both sides get
+   *   `SOURCE_FAILED`.
+   */
+  sendFile(path: string, options?: Omit<SendOptions, "name" | "metadata">): Promise<TransferResult>;
+  /**
+   * Fails the peer's call with `REJECTED`.
+   * @param reason - A message for the peer.
+   */
+  reject(reason: string): void;
+}
+
+/**
+ * Accepts or rejects a request. A request that is still undecided when the handler settles is
+ * rejected. Exceptions are logged, and their text is not sent to the peer.
+ */
+export type RequestHandler = (request: IncomingRequest) => void | Promise<void>;

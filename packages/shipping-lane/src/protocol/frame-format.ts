@@ -4,6 +4,8 @@
  * byte and a body. Integers are little-endian. See packages/shipping-lane/FORMAT.md.
  */
 export const laneProtocol = "octopii/shipping-lane/1";
+/** The protocol name of a stream that the receiver opens, with a `request` frame. */
+export const fetchProtocol = "octopii/shipping-lane-fetch/1";
 
 /** The frame kinds. `OutgoingProtocol` and `IncomingProtocol` enforce their direction and order. */
 export const frameKinds = {
@@ -18,6 +20,7 @@ export const frameKinds = {
   copy: 9,
   receipt: 10,
   need: 11,
+  request: 12,
 } as const;
 
 /**

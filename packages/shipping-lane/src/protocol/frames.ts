@@ -10,7 +10,8 @@ import {
   idBytes,
 } from "./frame-format.js";
 
-const prefixBytes = 4;
+/** The size of the length that precedes each frame. */
+export const prefixBytes = 4;
 const attributesBytes = 10;
 /** The range of a `Date`. */
 const maxTimeMs = 8.64e15;
@@ -255,6 +256,24 @@ export function encodeNeed(needed: readonly boolean[]): Uint8Array {
   const { frame: whole, at } = frame(frameKinds.need, needed.length);
   whole.set(needed.map(Number), at);
   return whole;
+}
+
+/** Encodes `request`: the name in UTF-8. */
+export function encodeRequest(name: string): Uint8Array {
+  const text = encoder.encode(name);
+  const { frame: whole, at } = frame(frameKinds.request, text.length);
+  whole.set(text, at);
+  return whole;
+}
+
+/** Returns the name in a `request` frame, or null if it is another frame or is malformed. */
+export function decodeRequest(bytes: Uint8Array): string | null {
+  if (bytes[0] !== frameKinds.request) return null;
+  try {
+    return decoder.decode(bytes.subarray(1));
+  } catch {
+    return null;
+  }
 }
 
 /** Encodes `have`: the digest of the next chunk of the receiver's partial file. */

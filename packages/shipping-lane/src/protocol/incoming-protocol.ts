@@ -1,3 +1,4 @@
+import { toHex } from "@octopii/common";
 import { LaneError, type LaneErrorCode } from "../errors.js";
 import { findNameProblem } from "../name.js";
 import { toFailureNumber } from "./failure-codes.js";
@@ -45,6 +46,8 @@ export type SenderFrame =
  * produces frames and does no I/O. Invalid input throws {@link LaneError}.
  */
 export class IncomingProtocol {
+  /** The SHA-256 that the content must have, in lowercase hexadecimal. */
+  expectedChecksum: string | null = null;
   readonly #peer: string;
   #offer: Offer | null = null;
   #received = 0;
@@ -201,6 +204,12 @@ export class IncomingProtocol {
     const matches = matchesTotal(this.#end, total);
     if (matches === null) throw this.#error("OCTOPII_LANE_PROTOCOL", "malformed end frame");
     if (!matches) throw this.#error("OCTOPII_LANE_CORRUPT", "content checksum mismatch");
+    const expected = this.expectedChecksum;
+    if (expected !== null && expected !== toHex(digest))
+      throw this.#error(
+        "OCTOPII_LANE_CORRUPT",
+        `the file has the checksum ${toHex(digest)}, not the requested ${expected}`,
+      );
     return total;
   }
 

@@ -10,6 +10,7 @@ import {
   integer,
   onAbort,
   type Rules,
+  rule,
   toHex,
   transferWindowBytes,
 } from "@octopii/common";
@@ -25,6 +26,7 @@ import { createAbortFrame, IncomingProtocol, type Span } from "../protocol/incom
 import { FrameStream, ReceiptSender } from "../stream/frame-stream.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
 import type {
+  FetchOptions,
   IncomingOffer,
   OfferHandler,
   OnProgress,
@@ -35,6 +37,7 @@ import type {
 } from "../transfer.js";
 import type { Inbox } from "./inbox.js";
 import type { LockRequester } from "./path-locks.js";
+import { requestOffer } from "./request-offer.js";
 import { aSink, createSinkWriter, SinkTarget } from "./sink-target.js";
 import { type MemoryBudget, MemoryTarget, type Target } from "./target.js";
 
@@ -44,6 +47,16 @@ const receiveRules: Rules<ReceiveOptions> = {
   onProgress: aFunction,
 };
 const saveRules: Rules<SaveOptions> = { ...receiveRules, replace: boolean, recursive: boolean };
+
+export const fetchRules: Rules<FetchOptions> = {
+  ...receiveRules,
+  replace: boolean,
+  noProgressTimeoutMs: integer(1),
+  checksum: rule(
+    "a SHA-256 of 64 hexadecimal digits",
+    (value) => typeof value === "string" && /^[0-9a-f]{64}$/i.test(value),
+  ),
+};
 
 /** The shortest interval between the receipts that report disk work. */
 const workReportMs = 50;
@@ -113,7 +126,7 @@ export class Receiver {
       });
     });
     try {
-      const offer = await this.#readOffer();
+      const offer = this.#decodeOffer(await this.#frames.next());
       await Promise.race([this.#runHandler(offer, handler), closed]);
       await this.#transfer;
     } catch (error) {
@@ -125,8 +138,35 @@ export class Receiver {
     }
   }
 
-  async #readOffer(): Promise<Offer> {
-    const frame = await this.#frames.next();
+  /** Requests a file on a stream that this side has opened, and saves it. */
+  async fetch(
+    name: string,
+    path: string,
+    options: FetchOptions,
+    signal: AbortSignal,
+  ): Promise<TransferResult> {
+    const { checksum, noProgressTimeoutMs, ...saveOptions } = options;
+    const peer = this.#options.peer.name;
+    const unwatch = onAbort(signal, () => this.#abort(signal.reason));
+    // A rejection closes the stream, and its reason must still be read.
+    const { onClosed } = this.#frames;
+    this.#frames.onClosed = null;
+    try {
+      signal.throwIfAborted();
+      const offer = this.#decodeOffer(await requestOffer(this.#frames, peer, name));
+      this.#frames.onClosed = onClosed;
+      this.#protocol.expectedChecksum = checksum?.toLowerCase() ?? null;
+      return await this.#createIncomingOffer({ ...offer, name }).saveTo(path, saveOptions);
+    } catch (error) {
+      this.#abort(error);
+      throw withDetails(error, { peer, name });
+    } finally {
+      unwatch();
+      this.#watchdog.stop();
+    }
+  }
+
+  #decodeOffer(frame: Uint8Array | null): Offer {
     if (frame === null)
       throw new LaneError(
         "OCTOPII_LANE_PROTOCOL",

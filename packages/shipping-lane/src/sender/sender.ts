@@ -23,6 +23,8 @@ export interface SenderOptions {
   readonly pacing: Pacing;
   readonly noProgressTimeoutMs: number;
   readonly onProgress: OnProgress;
+  /** Called whenever bytes are sent or received. */
+  readonly onActivity: (() => void) | undefined;
 }
 
 /** Runs one outgoing transfer. */
@@ -58,7 +60,10 @@ export class Sender {
     const watchdog = new ProgressWatchdog(dependencies, noProgressTimeoutMs, () =>
       this.#abort(this.#createTimeoutError()),
     );
-    this.#frames.onProgress = () => watchdog.recordProgress();
+    this.#frames.onProgress = () => {
+      watchdog.recordProgress();
+      this.#options.onActivity?.();
+    };
     try {
       const checksum = await this.#send();
       this.#frames.release(null);
@@ -230,9 +235,13 @@ export class Sender {
  * Opens the stream of the transfer `name`.
  * @throws {LaneError} `INTERRUPTED`
  */
-export function openStream(connection: LaneConnection, name: string): Stream {
+export function openStream(
+  connection: LaneConnection,
+  name: string,
+  protocol: string = laneProtocol,
+): Stream {
   try {
-    return connection.openStream(laneProtocol);
+    return connection.openStream(protocol);
   } catch (error) {
     const message = `Failed to open a stream to ${connection.peer.name}: ${describeCause(error)}.`;
     throw withDetails(new LaneError("OCTOPII_LANE_INTERRUPTED", message, { cause: error }), {

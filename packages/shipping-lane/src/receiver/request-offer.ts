@@ -1,0 +1,29 @@
+import { LaneError } from "../errors.js";
+import { createStreamError, toFailureCode } from "../protocol/failure-codes.js";
+import { frameKinds } from "../protocol/frame-format.js";
+import { decodeAbort, encodeRequest, prefixBytes } from "../protocol/frames.js";
+import type { FrameStream } from "../stream/frame-stream.js";
+
+/**
+ * Requests the file `name` from `peer`, and returns the frame that should be its offer.
+ * @throws {LaneError} the peer's error if it rejects the request.
+ */
+export async function requestOffer(
+  frames: FrameStream,
+  peer: string,
+  name: string,
+): Promise<Uint8Array> {
+  frames.tryWrite(encodeRequest(name));
+  let frame = await frames.next();
+  while (frame?.[0] === frameKinds.receipt) {
+    // The request is queued. The sender's congestion window counts only from the offer on.
+    frames.bytesRead -= prefixBytes + frame.length;
+    frame = await frames.next();
+  }
+  if (frame === null) throw createStreamError(peer, null, "failed");
+  const abort = frame[0] === frameKinds.abort ? decodeAbort(frame) : null;
+  if (abort === null) return frame;
+  const { number, reason } = abort;
+  const message = `${peer} rejected the request for '${name}': ${reason}`;
+  throw new LaneError(toFailureCode(number), message, { details: { reason } });
+}
