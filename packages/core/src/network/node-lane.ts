@@ -2,6 +2,7 @@ import {
   anAsyncIterable,
   anObject,
   aPath,
+  aString,
   aUint8Array,
   checkArgument,
   integer,
@@ -10,6 +11,7 @@ import {
 import type { Connection, NodeId } from "@octopii/interfaces";
 import type { RaftMember } from "@octopii/raft-server";
 import {
+  type FetchOptions,
   isLaneError,
   type SendOptions,
   type ShippingLane,
@@ -26,8 +28,8 @@ export interface NodeSendOptions extends SendOptions {
 }
 
 /**
- * Bulk transfer to other members. Incoming transfers, from members and clients, go to
- * `NodeDependencies.onOffer`.
+ * Bulk transfer to and from other members. Incoming transfers go to `NodeDependencies.onOffer`, and
+ * requests for files to `NodeDependencies.onRequest`.
  *
  * With the transport `auto`, files, directories and bytes use TCP. If TCP fails, they are offered
  * again and resume on QUIC, unless the member may already have published them.
@@ -63,6 +65,18 @@ export interface NodeLane {
     member: NodeId,
     source: AsyncIterable<Uint8Array>,
     options: NodeSendOptions & { readonly name: string },
+  ): Promise<TransferResult>;
+  /**
+   * Requests the file `name` from another member's `onRequest`. Resolves once it is verified and
+   * durable at `path`, whose directory must exist.
+   * @throws {LaneError} as `ShippingLane.fetchFile`.
+   * @throws {CoreError} `UNAVAILABLE` or `CLOSED`; nothing was requested.
+   */
+  fetchFile(
+    member: NodeId,
+    name: string,
+    path: string,
+    options?: FetchOptions & Pick<NodeSendOptions, "connectTimeoutMs">,
   ): Promise<TransferResult>;
   /**
    * Removes the partial files of interrupted transfers from a directory; see
@@ -145,6 +159,14 @@ export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
       return withStream(source, async () =>
         lane.sendStream((await findRoute(member, options)).shared, source, sendOptions),
       );
+    },
+    async fetchFile(member, name, path, options = {}) {
+      checkArgument("fetchFile()", "member", member, integer(1));
+      checkArgument("fetchFile()", "name", name, aString);
+      checkArgument("fetchFile()", "path", path, aPath);
+      checkArgument("fetchFile()", "options", options, anObject);
+      const { connectTimeoutMs, ...fetchOptions } = options;
+      return send(member, options, (over) => lane.fetchFile(over, name, path, fetchOptions));
     },
     cleanUp: (directory) => lane.cleanUp(directory),
     stats: () => lane.stats(),

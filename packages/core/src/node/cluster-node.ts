@@ -93,10 +93,11 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
       { clock, scheduler, fileSystem, logger, random: dependencies.random.fork("shipping-lane") },
       config.shippingLane,
     );
-    const { authorize, onOffer } = dependencies;
+    const { authorize, onOffer, onRequest, allowLaneClients } = dependencies;
     const permissions = new Permissions(config.cluster, authorize, logger);
     permissions.showsStatusToRemoved = config.discovery !== null;
-    lane.onOffer = onOffer && permissions.guardOffers(onOffer);
+    lane.onOffer = onOffer && permissions.guardLane("offer", onOffer, allowLaneClients);
+    lane.onRequest = onRequest && permissions.guardLane("fetch", onRequest, allowLaneClients);
     this.shippingLane = createNodeLane(lane, (find, options) =>
       this.#createRetryContext(options).run(async () => find(this.#expectRunning().peers)),
     );

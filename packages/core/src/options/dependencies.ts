@@ -22,7 +22,7 @@ import type {
 import type { OpenLog } from "@octopii/raft-server";
 import type { RpcRouter } from "@octopii/rpc";
 import { createRuntime, type Runtime, type TaskGroup } from "@octopii/runtime";
-import type { OfferHandler } from "@octopii/shipping-lane";
+import type { OfferHandler, RequestHandler } from "@octopii/shipping-lane";
 import {
   nodeFileSystem,
   printToStderr,
@@ -94,10 +94,20 @@ export interface NodeDependencies {
    */
   readonly onMessage?: MessageTap;
   /**
-   * Accepts (`offer.saveTo`, `offer.toMemory`) or rejects files and bytes offered by members and
-   * clients, based on `offer.peer`, `name`, `size` and `metadata`. Default: rejects every offer.
+   * Accepts (`offer.saveTo`, `offer.toMemory`) or rejects files and bytes offered by members,
+   * based on `offer.peer`, `name`, `size` and `metadata`. Default: rejects every offer.
    */
   readonly onOffer?: OfferHandler;
+  /**
+   * Accepts (`request.sendFile`) or rejects the `fetchFile()` calls of members. Default: rejects
+   * every request.
+   */
+  readonly onRequest?: RequestHandler;
+  /**
+   * Whether clients may use the shipping lane too: those of any role reach `onRequest`, and `admin`
+   * and `read-write` clients reach `onOffer`. Default: false.
+   */
+  readonly allowLaneClients?: boolean;
   /**
    * Restricts what peers may do. It is called for each operation that the peer's role permits, and
    * cannot grant more. Anything but `true` denies the operation, including an exception. For a
@@ -172,6 +182,8 @@ export interface ResolvedDependencies extends BaseDependencies {
   readonly services: RpcRouter | null;
   readonly serviceOperations: NonNullable<EmbeddedNodeDependencies["serviceOperations"]>;
   readonly onOffer: OfferHandler | null;
+  readonly onRequest: RequestHandler | null;
+  readonly allowLaneClients: boolean;
   readonly authorize: Authorize | null;
   readonly remoteProposals: boolean;
   readonly beforeClose: ((signal: AbortSignal) => Promise<void>) | null;
@@ -219,6 +231,8 @@ export function validateDependencies(
       onEvent: aFunction,
       onMessage: aFunction,
       onOffer: aFunction,
+      onRequest: aFunction,
+      allowLaneClients: boolean,
       authorize: aFunction,
       serviceOperations: withMethods("a Map", "get"),
       remoteProposals: boolean,
@@ -299,6 +313,8 @@ export function resolveDependencies(
     services: provided.services ?? null,
     serviceOperations: provided.serviceOperations ?? new Map(),
     onOffer: provided.onOffer ?? null,
+    onRequest: provided.onRequest ?? null,
+    allowLaneClients: provided.allowLaneClients === true,
     authorize: provided.authorize ?? null,
     remoteProposals: provided.remoteProposals ?? true,
     beforeClose: provided.beforeClose ?? null,

@@ -1,6 +1,5 @@
 import { oneOf, type Rule, rule } from "@octopii/common";
 import type { ClientRole, Connection, Logger, NodeId, PeerIdentity } from "@octopii/interfaces";
-import type { OfferHandler } from "@octopii/shipping-lane";
 import { revokedCode, revokedWhileOpenCode } from "../network/transport/close-codes.js";
 import type { AdminRequest } from "../protocol/admin-request.js";
 import type { RaftGroup } from "../replication/raft-group.js";
@@ -48,6 +47,7 @@ const permittedRoles: Readonly<Record<AnyOperation, readonly Role[]>> = {
   query: readers,
   propose: writers,
   offer: writers,
+  fetch: readers,
   join: ["non-member"],
   snapshot: admins,
   backup: ["admin"],
@@ -174,11 +174,20 @@ export class Permissions {
     throw new CoreError("OCTOPII_NOT_MEMBER", message);
   }
 
-  /** Wraps `handler` so that it sees only the offers of permitted peers. */
-  guardOffers(handler: OfferHandler): OfferHandler {
-    return (offer) => {
-      const denial = this.findDenial(offer.peer, "offer");
-      return denial === null ? handler(offer) : offer.reject(denial.message);
+  /** Wraps a shipping lane handler so that it sees only what permitted peers send. */
+  guardLane<Incoming extends { readonly peer: PeerIdentity; reject(reason: string): void }>(
+    operation: "offer" | "fetch",
+    handler: (incoming: Incoming) => void | Promise<void>,
+    allowsClients: boolean,
+  ): (incoming: Incoming) => void | Promise<void> {
+    return (incoming) => {
+      const { peer } = incoming;
+      const denial = this.findDenial(peer, operation);
+      if (denial !== null) return incoming.reject(denial.message);
+      const role = this.#getRole(peer);
+      if (allowsClients || role === "member") return handler(incoming);
+      const remedy = "Only members may, unless the node sets allowLaneClients.";
+      return incoming.reject(createDeniedError(peer, role, operation, remedy).message);
     };
   }
 

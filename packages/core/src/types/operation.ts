@@ -4,7 +4,8 @@ import type { PeerIdentity } from "@octopii/interfaces";
  * An operation that a peer requests from a node. Most are named after the method of `Client`.
  * - `propose` includes opening and closing a session.
  * - `join`: a node that is not a member adds its own ID as a learner.
- * - `offer`: a shipping lane transfer.
+ * - `offer`: a shipping lane transfer to the node.
+ * - `fetch`: a request for a file on the shipping lane.
  * - `edit`: an operator changes the application's state directly, such as a row of a store.
  */
 export type NodeOperation =
@@ -12,6 +13,7 @@ export type NodeOperation =
   | "query"
   | "propose"
   | "offer"
+  | "fetch"
   | "join"
   | "snapshot"
   | "backup"

@@ -191,7 +191,7 @@ describe("a node's shipping lane", () => {
       if (offer.peer.nodeId === null) offer.reject("members only.");
       else await offer.toMemory();
     };
-    const { world, run, node } = await start(3, { onOffer });
+    const { world, run, node } = await start(3, { onOffer, allowLaneClients: true });
     const { transport, clock, scheduler, random, fileSystem } = world.process("visitor", {
       identity: { name: "visitor", cluster: "test", nodeId: null, role: "read-write" },
     });

@@ -125,7 +125,10 @@ it.each([
   ["a removed node", asNode(5), []],
 ])("permits %s exactly its operations", async (_name, identity, expected) => {
   const app = defineService("app", { echo: unary<string, string>() });
-  const { world, nodes, run } = await start({ onOffer: (offer) => void offer.toMemory() });
+  const { world, nodes, run } = await start({
+    onOffer: (offer) => void offer.toMemory(),
+    allowLaneClients: true,
+  });
   for (const node of nodes) node.serve(app, { echo: (text) => text }, { callers: "read-only" });
   const client = connect(world, identity);
   const { connection, rpc, lane } = await dial(world, identity, 1);

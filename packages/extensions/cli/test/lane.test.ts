@@ -326,7 +326,11 @@ describe("octopii send and octopii receive", () => {
       { replace: false, maxBytes: null },
       () => undefined,
     );
-    const node = createNode(readNodeConfig(config), { stateMachine: keyValueStore(), onOffer });
+    const node = createNode(readNodeConfig(config), {
+      stateMachine: keyValueStore(),
+      onOffer,
+      allowLaneClients: true,
+    });
     await node.start();
     try {
       expect(await send(path("large.bin"), "--to", `127.0.0.1:${port}`)).toMatchObject({ code: 0 });
