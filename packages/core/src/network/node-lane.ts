@@ -32,7 +32,8 @@ export interface NodeSendOptions extends SendOptions {
  * requests for files to `NodeDependencies.onRequest`.
  *
  * With the transport `auto`, files, directories and bytes use TCP. If TCP fails, they are offered
- * again and resume on QUIC, unless the member may already have published them.
+ * again and resume on QUIC, unless the member may already have published them. If QUIC fails,
+ * they resume once the member has reconnected, within `connectTimeoutMs`.
  */
 export interface NodeLane {
   /**
@@ -101,6 +102,9 @@ interface Route {
   readonly bulk: ReturnType<ConnectedPeers["bulkTo"]>;
 }
 
+/** How often a transfer resumes on a new shared connection before it fails. */
+const maxReroutes = 3;
+
 /** Adapts a {@link ShippingLane} to take member IDs instead of connections. */
 export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
   async function send<Result>(
@@ -108,8 +112,22 @@ export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
     options: NodeSendOptions,
     transfer: (connection: Connection) => Promise<Result>,
   ): Promise<Result> {
-    const { shared, bulk } = await findRoute(member, options);
-    return bulk?.use(transfer, isRepeatable) ?? transfer(shared);
+    let route = await findRoute(member, options);
+    for (let reroutes = 0; ; reroutes += 1) {
+      const { shared, bulk } = route;
+      if (bulk === null) return transfer(shared);
+      try {
+        return await bulk.use(transfer, isRepeatable);
+      } catch (error) {
+        if (!isRepeatable(error) || reroutes === maxReroutes) throw error;
+        // TCP is trusted only as long as the shared connection, which passed the handshake. If UDP
+        // is blocked, both close although TCP works. Resume once the member has reconnected.
+        const next = await findRoute(member, options).catch(() => null);
+        options.signal?.throwIfAborted();
+        if (next === null || next.shared === shared) throw error;
+        route = next;
+      }
+    }
   }
 
   function findRoute(

@@ -1,4 +1,5 @@
 import type { Connection, PeerIdentity, Transport } from "@octopii/interfaces";
+import { createShippingLane } from "@octopii/shipping-lane";
 import { describe, expect, it } from "vitest";
 import {
   asClient,
@@ -11,12 +12,21 @@ import { keyValueClient, keyValueStore, type NodeDependencies } from "../../src/
 const kibibyte = 1_024;
 
 /** Starts two members, so that every write needs the link between them. */
-async function start(dependencies: Pick<NodeDependencies, "onOffer"> = {}) {
+async function start(
+  dependencies: Pick<NodeDependencies, "onOffer" | "onRequest" | "allowLaneClients"> = {},
+) {
   /** The TCP connections that were used for bulk traffic, and the node that dialed each. */
   const dialed: { by: number; connection: Connection; isOpen: boolean }[] = [];
   /** Changes what the members learn from the certificates of new TCP connections. */
   const certificate: { change: Partial<PeerIdentity> } = { change: {} };
+  const overQuic: Connection[] = [];
   const observe = (by: number, transport: Transport): Transport => {
+    const connectQuic = transport.connect.bind(transport);
+    transport.connect = async (address, options) => {
+      const connection = await connectQuic(address, options);
+      overQuic.push(connection);
+      return connection;
+    };
     const tcp = transport.tcp as Transport;
     const { connect } = tcp;
     tcp.connect = async (address, options) => {
@@ -50,6 +60,7 @@ async function start(dependencies: Pick<NodeDependencies, "onOffer"> = {}) {
   return {
     ...cluster,
     dialed,
+    overQuic,
     certificate,
     put,
     leader,
@@ -250,6 +261,38 @@ describe("a shipping lane between members with QUIC and TCP", () => {
     expect(Buffer.compare(saved, content)).toBe(0);
     return { ...cluster, result, tookMs: world.now() - startedAt };
   }
+
+  it("continues if the QUIC connection is lost", async () => {
+    const { result } = await send(({ overQuic }) => {
+      for (const connection of overQuic) connection.close(0, "UDP is blocked");
+    }, 300);
+    expect(result.resumedBytes).toBeGreaterThan(0);
+  });
+
+  it.each([
+    [false, asClient("admin"), ["rejected", "rejected"]],
+    [true, asClient("read-only"), ["rejected", "fulfilled"]],
+    [true, asClient("read-write"), ["fulfilled", "fulfilled"]],
+    [true, asNode(6), ["rejected", "rejected"]],
+  ])("serves members, and with allowLaneClients %s gives %j %j", async (allows, identity, want) => {
+    const { world, leader, followerId, to, run, image } = await start({
+      onOffer: async (offer) => void (await offer.saveTo(`/data/${offer.name}`)),
+      onRequest: async (request) => void (await request.sendFile(`/data/${request.name}`)),
+      ...(allows && { allowLaneClients: true }),
+    });
+    const bytes = content.subarray(0, 9);
+    await run(leader.shippingLane.sendBytes(followerId, bytes, { name: "a" }));
+    await run(leader.shippingLane.fetchFile(followerId, "a", "/data/copy"));
+    expect(image(leader.id).get("/data/copy")).toEqual(bytes);
+    const { transport, clock, scheduler, random, fileSystem } = world.process("v", { identity });
+    const lane = createShippingLane({ clock, scheduler, random, fileSystem });
+    const connection = await run(transport.connect(`${to}:7000`));
+    const offering = lane.sendBytes(connection, bytes, { name: "b" });
+    const results = await run(
+      Promise.allSettled([offering, lane.fetchFile(connection, "a", "/a")]),
+    );
+    expect(results.map(({ status }) => status)).toEqual(want);
+  });
 
   it("uses TCP", async () => {
     const { dialed } = await send(() => undefined, 0);
