@@ -129,11 +129,12 @@ describe("resuming a transfer", () => {
     const harness = await openHarness();
     const other = harness.world.process("c");
     await sendOnly(harness, 80);
-    await expect(resume(harness, whole, "x", other)).rejects.toMatchObject({
-      code: "OCTOPII_LANE_EXISTS",
-    });
-    await harness.world.runFor(2_000);
-    expect(await resume(harness, whole, "x", other)).toBe(0);
+    const waiting = harness
+      .lane(other)
+      .sendBytes(await harness.connect(other), whole, { name: "x" });
+    await harness.world.runFor(500);
+    expect(harness.receiver.stats().receiving).toBe(2);
+    expect((await harness.wait(waiting)).resumedBytes).toBe(0);
   });
 });
 

@@ -211,10 +211,10 @@ describe("octopii send and octopii receive", () => {
     expect(readFileSync(join(inbox, "small.txt"), "utf8")).toBe("mine");
   });
 
-  it("skip and list the files that an interrupted send already delivered", async () => {
+  it("skip and list the files that cannot be delivered", async () => {
     const inbox = path("again");
     mkdirSync(inbox);
-    writeFileSync(join(inbox, "large.bin"), large);
+    writeFileSync(join(inbox, "large.bin"), "different");
     const receiver = await receive("--directory", inbox, "--count", "1");
     writeFileSync(path("un\u200bseen"), "");
     const again = await send(

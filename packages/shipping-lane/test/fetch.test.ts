@@ -1,0 +1,137 @@
+import { describe, expect, it } from "vitest";
+import type { FetchOptions, ShippingLaneOptions } from "../src/index.js";
+import { encodeRequest } from "../src/protocol/frames.js";
+import { captureError, content, fingerprint, sha256, tampered } from "./support/harness.js";
+import { openHarness } from "./support/resume.js";
+
+const blob = content(8_000);
+/** A transfer of `blob` then takes twice the timeout. */
+const slow = { maxBytesPerSecond: 4_000 };
+
+/** `b` holds `/in/blob`, and `a` fetches into `/out`. */
+async function setUp(options: ShippingLaneOptions = {}) {
+  const harness = await openHarness(options);
+  const connection = await harness.connect();
+  await harness.wait(harness.sender.sendBytes(connection, blob, { name: "blob" }));
+  harness.receiver.onRequest = async (request) => {
+    if (request.name === "private") return request.reject(`not for ${request.peer.name}`);
+    if (request.name === "bug") throw new Error("secret");
+    await request.sendFile(`/in/${request.name}`);
+  };
+  const fetch = (name = "blob", fetchOptions: FetchOptions = {}, over = connection) =>
+    harness.sender.fetchFile(over, name, "/out/copy", fetchOptions);
+  const readCopy = () => fingerprint(harness.a.disk.readCached("/out/copy"));
+  return { harness, connection, fetch, readCopy };
+}
+
+describe("fetchFile", () => {
+  it.each([
+    ["private", {}, "REJECTED", /not for a/],
+    ["bug", {}, "REJECTED", /not accepted\.$/],
+    ["missing", {}, "SOURCE_FAILED", /^[^/]*ENOENT[^/]*$/],
+    ["blob", { maxBytes: 10 }, "TOO_LARGE", /maxBytes/],
+    ["blob", { checksum: "0".repeat(64) }, "CORRUPT", /not the requested/],
+  ])("of %s with %j fails with %s", async (name, options, code, message) => {
+    const { harness, fetch } = await setUp();
+    expect(await harness.wait(captureError(fetch(name, options)))).toMatchObject({
+      code: `OCTOPII_LANE_${code}`,
+      message: expect.stringMatching(message),
+    });
+    await harness.world.runFor(100);
+    expect(await harness.wait(harness.a.fileSystem.readDirectory("/out"))).toEqual([]);
+    expect(harness.receiver.stats().receiving).toBe(0);
+  });
+
+  it("is rejected without onRequest", async () => {
+    const { harness, fetch } = await setUp();
+    harness.receiver.onRequest = null;
+    await expect(harness.wait(fetch())).rejects.toThrow("no onRequest handler");
+  });
+
+  it("does not pass an unsafe name to the handler", async () => {
+    const { harness, connection, fetch } = await setUp();
+    const forged = tampered(connection, (bytes, at) =>
+      at === 0 ? encodeRequest("../in/blob") : bytes,
+    );
+    await expect(harness.wait(fetch("blob", {}, forged))).rejects.toThrow("path separator");
+  });
+
+  it("resumes after an interruption", async () => {
+    const { harness, connection, fetch, readCopy } = await setUp(slow);
+    const first = captureError(fetch());
+    await harness.world.runFor(1_000);
+    connection.close(1, "cut");
+    expect(await harness.wait(first)).toMatchObject({ code: "OCTOPII_LANE_INTERRUPTED" });
+    const second = fetch("blob", { checksum: sha256(blob) }, await harness.connect());
+    expect((await harness.wait(second)).resumedBytes).toBeGreaterThan(0);
+    expect(readCopy()).toBe(fingerprint(blob));
+  });
+
+  it("times out if the handler hangs, and aborts the request's signal", async () => {
+    const { harness, fetch } = await setUp();
+    harness.receiver.onRequest = ({ signal }) =>
+      new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
+    await expect(harness.wait(fetch("blob", { noProgressTimeoutMs: 50 }))).rejects.toThrow("50 ms");
+    await harness.world.runFor(100);
+    expect(harness.receiver.stats().receiving).toBe(0);
+  });
+
+  it.each(["sender", "receiver"] as const)("fails with CLOSED if the %s closes", async (side) => {
+    const { harness, fetch } = await setUp(slow);
+    const fetching = captureError(fetch());
+    await harness.world.runFor(500);
+    await harness.wait(harness[side].close());
+    expect(await harness.wait(fetching)).toMatchObject({ code: "OCTOPII_LANE_CLOSED" });
+  });
+
+  it("waits in both queues and for its path without timing out", async () => {
+    const limits = { maxReceivingPerPeer: 2, maxSendingPerConnection: 3 };
+    const { harness, fetch, readCopy } = await setUp({ ...slow, ...limits });
+    await harness.wait(Promise.all([fetch(), fetch(), fetch(), fetch()]));
+    expect(readCopy()).toBe(fingerprint(blob));
+  });
+});
+
+describe.each([false, true])("concurrent transfers to one path with replace %s", (replace) => {
+  /** Sends twice on one connection, then from the same peer on another, and from another peer. */
+  async function race(getContent: (index: number) => Uint8Array) {
+    const harness = await openHarness();
+    harness.receiver.onOffer = async (offer) => void (await offer.saveTo("/in/x", { replace }));
+    const first = await harness.connect();
+    const others = [await harness.connect(), await harness.connect(harness.world.process("c"))];
+    const sends = [first, first, ...others].map((connection, index) =>
+      captureError(harness.sender.sendBytes(connection, getContent(index), { name: "x", ...slow })),
+    );
+    const errors = await harness.wait(Promise.all(sends));
+    expect(await harness.names()).toEqual(["x"]);
+    return { errors, saved: fingerprint(harness.disk.readDurable("/in/x")) };
+  }
+
+  it("all succeed with the same content", async () => {
+    expect(await race(() => blob)).toEqual({
+      errors: Array(4).fill(null),
+      saved: fingerprint(blob),
+    });
+  });
+
+  it("succeed only for the content that remains", async () => {
+    const { errors, saved } = await race((index) => content(8_000, index + 1));
+    expect(errors.filter(Boolean)).toMatchObject(Array(3).fill({ code: "OCTOPII_LANE_EXISTS" }));
+    expect(saved).toBe(fingerprint(content(8_000, errors.indexOf(null) + 1)));
+  });
+});
+
+it.each([7_999, 8_000, 8_001])(
+  "compares a stream of %i bytes with the whole file",
+  async (size) => {
+    const { harness, connection } = await setUp();
+    async function* generate() {
+      yield content(size);
+    }
+    const sending = harness.sender.sendStream(connection, generate(), { name: "blob" });
+    const conflict = expect.objectContaining({ code: "OCTOPII_LANE_EXISTS" });
+    expect(await harness.wait(captureError(sending))).toEqual(
+      size === blob.length ? null : conflict,
+    );
+  },
+);
