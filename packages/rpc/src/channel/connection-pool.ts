@@ -140,8 +140,13 @@ export class ConnectionPool {
     return this.#servers.addresses;
   }
 
+  /**
+   * The connections to report to `onSlow`. A policy reacts with a call to the address, which cannot
+   * use a retired connection. A closing server may ignore the new dial, and the policy would then
+   * abandon calls that are about to finish. Retired connections are therefore omitted.
+   */
   get links(): Iterable<Link> {
-    return [...this.#links.values(), ...this.#retired];
+    return this.#links.values();
   }
 
   /** Prefers `address`, and wakes the calls that are waiting to connect or retry. */
@@ -161,7 +166,7 @@ export class ConnectionPool {
   abandon(address: string, reason: string): void {
     this.#skip(address);
     this.failOverFrom(address);
-    for (const link of this.links) {
+    for (const link of [...this.#links.values(), ...this.#retired]) {
       if (link.address !== address) continue;
       link.isAbandoned = true;
       for (const call of [...link.client.pendingCalls])

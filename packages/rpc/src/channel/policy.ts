@@ -43,7 +43,7 @@ export interface ChannelPolicy {
   getProbe?(method: string): string | undefined;
   /**
    * Called every 100 ms while a connection has an open stream or a call that is at least that old,
-   * unless the server is sending much data.
+   * unless the server is closing or is sending much data.
    * @param requestBytes - The size of the pending requests, which may still be in transit.
    */
   onSlow?(address: string, requestBytes: number): void;
