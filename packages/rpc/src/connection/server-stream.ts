@@ -91,11 +91,15 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     return this.#server.closing;
   }
 
-  /** Whether the write queue is empty and no handler is running, apart from aborted streams. */
-  get idle(): boolean {
+  /** Whether a handler is running, apart from those of aborted streams. */
+  get hasHandlers(): boolean {
     for (const call of this.#requests.values())
-      if (call.duplex === null || !call.isAborted) return false;
-    return this.#oneWays.size === 0 && this.#frames.idle;
+      if (call.duplex === null || !call.isAborted) return true;
+    return this.#oneWays.size > 0;
+  }
+
+  get idle(): boolean {
+    return !this.hasHandlers && this.#frames.idle;
   }
 
   mayRead(): boolean {

@@ -20,6 +20,11 @@ export class RpcServer implements ServerStreamOwner {
   readonly endpoint: Endpoint;
   readonly router: RpcRouter;
   readonly #streams = new Set<ServerStream>();
+  /**
+   * After DRAINING, a channel disconnects once it has no pending call. The handler of a cancelled
+   * call may still be using resources that are closed next, so `close()` also waits for these.
+   */
+  readonly #disconnected = new Set<ServerStream>();
   readonly #loads = new WeakMap<Connection, ConnectionLoad>();
   #drain: Drain | null = null;
   /** New streams are then accepted, because a reset would not show that their calls did not run. */
@@ -57,6 +62,7 @@ export class RpcServer implements ServerStreamOwner {
 
   forget(stream: ServerStream): void {
     this.#streams.delete(stream);
+    if (this.#isAwaitingPeers && stream.hasHandlers) this.#disconnected.add(stream);
     this.onProgress();
   }
 
@@ -97,10 +103,11 @@ export class RpcServer implements ServerStreamOwner {
         if (!waitForPeers) return true;
         // A client ends its side after it has read ours to the end, which closes the stream.
         for (const stream of this.#streams) stream.end();
-        return this.#streams.size === 0;
+        return this.#streams.size === 0 && ![...this.#disconnected].some((one) => one.hasHandlers);
       },
       () => {
         this.#isAwaitingPeers = false;
+        this.#disconnected.clear();
         for (const stream of [...this.#streams]) stream.close();
       },
     );

@@ -1,4 +1,5 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { defer } from "../support/harness.js";
 import { ask, startServers } from "../support/servers.js";
 
 async function startDraining(addresses: string[]) {
@@ -34,4 +35,19 @@ it("backs off from a closing server that still listens, and leaks no connection"
   expect(dials.length).toBeGreaterThan(2);
   expect(dials.length).toBeLessThan(12);
   expect(countConnections("a")).toBe(1);
+});
+
+it("waits for a handler that continues after its call timed out", async () => {
+  const { routers, channel, world, settle, drain } = await startServers({ addresses: ["a:1"] });
+  const result = defer<string>();
+  routers.a.remove(ask.name);
+  routers.a.handle(ask, () => result.promise);
+  await settle(channel.call(ask, "", { timeoutMs: 500 }));
+  const onClosed = vi.fn();
+  drain("a", onClosed);
+  await world.runFor(1_000);
+  expect(onClosed).not.toHaveBeenCalled();
+  result.resolve("late");
+  await world.runFor(100);
+  expect(onClosed).toHaveBeenCalled();
 });

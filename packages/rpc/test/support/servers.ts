@@ -30,7 +30,7 @@ export interface Servers {
   /** Closes the connections that a server has accepted. */
   disconnect(name: string): void;
   /** Starts to close a server's endpoint. Its listener stays open. */
-  drain(name: string): void;
+  drain(name: string, onClosed?: () => void): void;
   countConnections(name: string): number;
   restart(name: "a" | "b"): Promise<void>;
   /** Runs the world until the promise settles, and returns its value or error. */
@@ -93,7 +93,8 @@ export async function startServers(
     disconnect: (name) => {
       for (const one of accepted) if (one.name === name) one.connection.close(0, "restarting");
     },
-    drain: (name) => void endpoints.get(name)?.close({ timeoutMs: 60_000, waitForPeers: true }),
+    drain: (name, onClosed) =>
+      void endpoints.get(name)?.close({ timeoutMs: 60_000, waitForPeers: true }).then(onClosed),
     countConnections: (name) => [...accepted].filter((one) => one.name === name).length,
     restart: (name) => listen(name, world.process(name).restart()),
     settle: (promise) => world.runUntilSettled(promise.catch((error: unknown) => error)),
