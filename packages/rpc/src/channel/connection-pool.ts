@@ -321,13 +321,14 @@ export class ConnectionPool {
   #onRemoved(record: string, name: string): void {
     if (this.#settings.loadBalancing === "pick-first") return;
     if (this.preferred === record) this.preferred = name;
-    // A connection that was dialed by name may lead to the same server.
-    for (const address of [record, name]) {
-      const retire = (link: Link): void => this.#retire(link, "removed from DNS");
-      const link = this.#links.get(address);
-      if (link !== undefined) retire(link);
-      else this.#dials.get(address)?.then(retire, () => undefined);
-    }
+    const retire = (link: Link | undefined): void => {
+      if (link !== undefined) this.#retire(link, "removed from DNS");
+    };
+    retire(this.#links.get(record));
+    this.#dials.get(record)?.then(retire, () => undefined);
+    // A connection that was dialed by name may lead to the same server. A running dial of the name
+    // is kept, because it uses the new records.
+    retire(this.#links.get(name));
   }
 
   /** Forgets an address, unless it is in use. Returns whether it did. */

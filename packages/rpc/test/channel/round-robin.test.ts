@@ -113,3 +113,14 @@ it("leaves an idempotent call on a server whose handler is only slow", async () 
   result.resolve("b");
   expect(await settle(Promise.all(calls))).toContain("b");
 });
+
+it("keeps the connection to a successor whose record it finds during the dial", async () => {
+  const lookUp = vi.fn(() => ["a:1"]);
+  const { channel, world, settle, drain, dials } = await start(lookUp);
+  lookUp.mockReturnValue(["b:1"]);
+  drain("a");
+  await world.runFor(3_000);
+  expect(await settle(channel.call(ask, "", { retry: false }))).toBe("b");
+  expect(await settle(channel.call(ask, ""))).toBe("b");
+  expect(dials).toHaveLength(2);
+});
