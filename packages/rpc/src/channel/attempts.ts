@@ -21,8 +21,6 @@ export interface ChannelState extends PoolSettings {
   /** The calls that are watched for a silent server. */
   readonly watched: DeadlineQueue;
   readonly slowCalls: SlowCalls;
-  /** Aborts when the channel closes. */
-  readonly closing: AbortSignal;
 }
 
 /** The deadline and the retry rules of one call or stream, across its attempts. */

@@ -108,8 +108,16 @@ class FailoverChannel implements Channel {
       policy = {},
     } = dependencies;
     const rpc = createRpc({ clock, scheduler, logger }, config);
-    const { maxTimeoutMs } = config;
-    const settings = { ...options, maxTimeoutMs, transport, rpc, clock, scheduler, random };
+    const settings = {
+      ...options,
+      maxTimeoutMs: config.maxTimeoutMs,
+      closing: this.#closing.signal,
+      transport,
+      rpc,
+      clock,
+      scheduler,
+      random,
+    };
     const pool = new ConnectionPool(settings);
     this.#state = {
       ...settings,
@@ -118,7 +126,6 @@ class FailoverChannel implements Channel {
       policy,
       defaultTimeoutMs: config.defaultTimeoutMs,
       watched: new DeadlineQueue(clock, scheduler),
-      closing: this.#closing.signal,
     };
   }
 

@@ -9,7 +9,7 @@ import type {
 } from "@octopii/interfaces";
 import type { ConnectionClient } from "../connection/client.js";
 import { isRpcError, RpcError } from "../errors.js";
-import { noBytes } from "../frames/frame-format.js";
+import { noBytes, pingMethod } from "../frames/frame-format.js";
 import type { Rpc } from "../rpc.js";
 import { ServerList } from "./server-list.js";
 
@@ -17,9 +17,6 @@ import { ServerList } from "./server-list.js";
  * The first retry delay: short compared with a restart or an election, long compared with a call.
  */
 export const minBackoffMs = 50;
-
-/** Needs no handler, because a rejection also shows that the server is running. */
-const pingMethod = "octopii.ping";
 
 /** An established connection to one server. */
 export interface Link {
@@ -50,6 +47,8 @@ export interface PoolSettings {
   readonly connectTimeoutMs: number;
   readonly maxBackoffMs: number;
   readonly maxTimeoutMs: number;
+  /** Aborts when the channel closes. */
+  readonly closing: AbortSignal;
 }
 
 /** Starts an operation and returns a function that stops it. */
@@ -194,12 +193,12 @@ export class ConnectionPool {
    * waiting, because the server may resume.
    */
   async leaveIfFrozen(link: Link): Promise<void> {
-    const { loadBalancing, connectTimeoutMs, maxTimeoutMs } = this.#settings;
+    const { loadBalancing, connectTimeoutMs, maxTimeoutMs, closing: signal } = this.#settings;
     if (loadBalancing === "pick-first" || link.isPinging) return;
     const { client, responses } = link;
     const timeoutMs = Math.min(connectTimeoutMs, maxTimeoutMs);
     link.isPinging = true;
-    const isSilent = await client.callEncoded(pingMethod, noBytes, { timeoutMs }).then(
+    const isSilent = await client.callEncoded(pingMethod, noBytes, { timeoutMs, signal }).then(
       () => false,
       (error: unknown) => isRpcError(error, "OCTOPII_RPC_DEADLINE_EXCEEDED"),
     );

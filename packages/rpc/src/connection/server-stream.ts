@@ -10,6 +10,7 @@ import {
   isStreamFrame,
   lengthBytes,
   noTimeout,
+  pingMethod,
   rpcStreamCodes,
 } from "../frames/frame-format.js";
 import { decodeRequestBody, type RequestBody } from "../frames/request-body.js";
@@ -290,6 +291,10 @@ export class ServerStream implements FrameStreamOwner, InboundCallOwner {
     const handler = isStream
       ? this.#router.findStream(body.method)
       : this.#router.find(body.method);
+    if (handler === undefined && body.method === pingMethod) {
+      this.#frames.send(new PlainFrame({ frameType: frameTypes.response, callId }));
+      return;
+    }
     const rejection = findRejection(this, body, flags, handler !== undefined, body.remainingMs);
     if (rejection !== null || handler === undefined) {
       counters.requestsRejected += 1;

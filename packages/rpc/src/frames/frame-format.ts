@@ -35,6 +35,9 @@ import { readU32, writeU32 } from "@octopii/common";
 /** The protocol name of RPC streams, including the framing version. */
 export const rpcProtocol = "octopii/rpc/1";
 
+/** The method that a server responds to without a handler, to show that it is running. */
+export const pingMethod = "octopii.ping";
+
 /** The codes used to reset an RPC stream. They are part of the wire format. */
 export const rpcStreamCodes = {
   /** No error: the endpoint has closed. */

@@ -112,6 +112,7 @@ it("leaves an idempotent call on a server whose handler is only slow", async () 
   await world.runFor(8_000);
   result.resolve("b");
   expect(await settle(Promise.all(calls))).toContain("b");
+  expect(channel.stats()).toMatchObject({ callsFailed: 0 });
 });
 
 it("keeps the connection to a successor whose record it finds during the dial", async () => {
@@ -123,4 +124,14 @@ it("keeps the connection to a successor whose record it finds during the dial", 
   expect(await settle(channel.call(ask, "", { retry: false }))).toBe("b");
   expect(await settle(channel.call(ask, ""))).toBe("b");
   expect(dials).toHaveLength(2);
+});
+
+it("closes without waiting for a ping", async () => {
+  const { channel, world, settle } = await start();
+  world.process("b").pause();
+  await settle(Promise.allSettled([1, 2].map(() => channel.call(ask, "", { timeoutMs: 500 }))));
+  const onClosed = vi.fn();
+  void channel.close().then(onClosed);
+  await world.runFor(500);
+  expect(onClosed).toHaveBeenCalled();
 });
