@@ -41,7 +41,12 @@ import { NodeBackups } from "../storage/backup/node-backups.js";
 import { purgeLogOnRequest } from "../storage/space/purge-log.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type { RunningBackup } from "../types/backup-extension.js";
-import type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
+import type {
+  CallOptions,
+  Consistency,
+  QueryOptions,
+  WatchOptions,
+} from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
 import {
   CoreError,
@@ -59,6 +64,7 @@ import type { EmbeddedNode, LeaderCallOptions } from "./node.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 import { getPeerProgress, getStatus } from "./node-status.js";
 import { openNode } from "./open-node.js";
+import { watchQuery } from "./watch-query.js";
 
 type StartedNode = RunningNode & { readonly forwarder: Forwarder };
 
@@ -192,6 +198,13 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
     return this.#query(request, options);
+  }
+
+  watch(request: Uint8Array, options: WatchOptions = {}): AsyncIterableIterator<Uint8Array> {
+    const { changes } = this.#expectRunning(true).group.stateMachine;
+    const isStopped = (): boolean => this.#closing !== null || this.#isStopped;
+    const query = this.query.bind(this);
+    return watchQuery({ context: this.#context, changes, query, isStopped }, request, options);
   }
 
   canReadNow(consistency: Consistency): boolean {
@@ -457,6 +470,7 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     const uploadDeadline = dependencies.clock.now() + 0.75 * config.closeTimeoutMs;
     this.#leaderPolls.close();
     this.#closed.abort(closed());
+    this.#running?.group.stateMachine.changes.notify();
     const stopAccepting = (): boolean => (this.#isAccepting = false);
     if (this.#running === null) stopAccepting();
     else await drainNode(this.#context, this.#running, this.#pending, stopAccepting);

@@ -24,7 +24,12 @@ import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import type { NodeServiceOptions } from "../rpc/service-registry.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
-import type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
+import type {
+  CallOptions,
+  Consistency,
+  QueryOptions,
+  WatchOptions,
+} from "../types/call-options.js";
 import type { CommandCall } from "../types/command-call.js";
 import type { NodeOperation } from "../types/operation.js";
 import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
@@ -68,6 +73,14 @@ export interface Node extends ClusterAdmin {
    * acknowledged before the call.
    */
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
+  /**
+   * Yields the result of a `stale` query, and then each result whose bytes differ from the previous
+   * one. A slow consumer receives only the latest, and delays no command. The iteration waits while
+   * the replica is joining, restoring or halted, and ends when the node closes or stops. It rejects
+   * with the signal's reason, or with the error of the query.
+   * @throws {CoreError} `CLOSED` if the node has not been started.
+   */
+  watch(request: Uint8Array, options?: WatchOptions): AsyncIterableIterator<Uint8Array>;
   /**
    * Takes a snapshot now and compacts the log.
    * @returns The last index included in the snapshot.

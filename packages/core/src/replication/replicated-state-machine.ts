@@ -29,6 +29,7 @@ import {
 import { RevokedCertificates } from "./revoked-certificates.js";
 import { SessionTable } from "./session-table.js";
 import { SkippedEntries } from "./skipped-entries.js";
+import { StateChanges } from "./state-changes.js";
 
 /** Receives state changes of a {@link ReplicatedStateMachine}. */
 export interface StateMachineObserver extends DamageObserver {
@@ -64,6 +65,7 @@ export class ReplicatedStateMachine {
   readonly lock: MachineLock;
   readonly damage: Damage;
   readonly screen: CommandScreen;
+  readonly changes: StateChanges = new StateChanges();
   readonly #machine: EmbeddedStateMachine;
   readonly #addressBook: AddressBook;
   readonly #history: History;
@@ -219,7 +221,10 @@ export class ReplicatedStateMachine {
           this.#apply(work)
         );
       },
-      onApplied: (index, term) => this.#checkpointer?.afterApply(index, term),
+      onApplied: (index, term) => {
+        this.#checkpointer?.afterApply(index, term);
+        this.changes.notify();
+      },
       membershipApplied: (entries) => {
         this.nonces.extend(entries);
         for (const { index } of entries) this.#checkpointer?.addControlIndex(index);
@@ -308,6 +313,7 @@ export class ReplicatedStateMachine {
       throw error;
     }
     onDone?.();
+    this.changes.notify();
     if (wasHalted && this.halt === null) this.#events.resumed();
   }
 

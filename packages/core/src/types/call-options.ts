@@ -10,8 +10,8 @@ export interface CallOptions {
   /** Set it to false to make a single attempt, in a retry loop of your own. Default: true. */
   readonly retry?: boolean;
   /**
-   * For `propose`, `query` and `openSession`: the name of the state machine that the call is meant
-   * for. If the node runs another one, or one without a name, the call fails with
+   * For `propose`, `query`, `watch` and `openSession`: the name of the state machine that the call
+   * is meant for. If the node runs another one, or one without a name, the call fails with
    * `STATE_MACHINE_MISMATCH` and nothing enters the log. Default: any state machine.
    */
   readonly stateMachine?: string;
@@ -32,6 +32,9 @@ export interface QueryOptions extends CallOptions {
   /** Default: `linearizable`. */
   readonly consistency?: Consistency;
 }
+
+/** Options of a watch, which has no deadline. */
+export type WatchOptions = Pick<CallOptions, "signal" | "stateMachine">;
 
 /**
  * Anything that can propose commands and run queries: a node, a client or a session.

@@ -1,6 +1,11 @@
-import { anObject, checkArgument, checkOptions, rule } from "@octopii/common";
+import { anObject, checkArgument, checkOptions, rule, withMethods } from "@octopii/common";
 import type { Immutable } from "immer";
-import type { CallOptions, QueryOptions, Replicated } from "../../types/call-options.js";
+import type {
+  CallOptions,
+  QueryOptions,
+  Replicated,
+  WatchOptions,
+} from "../../types/call-options.js";
 import { isStateMachineName, type Restorable } from "../../types/state-machine.js";
 import { encodeState, validateState } from "./state-codec.js";
 import { callCodec, createTypedReplica } from "./typed-replica.js";
@@ -20,6 +25,13 @@ export type StateCalls<Handlers, Options> = {
     : never;
 };
 
+/** The input of a query, which is optional if the query needs none, and then the options. */
+type WatchArguments<Query> = Query extends (state: never, ...input: infer Input) => unknown
+  ? [] extends Input
+    ? [input?: Input[0], options?: WatchOptions]
+    : [input: Input[0], options?: WatchOptions]
+  : never;
+
 /** The result of {@link defineStateMachine}. Nodes and clients can share it. */
 export interface StateMachineDefinition<Commands, Queries> {
   /** Creates a replica in the initial state, for `createNode`. Each node needs its own. */
@@ -28,6 +40,18 @@ export interface StateMachineDefinition<Commands, Queries> {
   client<Options extends CallOptions>(
     target: Replicated<Options>,
   ): StateCalls<Commands, Options> & StateCalls<Queries, QueryOptions>;
+  /**
+   * Yields a copy of a query's result on the replica of `node`, and another whenever the result has
+   * changed. Like a `stale` query, it may lag behind the cluster. A slow consumer receives only the
+   * latest result, and delays no command. The iteration continues across a restore, and ends when
+   * the node closes or stops. It rejects with the signal's reason, or with the error of the query.
+   * @throws {CoreError} `CLOSED` if the node has not been started.
+   */
+  watch<Name extends keyof Queries & string>(
+    node: { watch(request: Uint8Array, options?: WatchOptions): AsyncIterable<Uint8Array> },
+    query: Name,
+    ...rest: WatchArguments<Queries[Name]>
+  ): AsyncIterableIterator<Queries[Name] extends (...call: never) => infer Result ? Result : never>;
 }
 
 const aName = rule("1 to 64 letters, digits and ._-/@: characters", isStateMachineName);
@@ -91,5 +115,16 @@ export function defineStateMachine<
         ]);
       return Object.fromEntries([...bind(commands, "propose"), ...bind(queries, "query")]);
     },
+    watch(node, query, ...[input, options]) {
+      checkArgument("watch()", "node", node, withMethods("a node", "watch"));
+      const aQuery = rule("the name of a query", (key) => Object.hasOwn(queries, String(key)));
+      checkArgument("watch()", "query", query, aQuery);
+      const request = callCodec.encode([query, input]);
+      return decodeResults(node.watch(request, { ...options, stateMachine: name }));
+    },
   };
+}
+
+async function* decodeResults<Result>(results: AsyncIterable<Uint8Array>): AsyncGenerator<Result> {
+  for await (const result of results) yield callCodec.decode(result) as Result;
 }
