@@ -118,7 +118,7 @@ export class Permissions {
   /** Reports a learner as a `member`, because distinguishing them is too slow for every message. */
   getNodeRole(id: NodeId): Role {
     if (this.group?.raft.isMember(id)) return "member";
-    return this.group?.addressBook.removed.has(id) ? "removed" : "non-member";
+    return this.group?.addressBook.standings.isRemoved(id) ? "removed" : "non-member";
   }
 
   /**

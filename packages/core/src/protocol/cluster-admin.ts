@@ -35,7 +35,10 @@ export interface ClusterAdmin {
    * Raise `timeoutMs` for a large state. Does nothing for a voter. Source: Raft thesis §4.2.1.
    */
   promote(id: NodeId, options?: CallOptions): Promise<void>;
-  /** Demotes a voter to learner. Rejected for the only voter. */
+  /**
+   * Demotes a voter to learner. Rejected for the only voter. `autoPromote` then ignores the node,
+   * also if it was a learner already, until it is promoted or removed.
+   */
   demote(id: NodeId, options?: CallOptions): Promise<void>;
   /**
    * Replaces a member with a new one once that has caught up. The new member may reuse the old

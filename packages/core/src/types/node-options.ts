@@ -138,6 +138,13 @@ export interface NodeOptions extends Pick<RaftNodeOptions, (typeof raftOptionNam
    */
   readonly join?: boolean | string;
   /**
+   * While this node leads, it promotes each learner that has caught up, if this node's `members`
+   * lists the learner's ID and address, and the learner responds there. It never promotes a node
+   * after `demote`. Set it on every voter. Default: true with `discovery`, which lists every
+   * replica, and otherwise false.
+   */
+  readonly autoPromote?: boolean;
+  /**
    * The address to listen on, such as `0.0.0.0:7001` for all interfaces. Default: this node's
    * address in `members`. If its host name resolves only to a loopback address, the node warns and
    * listens on all interfaces, unless the other members are on this machine too.

@@ -95,8 +95,8 @@ export class SingleNodeRules {
       throw this.#createGrownError(others.map((other) => describeMember(other, book)));
     }
     if (!join || stored.bootstrapIds?.length !== 1 || others.length > 0) return;
-    const { removed } = await readAddressBook(stored);
-    if (!removed.isEmpty) return;
+    const { standings } = await readAddressBook(stored);
+    if (standings.hasRemovals) return;
     throw new RaftServerError(
       "OCTOPII_RAFT_SERVER_MEMBERS_MISMATCH",
       `Node ${id} has the join option, but ${directory} holds a separate cluster that this node created alone. To keep using that data, remove the join option. To join, move the directory away; any writes that this node acknowledged are only there.`,

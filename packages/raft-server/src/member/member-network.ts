@@ -83,7 +83,8 @@ export class MemberNetwork {
     const { clock, scheduler } = this.#dependencies;
     // An ordinary election is over within five election timeouts.
     const nonMemberDelayMs = 5 * this.#config.electionTimeoutMs;
-    const isRemoved = (id: NodeId): boolean => addressBook.removed.has(id) && !raft.isMember(id);
+    const isRemoved = (id: NodeId): boolean =>
+      addressBook.standings.isRemoved(id) && !raft.isMember(id);
     peers.isRemoved = isRemoved;
     this.#raft = raft;
     this.#guard = new SenderGuard(nonMemberDelayMs, {

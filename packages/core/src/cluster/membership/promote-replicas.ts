@@ -1,35 +1,74 @@
+import { onAbort } from "@octopii/common";
 import type { NodeId, PeerIdentity } from "@octopii/interfaces";
 import type { TaskContext } from "@octopii/runtime";
 import { getReplica } from "../../options/discovery.js";
 import type { AdminRequest } from "../../protocol/admin-request.js";
 import { CoreError } from "../../types/errors.js";
-import type { DiscoveryConfig } from "../../types/node-options.js";
+import type { Member, NodeConfig } from "../../types/node-options.js";
 import { type DiscoveryDependencies, fetchStatus } from "./probe-replicas.js";
 
-/** While this node leads, promotes each replica that is a learner once it has caught up. */
+/** Implements the `autoPromote` option. */
 export async function promoteReplicas(
   deps: DiscoveryDependencies,
-  discovery: DiscoveryConfig,
   sleep: TaskContext["sleep"],
 ): Promise<void> {
   const { config, dependencies } = deps.context;
+  const { logger } = dependencies;
   const { raft, addressBook } = deps.running.group;
+  const reported = new Set<NodeId>();
   while (raft.stoppedBy === null) {
     await sleep(config.electionTimeoutMs);
     if (raft.leaderId !== config.id) continue;
     for (const { id, isLearner, recentlyActive, matchIndex } of raft.status().progress) {
       if (!isLearner || !recentlyActive || matchIndex === 0) continue;
-      if (addressBook.getAddress(id) !== getReplica(discovery, id).address) continue;
-      try {
-        await verifyReplica(deps, discovery, id);
-        // This waits for the learner to catch up.
-        await raft.addVoter(id, { membersOnly: true, signal: deps.signal });
-        dependencies.logger.info({ peer: id }, "Learner promoted");
-      } catch (error) {
-        if (deps.signal.aborted) return;
-        dependencies.logger.warn({ peer: id, error }, "Failed to promote a learner; retrying");
+      if (addressBook.standings.isDemoted(id)) continue;
+      // An operator's `replace` would fail if its new node became a voter meanwhile.
+      if ([...addressBook.claims].some((claim) => claim.id === id)) continue;
+      const address = addressBook.getAddress(id);
+      const listed = findListed(config, id);
+      if (listed?.address === address) await promote(deps, listed);
+      else if (!reported.has(id)) {
+        reported.add(id);
+        logger.warn({ peer: id, address, listedAddress: listed?.address }, unlistedWarning);
       }
     }
+  }
+}
+
+const unlistedWarning =
+  "Learner not promoted, because this node does not list it at its address; list it, promote it, or demote it to keep it a learner";
+
+/** Reads only this node's options, because a joining node chooses its replicated address. */
+function findListed({ discovery, members }: NodeConfig, id: NodeId): Member | undefined {
+  return discovery === null ? members.find((one) => one.id === id) : getReplica(discovery, id);
+}
+
+/**
+ * Makes one attempt to promote a learner, and logs the outcome.
+ *
+ * An operator may demote the learner while it catches up, or a new leader may have yet to apply a
+ * demotion. The promotion would then follow the demotion in the log, and undo it. Raft appends a
+ * change only after it has applied the previous one, so applying a demotion cancels the attempt.
+ */
+async function promote(deps: DiscoveryDependencies, learner: Member): Promise<void> {
+  const { logger } = deps.context.dependencies;
+  const { raft, addressBook } = deps.running.group;
+  const controller = new AbortController();
+  const stopListening = onAbort(deps.signal, () => controller.abort());
+  addressBook.standings.onDemoted = (id) => {
+    if (id === learner.id) controller.abort();
+  };
+  try {
+    await verifyReplica(deps, learner);
+    // This waits for the learner to catch up.
+    await raft.addVoter(learner.id, { membersOnly: true, signal: controller.signal });
+    logger.info({ peer: learner.id }, "Learner promoted");
+  } catch (error) {
+    if (deps.signal.aborted || controller.signal.aborted) return;
+    logger.warn({ peer: learner.id, error }, "Failed to promote a learner; retrying");
+  } finally {
+    addressBook.standings.onDemoted = null;
+    stopListening();
   }
 }
 
@@ -46,7 +85,7 @@ export async function withReadmission(
     return operate();
   const { id, address } = getReplica(discovery, request.id);
   if (permissions.getNodeRole(id) !== "removed" || request.address !== address) return operate();
-  await verifyReplica(deps, discovery, id);
+  await verifyReplica(deps, { id, address });
   permissions.readmitted.add(id);
   try {
     return await operate();
@@ -56,18 +95,13 @@ export async function withReadmission(
 }
 
 /**
- * Dials the replica's name, so that a node certificate alone is not enough to gain a vote or to
+ * Dials the listed address, so that a node certificate alone is not enough to gain a vote or to
  * undo a removal.
  */
-async function verifyReplica(
-  deps: DiscoveryDependencies,
-  discovery: DiscoveryConfig,
-  id: NodeId,
-): Promise<void> {
-  const { address } = getReplica(discovery, id);
+async function verifyReplica(deps: DiscoveryDependencies, { id, address }: Member): Promise<void> {
   const response = await fetchStatus(deps, address);
   if (typeof response !== "string" && response.id === id) return;
   const cause = typeof response === "string" ? response : `Node ${response.id} runs there.`;
-  const message = `Node ${id} does not respond at ${address}. Check its DNS record. Cause: ${cause}`;
+  const message = `Node ${id} does not respond at ${address}. Check the address and its DNS record. Cause: ${cause}`;
   throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);
 }

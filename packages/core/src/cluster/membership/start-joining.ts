@@ -23,7 +23,7 @@ export interface Joining {
   ): Promise<unknown>;
 }
 
-/** Starts the background task of the `join` or `discovery` option, if one is set. */
+/** Starts the background tasks of the options `join`, `discovery` and `autoPromote`. */
 export function startJoining(
   context: DiscoveryDependencies["context"] & Settings<"tasks">,
   running: DiscoveryDependencies["running"],
@@ -32,17 +32,17 @@ export function startJoining(
   const onFailure = (cause: string | null): void => {
     failure = cause;
   };
-  const { seedAddress, discovery } = context.config;
+  const { seedAddress, discovery, autoPromote } = context.config;
   const spawn = (name: string, run: (task: TaskContext) => Promise<void>): void =>
     void context.dependencies.tasks.spawn(run, { name, onClose: "cancel" });
   if (seedAddress !== null)
     spawn("join", (task) => joinCluster(context, running, seedAddress, task, onFailure));
   if (discovery !== null)
-    spawn("discovery", async ({ signal, sleep }) => {
-      const host = { context, running, signal };
-      await findCluster(host, discovery, sleep, onFailure);
-      await promoteReplicas(host, discovery, sleep);
-    });
+    spawn("discovery", ({ signal, sleep }) =>
+      findCluster({ context, running, signal }, discovery, sleep, onFailure),
+    );
+  if (autoPromote)
+    spawn("promotion", ({ signal, sleep }) => promoteReplicas({ context, running, signal }, sleep));
   return {
     getFailure: () => failure,
     withReadmission: (caller, request, signal, operate) =>
