@@ -115,6 +115,17 @@ export const profiles: Readonly<Record<string, ServiceProfile>> = {
     summary: "like operator, on the standalone server",
     isStandalone: true,
   },
+  "auto-promote": {
+    ...operator,
+    name: "auto-promote",
+    summary: "promotion of listed learners during crashes and partitions",
+    tuning: { ...operator.tuning, autoPromote: true },
+    fixed: {
+      ...operator.fixed,
+      // `updateOptions` lists the learners in the `members` of one node.
+      changes: ["learner", "updateOptions", "updateOptions", "demote", "transfer", "snapshot"],
+    },
+  },
   steady: {
     ...everything,
     name: "steady",

@@ -185,6 +185,7 @@ const tuningNames: Readonly<Record<keyof PlanTuning, true>> = {
   maxInflightMessages: true,
   maxEagerAppends: true,
   preVote: true,
+  autoPromote: true,
   leaseReads: true,
   maxClockDrift: true,
   snapshotThreshold: true,

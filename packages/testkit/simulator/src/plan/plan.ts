@@ -16,6 +16,7 @@ export type PlanTuning = Pick<
   | "maxInflightMessages"
   | "maxEagerAppends"
   | "preVote"
+  | "autoPromote"
   | "leaseReads"
   | "maxClockDrift"
   | "snapshotThreshold"
