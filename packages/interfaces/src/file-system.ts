@@ -33,6 +33,8 @@ export interface FileStats extends FileAttributes {
   /** True for a regular file, false for a directory, pipe, socket or device. */
   readonly isFile: boolean;
   readonly isDirectory: boolean;
+  /** Can be true only with `followLinks: false`. A file system without links may omit it. */
+  readonly isSymbolicLink?: boolean;
   /** The size in bytes. */
   readonly size: number;
   /**
@@ -146,6 +148,19 @@ export interface FileSystem {
    * `syncDirectory()` on the parent of `to`.
    */
   link(from: string, to: string): Promise<void>;
+  /**
+   * Creates a symbolic link at `path`, or rejects with `EEXIST`. Durable after `syncDirectory()` on
+   * the parent. A file system without links omits this method and `readSymbolicLink()`.
+   */
+  makeSymbolicLink?(target: string, path: string): Promise<void>;
+  /** Returns the target of a symbolic link. Rejects with `EINVAL` if `path` is not a link. */
+  readSymbolicLink?(path: string): Promise<string>;
+  /**
+   * Sets the attributes of a directory, or the time of a symbolic link, which is never followed. A
+   * directory keeps its setgid and sticky bits. Durable after `syncDirectory()` on the directory,
+   * or on the link's parent. A file system that does not store them omits this method.
+   */
+  setAttributes?(path: string, attributes: Partial<FileAttributes>): Promise<void>;
   /** Removes a file. Durable after `syncDirectory` on the parent. */
   remove(path: string): Promise<void>;
   /**

@@ -1,9 +1,20 @@
 import { constants } from "node:fs";
-import { link, mkdir, open, readdir, rename, stat, statfs, unlink } from "node:fs/promises";
-import { dirname, resolve } from "node:path";
+import {
+  link,
+  mkdir,
+  open,
+  readdir,
+  readlink,
+  rename,
+  stat,
+  statfs,
+  symlink,
+  unlink,
+} from "node:fs/promises";
+import { dirname, resolve, sep } from "node:path";
 import { shareAcrossCopies, trackFileOperation } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
-import { statPath } from "./file-system/attributes.js";
+import { setPathAttributes, statPath } from "./file-system/attributes.js";
 import { openBlockingFile } from "./file-system/blocking-file.js";
 import { errnoCode } from "./file-system/callbacks.js";
 import { lockDirectory } from "./file-system/directory-lock.js";
@@ -59,6 +70,10 @@ function createFileSystem(openFile: FileSystem["open"]): FileSystem {
     readDirectory: async (path) => (await readdir(path)).sort(),
     rename: (from, to) => trackFileOperation(() => rename(from, to)),
     link: (from, to) => trackFileOperation(() => link(from, to)),
+    makeSymbolicLink: (target, path) => trackFileOperation(() => symlink(target, path)),
+    readSymbolicLink: async (path) => (await readlink(path)).replaceAll(sep, "/"),
+    setAttributes: (path, attributes) =>
+      trackFileOperation(() => setPathAttributes(path, attributes)),
     remove: (path) => trackFileOperation(() => unlink(path)),
     makeDirectory: (path) => trackFileOperation(() => makeDirectory(path)),
     syncDirectory: (path) => trackFileOperation(() => syncDirectory(path)),

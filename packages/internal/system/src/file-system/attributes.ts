@@ -1,6 +1,7 @@
-import { type BigIntStats, lstat, stat } from "node:fs";
+import { type BigIntStats, constants, lstat, stat } from "node:fs";
+import { lutimes, open } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { FileStats } from "@octopii/interfaces";
+import type { FileAttributes, FileStats } from "@octopii/interfaces";
 import { callAsync } from "./callbacks.js";
 
 /** Windows has no bits for the group and others, and Node.js reports them as writable. */
@@ -11,6 +12,7 @@ export function toFileStats(stats: BigIntStats): FileStats {
   return {
     isFile: stats.isFile(),
     isDirectory: stats.isDirectory(),
+    isSymbolicLink: stats.isSymbolicLink(),
     size: Number(stats.size),
     permissions: Number(stats.mode) & permissionMask,
     modifiedAtMs: Number(stats.mtimeNs / 1_000n) / 1_000,
@@ -23,6 +25,24 @@ export function toFileStats(stats: BigIntStats): FileStats {
 export async function statPath(path: string, followLinks = true): Promise<FileStats> {
   const call = followLinks ? stat : lstat;
   return toFileStats(await callAsync<BigIntStats>((done) => call(path, { bigint: true }, done)));
+}
+
+/** Implements `FileSystem.setAttributes()`. */
+export async function setPathAttributes(
+  path: string,
+  { permissions, modifiedAtMs }: Partial<FileAttributes>,
+): Promise<void> {
+  // A directory on Windows has no permission bits.
+  if (permissions !== undefined && process.platform !== "win32") {
+    const directory = await open(path, constants.O_DIRECTORY | constants.O_NOFOLLOW);
+    try {
+      const { mode } = await directory.stat();
+      await directory.chmod((mode & 0o3000) | (permissions & 0o777));
+    } finally {
+      await directory.close();
+    }
+  }
+  if (modifiedAtMs !== undefined) await lutimes(path, new Date(), toUnixTime(modifiedAtMs));
 }
 
 /**

@@ -1,13 +1,23 @@
-import type { File, FileLock, FileStats, FileSystem, OpenOptions } from "@octopii/interfaces";
+import type {
+  File,
+  FileAttributes,
+  FileLock,
+  FileStats,
+  FileSystem,
+  OpenOptions,
+} from "@octopii/interfaces";
 import type { Lifetime } from "../world/simulated-event.js";
 import type { DiskAccess } from "./disk-access.js";
 import { DiskFile } from "./disk-file.js";
 import type { DiskOperation } from "./faults.js";
-import { DirectoryNode, FileNode } from "./nodes.js";
+import { DirectoryNode, type DiskNode, FileNode } from "./nodes.js";
 import type { DiskDevice } from "./simulated-disk.js";
 import { createSystemError } from "./system-error.js";
 
-/** The file system of one process incarnation, backed by a simulated disk. */
+/**
+ * The file system of one process incarnation, backed by a simulated disk. It stores symbolic links,
+ * but an operation that would follow one fails with `ELOOP` or `ENOTDIR`.
+ */
 export class DiskFileSystem implements FileSystem, DiskAccess {
   readonly disk: DiskDevice;
   readonly #lifetime: Lifetime;
@@ -31,16 +41,18 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
     });
   }
 
-  stat(path: string): Promise<FileStats> {
+  stat(path: string, options?: { readonly followLinks?: boolean }): Promise<FileStats> {
     return this.run("stat", path, () => {
       const entry = this.disk.namespace.find(path, "stat");
+      if (options?.followLinks !== false) assertNotLink(entry, "stat", path);
       if (entry instanceof FileNode) return entry.stat();
       return {
         isFile: false,
         isDirectory: true,
+        isSymbolicLink: false,
         size: 0,
-        permissions: 0o755,
-        modifiedAtMs: 0,
+        permissions: entry.permissions,
+        modifiedAtMs: entry.modifiedAtMs,
         version: `${entry.id}`,
       };
     });
@@ -67,6 +79,30 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
 
   link(from: string, to: string): Promise<void> {
     return this.run("rename", from, () => this.disk.namespace.link(from, to));
+  }
+
+  makeSymbolicLink(target: string, path: string): Promise<void> {
+    return this.run("open", path, () => {
+      this.#create(path).target = target;
+    });
+  }
+
+  readSymbolicLink(path: string): Promise<string> {
+    return this.run("stat", path, () => {
+      const entry = this.disk.namespace.find(path, "readlink");
+      if (entry instanceof FileNode && entry.target !== null) return entry.target;
+      throw createSystemError("EINVAL", "readlink", path);
+    });
+  }
+
+  setAttributes(path: string, attributes: Partial<FileAttributes>): Promise<void> {
+    const { permissions, modifiedAtMs } = attributes;
+    return this.run("setAttributes", path, () => {
+      const { namespace } = this.disk;
+      if (permissions !== undefined)
+        namespace.directory(path, "chmod").permissions = permissions & 0o777;
+      if (modifiedAtMs !== undefined) namespace.find(path, "lutimes").modifiedAtMs = modifiedAtMs;
+    });
   }
 
   remove(path: string): Promise<void> {
@@ -149,6 +185,7 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
 
   #findFile(path: string): FileNode {
     const entry = this.disk.namespace.find(path, "open");
+    assertNotLink(entry, "open", path);
     if (entry instanceof FileNode) return entry;
     throw createSystemError("EISDIR", "open", path);
   }
@@ -161,6 +198,11 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
       return null;
     }
   }
+}
+
+function assertNotLink(entry: DiskNode, syscall: string, path: string): void {
+  if (entry instanceof FileNode && entry.target !== null)
+    throw createSystemError("ELOOP", syscall, path);
 }
 
 /** The file that a lock creates in its directory. */

@@ -18,6 +18,8 @@ export class FileNode {
   modifiedAtMs = 0;
   /** Counts the writes, truncations and attribute changes, like a ctime. */
   revision = 0;
+  /** Set if the node is a symbolic link. */
+  target: string | null = null;
   #pending: Mutation[] = [];
   #pendingBytes = 0;
   /** The total number of changes removed from the pending list. */
@@ -35,8 +37,9 @@ export class FileNode {
   stat(): FileStats {
     const { id, revision, permissions, modifiedAtMs, cached } = this;
     return {
-      isFile: true,
+      isFile: this.target === null,
       isDirectory: false,
+      isSymbolicLink: this.target !== null,
       size: cached.size,
       permissions,
       modifiedAtMs,
@@ -138,6 +141,8 @@ export type DiskNode = FileNode | DirectoryNode;
 /** A directory: its cached entries and its durable entries. */
 export class DirectoryNode {
   readonly id: number;
+  permissions = 0o755;
+  modifiedAtMs = 0;
   cached: Map<string, DiskNode> = new Map<string, DiskNode>();
   durable: Map<string, DiskNode> = new Map<string, DiskNode>();
 
