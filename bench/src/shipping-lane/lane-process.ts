@@ -42,10 +42,12 @@ async function measure(transfer: () => Promise<unknown>): Promise<void> {
 }
 
 if (job.address === undefined) {
+  let offers = 0;
   lane.onOffer = async (offer) => {
     const save = () => offer.saveTo(job.path, { recursive: true });
-    // Only the sender knows when a directory is complete, so the receiver reports just its root.
-    await (offer.entries?.[0]?.path ? save() : measure(save));
+    offers += 1;
+    // The sender times a directory, so the receiver reports just the first batch.
+    await (offers === 1 ? measure(save) : save());
   };
   const { address } = await transport.listen({
     address: "127.0.0.1:0",

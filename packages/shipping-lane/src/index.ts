@@ -15,6 +15,8 @@ export type {
   OfferHandler,
   OnProgress,
   RequestHandler,
+  SaveResult,
+  SendDirectoryOptions,
   SendOptions,
   SinkFunction,
   TransferProgress,

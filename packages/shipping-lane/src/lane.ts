@@ -18,6 +18,7 @@ import {
   withStream,
 } from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
+import { resolvePath } from "@octopii/system";
 import {
   type LaneConnection,
   type ResolvedDependencies,
@@ -38,9 +39,10 @@ import { Inbox } from "./receiver/inbox.js";
 import { PartialFileStore } from "./receiver/partial-file-store.js";
 import { fetchRules, Receiver } from "./receiver/receiver.js";
 import { MemoryBudget } from "./receiver/target.js";
-import { listDirectory, openBatch, sendBatches } from "./sender/directory.js";
+import { openBatch, sendBatches } from "./sender/directory.js";
 import { openFileSource, type SourceLimits } from "./sender/file-source.js";
-import { type Pacing, RateLimit } from "./sender/paced-writer.js";
+import { listDirectory } from "./sender/list-directory.js";
+import { createRates, type Pacing, type RateLimit } from "./sender/paced-writer.js";
 import { Responder } from "./sender/responder.js";
 import { openStream, Sender } from "./sender/sender.js";
 import { createMemorySource, type Source, StreamSource } from "./sender/source.js";
@@ -52,6 +54,7 @@ import type {
   OfferHandler,
   OnProgress,
   RequestHandler,
+  SendDirectoryOptions,
   SendOptions,
   TransferResult,
 } from "./transfer.js";
@@ -149,18 +152,20 @@ class Lane implements ShippingLane {
   async sendDirectory(
     connection: LaneConnection,
     path: string,
-    options: SendOptions = {},
+    options: SendDirectoryOptions = {},
   ): Promise<DirectoryResult> {
     checkArgument("sendDirectory()", "connection", connection, aConnection);
     checkArgument("sendDirectory()", "path", path, aPath);
-    checkOptions("sendDirectory()", options, sendRules);
-    const name = checkName(options.name ?? baseName(path));
+    checkOptions("sendDirectory()", options, { ...sendRules, filter: aFunction });
+    const { fileSystem, logger } = this.#dependencies;
+    const name = checkName(options.name ?? baseName(resolvePath(path, fileSystem)));
     const timeoutMs = options.noProgressTimeoutMs ?? this.#config.noProgressTimeoutMs;
-    const entries = await this.#withSignal(options, (signal) =>
-      listDirectory(this.#dependencies, path, { signal, timeoutMs }),
+    const listing = await this.#withSignal(options, (signal) =>
+      listDirectory(this.#dependencies, path, { signal, timeoutMs }, options.filter),
     );
     const rates = createRates(options.maxBytesPerSecond ?? 0);
-    return sendBatches(entries, this.#guardCallback(options.onProgress), (batch, onProgress) => {
+    const report = this.#guardCallback(options.onProgress);
+    return sendBatches(listing, logger, report, (batch, onProgress) => {
       const open = (limits: SourceLimits) => openBatch(this.#dependencies, path, batch, limits);
       return this.#send(connection, { name, open, rates }, { ...options, onProgress });
     });
@@ -540,9 +545,6 @@ class Lane implements ShippingLane {
     };
   }
 }
-
-const createRates = (bytesPerSecond: number): RateLimit[] =>
-  bytesPerSecond === 0 ? [] : [new RateLimit(bytesPerSecond)];
 
 const createClosedError = (): LaneError =>
   createLocalError(

@@ -46,6 +46,42 @@ export function findNameProblem(name: unknown, isWindows: boolean): string | nul
 }
 
 /**
+ * Like {@link findNameProblem}, for a name inside a directory. Real trees contain names such as
+ * macOS's `Icon\r` and systemd's `a\x2db.slice`, so this rejects only names that are unsafe to
+ * store. The file system limits the length.
+ */
+export function findEntryNameProblem(name: string, isWindows: boolean): string | null {
+  const visible = name.replace(formatCharacters, "");
+  if (["", ".", ".."].includes(visible)) return "it refers to a directory";
+  if (name.includes("\0") || /\p{Cs}/u.test(name)) return "it contains an invalid character";
+  if (visible.toLowerCase().startsWith(temporaryPrefix))
+    return `the prefix ${temporaryPrefix} is reserved for partial files`;
+  if (isWindows && (invalidOnWindows.test(name) || /[\\\p{Cc}]/u.test(name)))
+    return "it is not a valid Windows file name";
+  return null;
+}
+
+/**
+ * Returns whether a link at the relative `path` resolves within its tree.
+ *
+ * A `..` after a name cannot be judged from the text: if `a` is a link to `.`, then `a/..` leaves
+ * the tree. Every `..` must therefore come first, where it climbs the link's parents, which are
+ * real directories. The names after them lead down, or through links that passed this check.
+ */
+export function isSafeLink(path: string, target: string, isWindows: boolean): boolean {
+  if (target === "" || target.startsWith("/")) return false;
+  const names = target.split("/").filter((name) => name !== "" && name !== ".");
+  let levels = 0;
+  while (names[levels] === "..") levels += 1;
+  if (levels >= path.split("/").length) return false;
+  return names.slice(levels).every((name) => findEntryNameProblem(name, isWindows) === null);
+}
+
+/** Returns a key that is equal for names that a file system may treat as the same. */
+export const foldName = (name: string): string =>
+  name.replace(formatCharacters, "").normalize("NFKD").toLowerCase().toUpperCase().normalize();
+
+/**
  * Returns `name`.
  * @throws {LaneError} `NAME_INVALID` if it is invalid.
  */

@@ -5,6 +5,7 @@ import type {
   FetchOptions,
   OfferHandler,
   RequestHandler,
+  SendDirectoryOptions,
   SendOptions,
   TransferResult,
 } from "./transfer.js";
@@ -69,17 +70,18 @@ export interface ShippingLane {
     options?: SendOptions,
   ): Promise<TransferResult>;
   /**
-   * Sends the regular files and subdirectories of a directory, with the guarantees of
+   * Sends a directory with its modes, times and symbolic links, and with the guarantees of
    * {@link ShippingLane.sendFile}. Skips files whose content the peer has, so call it again to
    * resume. Progress and the rate limit cover the whole directory. After a failure, the files that
    * were already published remain, whatever the error's `outcome`.
-   * @throws {LaneError} `SOURCE_FAILED`, before anything is sent, if the directory contains a
-   *   symbolic link or a special file, and the errors of {@link ShippingLane.sendFile}.
+   * @returns the totals, and the special files and links that were left out.
+   * @throws {LaneError} `NAME_INVALID` if two names collide on the peer's file system, and the
+   *   errors of {@link ShippingLane.sendFile}.
    */
   sendDirectory(
     connection: LaneConnection,
     path: string,
-    options?: SendOptions,
+    options?: SendDirectoryOptions,
   ): Promise<DirectoryResult>;
   /**
    * Sends a buffer. Otherwise the same as {@link ShippingLane.sendFile}.

@@ -32,12 +32,54 @@ export interface TransferResult {
 
 /** A directory whose entries are all verified and durable on the receiver. */
 export interface DirectoryResult {
-  /** The number of regular files, including skipped ones. */
+  /** The number of regular files, including those that the receiver already had. */
   readonly files: number;
   /** The total size of the files. */
   readonly bytes: number;
   /** The part of `bytes` that was not sent because the receiver already had it. */
   readonly resumedBytes: number;
+  /** The entries that did not arrive, other than those that `filter` excluded. */
+  readonly skipped: readonly SkippedEntry[];
+}
+
+/** An entry of a directory that was left out. */
+export interface SkippedEntry {
+  /** The path relative to the directory. */
+  readonly path: string;
+  /**
+   * - `link-refused`: The receiver does not allow links, or cannot store this one.
+   * - `unsafe-link`: The target is absolute, leaves the directory, or has a `..` after a name.
+   * - `special-file`: It is a socket, pipe or device.
+   * - `partial-file`: It belongs to an unfinished transfer into the source.
+   */
+  readonly reason: "link-refused" | "unsafe-link" | "special-file" | "partial-file";
+}
+
+/** The totals of a complete directory, as its sender reports them. */
+export interface DirectorySummary extends Omit<DirectoryResult, "skipped"> {
+  /** The number of entries in the sender's `skipped`. */
+  readonly skippedEntries: number;
+}
+
+/** The result of {@link IncomingOffer.saveTo}. */
+export interface SaveResult extends TransferResult {
+  readonly path: string;
+  /** Only for a batch of a directory: its links that were not created. */
+  readonly skipped?: readonly SkippedEntry[];
+  /**
+   * Only for the last batch of a directory. The directory is then complete and durable, with its
+   * modes, and may be moved. A sender that repeats the call completes it again.
+   */
+  readonly directory?: DirectorySummary;
+}
+
+/** Options of `sendDirectory()`. */
+export interface SendDirectoryOptions extends SendOptions {
+  /**
+   * Returns whether to send the entry at a relative path, such as `a/b.txt`. An excluded directory
+   * is not read. If it throws, the call rejects and sends nothing. Default: sends all entries.
+   */
+  readonly filter?: (path: string) => boolean | Promise<boolean>;
 }
 
 /** Options of the send methods. */
@@ -92,8 +134,9 @@ export interface ReceiveOptions {
 /** Options of {@link IncomingOffer.saveTo}. */
 export interface SaveOptions extends ReceiveOptions {
   /**
-   * Whether to replace an existing regular file. The new file gets no permission bit that the old
-   * one lacks. A file that a concurrent transfer has just published is never replaced.
+   * Whether to replace an existing regular file. A single file gets no permission bit that the old
+   * one lacks, whereas the entries of a directory get the modes of the source. A file that a
+   * concurrent transfer has just published is never replaced.
    * Default: false, which fails the transfer with `EXISTS` unless the file has the same content.
    */
   readonly replace?: boolean;
@@ -102,6 +145,16 @@ export interface SaveOptions extends ReceiveOptions {
    * `maxBytes` applies to each file. Default: false, which fails it with `REJECTED`.
    */
   readonly recursive?: boolean;
+  /**
+   * Whether to create the symbolic links of a directory that stay within it. Both sides report the
+   * others in `skipped`. Default: false, which skips all links.
+   */
+  readonly links?: boolean;
+  /**
+   * The permission bits that a received file or directory may have, such as `0o750`. A directory
+   * stays readable and searchable by its owner. Default: `0o777`.
+   */
+  readonly maxPermissions?: number;
 }
 
 /**
@@ -118,9 +171,12 @@ export interface IncomingOffer {
   /**
    * Null unless the offer comes from `sendDirectory()`, which offers its entries in batches under
    * the directory's `name`. A path is relative, such as `a/b.txt`, or `""` for the directory
-   * itself. The size of a directory is null.
+   * itself. The size of a directory or link is null, and only a link has a `target`. A directory is
+   * offered twice: before and after its content. Paths may contain control characters.
    */
-  readonly entries: readonly { readonly path: string; readonly size: number | null }[] | null;
+  readonly entries:
+    | readonly { readonly path: string; readonly size: number | null; readonly target?: string }[]
+    | null;
   /** The exact size of the content in bytes, or null for a stream, whose length is unknown. */
   readonly size: number | null;
   readonly metadata: Readonly<Record<string, string>>;
@@ -143,7 +199,7 @@ export interface IncomingOffer {
    *   `CANCELLED` and others.
    * @throws the signal's reason if it aborts.
    */
-  saveTo(path: string, options?: SaveOptions): Promise<TransferResult & { readonly path: string }>;
+  saveTo(path: string, options?: SaveOptions): Promise<SaveResult>;
   /**
    * Receives the content into a buffer that the caller owns. Fails like
    * {@link IncomingOffer.saveTo}.

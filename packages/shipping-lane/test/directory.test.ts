@@ -32,10 +32,10 @@ describe("on simulated disks", () => {
     const { send, expectDurable } = await setUp();
     const progress: unknown[] = [];
     const result = await send({ onProgress: (update: unknown) => progress.push(update) });
-    expect(result).toEqual({ files: 3, bytes: 600_010, resumedBytes: 0 });
+    expect(result).toEqual({ files: 3, bytes: 600_010, resumedBytes: 0, skipped: [] });
     expect(progress.at(-1)).toEqual({ transferredBytes: 600_010, totalBytes: 600_010 });
     await expectDurable();
-    expect(await send()).toEqual({ files: 3, bytes: 600_010, resumedBytes: 600_010 });
+    expect(await send()).toEqual({ files: 3, bytes: 600_010, resumedBytes: 600_010, skipped: [] });
   });
 
   it("resumes inside a file after an interruption", async () => {
@@ -80,8 +80,13 @@ describe("on simulated disks", () => {
     for (const [at, bytes] of small.entries())
       if (at % 3 !== 0) await harness.put(`/out/s/${at}`, bytes);
     const before = harness.sender.stats().sent;
-    expect(await send()).toEqual({ files: 103, bytes: 604_960, resumedBytes: present });
-    expect(harness.sender.stats().sent - before).toBe(4);
+    expect(await send()).toEqual({
+      files: 103,
+      bytes: 604_960,
+      resumedBytes: present,
+      skipped: [],
+    });
+    expect(harness.sender.stats().sent - before).toBe(5);
     await harness.restart({ unsynced: "lose" });
     for (const [at, bytes] of small.entries())
       expect(fingerprint(harness.cached(`/in/out/s/${at}`))).toBe(fingerprint(bytes));
@@ -127,13 +132,6 @@ describe("on simulated disks", () => {
     await expect(harness.wait(sending)).rejects.toMatchObject({ code: "OCTOPII_LANE_TOO_LARGE" });
     expect(harness.cached("/in/out/b")).toEqual(content(10));
   });
-
-  it("rejects names that differ only in case before it sends anything", async () => {
-    const { harness, send } = await setUp();
-    await harness.put("/out/s/EMPTY", content(1));
-    await expect(send()).rejects.toMatchObject({ code: "OCTOPII_LANE_NAME_INVALID" });
-    expect(await harness.names()).toEqual([]);
-  });
 });
 
 describe("on a real disk", () => {
@@ -172,13 +170,6 @@ describe("on a real disk", () => {
     expect(fs.readdirSync(at("outside"))).toEqual([]);
   });
 
-  it("sends nothing if the source contains a link", async () => {
-    const { at, send } = await setUp();
-    fs.symlinkSync(at("outside"), at("d/link"), "junction");
-    expect(await send()).toMatchObject({ code: "OCTOPII_LANE_SOURCE_FAILED" });
-    expect(fs.readdirSync(at("in"))).toEqual([]);
-  });
-
   it("does not read through a link that replaces a subdirectory after the listing", async () => {
     const { at, send, receiver } = await setUp();
     fs.writeFileSync(at("outside/f"), "key");
@@ -215,7 +206,7 @@ describe("on a real disk", () => {
 it.each(["../x", "a/../../x", "/etc/x", "a//x", "a\\..\\x", "C:/x", "a/NUL", "a/.. /x"])(
   "a Windows receiver rejects the path %s",
   (path) => {
-    const entries = [{ path, size: null }];
+    const entries = [{ path, size: null, attributes }];
     const transfer = { id: content(16), name: "d", size: 0, chunkBytes: 1, metadata: {}, entries };
     const frame = new OutgoingProtocol("b", 0).offer(transfer).subarray(4);
     expect(() => new IncomingProtocol("a").offer(frame, true)).toThrow("invalid name");
@@ -228,9 +219,21 @@ it.each([
   ["too large", 600_000, [file, file]],
   ["size differs", 0, [file, file]],
   ["entries are invalid", 0, [file, { ...file, size: -300_000 }]],
-  ["entries are invalid", 300_000, [{ ...file, attributes: undefined }]],
+  ["entries are invalid", 300_000, [{ ...file, attributes: undefined as never }]],
+  ["entries are invalid", 0, [{ path: "", size: null, target: "a", attributes }]],
+  ["entries are invalid", 0, [{ path: "a", size: null, target: 1 as never, attributes }]],
+  ["entries are invalid", 0, [{ path: "", size: null, summary: {} as never, attributes }]],
 ])("a receiver rejects a hostile batch: %s", (problem, size, entries) => {
   const transfer = { id: content(16), name: "d", size, chunkBytes: 1, metadata: {}, entries };
   const frame = new OutgoingProtocol("b", size).offer(transfer).subarray(4);
   expect(() => new IncomingProtocol("a").offer(frame, false)).toThrow(problem);
+});
+
+it("a receiver removes setuid, setgid and sticky from the entries", () => {
+  const special = { ...file, size: 0, attributes: { ...attributes, permissions: 0o7755 } };
+  const entries = [special, { ...special, size: null }];
+  const transfer = { id: content(16), name: "d", size: 0, chunkBytes: 1, metadata: {}, entries };
+  const frame = new OutgoingProtocol("b", 0).offer(transfer).subarray(4);
+  const offer = new IncomingProtocol("a").offer(frame, false);
+  expect(offer.entries?.map((entry) => entry.attributes.permissions)).toEqual([0o755, 0o755]);
 });

@@ -41,8 +41,9 @@ describe("frame encoding", () => {
       fc.property(offer, text, ({ name, metadata, ...common }, checksum) => {
         const attributes = { permissions: 0o640, modifiedAtMs: 1.5 };
         const entries = [
-          { path: "a", size: null },
-          { path: name, size: 1, checksum, attributes },
+          { path: "a", size: null, attributes, mayCollide: true, isFinal: true },
+          { path: "b", size: null, attributes, mayCollide: false, target: name },
+          { path: `a/${name}`, size: 1, checksum, attributes, mayCollide: false },
         ];
         const rest = (common.features & featureBatch) === 0 ? common : { ...common, entries };
         const fields = Object.entries(metadata).map(

@@ -13,6 +13,7 @@ import type { RaftMember } from "@octopii/raft-server";
 import {
   type FetchOptions,
   isLaneError,
+  type SendDirectoryOptions,
   type SendOptions,
   type ShippingLane,
   type ShippingLaneStats,
@@ -47,7 +48,7 @@ export interface NodeLane {
   sendDirectory(
     member: NodeId,
     path: string,
-    options?: NodeSendOptions,
+    options?: NodeSendOptions & SendDirectoryOptions,
   ): ReturnType<ShippingLane["sendDirectory"]>;
   /**
    * Like {@link NodeLane.sendFile}, for bytes in memory. They are not copied: do not modify them

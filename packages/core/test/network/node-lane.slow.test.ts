@@ -84,7 +84,7 @@ describe("a node's shipping lane", () => {
     const file = await run(fileSystem.open("/reports/may/a", { mode: "create" }));
     await run(file.write([pattern(10)], 0));
     const sending = node(1).shippingLane.sendDirectory(3, "/reports", { connectTimeoutMs: 5_000 });
-    expect(await run(sending)).toEqual({ files: 1, bytes: 10, resumedBytes: 0 });
+    expect(await run(sending)).toEqual({ files: 1, bytes: 10, resumedBytes: 0, skipped: [] });
     expect(processes[2]?.disk.readCached("/inbox/reports/may/a")).toEqual(pattern(10));
     await run(Promise.all(nodes.map((one) => one.close())));
   });

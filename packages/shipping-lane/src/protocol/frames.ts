@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { sanitizeText, toDataView } from "@octopii/common";
 import type { FileAttributes, Outcome } from "@octopii/interfaces";
+import type { DirectorySummary } from "../transfer.js";
 import {
   chunkHeaderBytes,
   digestBytes,
@@ -23,16 +24,28 @@ const maxReasonChars = 512;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** A file or subdirectory of a directory that is being sent. */
+/** A file, link or subdirectory of a directory that is being sent. */
 export interface Entry {
   /** The names below the directory, joined by `/`. Empty for the directory itself. */
   readonly path: string;
-  /** Null for a directory, which has no further fields. */
+  /** Null for a directory or a link. */
   readonly size: number | null;
   /** The SHA-256 in hexadecimal. */
   readonly checksum?: string;
-  readonly attributes?: FileAttributes | undefined;
+  readonly attributes: FileAttributes;
+  /** Only for a symbolic link. */
+  readonly target?: string;
+  /** Whether a sibling's name differs only in case or normalization. */
+  readonly mayCollide?: boolean;
+  /** Set when a directory is offered again, after its content, to apply its attributes. */
+  readonly isFinal?: boolean;
+  /** Only for the last entry of the last batch, which is the root. */
+  readonly summary?: DirectorySummary;
 }
+
+/** Returns whether the entry is neither a file nor a link. */
+export const isDirectory = ({ size, target }: Entry): boolean =>
+  size === null && target === undefined;
 
 /** Returns the total size of the files among `entries`. */
 export const sumSizes = (entries: readonly Entry[]): number =>
@@ -155,20 +168,37 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
 
 function decodeEntries(text: string): Entry[] | null {
   try {
-    return (JSON.parse(text) as Entry[]).map(({ path, size, checksum, attributes }) => {
-      if (typeof path !== "string") throw new TypeError("Invalid path.");
-      if (size === null) return { path, size };
-      const { permissions, modifiedAtMs } = attributes as FileAttributes;
-      const isTime = typeof modifiedAtMs === "number" && Math.abs(modifiedAtMs) <= maxTimeMs;
-      if (!Number.isSafeInteger(size) || size < 0 || typeof checksum !== "string" || !isTime)
-        throw new TypeError("Invalid file.");
-      const safe = { permissions: permissions & 0o777, modifiedAtMs };
-      return { path, size, checksum, attributes: safe };
-    });
+    return (JSON.parse(text) as Entry[]).map(validateEntry);
   } catch {
     return null;
   }
 }
+
+/** Returns the fields that the entry's type has, without setuid, setgid and sticky. */
+function validateEntry(input: Entry): Entry {
+  const { path, size, checksum, target, summary } = input;
+  const { permissions, modifiedAtMs } = input.attributes;
+  const isTime = typeof modifiedAtMs === "number" && Math.abs(modifiedAtMs) <= maxTimeMs;
+  if (typeof path !== "string" || !isTime) throw new TypeError("Invalid entry.");
+  if (path === "" && !isDirectory(input)) throw new TypeError("Invalid root.");
+  const attributes = { permissions: permissions & 0o777, modifiedAtMs };
+  const entry = { path, size, attributes, mayCollide: path !== "" && input.mayCollide === true };
+  if (size !== null) {
+    if (!isCount(size) || typeof checksum !== "string") throw new TypeError("Invalid file.");
+    return { ...entry, checksum };
+  }
+  if (target !== undefined) {
+    if (typeof target !== "string") throw new TypeError("Invalid link.");
+    return { ...entry, target };
+  }
+  if (summary === undefined) return { ...entry, isFinal: input.isFinal === true };
+  const { files, bytes, resumedBytes, skippedEntries } = summary;
+  const counts = { files, bytes, resumedBytes, skippedEntries };
+  if (path !== "" || !Object.values(counts).every(isCount)) throw new TypeError("Invalid summary.");
+  return { ...entry, isFinal: true, summary: counts };
+}
+
+const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
 function decodeAttributes(bytes: Uint8Array): FileAttributes | undefined | string {
   if (bytes.length === 0) return undefined;

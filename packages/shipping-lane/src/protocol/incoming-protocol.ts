@@ -1,6 +1,6 @@
 import { toHex } from "@octopii/common";
 import { LaneError, type LaneErrorCode } from "../errors.js";
-import { findNameProblem } from "../name.js";
+import { findEntryNameProblem, findNameProblem } from "../name.js";
 import { toFailureNumber } from "./failure-codes.js";
 import {
   featureBatch,
@@ -99,8 +99,8 @@ export class IncomingProtocol {
     if (entries.length > 1 && sumSizes(entries) > maxBatchBytes)
       throw this.#error("OCTOPII_LANE_PROTOCOL", "the batch is too large");
     const names = entries.flatMap(({ path }) => (path === "" ? [] : path.split("/")));
-    for (const name of new Set([offer.name, ...names])) {
-      const problem = findNameProblem(name, isWindows);
+    const problems = [...new Set(names)].map((name) => findEntryNameProblem(name, isWindows));
+    for (const problem of [findNameProblem(offer.name, isWindows), ...problems]) {
       if (problem !== null)
         throw this.#error("OCTOPII_LANE_NAME_INVALID", `invalid name: ${problem}`);
     }

@@ -22,7 +22,7 @@ const maxUnsyncedBytes = 8 * 1024 * 1024;
 const interruptions: readonly LaneErrorCode[] = ["OCTOPII_LANE_INTERRUPTED", "OCTOPII_LANE_CLOSED"];
 
 /** The errors of file systems that do not store attributes, such as FAT. */
-const unsupportedCodes: readonly string[] = ["EPERM", "ENOTSUP", "ENOSYS"];
+export const unsupportedCodes: readonly string[] = ["EPERM", "ENOTSUP", "ENOSYS"];
 
 /** Constructor options of {@link FileTarget}. */
 export interface FileTargetOptions {
@@ -39,7 +39,9 @@ export interface FileTargetOptions {
   readonly logger: Logger;
   /** Whether a regular file at `path` may be replaced. */
   readonly replace: boolean;
-  /** The result of {@link checkDestination} at the start of the transfer. */
+  /** Whether it belongs to a directory, so that a replaced file does not limit its mode. */
+  readonly isEntry: boolean;
+  /** The permission bits that the file may have, as of the start of the transfer. */
   readonly allowed: number;
   /** The attributes of the source, if it is a file. */
   readonly attributes: FileAttributes | undefined;
@@ -116,14 +118,15 @@ export class FileTarget implements Target {
     const { file, fileSystem, directories, temporary, path, basis, partials, replace, unlock } =
       this.#options;
     await this.#run("fsync", () => this.#syncing);
-    const { allowed } = this.#options;
+    const { allowed, isEntry } = this.#options;
     await this.#setAttributes(allowed);
     await this.#run("fsync", () => file.sync());
     await basis?.close();
     await basis?.remove();
     // Another program may have created or changed the destination meanwhile.
-    const stillAllowed = await checkDestination(fileSystem, path, replace);
-    if (stillAllowed !== allowed) {
+    const stillAllowed =
+      isEntry && replace ? allowed : await checkDestination(fileSystem, path, replace);
+    if ((allowed & stillAllowed) !== allowed) {
       await this.#setAttributes(allowed & stillAllowed);
       await this.#run("fsync", () => file.sync());
     }

@@ -21,7 +21,7 @@ import { runsOnWindows } from "../name.js";
 import type { ShippingLaneConfig } from "../options.js";
 import { createStreamError, toFailureNumber } from "../protocol/failure-codes.js";
 import { chunkHeaderBytes, digestBytes, maxOfferBytes } from "../protocol/frame-format.js";
-import { computeDigest, encodeCount, type Offer } from "../protocol/frames.js";
+import { computeDigest, type Entry, encodeCount, type Offer } from "../protocol/frames.js";
 import { createAbortFrame, IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
 import { FrameStream, ReceiptSender } from "../stream/frame-stream.js";
 import { ProgressWatchdog } from "../stream/progress-watchdog.js";
@@ -46,7 +46,13 @@ const receiveRules: Rules<ReceiveOptions> = {
   signal: aSignal,
   onProgress: aFunction,
 };
-const saveRules: Rules<SaveOptions> = { ...receiveRules, replace: boolean, recursive: boolean };
+const saveRules: Rules<SaveOptions> = {
+  ...receiveRules,
+  replace: boolean,
+  recursive: boolean,
+  links: boolean,
+  maxPermissions: integer(0, 0o777),
+};
 
 export const fetchRules: Rules<FetchOptions> = {
   ...receiveRules,
@@ -196,7 +202,7 @@ export class Receiver {
     return {
       id: toHex(offer.id),
       name: offer.name,
-      entries: offer.entries?.map(({ path, size }) => ({ path, size })) ?? null,
+      entries: offer.entries?.map(toPublicEntry) ?? null,
       size: offer.size,
       metadata: offer.metadata,
       peer,
@@ -206,14 +212,13 @@ export class Receiver {
         checkOptions("saveTo()", options, saveRules);
         return this.#accept(async () => {
           const { entries } = offer;
-          const replace = options.replace === true;
-          const onWork = (): void => this.#reportWork();
+          const { replace = false, links = false, maxPermissions = 0o777 } = options;
           const open = (): Promise<Target> =>
             entries === undefined
-              ? inbox.open(path, replace, requester, offer)
-              : inbox.openBatch({ root: path, entries, replace, onWork }, requester);
-          const { result } = await this.#receive(offer, options, config.maxFileBytes, open);
-          return { ...result, path };
+              ? inbox.open(path, { replace, maxPermissions }, requester, offer)
+              : inbox.openBatch({ root: path, entries, replace, links, maxPermissions }, requester);
+          const { result, target } = await this.#receive(offer, options, config.maxFileBytes, open);
+          return { ...result, ...target.result, path };
         });
       },
       toMemory: (options: ReceiveOptions = {}) => {
@@ -451,6 +456,9 @@ export class Receiver {
     return { peer: peer.name, name: offer.name, bytes: this.#protocol.received, durationMs };
   }
 }
+
+const toPublicEntry = ({ path, size, target }: Entry) =>
+  target === undefined ? { path, size } : { path, size, target };
 
 function readBasis({ basis }: Target, { offset, length }: Span): Promise<Uint8Array> {
   if (basis === null) throw new Error("Cannot copy a chunk without a basis file.");

@@ -1,10 +1,13 @@
 import { createLocalError, LaneError } from "../errors.js";
+import type { SaveResult } from "../transfer.js";
 import type { BasisFile } from "./basis-file.js";
 
 /** The destination of an incoming transfer. Only `abandon()` may overlap with a write. */
 export interface Target {
   /** The partial file of an earlier attempt, or null. */
   readonly basis: BasisFile | null;
+  /** Only for a batch: its part of the result of `saveTo()`. */
+  readonly result?: Pick<SaveResult, "skipped" | "directory">;
   /** Only for a batch. Returns, for each entry, whether its content is needed. */
   prepare?(): Promise<boolean[]>;
   /**

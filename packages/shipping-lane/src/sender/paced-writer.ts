@@ -98,3 +98,7 @@ export class RateLimit {
     return this.#paidAt - now;
   }
 }
+
+/** Returns the limits for a `maxBytesPerSecond` option, in which 0 means no limit. */
+export const createRates = (bytesPerSecond: number): RateLimit[] =>
+  bytesPerSecond === 0 ? [] : [new RateLimit(bytesPerSecond)];

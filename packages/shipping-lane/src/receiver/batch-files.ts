@@ -1,0 +1,308 @@
+import { createHash } from "node:crypto";
+import type { File, FileAttributes, FileStats, FileSystem } from "@octopii/interfaces";
+import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
+import {
+  createLocalError,
+  createStorageError,
+  getSystemCode,
+  LaneError,
+  withDetails,
+} from "../errors.js";
+import { baseName, dirName, isSafeLink, runsOnWindows } from "../name.js";
+import { type Entry, isDirectory } from "../protocol/frames.js";
+import type { SkippedEntry } from "../transfer.js";
+import { unsupportedCodes } from "./file-target.js";
+
+/** The bytes hashed at a time when an existing file is compared. */
+const compareBytes = 262_144;
+
+/** A batch of a directory's entries, and the options of `saveTo()` that apply to it. */
+export interface Batch {
+  readonly root: string;
+  readonly entries: readonly Entry[];
+  readonly replace: boolean;
+  readonly links: boolean;
+  readonly maxPermissions: number;
+}
+
+/** The dependencies of a batch's file work. All other inputs and outputs are plain data. */
+export interface BatchContext {
+  readonly fileSystem: FileSystem;
+  /** Aborts when the transfer fails. */
+  readonly signal: AbortSignal;
+  /** Called after each piece of disk work, during which no bytes flow. */
+  readonly onWork: () => void;
+}
+
+/** The result of {@link prepareBatch}. */
+export interface BatchPlan {
+  /** For each entry, whether it is a file whose content is needed, or an accepted link. */
+  readonly needed: boolean[];
+  readonly skipped: SkippedEntry[];
+  /** The directories whose attributes the file system refused to set. */
+  readonly unchanged: string[];
+}
+
+/**
+ * Checks that no path leads through a link, saves the directories, and compares the existing files.
+ *
+ * A sender could try to swap a checked parent for a link with a concurrent batch, and so redirect a
+ * write. The lane therefore never removes a directory, and a rename cannot replace one with a link.
+ * @throws {LaneError} `EXISTS`, `NAME_INVALID`, `STORAGE_FAILED`
+ */
+export async function prepareBatch(context: BatchContext, batch: Batch): Promise<BatchPlan> {
+  const { fileSystem } = context;
+  const plan: BatchPlan = { needed: batch.entries.map(() => false), skipped: [], unchanged: [] };
+  const checked = new Set<string>();
+  const listings = new Map<string, Set<string>>();
+  await forEachEntry(context, batch, 1, async (entry, path, at) => {
+    await checkParents(fileSystem, batch.root, entry, checked);
+    if (entry.target !== undefined) {
+      const isSafe = isSafeLink(entry.path, entry.target, runsOnWindows);
+      if (!isSafe || !batch.links || fileSystem.makeSymbolicLink === undefined) {
+        plan.skipped.push({ path: entry.path, reason: isSafe ? "link-refused" : "unsafe-link" });
+        return;
+      }
+      plan.needed[at] = true;
+    }
+    if (entry.mayCollide) await checkCollision(fileSystem, path, listings);
+    if (!isDirectory(entry)) return;
+    const prepare = entry.isFinal ? getFinalAttributes : createDirectory;
+    const attributes = await prepare(fileSystem, batch, entry);
+    if (attributes === null) return;
+    await fileSystem.setAttributes?.(path, attributes).catch((error: unknown) => {
+      ignoreUnsupported(error);
+      plan.unchanged.push(path);
+    });
+  });
+  await forEachEntry(context, batch, fileConcurrency, async (entry, _path, at) => {
+    if (entry.size !== null) plan.needed[at] = await isFileNeeded(context, batch, entry);
+  });
+  return plan;
+}
+
+/**
+ * Creates the links among the entries, which {@link prepareBatch} must have accepted.
+ * @param temporaryName - An unused name, from which a link is renamed to replace an entry.
+ * @throws {LaneError} `EXISTS`, `STORAGE_FAILED`
+ */
+export function saveLinks(
+  context: BatchContext,
+  batch: Batch,
+  temporaryName: string,
+): Promise<void> {
+  const { fileSystem } = context;
+  return forEachEntry(context, batch, 1, async ({ target, attributes }, path) => {
+    if (target === undefined) return;
+    const stats = await findEntry(fileSystem, path);
+    if (stats === null) await fileSystem.makeSymbolicLink?.(target, path);
+    else if (!stats.isSymbolicLink || (await fileSystem.readSymbolicLink?.(path)) !== target) {
+      assertReplaceable(batch, path, stats);
+      const temporary = `${dirName(path)}/${temporaryName}`;
+      await fileSystem.makeSymbolicLink?.(target, temporary);
+      await fileSystem.rename(temporary, path);
+    } else if (!batch.replace || stats.modifiedAtMs === attributes.modifiedAtMs) return;
+    const { modifiedAtMs } = attributes;
+    await fileSystem.setAttributes?.(path, { modifiedAtMs }).catch(ignoreUnsupported);
+  });
+}
+
+async function checkParents(
+  fileSystem: FileSystem,
+  root: string,
+  entry: Entry,
+  checked: Set<string>,
+): Promise<void> {
+  let path = root;
+  for (const name of entry.path === "" ? [] : entry.path.split("/")) {
+    if (!checked.has(path)) await statDirectory(fileSystem, path);
+    checked.add(path);
+    path += `/${name}`;
+  }
+}
+
+/** A name that exists, but that its directory does not list, is an alias of another name. */
+async function checkCollision(
+  fileSystem: FileSystem,
+  path: string,
+  listings: Map<string, Set<string>>,
+): Promise<void> {
+  const parent = dirName(path);
+  if (listings.get(parent)?.has(baseName(path))) return;
+  if ((await findEntry(fileSystem, path)) === null) return;
+  const names = new Set(await fileSystem.readDirectory(parent));
+  listings.set(parent, names);
+  if (names.has(baseName(path))) return;
+  throw createLocalError(
+    "OCTOPII_LANE_NAME_INVALID",
+    `${path} differs from another name only in case or normalization, which this file system ignores. Rename or exclude one of them.`,
+    "its file system treats two names as the same; rename or exclude one",
+  );
+}
+
+/**
+ * Creates a directory unless it exists.
+ * @returns the attributes that it needs while its content arrives, or null to keep the current.
+ */
+async function createDirectory(
+  fileSystem: FileSystem,
+  batch: Batch,
+  entry: Entry,
+): Promise<Partial<FileAttributes> | null> {
+  const path = resolveEntry(batch.root, entry);
+  const wanted = getDirectoryPermissions(batch, entry);
+  const stats = await findEntry(fileSystem, path);
+  if (stats?.isDirectory) {
+    if (!mayChangeDirectory(batch, stats, wanted)) return null;
+    // Other users gain access only at the end, when the old files have their new modes.
+    const permissions = (stats.permissions & wanted) | 0o700;
+    return permissions === stats.permissions ? null : { permissions };
+  }
+  if (entry.path === "") {
+    if (stats !== null) throw createObstacleError(path);
+    // Unlike `makeDirectory()`, this fails if the parent is missing.
+    await fileSystem.stat(dirName(path));
+  } else if (stats !== null) {
+    assertReplaceable(batch, path, stats);
+    await fileSystem.remove(path);
+  }
+  await fileSystem.makeDirectory(path);
+  // Without `replace`, the last batches cannot change the access of other users.
+  return batch.replace ? null : { permissions: wanted | 0o700 };
+}
+
+async function getFinalAttributes(
+  fileSystem: FileSystem,
+  batch: Batch,
+  entry: Entry,
+): Promise<Partial<FileAttributes> | null> {
+  const stats = await statDirectory(fileSystem, resolveEntry(batch.root, entry));
+  const permissions = getDirectoryPermissions(batch, entry);
+  if (!mayChangeDirectory(batch, stats, permissions)) return null;
+  const { modifiedAtMs } = entry.attributes;
+  if (permissions !== stats.permissions) return { permissions, modifiedAtMs };
+  return modifiedAtMs === stats.modifiedAtMs ? null : { modifiedAtMs };
+}
+
+/** The owner keeps the access that an fsync and a later transfer need. */
+const getDirectoryPermissions = ({ maxPermissions }: Batch, { attributes }: Entry): number =>
+  (attributes.permissions & maxPermissions) | 0o500;
+
+/** Without `replace`, a sender must not open the receiver's own directories to other users. */
+const mayChangeDirectory = ({ replace }: Batch, stats: FileStats, wanted: number): boolean =>
+  replace || (stats.permissions & 0o077) === (wanted & 0o077);
+
+async function isFileNeeded(context: BatchContext, batch: Batch, entry: Entry): Promise<boolean> {
+  const path = resolveEntry(batch.root, entry);
+  const stats = await findEntry(context.fileSystem, path);
+  if (stats === null) return true;
+  if (stats.isFile && stats.size === entry.size) {
+    const isKept = await keepIfEqual(context, batch, entry, stats);
+    if (isKept) return false;
+  }
+  assertReplaceable(batch, path, stats);
+  return true;
+}
+
+/** Updates and fsyncs a file that has the entry's SHA-256. Returns false if it must be replaced. */
+async function keepIfEqual(
+  context: BatchContext,
+  batch: Batch,
+  entry: Entry,
+  stats: FileStats,
+): Promise<boolean> {
+  // Windows can fsync only a writable handle, which a read-only file does not allow.
+  const mode = runsOnWindows && (stats.permissions & 0o200) !== 0 ? "readWrite" : "read";
+  const file = await context.fileSystem.open(resolveEntry(batch.root, entry), { mode });
+  try {
+    if ((await hashFile(context, file, stats.size)) !== entry.checksum) return false;
+    const permissions = entry.attributes.permissions & batch.maxPermissions;
+    const { modifiedAtMs } = entry.attributes;
+    const isCurrent = permissions === stats.permissions && modifiedAtMs === stats.modifiedAtMs;
+    if (batch.replace && !isCurrent) {
+      // If a link has replaced the file since it was inspected, the handle is that of its target.
+      if ((await file.stat()).version !== stats.version) return false;
+      try {
+        await file.setAttributes({ permissions, modifiedAtMs });
+      } catch (error) {
+        // The file may belong to another user.
+        ignoreUnsupported(error);
+        return false;
+      }
+    }
+    if (!runsOnWindows || mode === "readWrite") await file.sync();
+    return true;
+  } finally {
+    await file.close();
+  }
+}
+
+async function hashFile(context: BatchContext, file: File, size: number): Promise<string> {
+  const hash = createHash("sha256");
+  const buffer = Buffer.allocUnsafe(Math.min(size + 1, compareBytes));
+  for (let offset = 0; ; offset += buffer.length) {
+    const count = await file.read(buffer, offset);
+    hash.update(buffer.subarray(0, count));
+    if (count < buffer.length) return hash.digest("hex");
+    context.signal.throwIfAborted();
+    context.onWork();
+  }
+}
+
+function assertReplaceable({ replace, links }: Batch, path: string, stats: FileStats): void {
+  if (!stats.isFile && !(links && stats.isSymbolicLink)) throw createObstacleError(path);
+  if (replace) return;
+  throw createLocalError(
+    "OCTOPII_LANE_EXISTS",
+    `${path} already exists. Choose another path or set the 'replace' option.`,
+    "a file with that name already exists",
+  );
+}
+
+function findEntry(fileSystem: FileSystem, path: string): Promise<FileStats | null> {
+  return fileSystem.stat(path, { followLinks: false }).catch((error: unknown) => {
+    if (getSystemCode(error) === "ENOENT") return null;
+    throw error;
+  });
+}
+
+async function statDirectory(fileSystem: FileSystem, path: string): Promise<FileStats> {
+  const stats = await fileSystem.stat(path, { followLinks: false });
+  if (!stats.isDirectory) throw createObstacleError(path);
+  return stats;
+}
+
+function ignoreUnsupported(error: unknown): void {
+  if (!unsupportedCodes.includes(getSystemCode(error))) throw error;
+}
+
+/** Runs `work` for each entry, and names the entry in errors, also for the sender. */
+export function forEachEntry(
+  { signal, onWork }: BatchContext,
+  { root, entries }: Batch,
+  limit: number,
+  work: (entry: Entry, path: string, index: number) => Promise<void>,
+): Promise<void> {
+  return forEachConcurrently(entries, limit, async (entry, index) => {
+    signal.throwIfAborted();
+    const path = resolveEntry(root, entry);
+    await work(entry, path, index).catch((cause: unknown) => {
+      signal.throwIfAborted();
+      const error = cause instanceof LaneError ? cause : createStorageError(path, "save", cause);
+      const reason = `${String(error.details.reason)}: '${entry.path}'`;
+      throw withDetails(error, { reason, relativePath: entry.path });
+    });
+    onWork();
+  });
+}
+
+/** Returns the path of an entry on the receiver. */
+export const resolveEntry = (root: string, { path }: Entry): string =>
+  path === "" ? root : `${root}/${path}`;
+
+const createObstacleError = (path: string): LaneError =>
+  createLocalError(
+    "OCTOPII_LANE_EXISTS",
+    `${path} is a symbolic link, or has another type than on the sender. Remove it.`,
+    "a symbolic link or a file of another type is in its path",
+  );

@@ -1,0 +1,106 @@
+import { onAbort } from "@octopii/common";
+import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
+import type { ResolvedDependencies } from "../dependencies.js";
+import { LaneError } from "../errors.js";
+import { foldName, temporaryPrefix } from "../name.js";
+import type { Entry } from "../protocol/frames.js";
+import type { SendDirectoryOptions, SkippedEntry } from "../transfer.js";
+import { inspectPath, type SourceLimits } from "./file-source.js";
+
+/** Bounds the memory of a listing. */
+const maxEntries = 1_000_000;
+
+/** An entry as it was listed. */
+export interface SourceEntry extends Entry {
+  /** Identifies the listed file, in case it or a parent is replaced by a link before it is sent. */
+  readonly version: string;
+  /** The number of earlier siblings whose names may collide with this one. */
+  readonly round: number;
+}
+
+/** The content of a directory. */
+export interface Listing {
+  /** Parents come first. */
+  readonly entries: SourceEntry[];
+  readonly skipped: SkippedEntry[];
+}
+
+type Child = Pick<SourceEntry, "path" | "round" | "mayCollide">;
+
+/**
+ * Lists a directory recursively. Follows a symbolic link only at `root` itself.
+ * @throws {LaneError} `SOURCE_FAILED`, `INTERRUPTED`
+ */
+export async function listDirectory(
+  dependencies: ResolvedDependencies,
+  root: string,
+  limits: SourceLimits,
+  filter: SendDirectoryOptions["filter"],
+): Promise<Listing> {
+  const entries: SourceEntry[] = [];
+  const skipped: SkippedEntry[] = [];
+  const found: Child[] = [{ path: "", round: 0 }];
+  const visit = async (child: Child): Promise<void> => {
+    const { path } = child;
+    const isRoot = path === "";
+    const source = isRoot ? root : `${root}/${path}`;
+    const { stats, children, target } = await inspectPath(dependencies, source, limits, isRoot);
+    if (isRoot && !stats.isDirectory)
+      throw createSourceError(`${root} is not a directory. Use sendFile().`);
+    if (!stats.isFile && !stats.isDirectory && target === undefined) {
+      skipped.push({ path, reason: "special-file" });
+      return;
+    }
+    entries.push({
+      ...child,
+      size: stats.isFile ? stats.size : null,
+      attributes: { permissions: stats.permissions, modifiedAtMs: stats.modifiedAtMs },
+      version: stats.version,
+      ...(target !== undefined && { target }),
+    });
+    const included: string[] = [];
+    for (const name of children) {
+      const next = isRoot ? name : `${path}/${name}`;
+      if (filter !== undefined && !(await waitForFilter(filter(next), limits.signal))) continue;
+      if (name.startsWith(temporaryPrefix)) skipped.push({ path: next, reason: "partial-file" });
+      else included.push(next);
+    }
+    if (found.length + included.length > maxEntries)
+      throw createSourceError(
+        `${root} has more than ${maxEntries} entries. Send its subdirectories separately.`,
+      );
+    for (const sibling of markCollisions(included)) found.push(sibling);
+  };
+  for (let visited = 0; visited < found.length; ) {
+    const level = found.slice(visited);
+    visited = found.length;
+    await forEachConcurrently(level, fileConcurrency, visit);
+  }
+  return { entries, skipped };
+}
+
+/** A filter that hangs must not prevent the cancellation of the call. */
+function waitForFilter(result: boolean | Promise<boolean>, signal: AbortSignal): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const unsubscribe = onAbort(signal, reject);
+    void Promise.resolve(result).then(resolve, reject).then(unsubscribe);
+    signal.throwIfAborted();
+  });
+}
+
+/** Marks the siblings that would overwrite each other on some file systems, such as APFS. */
+function markCollisions(paths: readonly string[]): Child[] {
+  const groups = new Map<string, string[]>();
+  for (const path of paths) {
+    const key = foldName(path);
+    const group = groups.get(key) ?? [];
+    group.push(path);
+    groups.set(key, group);
+  }
+  return [...groups.values()].flatMap((group) =>
+    group.map((path, round) => ({ path, round, ...(group.length > 1 && { mayCollide: true }) })),
+  );
+}
+
+const createSourceError = (message: string): LaneError =>
+  new LaneError("OCTOPII_LANE_SOURCE_FAILED", message);

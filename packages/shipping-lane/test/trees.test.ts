@@ -1,0 +1,228 @@
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import type { FileSystem } from "@octopii/interfaces";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import type { SaveResult, SendDirectoryOptions } from "../src/index.js";
+import { isSafeLink } from "../src/name.js";
+import { prepareBatch } from "../src/receiver/batch-files.js";
+import type { SaveOptions } from "../src/transfer.js";
+import { content, LaneHarness } from "./support/harness.js";
+import { TransportHarness } from "./support/transport-harness.js";
+
+/** Returns the type, mode, time and content of every entry. */
+function describeTree(path: string): unknown {
+  const stats = fs.lstatSync(path, { bigint: true });
+  const attributes = [stats.mode.toString(8), stats.mtimeMs];
+  if (stats.isSymbolicLink()) return [attributes, fs.readlinkSync(path)];
+  if (stats.isFile()) return [attributes, fs.readFileSync(path, "utf8")];
+  return [attributes, fs.readdirSync(path).map((name) => [name, describeTree(`${path}/${name}`)])];
+}
+
+describe("on a real disk", () => {
+  beforeEach(({ skip }) => skip(process.platform === "win32", "Windows has no POSIX modes"));
+
+  async function setUp() {
+    const harness = await TransportHarness.open("memory");
+    onTestFinished(() => {
+      execFileSync("chmod", ["-R", "u+w", harness.directory]);
+      return harness.close();
+    });
+    const at = (path: string): string => `${harness.directory}/${path}`;
+    for (const path of ["d/s", "in", "outside"]) fs.mkdirSync(at(path), { recursive: true });
+    fs.writeFileSync(at("d/s/f"), "new");
+    for (const path of ["d", "d/s", "d/s/f"]) fs.chmodSync(at(path), 0o755);
+    const connection = await harness.dial();
+    const saved: SaveResult[] = [];
+    const sender = harness.lane();
+    const send = (save: SaveOptions, options: SendDirectoryOptions = {}) => {
+      harness.receiver.onOffer = async (offer) => {
+        saved.push(await offer.saveTo(at(`in/${offer.name}`), { recursive: true, ...save }));
+      };
+      return sender.sendDirectory(connection, at("d/."), options);
+    };
+    const mode = (path: string): number => fs.lstatSync(at(path)).mode & 0o7777;
+    const expectEqual = (): void => expect(describeTree(at("in/d"))).toEqual(describeTree(at("d")));
+    return { at, send, saved, mode, expectEqual, sender, connection };
+  }
+
+  it.each([false, true])(
+    "copies modes, times, links and names with replace %s",
+    async (replace) => {
+      const { at, send, expectEqual } = await setUp();
+      for (const name of ["Icon\r", "a\\x2db"]) fs.writeFileSync(at(`d/${name}`), name);
+      for (const [name, target] of ["f", "../s/", "./missing", ".."].entries())
+        fs.symlinkSync(target, at(`d/s/${name}`));
+      for (const name of ["first", "second"]) {
+        fs.chmodSync(at("d/s"), 0o755);
+        fs.writeFileSync(at(`d/s/${name}`), name);
+        fs.chmodSync(at("d/s"), 0o555);
+        await send({ replace, links: true });
+        expectEqual();
+      }
+    },
+  );
+
+  it("changes the modes of existing entries only with replace", async () => {
+    const { at, send, mode, expectEqual } = await setUp();
+    await send({});
+    fs.chmodSync(at("in/d/s"), 0o700);
+    fs.chmodSync(at("d/s/f"), 0o600);
+    await send({});
+    expect([mode("in/d/s"), mode("in/d/s/f")]).toEqual([0o700, 0o755]);
+    expect((await send({ replace: true })).resumedBytes).toBe(3);
+    expectEqual();
+    fs.writeFileSync(at("d/s/f"), "newer");
+    fs.chmodSync(at("d/s/f"), 0o755);
+    await send({ replace: true });
+    expectEqual();
+  });
+
+  it("grants only maxPermissions, also to a kept file and to a single file", async () => {
+    const { at, send, mode, sender, connection } = await setUp();
+    for (const path of ["d/s", "d/s/f"]) fs.chmodSync(at(path), 0o6777);
+    for (const maxPermissions of [0o750, 0o700]) {
+      await send({ replace: true, maxPermissions });
+      await sender.sendFile(connection, at("d/s/f"));
+      for (const path of ["in/d/s", "in/d/s/f", "in/f"]) expect(mode(path)).toBe(maxPermissions);
+    }
+  });
+
+  it("replaces links without following them", async () => {
+    const { at, send, expectEqual } = await setUp();
+    fs.writeFileSync(at("d/file"), "new");
+    fs.symlinkSync("s", at("d/link"));
+    fs.mkdirSync(at("in/d"));
+    for (const name of ["s", "file", "link"]) fs.symlinkSync(at("outside"), at(`in/d/${name}`));
+    const before = describeTree(at("outside"));
+    await expect(send({ links: true })).rejects.toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
+    await send({ links: true, replace: true });
+    expectEqual();
+    expect(describeTree(at("outside"))).toEqual(before);
+  });
+
+  it("never replaces a directory with a link", async () => {
+    const { at, send } = await setUp();
+    fs.symlinkSync("s", at("d/link"));
+    fs.mkdirSync(at("in/d/link"), { recursive: true });
+    await expect(send({ links: true, replace: true })).rejects.toMatchObject({
+      code: "OCTOPII_LANE_EXISTS",
+    });
+  });
+
+  it.each([false, true])("reports the skipped entries with links %s", async (links) => {
+    const { at, send, saved } = await setUp();
+    fs.symlinkSync("../outside", at("d/away"));
+    fs.symlinkSync("s", at("d/near"));
+    execFileSync("mkfifo", [at("d/pipe")]);
+    fs.writeFileSync(at("d/.octopii-lane-1"), "");
+    const refused = [{ path: "away", reason: "unsafe-link" }];
+    if (!links) refused.push({ path: "near", reason: "link-refused" });
+    expect((await send({ links })).skipped).toEqual([
+      { path: ".octopii-lane-1", reason: "partial-file" },
+      ...refused,
+      { path: "pipe", reason: "special-file" },
+    ]);
+    expect(new Set(saved.flatMap(({ skipped }) => skipped))).toEqual(new Set(refused));
+    expect(fs.readdirSync(at("in/d"))).toEqual(links ? ["near", "s"] : ["s"]);
+  });
+
+  it("does not enter a directory that the filter excludes", async () => {
+    const { at, send } = await setUp();
+    fs.writeFileSync(at("d/kept"), "");
+    const filter = vi.fn(async (path: string) => path !== "s");
+    await send({}, { filter });
+    expect(filter.mock.calls).toEqual([["kept"], ["s"]]);
+    expect(fs.readdirSync(at("in/d"))).toEqual(["kept"]);
+  });
+});
+
+describe("on simulated disks", () => {
+  async function setUp() {
+    const harness = await LaneHarness.open();
+    const saved: SaveResult[] = [];
+    harness.receiver.onOffer = async (offer) => {
+      saved.push(await offer.saveTo("/in/out", { recursive: true, replace: true, links: true }));
+    };
+    const send = async () =>
+      harness.wait(harness.sender.sendDirectory(await harness.connect(), "/out"));
+    const disk = (name: "a" | "b") => harness[name].fileSystem as Required<FileSystem>;
+    return { harness, saved, send, disk };
+  }
+
+  it("reports completion once, with the last batch, and not after a failure", async () => {
+    const { harness, saved, send, disk } = await setUp();
+    for (let at = 0; at < 70; at++) await harness.wait(disk("a").makeDirectory(`/out/${at}`));
+    await harness.put("/out/f", content(5));
+    await harness.wait(disk("a").makeSymbolicLink("../f", "/out/0/link"));
+    await harness.wait(disk("a").makeSymbolicLink("/etc", "/out/away"));
+    harness.disk.failNext("write", { code: "EIO" });
+    await expect(send()).rejects.toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED" });
+    await send();
+    expect(saved.filter(({ directory }) => directory)).toHaveLength(1);
+    expect(saved.at(-1)?.directory).toEqual({
+      files: 1,
+      bytes: 5,
+      resumedBytes: 0,
+      skippedEntries: 1,
+    });
+    await harness.restart({ unsynced: "lose" });
+    expect(await harness.wait(disk("b").readSymbolicLink("/in/out/0/link"))).toBe("../f");
+  });
+
+  it("completes concurrent transfers of a tree with links", async () => {
+    const { harness, disk } = await setUp();
+    await harness.wait(disk("a").makeSymbolicLink("f", "/out/link"));
+    const connection = await harness.connect();
+    const sends = [1, 2, 3].map(() => harness.sender.sendDirectory(connection, "/out"));
+    await harness.wait(Promise.all(sends));
+    expect(await harness.wait(disk("b").readSymbolicLink("/in/out/link"))).toBe("f");
+  });
+
+  it("stores names that differ in case if the receiver distinguishes them", async () => {
+    const { harness, send, disk } = await setUp();
+    for (const name of ["aB", "Ab", "ab"]) await harness.put(`/out/${name}`, content(1));
+    await send();
+    expect((await send()).resumedBytes).toBe(3);
+    expect(await harness.wait(disk("b").readDirectory("/in/out"))).toEqual(["Ab", "aB", "ab"]);
+  });
+
+  it.each(["file", "directory"])("rejects a %s that collides on the receiver", async (type) => {
+    const { harness, send, disk } = await setUp();
+    for (const path of ["/out/X", "/out/x"])
+      if (type === "file") await harness.put(path, content(1));
+      else await harness.wait(disk("a").makeDirectory(path));
+    const stat = disk("b").stat.bind(disk("b"));
+    disk("b").stat = (path, options) => stat(path.replace("/x", "/X"), options);
+    await expect(send()).rejects.toMatchObject({ code: "OCTOPII_LANE_NAME_INVALID" });
+    expect(await harness.wait(disk("b").readDirectory("/in/out"))).toEqual(["X"]);
+  });
+
+  it.each([
+    { path: "link/up", target: ".." },
+    { path: "link/directory" },
+    { path: "link", isFinal: true },
+  ])("rejects the hostile entry $path", async (entry) => {
+    const { harness, disk } = await setUp();
+    await harness.wait(disk("b").makeSymbolicLink(".", "/in/link"));
+    const entries = [{ ...entry, size: null, attributes: { permissions: 0o777, modifiedAtMs: 0 } }];
+    const preparing = prepareBatch(
+      { fileSystem: disk("b"), signal: new AbortController().signal, onWork: () => undefined },
+      { root: "/in", entries, replace: true, links: true, maxPermissions: 0o777 },
+    );
+    await expect(harness.wait(preparing)).rejects.toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
+  });
+});
+
+it.each(["", "/x", "../..", ".//../../x", "x/..", "../x/../y", "../.\u200c.", "x\0"])(
+  "rejects the target %j of the link a/b",
+  (target) => {
+    expect(isSafeLink("a/b", target, false)).toBe(false);
+  },
+);
+
+it.each(["..\\..", "C:/x", "../.. "])("rejects the target %j only on Windows", (target) => {
+  expect([isSafeLink("a/b", target, false), isSafeLink("a/b", target, true)]).toEqual([
+    true,
+    false,
+  ]);
+});
