@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { createNode, keyValueStore } from "@octopii/core";
@@ -231,6 +231,25 @@ describe("octopii send and octopii receive", () => {
     expect(await receiver.ended).toBe(0);
   });
 
+  it.each([
+    ["--links", 0],
+    ["--recursive", 1],
+  ])("transfer a directory as one file with %s", async (flag, skippedEntries) => {
+    const [site, inbox] = [path(flag, "site"), path(flag, "inbox")];
+    mkdirSync(join(site, "pages"), { recursive: true });
+    writeFileSync(join(site, "pages/a"), small);
+    symlinkSync("pages/a", join(site, "index"));
+    const receiver = await receive("--directory", inbox, flag, "--count", "1");
+    const sent = await send(site, "--to", receiver.address);
+    expect(sent).toMatchObject({ code: skippedEntries, stdout: "site/\n" });
+    expect(sent.stderr.includes("Skipped site/index")).toBe(skippedEntries === 1);
+    expect(await receiver.ended).toBe(0);
+    expect(receiver.events().slice(1)).toMatchObject([
+      { event: "received", name: "site", files: 1, bytes: 5, skippedEntries },
+    ]);
+    expect(readFileSync(join(inbox, "site/pages/a"), "utf8")).toBe("hello");
+  });
+
   it("overwrite files with --replace", async () => {
     const inbox = path("replacing");
     mkdirSync(inbox);
@@ -255,11 +274,11 @@ describe("octopii send and octopii receive", () => {
       code: 2,
       stderr: `octopii: ${path("missing")} does not exist. Nothing was sent.\n`,
     });
-    expect(await send(root, "--to", `127.0.0.1:${port}`)).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining("is a directory. "),
-    });
     const receiver = await receive("--directory", path("unused"), "--count", "1");
+    expect(await send(path("authority"), "--to", receiver.address)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('only "octopii receive --recursive" accepts a directory'),
+    });
     const outsider = await octopii(
       "send",
       path("small.txt"),

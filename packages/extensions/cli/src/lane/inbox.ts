@@ -5,12 +5,14 @@ import type {
   IncomingOffer,
   OfferHandler,
   OnProgress,
+  SaveResult,
   SinkFunction,
   TransferProgress,
-  TransferResult,
 } from "@octopii/shipping-lane";
 import { describeFileError } from "../config/config-file.js";
 import { inputError } from "../errors.js";
+
+const directoryRejection = 'only "octopii receive --recursive" accepts a directory.';
 
 /** The progress or result of an incoming transfer. */
 export type InboxEvent =
@@ -20,7 +22,7 @@ export type InboxEvent =
       readonly peer: string;
       readonly progress: TransferProgress;
     }
-  | { readonly event: "received"; readonly result: TransferResult & { readonly path: string } }
+  | { readonly event: "received"; readonly result: SaveResult }
   | {
       readonly event: "failed";
       readonly name: string;
@@ -31,6 +33,10 @@ export type InboxEvent =
 /** Options of {@link openInbox}. */
 export interface InboxOptions {
   readonly replace: boolean;
+  /** Whether to accept directories. Default: false. */
+  readonly recursive?: boolean;
+  /** Whether to create the symbolic links that stay within a directory. Default: false. */
+  readonly links?: boolean;
   /** The maximum file size, or null for the shipping lane's default. */
   readonly maxBytes: number | null;
 }
@@ -51,10 +57,13 @@ export async function openInbox(
     const message = `Cannot receive files into ${directory}: ${describeFileError(error, directory)}. Pass the path of a directory.`;
     throw inputError(message, { cause: error });
   }
-  return (offer) =>
-    receive(offer, options, onEvent, (limits) =>
-      offer.saveTo(join(directory, offer.name), { ...limits, replace: options.replace }),
+  const { replace, recursive = false, links = false } = options;
+  return async (offer) => {
+    if (offer.entries !== null && !recursive) return offer.reject(directoryRejection);
+    await receive(offer, options, onEvent, (limits) =>
+      offer.saveTo(join(directory, offer.name), { ...limits, replace, recursive, links }),
     );
+  };
 }
 
 /** Returns a handler that writes the first offer to `output` and rejects all later ones. */
@@ -72,6 +81,7 @@ export function pipeFirstOffer(
       });
   };
   return async (offer) => {
+    if (offer.entries !== null) return offer.reject(directoryRejection);
     if (isTaken) return offer.reject("this receiver accepts only one transfer.");
     isTaken = true;
     await receive(offer, options, onEvent, async (limits) => ({
@@ -83,18 +93,15 @@ export function pipeFirstOffer(
 
 /** Runs `accept`, and reports its progress and its result. */
 async function receive(
-  { name, peer: { name: peer } }: IncomingOffer,
+  { name, entries, peer: { name: peer } }: IncomingOffer,
   { maxBytes }: InboxOptions,
   onEvent: (update: InboxEvent) => void,
-  accept: (limits: {
-    maxBytes?: number;
-    onProgress: OnProgress;
-  }) => Promise<TransferResult & { path: string }>,
+  accept: (limits: { maxBytes?: number; onProgress: OnProgress }) => Promise<SaveResult>,
 ): Promise<void> {
   const onProgress: OnProgress = (progress) => onEvent({ event: "progress", name, peer, progress });
   try {
     const result = await accept({ ...(maxBytes !== null && { maxBytes }), onProgress });
-    onEvent({ event: "received", result });
+    if (entries === null || result.directory !== undefined) onEvent({ event: "received", result });
   } catch (error) {
     onEvent({ event: "failed", name, peer, error });
   }

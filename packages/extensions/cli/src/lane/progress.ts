@@ -65,7 +65,11 @@ export class ProgressLine {
 }
 
 /** Formats the size and duration of a transfer. */
-export function formatSummary({ bytes, resumedBytes, durationMs }: TransferResult): string {
+export function formatSummary({
+  bytes,
+  resumedBytes,
+  durationMs,
+}: Pick<TransferResult, "bytes" | "resumedBytes" | "durationMs">): string {
   const resumed =
     resumedBytes === 0 ? "" : `, resumed with ${formatSize(resumedBytes)} from an earlier attempt`;
   return `${formatSize(bytes)} in ${(durationMs / 1_000).toFixed(1)} s${resumed}`;

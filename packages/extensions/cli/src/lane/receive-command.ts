@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { noopLogger } from "@octopii/common";
+import { noopLogger, sanitizeText } from "@octopii/common";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { type Command, Option } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
@@ -10,6 +10,7 @@ import { CliError, describeError } from "../errors.js";
 import { listenAt, openTransport } from "../lane/endpoint.js";
 import { type InboxEvent, openInbox, pipeFirstOffer } from "../lane/inbox.js";
 import { formatSummary, ProgressLine } from "../lane/progress.js";
+import { formatSize } from "../terminal/text.js";
 import { toJson } from "./send-command.js";
 
 const help = `
@@ -18,6 +19,10 @@ until Ctrl-C. Unlike a node, it does not know which certificates are revoked.
 A file appears only once it is complete, verified and synced to disk.
 An interrupted transfer is kept as .octopii-lane-* and can be resumed within
 three days.
+
+With --recursive, a sender can also add files to every subdirectory, so use a
+dedicated --directory. A received directory is reported once it is complete, and
+counts as one file.
 
 With --stdout, the first transfer is written to stdout as it arrives, and the
 command then exits. The output is complete and verified only if the exit code
@@ -45,6 +50,8 @@ interface ReceiveOptions {
   readonly listen: string;
   readonly directory: string;
   readonly replace?: boolean;
+  readonly recursive?: boolean;
+  readonly links?: boolean;
   readonly maxBytes?: number;
   readonly count?: number;
   readonly json?: boolean;
@@ -59,6 +66,12 @@ export function addReceiveCommand(program: Command, { io }: CommandContext): voi
     .requiredOption("--listen <address>", "host:port to listen on; port 0 picks a free port")
     .option("--directory <dir>", "where to store files; created if missing", ".")
     .option("--replace", "overwrite existing files instead of rejecting the transfer")
+    .option("--recursive", "accept directories too")
+    .addOption(
+      new Option("--links", "like --recursive, with the links that stay in a directory").implies({
+        recursive: true,
+      }),
+    )
     .option("--max-bytes <n>", "reject larger files (default: 64 GiB)", integerParser(0))
     .option("--count <n>", "exit after receiving this many files", integerParser(1))
     .addOption(createTransportOption())
@@ -67,6 +80,8 @@ export function addReceiveCommand(program: Command, { io }: CommandContext): voi
       new Option("--stdout", "write one transfer to stdout, then exit").conflicts([
         "directory",
         "replace",
+        "recursive",
+        "links",
         "count",
         "json",
       ]),
@@ -78,7 +93,11 @@ export function addReceiveCommand(program: Command, { io }: CommandContext): voi
 async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   const { config, listen, directory, stdout = false, json = false } = options;
   const { count = stdout ? 1 : Number.POSITIVE_INFINITY } = options;
-  const inbox = { replace: options.replace ?? false, maxBytes: options.maxBytes ?? null };
+  const inbox = {
+    ...options,
+    replace: options.replace ?? false,
+    maxBytes: options.maxBytes ?? null,
+  };
   const transport = await openTransport(config, options.transport, { mustListen: true });
   const lane = createShippingLane({ logger: noopLogger });
   const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
@@ -139,9 +158,9 @@ function report(update: InboxEvent, line: ProgressLine, options: ReceiveOptions,
   if (update.event === "progress")
     return line.update(`${update.name} from ${update.peer}`, update.progress);
   if (update.event === "failed") {
-    line.printLine(
-      `octopii: Failed to receive ${update.name} from ${update.peer}: ${describeError(update.error)}`,
-    );
+    // The message may contain a path that the sender chose.
+    const message = sanitizeText(describeError(update.error), 8_192);
+    line.printLine(`octopii: Failed to receive ${update.name} from ${update.peer}: ${message}`);
     const { code = null } = update.error as { code?: string };
     if (json)
       io.stdout.write(
@@ -150,6 +169,14 @@ function report(update: InboxEvent, line: ProgressLine, options: ReceiveOptions,
     return;
   }
   const { result } = update;
+  const { name, path, peer, directory } = result;
+  if (directory !== undefined) {
+    const totals = `${formatSize(directory.bytes)}, ${directory.skippedEntries} skipped`;
+    line.printLine(`Received ${name}/ from ${peer.name}: ${totals}`);
+    const fields = { name, path, ...directory, peer: peer.name, nodeId: peer.nodeId };
+    io.stdout.write(`${json ? JSON.stringify({ event: "received", ...fields }) : `${path}/`}\n`);
+    return;
+  }
   line.printLine(`Received ${result.name} from ${result.peer.name}: ${formatSummary(result)}`);
   if (stdout) return;
   io.stdout.write(

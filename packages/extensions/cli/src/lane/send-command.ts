@@ -1,9 +1,12 @@
 import { accessSync, constants, type Stats, statSync } from "node:fs";
-import { basename } from "node:path";
+import { basename, resolve } from "node:path";
+import { noopLogger, sanitizeText } from "@octopii/common";
+import type { Connection } from "@octopii/interfaces";
 import {
   createShippingLane,
   isLaneError,
   type OnProgress,
+  type ShippingLane,
   type TransferResult,
 } from "@octopii/shipping-lane";
 import type { Command } from "commander";
@@ -24,6 +27,10 @@ interrupted, run the command again to send only the missing part. A file that is
 too large, or whose name is taken or invalid, is skipped. Progress goes to
 stderr.
 
+A directory arrives with its modes and times at "octopii receive --recursive",
+and with its symbolic links at "octopii receive --links". Each link or special
+file that is left out is listed, and counts as a file that was not sent.
+
 The file "-" is stdin, which cannot be resumed. Its name at the receiver is
 "stdin" unless you pass --name.
 
@@ -33,6 +40,7 @@ and optionally "transport". Any node or client configuration works.
 Examples:
   octopii send report.pdf --to 10.0.0.2:7001
   octopii send *.png --to 127.0.0.1:7700 --config node-2.json --json
+  octopii send site --to 10.0.0.2:7700
   tar c photos | octopii send - --name photos.tar --to 10.0.0.2:7001
 
 Exit codes: 0 all files were sent; 1 a file was not sent; 2 invalid input.`;
@@ -49,7 +57,7 @@ interface SendOptions {
 export function addSendCommand(program: Command, context: CommandContext): void {
   program
     .command("send <files...>")
-    .description('Send files to a node or to "octopii receive"')
+    .description("Send files or directories to a receiver")
     .requiredOption("--to <address>", 'host:port of a node with an inbox, or of "octopii receive"')
     .option("--name <name>", "file name at the receiver; for a single file only")
     .option("--max-bytes-per-second <n>", "rate limit (default: none)", integerParser(1))
@@ -76,9 +84,11 @@ async function send(
   { to, name, config, transport: override, json, maxBytesPerSecond = 0 }: SendOptions,
   io: Io,
 ): Promise<0 | 1> {
-  for (const file of files) if (file !== "-") assertRegularFile(file);
+  const directories = new Set(
+    files.filter((file) => file !== "-" && statSource(file).isDirectory()),
+  );
   const transport = await openTransport(config, override);
-  const lane = createShippingLane({}, { maxBytesPerSecond });
+  const lane = createShippingLane({ logger: noopLogger }, { maxBytesPerSecond });
   const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const { signal } = interruption;
   // Close the lane instead of cancelling the transfer, so that the receiver keeps the partial file.
@@ -89,6 +99,11 @@ async function send(
     let code: 0 | 1 = 0;
     for (const file of files) {
       try {
+        if (directories.has(file)) {
+          const skipped = await sendDirectory({ lane, connection, line, io }, file, name, json);
+          if (skipped > 0) code = 1;
+          continue;
+        }
         const onProgress: OnProgress = (progress) => line.update(file, progress);
         const result = await (file === "-"
           ? lane.sendStream(connection, io.stdin, { name: name ?? "stdin", onProgress })
@@ -120,6 +135,36 @@ async function send(
   }
 }
 
+const skipReasons = {
+  "link-refused": 'the receiver refused the link. Run "octopii receive" with --links',
+  "unsafe-link": "the link may lead out of the directory",
+  "special-file": "it is a socket, pipe or device",
+  "partial-file": "it belongs to an unfinished transfer",
+};
+
+/** Sends a directory, prints the result, and returns the number of skipped entries. */
+async function sendDirectory(
+  context: { lane: ShippingLane; connection: Connection; line: ProgressLine; io: Io },
+  directory: string,
+  name = basename(resolve(directory)),
+  json = false,
+): Promise<number> {
+  const { lane, connection, line, io } = context;
+  const startedAt = performance.now();
+  const onProgress: OnProgress = (progress) => line.update(directory, progress);
+  const result = await lane.sendDirectory(connection, directory, { name, onProgress });
+  const durationMs = Math.round(performance.now() - startedAt);
+  for (const { path, reason } of result.skipped)
+    line.printLine(
+      `octopii: Skipped ${name}/${sanitizeText(path, path.length)}: ${skipReasons[reason]}.`,
+    );
+  const { peer } = connection;
+  const fields = { name, ...result, peer: peer.name, nodeId: peer.nodeId, durationMs };
+  line.printLine(`Sent ${name}/ to ${peer.name}: ${formatSummary(fields)}`);
+  io.stdout.write(`${json ? JSON.stringify(fields) : `${name}/`}\n`);
+  return result.skipped.length;
+}
+
 /**
  * Whether to skip the current file and continue. If there is only one file, an invalid name is
  * thrown instead, so that the command exits with code 2.
@@ -134,9 +179,9 @@ function isPerFileError(code: string, fileCount: number): boolean {
 
 /**
  * Checks that a file can be sent, so that the command fails before any transfer starts.
- * @throws `OCTOPII_CLI_INVALID_INPUT` if it is not a readable regular file.
+ * @throws `OCTOPII_CLI_INVALID_INPUT` if it is not a readable regular file or directory.
  */
-function assertRegularFile(path: string): void {
+function statSource(path: string): Stats {
   let stats: Stats;
   try {
     accessSync(path, constants.R_OK);
@@ -146,11 +191,8 @@ function assertRegularFile(path: string): void {
       cause: error,
     });
   }
-  if (stats.isFile()) return;
-  const what = stats.isDirectory()
-    ? "a directory. Pass the files in it instead"
-    : "not a regular file. Send a copy of it instead";
-  throw inputError(`${path} is ${what}.`);
+  if (stats.isFile() || stats.isDirectory()) return stats;
+  throw inputError(`${path} is not a regular file. Send a copy of it instead.`);
 }
 
 /** Converts a result to the `--json` output of `octopii send` and `octopii receive`. */
