@@ -54,6 +54,21 @@ describe("deleteTopic()", () => {
     expect(toText(await log.cursor("a", "reader").consume())).toBe(allNew);
   });
 
+  it("rejects the read of an old cursor that was waiting for a back truncation", async () => {
+    await using log = await open();
+    await fill(log, "old");
+    const old = log.cursor("a", "reader");
+    await old.seek(2);
+    // The read starts in a microtask: after the truncation, and before the deletion.
+    const consumed = old.consume();
+    const replaced = Promise.resolve().then(() =>
+      Promise.all([log.deleteTopic("a"), fill(log, "new")]),
+    );
+    const truncated = log.truncateBack("a", 3);
+    await expect(consumed).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CLOSED" });
+    await Promise.all([replaced, truncated]);
+  });
+
   it("gives the whole new topic to readers that start during the deletion", async () => {
     await using log = await open(new CrashDisk(), { retention: "consumed" });
     await fill(log, "old");

@@ -90,11 +90,12 @@ export class CursorRegistry {
     known.add(key);
   }
 
-  /** Resolves when every call admitted so far has been written. */
-  async #waitForApplied(): Promise<void> {
-    const { admission, checkOpen } = this.#context;
-    await admission.barrier(false);
-    checkOpen();
+  /**
+   * Resolves when every call admitted so far has been written. If the topic is deleted meanwhile,
+   * the cursor's position would skip entries of a new one, so check the cursor again afterwards.
+   */
+  #waitForApplied(): Promise<void> {
+    return this.#context.admission.barrier(false);
   }
 
   /** Closes the cursors of a topic whose deletion is admitted. Its record removes them on disk. */
@@ -178,7 +179,10 @@ export class CursorRegistry {
       // Consumed entries that could not be dropped when the log filled up may still be there.
       if (budget.lacksSpace) this.#dropConsumed(topic);
       // A pending back truncation is about to replace the entries.
-      if (Number.isFinite(admission.truncations.lowest(topic))) await this.#waitForApplied();
+      if (Number.isFinite(admission.truncations.lowest(topic))) {
+        await this.#waitForApplied();
+        this.#checkNotDropped(cursor);
+      }
       const watch = admission.truncations.watch(topic);
       try {
         const from = this.#owner.clamp(topic, cursor.position);
