@@ -194,7 +194,7 @@ export interface WalrusStatus {
  *
  * At `maxDiskBytes`, an append waits for space that is being reclaimed. With `whenFull: "wait"` it
  * also waits for future truncations. It gets its index only once there is space, so truncations
- * called later can overtake it.
+ * called later can overtake it. Deleting its topic rejects it with `OCTOPII_WALRUS_TRUNCATED`.
  */
 export interface Walrus extends WriteAheadLog {
   /** The options that the log was opened with, as `WalrusOptions` describes them. */
@@ -237,9 +237,9 @@ export interface Walrus extends WriteAheadLog {
    * nothing on disk if there is no such topic.
    *
    * From the call on, they no longer count against `maxTopics` and `maxCursors`, and an append
-   * creates a new topic that starts at index 1. So does an earlier append that still waits for
-   * space. Open cursors reject with `OCTOPII_WALRUS_CLOSED`. Iterators reject with
-   * `OCTOPII_WALRUS_TRUNCATED`, at the latest after the entries that they have read ahead.
+   * creates a new topic that starts at index 1. Open cursors reject with `OCTOPII_WALRUS_CLOSED`.
+   * Iterators reject with `OCTOPII_WALRUS_TRUNCATED`, at the latest after the entries that they
+   * have read ahead. So do appends and batches that use the topic and still wait for space.
    * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED`, `_POISONED`, `_CLOSED`
    */
   deleteTopic(topic: string): Promise<void>;

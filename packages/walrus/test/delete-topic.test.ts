@@ -69,6 +69,26 @@ describe("deleteTopic()", () => {
     await Promise.all([replaced, truncated]);
   });
 
+  it("rejects the topic's calls that wait for space, and admits the others", async () => {
+    await using log = await open(new CrashDisk(), { maxDiskBytes: 4 * 4096, whenFull: "wait" });
+    const old = payload("old", 3500);
+    for (let count = 0; count < 4; count++) await log.append("a", old);
+    const waiting = Promise.allSettled([
+      log.append("unwritten", old),
+      log.append("a", old),
+      log.appendBatch([
+        { topic: "a", truncateFront: 3 },
+        { topic: "b", append: [old] },
+      ]),
+      log.append("b", old),
+    ]);
+    await Promise.all([log.deleteTopic("unwritten"), log.deleteTopic("a"), fill(log, "new")]);
+    const rejected = { reason: { code: "OCTOPII_WALRUS_TRUNCATED", outcome: "failed" } };
+    expect(await waiting).toMatchObject([rejected, rejected, rejected, { value: 1 }]);
+    expect(log.topics()).toEqual(["b", "a"]);
+    expect(toText(await log.read("a", 1))).toBe(allNew);
+  });
+
   it("gives the whole new topic to readers that start during the deletion", async () => {
     await using log = await open(new CrashDisk(), { retention: "consumed" });
     await fill(log, "old");

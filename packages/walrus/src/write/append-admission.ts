@@ -153,7 +153,7 @@ export class AppendAdmission {
   ): Promise<number> {
     const kept = retainPayload(payload);
     // Check again, so that a long payload transferred during the wait is not written as empty.
-    return this.#budget.wait(bytes, signal, (settle) =>
+    return this.#budget.wait(bytes, [name], signal, (settle) =>
       this.append(name, retainPayload(kept), durable, signal, settle),
     );
   }
@@ -165,7 +165,8 @@ export class AppendAdmission {
     signal?: AbortSignal,
   ): Promise<readonly IndexRange[]> {
     const kept = retainPayloads(operations);
-    return this.#budget.wait(bytes, signal, (settle) =>
+    const topics = kept.map(({ topic }) => topic);
+    return this.#budget.wait(bytes, topics, signal, (settle) =>
       this.batch(retainPayloads(kept), durable, signal, settle),
     );
   }
@@ -194,6 +195,7 @@ export class AppendAdmission {
 
   /** Deletes a topic durably. Bypasses the limits, because it frees space. */
   deleteTopic(name: string): Promise<void> {
+    this.#budget.rejectWaiters(name);
     const known = this.#topics.get(name);
     // An earlier deletion of this topic may not be durable yet.
     if (known === undefined) return this.barrier(true);

@@ -24,6 +24,7 @@ export interface DiskBudgetDependencies {
 /** A call that waits for disk space. */
 interface WaitingCall {
   readonly bytes: number;
+  readonly topics: readonly string[];
   readonly signal: AbortSignal | undefined;
   readonly unsubscribe?: (() => void) | undefined;
   /** Admits the call. Throws if it is no longer valid. */
@@ -91,6 +92,7 @@ export class DiskBudget {
    */
   wait<T>(
     bytes: number,
+    topics: readonly string[],
     signal: AbortSignal | undefined,
     admit: (settle: Settle) => unknown,
   ): Promise<T> {
@@ -106,6 +108,7 @@ export class DiskBudget {
       const unsubscribe = signal && onAbort(signal, () => this.#abortWaiters(signal));
       this.#waiting.add({
         bytes,
+        topics,
         signal,
         unsubscribe,
         admit: () => admit(resolve as Settle),
@@ -122,7 +125,8 @@ export class DiskBudget {
   waitForQueued(): Promise<void> | null {
     if (this.#waiting.size === 0) return null;
     return new Promise((resolve) => {
-      this.#waiting.add({ bytes: 0, signal: undefined, admit: resolve, reject: () => resolve() });
+      const reject = (): void => resolve();
+      this.#waiting.add({ bytes: 0, topics: [], signal: undefined, admit: resolve, reject });
     });
   }
 
@@ -163,6 +167,21 @@ export class DiskBudget {
       this.#remove(call);
     }
     this.admitWaiters();
+  }
+
+  /**
+   * Rejects the waiting calls that use a topic which is being deleted. The deletion cannot wait
+   * behind them, because they may need its space. Admitted after it, they would recreate the topic,
+   * or put old entries and truncations into a new one. Its write admits the remaining calls.
+   */
+  rejectWaiters(topic: string): void {
+    for (const call of this.#waiting) {
+      if (!call.topics.includes(topic)) continue;
+      const message = `Topic "${topic}" was deleted while this call waited for space, so nothing was written. Repeat the call only to write to a new topic with that name.`;
+      const extras = { outcome: "failed", details: { topic, first: 1 } } as const;
+      call.reject(new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, extras));
+      this.#remove(call);
+    }
   }
 
   #remove(call: WaitingCall): void {
