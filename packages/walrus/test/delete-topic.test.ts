@@ -34,6 +34,20 @@ describe("deleteTopic()", () => {
     }
   });
 
+  it("frees the space that the topics used in checkpoints", async () => {
+    await using log = await open(new CrashDisk(), { maxDiskBytes: 8 * 4096 });
+    await log.append("kept", new Uint8Array(2000));
+    const createUntilFull = async (): Promise<void> => {
+      for (let n = 0; ; n++) await log.append(`${n}`.padEnd(200, "x"), new Uint8Array(1));
+    };
+    for (let round = 0; round < 5; round++) {
+      await expect(createUntilFull()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_FULL" });
+      const created = log.topics().slice(1);
+      expect(created.length).toBeGreaterThan(10);
+      await Promise.all(created.map((topic) => log.deleteTopic(topic)));
+    }
+  });
+
   it("resolves a repeated call only when the deletion is written", async () => {
     await using log = await open();
     await fill(log, "old");

@@ -1,17 +1,10 @@
 import { corruptionError, missingFileError } from "../errors.js";
 import { readBytes, withFile } from "../files.js";
 import { isSame } from "../format/bytes.js";
-import {
-  markerBytes,
-  segmentHeaderBytes,
-  segmentName,
-  segmentPath,
-  shutdownMarkerName,
-} from "../format/format.js";
+import { markerBytes, segmentName, segmentPath, shutdownMarkerName } from "../format/format.js";
 import { type CleanShutdownMarker, decodeCleanShutdownMarker } from "../format/marker.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { LogState } from "../state/log-state.js";
-import { FrameBuilder } from "../write/frame-builder.js";
 import { FrameRecords } from "../write/frame-records.js";
 import type { LogDirectory } from "./directory.js";
 import { FrameScanner } from "./frame-scanner.js";
@@ -223,21 +216,14 @@ export function indexSealed(
   sealedSegments: readonly SegmentMetadata[],
   last: number,
 ): null {
-  const head = headBytes(state);
-  state.segments.countOverhead(last, head);
+  const head = state.headBytes;
+  state.segments.countHead(last, head);
   for (const { number, runs, trailer } of sealedSegments) {
     // Its checkpoint was not read. Estimate the size from the newest one, and cap it so that the
     // entries fit.
     const entries = runs.reduce((sum, { bytes }) => sum + bytes, 0);
-    state.segments.countOverhead(number, Math.max(0, Math.min(head, trailer.sealAt - entries)));
+    state.segments.countHead(number, Math.max(0, Math.min(head, trailer.sealAt - entries)));
     state.addSealedRuns(number, runs);
   }
   return null;
-}
-
-/** The size of a segment header plus a checkpoint of `state`. */
-function headBytes(state: LogState): number {
-  const builder = new FrameBuilder();
-  state.writeCheckpoint(builder);
-  return segmentHeaderBytes + builder.byteLength;
 }

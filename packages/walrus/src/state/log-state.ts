@@ -1,4 +1,11 @@
-import { maxTopicId, RecordType } from "../format/format.js";
+import {
+  frameHeaderBytes,
+  maxTopicId,
+  RecordType,
+  recordHeaderBytes,
+  segmentHeaderBytes,
+  topicPayloadPrefixBytes,
+} from "../format/format.js";
 import type { CursorRecord, TopicDeclaration } from "../format/record-codec.js";
 import type { RunEntry } from "../format/segment-footer.js";
 import type { FrameBuilder } from "../write/frame-builder.js";
@@ -18,6 +25,12 @@ export class LogState {
   /** Positions watched in topics that do not exist yet, by topic name. */
   readonly #pendingCursors = new Map<string, Set<LiveCursor>>();
   #highestId = 0;
+  #headBytes = segmentHeaderBytes + frameHeaderBytes;
+
+  /** The size of a segment header plus a checkpoint of this state. */
+  get headBytes(): number {
+    return this.#headBytes;
+  }
 
   /** The highest topic ID in the records and indexes applied so far, even of a deleted topic. */
   get highestId(): number {
@@ -196,6 +209,7 @@ export class LogState {
     this.#pendingCursors.delete(topic.name);
     this.#byId.set(topic.id, index);
     this.#byName.set(topic.name, index);
+    this.#headBytes += getTopicBytes(topic.name);
     this.#highestId = Math.max(this.#highestId, topic.id);
     return null;
   }
@@ -208,6 +222,9 @@ export class LogState {
     topic.truncateBack(topic.first);
     this.#byId.delete(topic.id);
     this.#byName.delete(topic.name);
+    this.#headBytes -= getTopicBytes(topic.name);
+    for (const name of topic.cursors.keys()) this.#headBytes -= getCursorBytes(name);
+    this.segments.capHeads(this.#headBytes);
     for (const location of topic.liveCursors) {
       location.position = 1;
       this.watch(topic.name, location);
@@ -218,8 +235,15 @@ export class LogState {
     const topic = this.#byId.get(cursor?.topic ?? 0);
     if (cursor === undefined || topic === undefined)
       return "a cursor refers to an undeclared topic";
-    if (type === RecordType.dropCursor) topic.cursors.delete(cursor.name);
-    else topic.cursors.set(cursor.name, topic.clamp(cursor.position));
+    const isStored = topic.cursors.has(cursor.name);
+    if (type === RecordType.cursor) {
+      topic.cursors.set(cursor.name, topic.clamp(cursor.position));
+      if (!isStored) this.#headBytes += getCursorBytes(cursor.name);
+    } else if (isStored) {
+      topic.cursors.delete(cursor.name);
+      this.#headBytes -= getCursorBytes(cursor.name);
+      this.segments.capHeads(this.#headBytes);
+    }
     return null;
   }
 
@@ -265,6 +289,14 @@ export class LogState {
         return `unknown record type ${type}`;
     }
   }
+}
+
+function getTopicBytes(name: string): number {
+  return recordHeaderBytes + topicPayloadPrefixBytes + Buffer.byteLength(name);
+}
+
+function getCursorBytes(name: string): number {
+  return recordHeaderBytes + Buffer.byteLength(name);
 }
 
 /** A frame with valid checksums that contradicts the log state. */

@@ -3,6 +3,8 @@ export interface Segment {
   bytes: number;
   /** The bytes of its header, checkpoint and seal, which every segment needs. */
   overheadBytes: number;
+  /** The part of `overheadBytes` for its header and checkpoint. */
+  headBytes: number;
   /** The number of live runs in it, over all topics. */
   liveRuns: number;
   /** The bytes of live entries in it. May be an estimate. */
@@ -79,7 +81,7 @@ export class SegmentTable {
     return Math.max(0, this.#bytes - this.#liveBytes - this.#overheadBytes);
   }
 
-  /** @param overheadBytes - the part of `bytes` used by the header, checkpoint and any seal. */
+  /** @param overheadBytes - the part of `bytes` used by any seal. */
   add(number: number, bytes: number, overheadBytes: number): void {
     if (this.#first === 0) this.#first = number;
     this.#last = number;
@@ -88,6 +90,7 @@ export class SegmentTable {
     this.#segments.set(number, {
       bytes,
       overheadBytes,
+      headBytes: 0,
       liveRuns: 0,
       liveBytes: 0,
       droppedBytes: 0,
@@ -108,6 +111,25 @@ export class SegmentTable {
     if (segment === undefined) return;
     segment.overheadBytes += bytes;
     this.#overheadBytes += bytes;
+  }
+
+  /** Counts a segment's header and checkpoint as overhead. */
+  countHead(number: number, bytes: number): void {
+    const segment = this.#segments.get(number);
+    if (segment === undefined) return;
+    segment.headBytes += bytes;
+    this.countOverhead(number, bytes);
+  }
+
+  /**
+   * Old checkpoints still list deleted topics and cursors, which a rewrite would leave out. As
+   * overhead, those bytes would never cause one, and the log could stay full. So the part of each
+   * head beyond `maxBytes`, the size of a new one, counts as dead.
+   */
+  capHeads(maxBytes: number): void {
+    for (const [number, { headBytes }] of this.#segments) {
+      if (headBytes > maxBytes) this.countHead(number, maxBytes - headBytes);
+    }
   }
 
   /** Adjusts a segment's number of live runs by `runs`, which may be negative. */

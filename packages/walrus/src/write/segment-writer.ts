@@ -70,7 +70,8 @@ export class SegmentWriter {
       ...head.buffers,
     ]);
     const end = segmentHeaderBytes + head.byteLength;
-    state.segments.add(number, end, end);
+    state.segments.add(number, end, 0);
+    state.segments.countHead(number, end);
     return this.open(number, end, head.checksum, false);
   }
 
