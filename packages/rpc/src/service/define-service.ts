@@ -52,10 +52,10 @@ export interface ServiceMethod<
 export interface MethodFactory<Kind extends MethodKind> {
   <Request = void, Response = void>(
     options?: MethodOptions<never, never>,
-  ): ServiceMethod<Kind, Codec<Request>, Codec<Response>>;
+  ): ServiceMethod<Kind, Codec<NoInfer<Request>>, Codec<NoInfer<Response>>>;
   <Request extends MessageType = Codec<void>, Response extends MessageType = Codec<void>>(
     options: MethodOptions<Request, Response>,
-  ): ServiceMethod<Kind, Request, Response>;
+  ): ServiceMethod<Kind, NoInfer<Request>, NoInfer<Response>>;
 }
 
 /** The methods of a service, by name. */

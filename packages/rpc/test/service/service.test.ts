@@ -54,6 +54,14 @@ describe("a service", () => {
     expectTypeOf(client.size).parameter(0).toEqualTypeOf<Uint8Array>();
   });
 
+  it("types an omitted message as void", async () => {
+    const service = defineService("bare", { ping: unary(), name: unary({ response: textCodec }) });
+    const { client } = await start(service, { ping: () => undefined, name: () => "Ada" });
+    expect(await client.ping()).toBeUndefined();
+    expect(await client.name()).toBe("Ada");
+    expectTypeOf(client.ping).returns.toEqualTypeOf<Promise<void>>();
+  });
+
   it("ends the handler when the caller leaves the loop", async () => {
     const onEnd = vi.fn();
     async function* count() {
