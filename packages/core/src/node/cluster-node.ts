@@ -326,7 +326,12 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   service: EmbeddedNode["service"] = (service, member, options) => {
     checkArgument("service()", "member", member, integer(1));
     const target = createMemberTarget(
-      () => this.#expectRunning().memberCalls.requireClient(member),
+      () => {
+        const { memberCalls } = this.#expectRunning();
+        if (this.#maySendTo(member)) return memberCalls.requireClient(member);
+        const message = `Cannot call node ${member}: node ${this.id} does not know it as a member.`;
+        throw new CoreError("OCTOPII_UNAVAILABLE", message);
+      },
       (limits) => this.#createRetryContext(limits),
     );
     return createServiceClient(target, service, options);
@@ -339,7 +344,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
 
   notify: EmbeddedNode["notify"] = (member, method, message, options = {}) => {
     checkArgument("notify()", "member", member, integer(1));
-    return this.#expectRunning().memberCalls.notify(member, method, message, options);
+    const { memberCalls } = this.#expectRunning();
+    return this.#maySendTo(member) && memberCalls.notify(member, method, message, options);
   };
 
   checkPermission(peer: PeerIdentity, operation: NodeOperation | "internal"): void {
@@ -496,6 +502,11 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     throw this.#closing === null
       ? new CoreError("OCTOPII_CLOSED", "The node has not been started. Await start() first.")
       : closed();
+  }
+
+  /** A removed node stays connected, but must not receive the application's data. */
+  #maySendTo(id: NodeId): boolean {
+    return id === this.id || this.#context.permissions.getNodeRole(id) === "member";
   }
 
   #createRetryContext(options: CallOptions): RetryContext {

@@ -139,8 +139,9 @@ export interface Node extends ClusterAdmin {
   ): void;
   /**
    * Returns a typed client of a service on a member, which may be this node. It needs no closing.
-   * Each call waits for a connection, and is sent once, even if it is idempotent. `timeoutMs`
-   * defaults to `requestTimeoutMs`, but an open stream has no default deadline.
+   * Each call waits for a connection, and until both nodes know each other as members. Only an
+   * idempotent method is retried, and a stream only before its first response. `timeoutMs` defaults
+   * to `requestTimeoutMs`, but an open stream has no default deadline.
    *
    * Calls throw the handler's `RpcError`, or a `CoreError`: `UNAVAILABLE` or `TIMEOUT`, also if the
    * handler returned the equivalent status; `PERMISSION_DENIED`; `CLOSED`; or the handler's own.

@@ -2,45 +2,70 @@ import { copyBytes, describeCause } from "@octopii/common";
 import {
   bytesCodec,
   type CallTarget,
+  isRpcError,
   type Method,
   type CallOptions as RpcCallOptions,
   type RpcClient,
   RpcError,
 } from "@octopii/rpc";
-import { isClusterError, toCallerError } from "../protocol/error-mapping.js";
-import type { RetryContext } from "../protocol/retry.js";
+import { isClusterError, isRetryable, toCallerError } from "../protocol/error-mapping.js";
+import { type AttemptLimits, type RetryContext, RetryState } from "../protocol/retry.js";
 import type { CallOptions } from "../types/call-options.js";
+import { CoreError, isCoreError } from "../types/errors.js";
+
+type MemberCallOptions = RpcCallOptions & { readonly idempotent?: boolean };
+
+const done = { done: true, value: undefined } as const;
 
 /**
- * Creates the target of a service's client on one member. Each call waits for a connection until
- * its deadline, and is then sent once.
+ * Creates the target of a service's client on one member. Each call waits, until its deadline, for
+ * a connection and for the member to know this node. Only an idempotent handler may run twice.
  * @param requireClient - Throws `UNAVAILABLE` while there is no connection.
  */
 export function createMemberTarget(
   requireClient: () => RpcClient,
   createRetryContext: (options: CallOptions) => RetryContext,
-): CallTarget {
-  const connect = async ({ timeoutMs, signal, metadata }: RpcCallOptions = {}) => {
+): CallTarget<MemberCallOptions> {
+  async function run<Value>(
+    { timeoutMs, signal, metadata, idempotent = false }: MemberCallOptions,
+    canResend: boolean,
+    send: (client: RpcClient, options: RpcCallOptions) => Promise<Value>,
+  ): Promise<Value> {
     const attempts = createRetryContext({
       ...(timeoutMs !== undefined && { timeoutMs: Math.max(0, timeoutMs) }),
       ...(signal && { signal }),
     });
-    const client = await attempts.run(async () => requireClient());
-    return { client, remaining: { ...attempts.limits, ...(metadata && { metadata }) } };
-  };
+    const state = new RetryState(idempotent);
+    const attempt = async (limits: AttemptLimits) => {
+      const client = requireClient();
+      try {
+        return { value: await send(client, { ...limits, ...(metadata && { metadata }) }) };
+      } catch (cause) {
+        const error = toMemberError(cause);
+        const isSafe = canResend && (idempotent || isUnknownCaller(cause));
+        if (isSafe && isRetryable(error, idempotent)) throw error;
+        // The retry loop would convert the handler's own `RpcError` to a `CoreError`.
+        return { error };
+      }
+    };
+    const result = await attempts.run(attempt, state);
+    if ("error" in result) throw state.mayHaveRun ? withUnknownOutcome(result.error) : result.error;
+    return result.value;
+  }
   return {
-    async call(method, request, options) {
+    async call(method, request, options = {}) {
       const payload = encodeRequest(method, request);
-      const { client, remaining } = await connect(options);
-      return client.call({ ...method, request: bytesCodec }, payload, remaining).catch(rethrow);
+      const encoded = { ...method, request: bytesCodec };
+      return run(options, true, (client, limits) => client.call(encoded, payload, limits));
     },
-    stream: (method, requests, options) =>
-      openOnFirstRead(async () => {
-        const { client, remaining } = await connect(options);
-        const { timeoutMs, ...unlimited } = remaining;
-        const hasDeadline = options?.timeoutMs !== undefined;
-        return client.stream(method, requests, hasDeadline ? remaining : unlimited);
-      }),
+    stream: (method, requests, options = {}) =>
+      openOnFirstRead((readFirst) =>
+        run(options, Array.isArray(requests), (client, limits) => {
+          const { timeoutMs, ...unlimited } = limits;
+          const hasDeadline = options.timeoutMs !== undefined;
+          return readFirst(client.stream(method, requests, hasDeadline ? limits : unlimited));
+        }),
+      ),
   };
 }
 
@@ -60,26 +85,56 @@ function encodeRequest<Request, Response>(method: Method<Request, Response>, req
   }
 }
 
-function rethrow(error: unknown): never {
-  throw isClusterError(error) ? toCallerError(error) : error;
+/** Members apply a membership change at different times, so a new node may call too early. */
+const isUnknownCaller = (error: unknown): boolean =>
+  isRpcError(error, "OCTOPII_RPC_PERMISSION_DENIED") &&
+  error.outcome === "failed" &&
+  error.details?.role === "non-member";
+
+function toMemberError(cause: unknown): unknown {
+  if (!isUnknownCaller(cause)) return isClusterError(cause) ? toCallerError(cause) : cause;
+  const message = "The member does not know this node as a member yet. Retry shortly.";
+  return new CoreError("OCTOPII_UNAVAILABLE", message, { cause });
 }
 
-/** A generator would queue `return()` behind a pending `next()`, and never end an idle stream. */
+function withUnknownOutcome(cause: unknown): unknown {
+  if (!isRpcError(cause) && !isCoreError(cause)) return cause;
+  const options = { outcome: "unknown", details: cause.details ?? {}, cause } as const;
+  return isRpcError(cause)
+    ? new RpcError(cause.status, cause.message, {
+        ...options,
+        ...(cause.method && { method: cause.method }),
+      })
+    : new CoreError(cause.code, cause.message, options);
+}
+
+type Read<Message> = Promise<IteratorResult<Message>>;
+
+/**
+ * A generator would queue `return()` behind a pending `next()`, and never end an idle stream.
+ * @param open - Calls `readFirst` once per attempt. Later reads use the last attempt's stream.
+ */
 function openOnFirstRead<Message>(
-  open: () => Promise<AsyncIterable<Message>>,
+  open: (readFirst: (messages: AsyncIterable<Message>) => Read<Message>) => Read<Message>,
 ): AsyncIterable<Message> {
-  const done = { done: true, value: undefined } as const;
-  let opening: Promise<AsyncIterable<Message>> | undefined;
+  let first: Read<Message> | undefined;
   let source: AsyncIterator<Message> | undefined;
   let isClosed = false;
+  const readFirst = async (messages: AsyncIterable<Message>): Read<Message> => {
+    if (isClosed) return done;
+    source = messages[Symbol.asyncIterator]();
+    return source.next();
+  };
   const iterator: AsyncIterator<Message> = {
     async next() {
       if (isClosed) return done;
-      opening ??= open();
-      const messages = await opening;
-      if (isClosed) return done;
-      source ??= messages[Symbol.asyncIterator]();
-      return source.next().catch(rethrow);
+      if (first === undefined) {
+        first = open(readFirst);
+        return first;
+      }
+      await first;
+      if (source === undefined) return done;
+      return source.next().catch((error: unknown) => Promise.reject(toMemberError(error)));
     },
     async return() {
       isClosed = true;

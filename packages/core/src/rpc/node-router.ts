@@ -1,5 +1,5 @@
 import type { Logger } from "@octopii/interfaces";
-import { createRouter, type RpcContext, type RpcRouter } from "@octopii/rpc";
+import { createRouter, type RpcContext, RpcError, type RpcRouter } from "@octopii/rpc";
 import { audit } from "../permissions/audit.js";
 import {
   type AnyOperation,
@@ -59,8 +59,13 @@ export function createNodeRouter(
     if (known !== undefined) return known as Handler<Input, Result>;
     const operation = getOperation(method);
     const isAudited = isAdministrative(operation);
+    // An application's handler acts for `context.peer`, so no other identity may pass the check.
+    const isForwardable = !isAudited && !services.has(method);
     const wrapped: Handler<Input, Result> = (input, context) => {
-      const denial = findCallDenial(permissions, context, operation);
+      const denial =
+        isForwardable && isForwarded(context)
+          ? findForwardedDenial(permissions, context, operation)
+          : permissions.findDenial(context.peer, operation);
       if (isAudited) {
         const call = { operation, caller: context.peer };
         audit(logger, denial === null ? "allowed" : "denied", call, denial ?? undefined);
@@ -96,7 +101,61 @@ export function createNodeRouter(
     findStream: (method) => {
       const route = getRouter(method)?.findStream(method);
       const handler = guard(route?.handler, method);
-      return route && handler && { method: route.method, handler };
+      if (route === undefined || handler === undefined) return undefined;
+      if (!services.has(method)) return { method: route.method, handler };
+      return {
+        method: route.method,
+        handler: guardMessages(handler, permissions, getOperation(method)),
+      };
+    },
+  };
+}
+
+type Messages = AsyncIterable<unknown>;
+
+/**
+ * A node that is removed or demoted keeps its connection, and could use an open stream for ever.
+ * Each message of a node's stream is therefore checked against the current membership. A client's
+ * role never changes, and a revocation closes the connection.
+ */
+function guardMessages(
+  handler: Handler<Messages, Messages>,
+  permissions: Permissions,
+  operation: AnyOperation,
+): Handler<Messages, Messages> {
+  const required = isAdministrative(operation) ? operation : "internal";
+  return (requests, context) => {
+    if (context.peer.nodeId === null) return handler(requests, context);
+    const check = (): void => {
+      const denial = permissions.findDenial(context.peer, required);
+      if (denial === null) return;
+      // The outcome is unknown, because the handler is already running.
+      const { status, message, details } = toRpcError(denial) as RpcError;
+      throw new RpcError(status, message, { details });
+    };
+    return checkEach(handler(checkEach(requests, check), context), check);
+  };
+}
+
+/** Unlike a generator, this passes `return()` to an idle source immediately. */
+function checkEach(messages: Messages, check: () => void): Messages {
+  return {
+    [Symbol.asyncIterator]() {
+      const source = messages[Symbol.asyncIterator]();
+      return {
+        async next() {
+          const result = await source.next();
+          try {
+            check();
+          } catch (error) {
+            // A reader does not call `return()` after an error, and the source would stay open.
+            await source.return?.();
+            throw error;
+          }
+          return result;
+        },
+        return: async () => source.return?.() ?? { done: true, value: undefined },
+      };
     },
   };
 }
@@ -105,9 +164,11 @@ export function createNodeRouter(
  * Only a member may forward a call. The leader also checks the caller that the member names,
  * because the member's view of the membership and the revocations may be older.
  */
-function findCallDenial(permissions: Permissions, context: RpcContext, operation: AnyOperation) {
-  if (!isForwarded(context) || isAdministrative(operation))
-    return permissions.findDenial(context.peer, operation);
+function findForwardedDenial(
+  permissions: Permissions,
+  context: RpcContext,
+  operation: AnyOperation,
+) {
   const denial = permissions.findDenial(context.peer, "internal");
   const caller = denial === null ? getForwardedCaller(context) : undefined;
   return caller === undefined ? denial : permissions.findDenial(caller, operation);

@@ -76,6 +76,11 @@ export class ServiceRegistry {
     this.#add([method.name], { router, operation: "internal" });
   };
 
+  /** Whether `serve` or `onNotify` added the method. */
+  has(method: string): boolean {
+    return this.#routes.has(method);
+  }
+
   find(method: string): Route {
     const route = this.#routes.get(method);
     if (route !== undefined) return route;
