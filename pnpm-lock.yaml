@@ -595,6 +595,28 @@ importers:
         specifier: 'catalog:'
         version: 4.23.15
 
+  examples/distributed-log:
+    dependencies:
+      '@octopii/core':
+        specifier: workspace:^
+        version: link:../../packages/core
+      '@octopii/rpc':
+        specifier: workspace:^
+        version: link:../../packages/rpc
+      '@octopii/shipping-lane':
+        specifier: workspace:^
+        version: link:../../packages/shipping-lane
+      '@octopii/walrus':
+        specifier: workspace:^
+        version: link:../../packages/walrus
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+    devDependencies:
+      tsx:
+        specifier: 'catalog:'
+        version: 4.23.15
+
   examples/node:
     dependencies:
       '@octopii/certificates':

@@ -1,0 +1,36 @@
+/** Runs one node: `pnpm start ID [CLUSTER_SIZE]`. */
+import { closeOnSignal, createNode } from "@octopii/core";
+import { openWalrus } from "@octopii/walrus";
+import { createLog } from "./log.js";
+import { metadata } from "./metadata.js";
+import { Segments } from "./segments.js";
+import { logService, segmentService } from "./services.js";
+import { getAddress, listMembers } from "./settings.js";
+
+const id = Number(process.argv[2]);
+const size = Number(process.argv[3] ?? 3);
+
+const node = createNode(
+  {
+    cluster: "log",
+    id,
+    members: listMembers(size),
+    join: id > 3 ? getAddress(1) : false,
+    autoPromote: true,
+    directory: `data/${id}/metadata`,
+    certificates: "certificates/nodes",
+  },
+  {
+    stateMachine: metadata.create(),
+    remoteProposals: false, // Clients change the metadata only through `logService`.
+    onOffer: (offer) => segments.receiveCopy(offer),
+  },
+);
+const wal = await openWalrus({ directory: `data/${id}/segments` });
+const segments: Segments = new Segments(node, wal);
+
+node.serve(segmentService, segments.handlers);
+node.serve(logService, createLog(node), { callers: "read-write" });
+await node.start();
+closeOnSignal({ events: node.events, close: () => node.close().finally(() => wal.close()) });
+await segments.maintain();

@@ -1,0 +1,9 @@
+const basePort = Number(process.env.BASE_PORT ?? 7400);
+
+/** Small, so that a few typed lines fill a segment. */
+export const maxSegmentEntries = 10;
+
+export const getAddress = (id: number) => `127.0.0.1:${basePort + id}`;
+
+export const listMembers = (size: number) =>
+  Array.from({ length: size }, (_, index) => ({ id: index + 1, address: getAddress(index + 1) }));
