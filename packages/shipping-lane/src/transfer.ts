@@ -124,6 +124,11 @@ export interface ReceiveOptions {
   /** The largest size to accept. Overrides the lane's `maxFileBytes` or `maxMemoryBytes`. */
   readonly maxBytes?: number;
   /**
+   * The SHA-256 that the content must have, in hexadecimal. Other content fails with `CORRUPT` and
+   * is not published. Not for directories. Default: any content that the peer sends.
+   */
+  readonly checksum?: string;
+  /**
    * Cancels the transfer. The promise rejects with the signal's reason, and the sender is notified.
    * Ignored once publishing has started.
    */
@@ -226,19 +231,13 @@ export interface IncomingOffer {
  * Accepts or rejects an offer. An offer that is still undecided when the handler settles is
  * rejected. Exceptions are logged, and their text is not sent to the peer.
  */
-export type OfferHandler = (offer: IncomingOffer) => void | Promise<void>;
+export type OfferHandler = (offer: IncomingOffer) => unknown;
 
 /** Options of `fetchFile()`. */
 export interface FetchOptions
   extends ReceiveOptions,
     Pick<SaveOptions, "replace">,
-    Pick<SendOptions, "noProgressTimeoutMs"> {
-  /**
-   * The SHA-256 that the file must have, in hexadecimal. Other content fails with `CORRUPT` and is
-   * not published. Default: any content that the peer sends.
-   */
-  readonly checksum?: string;
-}
+    Pick<SendOptions, "noProgressTimeoutMs"> {}
 
 /** A peer's `fetchFile()` call. Call exactly one of `sendFile()` and `reject()`. */
 export interface IncomingRequest {
@@ -265,4 +264,4 @@ export interface IncomingRequest {
  * Accepts or rejects a request. A request that is still undecided when the handler settles is
  * rejected. Exceptions are logged, and their text is not sent to the peer.
  */
-export type RequestHandler = (request: IncomingRequest) => void | Promise<void>;
+export type RequestHandler = (request: IncomingRequest) => unknown;

@@ -177,9 +177,9 @@ export class Permissions {
   /** Wraps a shipping lane handler so that it sees only what permitted peers send. */
   guardLane<Incoming extends { readonly peer: PeerIdentity; reject(reason: string): void }>(
     operation: "offer" | "fetch",
-    handler: (incoming: Incoming) => void | Promise<void>,
+    handler: (incoming: Incoming) => unknown,
     allowsClients: boolean,
-  ): (incoming: Incoming) => void | Promise<void> {
+  ): (incoming: Incoming) => unknown {
     return (incoming) => {
       const { peer } = incoming;
       const denial = this.findDenial(peer, operation);

@@ -43,6 +43,10 @@ import { type MemoryBudget, MemoryTarget, type Target } from "./target.js";
 
 const receiveRules: Rules<ReceiveOptions> = {
   maxBytes: integer(0),
+  checksum: rule(
+    "a SHA-256 of 64 hexadecimal digits",
+    (value) => typeof value === "string" && /^[0-9a-f]{64}$/i.test(value),
+  ),
   signal: aSignal,
   onProgress: aFunction,
 };
@@ -58,10 +62,6 @@ export const fetchRules: Rules<FetchOptions> = {
   ...receiveRules,
   replace: boolean,
   noProgressTimeoutMs: integer(1),
-  checksum: rule(
-    "a SHA-256 of 64 hexadecimal digits",
-    (value) => typeof value === "string" && /^[0-9a-f]{64}$/i.test(value),
-  ),
 };
 
 /** The shortest interval between the receipts that report disk work. */
@@ -151,7 +151,7 @@ export class Receiver {
     options: FetchOptions,
     signal: AbortSignal,
   ): Promise<TransferResult> {
-    const { checksum, noProgressTimeoutMs, ...saveOptions } = options;
+    const { noProgressTimeoutMs, ...saveOptions } = options;
     const peer = this.#options.peer.name;
     const unwatch = onAbort(signal, () => this.#abort(signal.reason));
     // A rejection closes the stream, and its reason must still be read.
@@ -161,7 +161,6 @@ export class Receiver {
       signal.throwIfAborted();
       const offer = this.#decodeOffer(await requestOffer(this.#frames, peer, name));
       this.#frames.onClosed = onClosed;
-      this.#protocol.expectedChecksum = checksum?.toLowerCase() ?? null;
       return await this.#createIncomingOffer({ ...offer, name }).saveTo(path, saveOptions);
     } catch (error) {
       this.#abort(error);
@@ -322,6 +321,7 @@ export class Receiver {
     open: (maxBytes: number) => Promise<Kind>,
   ): Promise<{ readonly result: TransferResult; readonly target: Kind }> {
     const { signal, maxBytes = defaultMaxBytes, onProgress } = options;
+    this.#protocol.expectedChecksum = options.checksum?.toLowerCase() ?? null;
     const cancelled = (): void => this.#abort(signal?.reason);
     const unwatch = onAbort(signal, cancelled);
     let target: Kind | null = null;
