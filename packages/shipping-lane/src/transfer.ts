@@ -140,8 +140,8 @@ export interface ReceiveOptions {
 export interface SaveOptions extends ReceiveOptions {
   /**
    * Whether to replace an existing regular file. A single file gets no permission bit that the old
-   * one lacks, whereas the entries of a directory get the modes of the source. A file that a
-   * concurrent transfer has just published is never replaced.
+   * one lacks, whereas the entries of a directory get the modes of the source. Concurrent
+   * transfers replace a file in the order in which they were accepted.
    * Default: false, which fails the transfer with `EXISTS` unless the file has the same content.
    */
   readonly replace?: boolean;

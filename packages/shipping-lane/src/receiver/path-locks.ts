@@ -1,10 +1,7 @@
 import { resolve } from "node:path";
-import type { PeerIdentity, Scheduler } from "@octopii/interfaces";
+import type { Scheduler } from "@octopii/interfaces";
 import type { LaneConnection } from "../dependencies.js";
-import { createLocalError } from "../errors.js";
 
-/** How long a sender must be silent before its transfer on another connection takes over. */
-const takeOverAfterMs = 1_000;
 /** The longest interval at which a waiting transfer checks the holder of its lock. */
 const maxCheckIntervalMs = 100;
 
@@ -13,25 +10,14 @@ export interface LockRequester {
   readonly connection: LaneConnection;
   /** Aborts when the transfer fails. */
   readonly signal: AbortSignal;
-  /** Aborts the transfer, unless it is being published. */
-  readonly abort: (reason: unknown) => void;
   /** Returns the time since the transfer last made progress. */
   readonly getIdleMs: () => number;
-  /** Whether the transfer is waiting for its sender, and not for the disk. */
-  readonly isAwaitingSender: () => boolean;
   /** Keeps the transfer from timing out, on both sides. */
   readonly keepAlive: () => void;
 }
 
-interface Lock {
-  readonly unlock: () => void;
-  /** Whether another transfer published `path` while this one waited. */
-  readonly wasPublished: (path: string) => boolean;
-}
-
 interface Waiter {
   readonly keys: ReadonlySet<string>;
-  readonly published: Set<string>;
   wake: () => void;
 }
 
@@ -51,21 +37,18 @@ export class PathLocks {
    * Locks all of `paths` at once, so that a waiting transfer holds no lock. It times out only if
    * the holder neither makes progress nor releases the lock.
    *
-   * A crashed sender may reconnect long before its old connection times out, but two live processes
-   * may also share a certificate. The same peer on another connection therefore aborts the holder
-   * only if that is silent. It checks twice, because bytes may be unread after a long turn.
+   * A silent holder may have crashed, or may only be busy while another process uses the same
+   * certificate. Aborting it could fail a healthy transfer, so it keeps the lock until it or its
+   * connection times out.
+   * @returns a function that releases the locks.
    * @throws the reason of the requester's signal if it aborts while waiting.
    */
-  async acquire(paths: readonly string[], requester: LockRequester): Promise<Lock> {
+  async acquire(paths: readonly string[], requester: LockRequester): Promise<() => void> {
     const keys = new Set(paths.map((path) => resolve(path)));
-    const waiter: Waiter = { keys, published: new Set(), wake: () => undefined };
+    const waiter: Waiter = { keys, wake: () => undefined };
     this.#waiters.add(waiter);
     try {
-      let suspect: LockRequester | null = null;
       for (let holder = this.#findHolder(keys); holder !== null; holder = this.#findHolder(keys)) {
-        const isSuperseded = this.#isSuperseded(holder, requester);
-        if (isSuperseded && holder === suspect) holder.abort(createTakeOverError());
-        suspect = isSuperseded ? holder : null;
         if (holder.getIdleMs() < this.#timeoutMs) requester.keepAlive();
         await this.#wait(waiter);
         requester.signal.throwIfAborted();
@@ -74,10 +57,7 @@ export class PathLocks {
       this.#waiters.delete(waiter);
     }
     for (const key of keys) this.#holders.set(key, requester);
-    return {
-      unlock: () => this.#release(keys, requester),
-      wasPublished: (path) => waiter.published.has(resolve(path)),
-    };
+    return () => this.#release(keys, requester);
   }
 
   #findHolder(keys: ReadonlySet<string>): LockRequester | null {
@@ -86,12 +66,6 @@ export class PathLocks {
       if (holder !== undefined) return holder;
     }
     return null;
-  }
-
-  #isSuperseded(holder: LockRequester, { connection }: LockRequester): boolean {
-    if (holder.connection === connection || !holder.isAwaitingSender()) return false;
-    if (!isSamePeer(holder.connection.peer, connection.peer)) return false;
-    return holder.getIdleMs() >= Math.min(takeOverAfterMs, this.#timeoutMs / 4);
   }
 
   /** Resolves when one of the waiter's paths is released, or the next check is due. */
@@ -110,20 +84,7 @@ export class PathLocks {
     for (const key of keys) {
       if (this.#holders.get(key) !== holder) continue;
       this.#holders.delete(key);
-      for (const waiter of this.#waiters) {
-        if (!waiter.keys.has(key)) continue;
-        if (!holder.signal.aborted) waiter.published.add(key);
-        waiter.wake();
-      }
+      for (const waiter of this.#waiters) if (waiter.keys.has(key)) waiter.wake();
     }
   }
 }
-
-function createTakeOverError(): Error {
-  const reason = "the sender restarted it on another connection";
-  const message = `The transfer was aborted: ${reason}.`;
-  return createLocalError("OCTOPII_LANE_INTERRUPTED", message, reason);
-}
-
-const isSamePeer = (one: PeerIdentity, other: PeerIdentity): boolean =>
-  one.name === other.name && one.cluster === other.cluster && one.nodeId === other.nodeId;

@@ -252,9 +252,7 @@ export class Receiver {
     return {
       connection: this.#options.connection,
       signal: this.#controller.signal,
-      abort: (reason) => this.#abort(reason),
       getIdleMs: () => this.#watchdog.idleMs,
-      isAwaitingSender: () => this.#frames.isAwaitingPeer,
       keepAlive: () => this.#reportWork(),
     };
   }

@@ -69,11 +69,6 @@ export class FrameStream {
     };
   }
 
-  /** Whether {@link next} is waiting for bytes from the peer. */
-  get isAwaitingPeer(): boolean {
-    return this.#wakeReader !== null;
-  }
-
   /** The size limit of the next frame. */
   set maxFrameBytes(bytes: number) {
     this.#reader.maxFrameBytes = bytes;
