@@ -1,5 +1,5 @@
 import { timingSafeEqual } from "node:crypto";
-import type { File, FileStats, FileSystem } from "@octopii/interfaces";
+import type { File, FileAttributes, FileStats, FileSystem } from "@octopii/interfaces";
 import { createLocalError, createStorageError, type LaneError } from "../errors.js";
 import { runsOnWindows } from "../name.js";
 import type { Target } from "./target.js";
@@ -9,6 +9,11 @@ interface ExistingTargetOptions {
   readonly path: string;
   /** Fsyncs the file's directory. */
   readonly syncDirectory: () => Promise<void>;
+  /**
+   * Null unless a directory fsync has failed. That may have discarded the file's entry, and a
+   * second fsync would succeed without it. Equal content is then published again through a copy.
+   */
+  readonly createCopy: ((attributes: FileAttributes) => Promise<Target>) | null;
   readonly unlock: () => void;
 }
 
@@ -24,6 +29,7 @@ export class ExistingTarget implements Target {
   readonly #options: ExistingTargetOptions;
   readonly #file: File;
   readonly #stats: FileStats;
+  #copy: Target | null = null;
   #position = 0;
   #isEqual = true;
   /** The last read, which must finish before the handle is closed. */
@@ -48,17 +54,26 @@ export class ExistingTarget implements Target {
     if (stats === null || !stats.isFile || (size !== null && size !== stats.size)) return null;
     const mode = runsOnWindows && canSync(stats) ? "readWrite" : "read";
     const file = await fileSystem.open(path, { mode }).catch(() => null);
-    return file === null ? null : new ExistingTarget(options, file, stats);
+    if (file === null) return null;
+    const target = new ExistingTarget(options, file, stats);
+    const { permissions, modifiedAtMs } = stats;
+    try {
+      target.#copy = (await options.createCopy?.({ permissions, modifiedAtMs })) ?? null;
+    } catch (error) {
+      await target.abandon(error);
+      throw error;
+    }
+    return target;
   }
 
   async write(data: Uint8Array): Promise<void> {
     const existing = new Uint8Array(data.length);
-    const reading = this.#file.read(existing, this.#position);
-    this.#reading = reading.catch(() => undefined);
-    this.#position += data.length;
-    const count = await reading.catch((cause: unknown) => {
+    const reading = this.#file.read(existing, this.#position).catch((cause: unknown) => {
       throw createStorageError(this.#options.path, "read", cause);
     });
+    this.#reading = reading.catch(() => undefined);
+    this.#position += data.length;
+    const [count] = await Promise.all([reading, this.#copy?.write(data, false)]);
     if (count < data.length) throw this.#createConflictError();
     if (!timingSafeEqual(existing, data)) this.#isEqual = false;
   }
@@ -78,14 +93,22 @@ export class ExistingTarget implements Target {
     // Another program may have changed the file during the comparison.
     if (stats.size !== this.#stats.size || stats.modifiedAtMs !== this.#stats.modifiedAtMs)
       throw this.#createConflictError();
-    await this.abandon();
+    // Windows cannot replace an open file.
+    await this.#close();
+    await this.#copy?.publish();
+    this.#options.unlock();
   }
 
-  async abandon(): Promise<void> {
+  async abandon(reason: unknown): Promise<void> {
+    await this.#close();
+    await this.#copy?.abandon(reason, false);
+    this.#options.unlock();
+  }
+
+  async #close(): Promise<void> {
     await this.#reading;
     // Nothing was written, so a failure to close loses no data.
     await this.#file.close().catch(() => undefined);
-    this.#options.unlock();
   }
 
   #createConflictError(): LaneError {

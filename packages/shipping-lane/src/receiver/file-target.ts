@@ -245,6 +245,11 @@ export class DirectorySyncer {
     this.#fileSystem = fileSystem;
   }
 
+  /** Whether any directory fsync has ever failed. */
+  get hasFailed(): boolean {
+    return this.#lastFailure !== null;
+  }
+
   /** Returns a function that throws if any directory fsync has failed since this call. */
   watch(): () => void {
     const before = this.#lastFailure;
