@@ -114,11 +114,66 @@ describe.each([false, true])("concurrent transfers to one path with replace %s",
     });
   });
 
-  it("succeed only for the content that remains", async () => {
+  it(replace ? "all succeed with different content" : "keep the first content", async () => {
     const { errors, saved } = await race((index) => content(8_000, index + 1));
-    expect(errors.filter(Boolean)).toMatchObject(Array(3).fill({ code: "OCTOPII_LANE_EXISTS" }));
-    expect(saved).toBe(fingerprint(content(8_000, errors.indexOf(null) + 1)));
+    const conflicts = Array(replace ? 0 : 3).fill({ code: "OCTOPII_LANE_EXISTS" });
+    expect(errors.filter(Boolean)).toMatchObject(conflicts);
+    const accepted = errors.flatMap((error, index) =>
+      error === null ? fingerprint(content(8_000, index + 1)) : [],
+    );
+    expect(accepted).toContain(saved);
   });
+});
+
+it("keeps the last accepted of overlapping replacements", async () => {
+  const { harness, connection } = await setUp(slow);
+  harness.receiver.onOffer = (offer) => offer.saveTo("/in/x", { replace: true });
+  const sends: Promise<unknown>[] = [];
+  for (const version of [1, 2, 3, 4]) {
+    const sending = harness.sender.sendBytes(connection, content(8_000, version), { name: "x" });
+    sends.push(captureError(sending));
+    await harness.world.runFor(330);
+  }
+  expect(await harness.wait(Promise.all(sends))).toEqual(Array(4).fill(null));
+  expect(fingerprint(harness.disk.readDurable("/in/x"))).toBe(fingerprint(content(8_000, 4)));
+});
+
+it("completes 50 transfers from one certificate although each sender pauses", async () => {
+  const harness = await openHarness({ noProgressTimeoutMs: 30_000 });
+  async function* generate() {
+    await new Promise<void>((resolve) => harness.a.scheduler.setTimer(2_000, resolve));
+    yield blob;
+  }
+  const connections = [await harness.connect(), await harness.connect()];
+  const sends = connections.flatMap((connection) =>
+    Array.from({ length: 25 }, () =>
+      captureError(harness.sender.sendStream(connection, generate(), { name: "x" })),
+    ),
+  );
+  expect(await harness.wait(Promise.all(sends))).toEqual(Array(50).fill(null));
+});
+
+it("makes equal content durable after its directory fsync has failed", async () => {
+  const { harness, connection } = await setUp();
+  const send = (bytes: Uint8Array) =>
+    harness.wait(captureError(harness.sender.sendBytes(connection, bytes, { name: "x" })));
+  harness.disk.failNext("syncDirectory", { code: "EIO", path: "/in" });
+  expect(await send(blob)).toMatchObject({ outcome: "unknown" });
+  expect(await send(content(8_000, 2))).toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
+  expect(await send(blob)).toBeNull();
+  expect(await harness.names()).toEqual(["blob", "x"]);
+  await harness.restart({ unsynced: "lose" });
+  expect(fingerprint(harness.cached("/in/x"))).toBe(fingerprint(blob));
+});
+
+it("does not let other content take a blob's name if saveTo() has a checksum", async () => {
+  const { harness, connection } = await setUp();
+  const name = sha256(blob);
+  harness.receiver.onOffer = (offer) => offer.saveTo("/in/x", { checksum: offer.name });
+  const send = (bytes: Uint8Array) =>
+    harness.wait(captureError(harness.sender.sendBytes(connection, bytes, { name })));
+  expect(await send(content(10))).toMatchObject({ code: "OCTOPII_LANE_CORRUPT" });
+  expect(await send(blob)).toBeNull();
 });
 
 it.each([7_999, 8_000, 8_001])(
