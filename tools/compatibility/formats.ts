@@ -1,6 +1,12 @@
 import type { Format } from "./fixture.js";
 import { certificates } from "./formats/certificates.js";
-import { coreClient, laneTransfer, rpcCalls, storeClient } from "./formats/conversations.js";
+import {
+  coreClient,
+  laneFetch,
+  laneTransfer,
+  rpcCalls,
+  storeClient,
+} from "./formats/conversations.js";
 import { coreDirectories } from "./formats/core-directories.js";
 import { memberList } from "./formats/member-list.js";
 import { memberMessages } from "./formats/member-messages.js";
@@ -22,6 +28,7 @@ export const formats: Readonly<Record<string, Format>> = {
   "continuous-backup": continuousBackup,
   "core-client": coreClient,
   "core-directories": coreDirectories,
+  "lane-fetch": laneFetch,
   "lane-transfer": laneTransfer,
   "lmdb-directory": lmdbDirectory,
   "member-list": memberList,

@@ -91,6 +91,17 @@ export const laneTransfer: Format = defineConversation(async (world, tap) => {
   );
 });
 
+export const laneFetch: Format = defineConversation(async (world, tap) => {
+  const { sender, lane, connect } = await openLane(world, tap, new Map([["cargo", cargo]]));
+  const connection = await connect();
+  await lane.fetchFile(connection, "cargo", "/copy");
+  assert.deepEqual(sender.disk.readDurable("/copy"), cargo);
+  await assert.rejects(lane.fetchFile(connection, "private", "/private"), {
+    code: "OCTOPII_LANE_REJECTED",
+    message: /not for you/,
+  });
+});
+
 export const coreClient: Format = defineConversation(async (world, tap) => {
   const start = async (host: SimulatedProcess, size: number) => {
     const dependencies = { ...getDependencies(host), stateMachine: keyValueStore() };

@@ -23,6 +23,8 @@ export async function openLane(
     // The sender reports a failure.
     await offer.saveTo(`/inbox/${offer.name}`).catch(() => undefined);
   };
+  inbound.onRequest = (request) =>
+    request.name === "cargo" ? request.sendFile("/cargo") : request.reject("not for you");
   const sender = spawn(world, 2, new Map([["cargo", cargo]]));
   const { address } = await receiver.transport.listen({
     address: "n1:7000",
@@ -30,7 +32,7 @@ export async function openLane(
   });
   const transport = tap(sender.transport);
   const lane = createShippingLane(getSystem(sender), { chunkBytes: 1_024 });
-  return { world, receiver, lane, connect: () => transport.connect(address) };
+  return { world, sender, receiver, lane, connect: () => transport.connect(address) };
 }
 
 type Lane = Awaited<ReturnType<typeof openLane>>;
