@@ -70,7 +70,7 @@ describe("fetchFile", () => {
   it("times out if the handler hangs, and aborts the request's signal", async () => {
     const { harness, fetch } = await setUp();
     harness.receiver.onRequest = ({ signal }) =>
-      new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
+      new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve()));
     await expect(harness.wait(fetch("blob", { noProgressTimeoutMs: 50 }))).rejects.toThrow("50 ms");
     await harness.world.runFor(100);
     expect(harness.receiver.stats().receiving).toBe(0);

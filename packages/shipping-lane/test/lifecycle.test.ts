@@ -182,7 +182,7 @@ describe("the no-progress timeout", () => {
     const harness = await LaneHarness.open(1, { noProgressTimeoutMs: 1_000 });
     let aborted: unknown = null;
     harness.receiver.onOffer = (offer) =>
-      new Promise((resolve) => {
+      new Promise<void>((resolve) => {
         offer.signal.addEventListener("abort", () => {
           aborted = offer.signal.reason;
           resolve();
