@@ -185,6 +185,18 @@ describe("replaced volumes", () => {
 });
 
 describe("scaling", () => {
+  it.each([3, 4])("keeps replica %i demoted after a restart and a lost volume", async (id) => {
+    const set = await startSet(id, [1, 2, 3, 4]);
+    await set.world.runUntilSettled(set.node(1).demote(id));
+    for (const isWiped of [false, true]) {
+      if (isWiped) set.wipe(id);
+      set.start(3, id);
+      await set.world.runFor(10_000);
+      expect(set.node(id).membership()[id - 1]).toMatchObject({ id, membership: "learner" });
+      await set.expectOneCluster();
+    }
+  });
+
   it.each([
     [3, "kept"],
     [3, "replaced"],
