@@ -1,4 +1,5 @@
-import { aSignal, aString, checkOptions, copyBytes } from "@octopii/common";
+import { aSignal, aString, checkOptions, copyBytes, oneOf } from "@octopii/common";
+import { isRetryable } from "../protocol/error-mapping.js";
 import type { StateChanges } from "../replication/state-changes.js";
 import type { Replicated, WatchOptions } from "../types/call-options.js";
 import { findBytesError, isCoreError } from "../types/errors.js";
@@ -17,7 +18,11 @@ export function watchQuery(
   request: Uint8Array,
   options: WatchOptions,
 ): AsyncIterableIterator<Uint8Array> {
-  checkOptions("watch()", options, { signal: aSignal, stateMachine: aString });
+  checkOptions("watch()", options, {
+    signal: aSignal,
+    stateMachine: aString,
+    consistency: oneOf("linearizable", "lease", "stale"),
+  });
   const invalid = findBytesError("The query", request);
   if (invalid !== null) throw invalid;
   // The generator starts at its first `next()`, when the caller may have reused the arguments.
@@ -27,44 +32,68 @@ export function watchQuery(
 /**
  * Runs the query only while the consumer waits for a result. A slow or abandoned consumer therefore
  * holds no lock, listener or backlog.
+ *
+ * A replica that has restarted or joined passes through old states. A consumer that acted on one
+ * could delete files that the current state refers to. The first query is therefore linearizable by
+ * default. Later ones are local, and cannot go backwards: a running replica refuses queries from
+ * the start of a rollback until the end of its replay.
  */
 async function* generateResults(
   node: WatchedNode,
   request: Uint8Array,
   options: WatchOptions,
 ): AsyncGenerator<Uint8Array, void> {
-  const { signal } = options;
-  const { config, retryTimers } = node.context;
+  const local: WatchOptions = { ...options, consistency: "stale" };
   let previous: Uint8Array | null = null;
-  let delayMs = 0;
-  while (!node.isStopped()) {
-    signal?.throwIfAborted();
-    let seen: number;
-    let result: Uint8Array;
-    try {
-      // Even without a delay, this lets Raft finish its turn and respond to the commands first.
-      await retryTimers.sleep(delayMs, signal);
-      // Read the count first, so that a change during the query is not missed.
-      seen = node.changes.count;
-      result = await node.query(request, { ...options, consistency: "stale", retry: false });
-    } catch (error) {
-      if (node.isStopped()) return;
-      if (!isStateUnreadable(error)) throw error;
-      delayMs = config.tickMs;
-      continue;
+  for (;;) {
+    const read = await readWhenAvailable(node, request, previous === null ? options : local);
+    if (read === null) return;
+    if (previous === null || Buffer.compare(previous, read.result) !== 0) {
+      previous = read.result;
+      yield copyBytes(read.result);
     }
-    delayMs = 0;
-    if (previous === null || Buffer.compare(previous, result) !== 0) {
-      previous = result;
-      yield copyBytes(result);
-    }
-    if (!node.isStopped()) await node.changes.waitBeyond(seen, signal);
+    if (!node.isStopped()) await node.changes.waitBeyond(read.seen, options.signal);
   }
 }
 
 /**
- * A halt affects every replica at once. If their watches threw, the processes could all exit before
- * an operator has skipped the entry. A watch therefore outlasts a halt, as it does a restore.
+ * Retries the query without a deadline, and warns once after `requestTimeoutMs`.
+ * @returns The result and the count of changes before it; null if the node has stopped.
  */
-const isStateUnreadable = (error: unknown): boolean =>
-  isCoreError(error, "OCTOPII_UNAVAILABLE") || isCoreError(error, "OCTOPII_HALTED");
+async function readWhenAvailable(
+  node: WatchedNode,
+  request: Uint8Array,
+  options: WatchOptions,
+): Promise<{ readonly result: Uint8Array; readonly seen: number } | null> {
+  const { config, dependencies, retryTimers } = node.context;
+  const { clock, logger } = dependencies;
+  let warnAt = clock.now() + config.requestTimeoutMs;
+  for (let delayMs = 0; !node.isStopped(); delayMs = config.tickMs) {
+    options.signal?.throwIfAborted();
+    try {
+      // Even without a delay, this lets Raft finish its turn and respond to the commands first.
+      await retryTimers.sleep(delayMs, options.signal);
+      // Read the count first, so that a change during the query is not missed.
+      const seen = node.changes.count;
+      const result = await node.query(request, { ...options, retry: false });
+      return { result, seen };
+    } catch (error) {
+      if (node.isStopped()) return null;
+      if (!isTemporary(error)) throw error;
+      if (clock.now() < warnAt) continue;
+      warnAt = Infinity;
+      logger.warn({ error }, "Watch cannot read the state; retrying");
+    }
+  }
+  return null;
+}
+
+/**
+ * A halt affects every replica at once. If their watches threw, the processes could all exit before
+ * an operator has skipped the entry. A watch therefore outlasts a halt, as it does an outage. A
+ * joining node is not a member until it has applied its own addition.
+ */
+const isTemporary = (error: unknown): boolean =>
+  isRetryable(error, true) ||
+  isCoreError(error, "OCTOPII_HALTED") ||
+  isCoreError(error, "OCTOPII_NOT_MEMBER");

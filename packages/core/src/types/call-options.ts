@@ -34,7 +34,13 @@ export interface QueryOptions extends CallOptions {
 }
 
 /** Options of a watch, which has no deadline. */
-export type WatchOptions = Pick<CallOptions, "signal" | "stateMachine">;
+export interface WatchOptions extends Pick<CallOptions, "signal" | "stateMachine"> {
+  /**
+   * The consistency of the first result. `stale` needs no quorum, but after a restart it may yield
+   * states older than those seen before the restart. Default: `linearizable`.
+   */
+  readonly consistency?: Consistency;
+}
 
 /**
  * Anything that can propose commands and run queries: a node, a client or a session.

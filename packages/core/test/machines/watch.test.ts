@@ -1,6 +1,11 @@
 import { getEventListeners } from "node:events";
 import { expect, expectTypeOf, it } from "vitest";
-import { createCluster, startCluster } from "../../../../tools/suite/simulated-cluster.js";
+import {
+  createCluster,
+  getAddress,
+  listForJoin,
+  startCluster,
+} from "../../../../tools/suite/simulated-cluster.js";
 import { defineStateMachine, Rejection, type StateMachine } from "../../src/index.js";
 
 let queryCount = 0;
@@ -158,4 +163,86 @@ it("reports a failing query, another state machine and invalid arguments", async
   });
   expect(() => lists.watch(leader(), "push" as "size")).toThrow("the name of a query");
   expect(() => lists.watch({} as never, "size")).toThrow("a node");
+});
+
+it("yields no old state after a restart without a quorum, unless it is stale", async () => {
+  const cluster = await startCluster(lists.create, { options: { requestTimeoutMs: 300 } });
+  const { run, world, leader } = cluster;
+  const { id } = cluster.follower();
+  await run(lists.client(cluster.node(id)).push(["a", 1]));
+  await run(cluster.node(id).snapshot());
+  cluster.crash(id);
+  await run(lists.client(leader()).push(["a", 2]));
+  world.network.isolate(`n${id}`);
+  const node = await cluster.startNode(id);
+  const current = collect(lists.watch(node, "get", "a"));
+  await world.runFor(1_000);
+  expect(current.values).toEqual([]);
+  expect(cluster.logs.filter((line) => line.includes("Watch cannot read"))).toHaveLength(1);
+  const stale = collect(lists.watch(node, "get", "a", { consistency: "stale" }));
+  await world.runFor(100);
+  world.network.heal();
+  await world.runFor(3_000);
+  expect(current.values).toEqual([[1, 2]]);
+  expect(stale.values).toEqual([[1], [1, 2]]);
+});
+
+it("waits until a joining node has been added and has caught up", async () => {
+  const cluster = await startCluster(lists.create);
+  const { run, world, leader } = cluster;
+  await run(lists.client(leader()).push(["a", 1]));
+  const node = await cluster.startNode(4, { options: { join: true, members: listForJoin(4) } });
+  const { values } = collect(lists.watch(node, "get", "a"));
+  await world.runFor(500);
+  await run(leader().addLearner(4, getAddress(4)));
+  await world.runFor(2_000);
+  expect(values).toEqual([[1]]);
+});
+
+/** Starts one node with a counter whose commands take longer than the request timeout. */
+async function startSlowCounter() {
+  const create = (): StateMachine => {
+    let count = 0;
+    return {
+      async apply() {
+        await cluster.sleep(500);
+        count++;
+        return new Uint8Array();
+      },
+      query: () => Uint8Array.of(count),
+    };
+  };
+  const cluster = await startCluster(create, { size: 1, options: { requestTimeoutMs: 200 } });
+  const increment = () => cluster.leader().propose(Uint8Array.of(1), { timeoutMs: 5_000 });
+  return { ...cluster, increment };
+}
+
+it("yields none of the states of a slow replay", async () => {
+  const { run, world, increment, startNode } = await startSlowCounter();
+  for (let i = 0; i < 3; i++) await run(increment());
+  const { values } = collect((await startNode(1)).watch(new Uint8Array()));
+  await world.runFor(3_000);
+  expect(values.map(String)).toEqual(["3"]);
+});
+
+it("outlasts a command that takes longer than the request timeout", async () => {
+  const { run, world, increment, leader } = await startSlowCounter();
+  const proposal = increment();
+  await world.runFor(50);
+  const [first] = await run(Promise.all([leader().watch(new Uint8Array()).next(), proposal]));
+  expect(String(first.value)).toBe("1");
+});
+
+it("ends at close(), and rejects at an abort, while it waits for a quorum", async () => {
+  const { run, world, follower } = await startCluster(lists.create);
+  const node = follower();
+  world.network.isolate(`n${node.id}`);
+  const controller = new AbortController();
+  const aborted = lists.watch(node, "get", "a", { signal: controller.signal }).next();
+  const closed = lists.watch(node, "size").next();
+  await world.runFor(50);
+  controller.abort(new Error("Cancelled."));
+  await expect(run(aborted)).rejects.toThrow("Cancelled.");
+  const [last] = await run(Promise.all([closed, node.close()]));
+  expect(last.done).toBe(true);
 });

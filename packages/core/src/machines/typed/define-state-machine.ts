@@ -42,7 +42,8 @@ export interface StateMachineDefinition<Commands, Queries> {
   ): StateCalls<Commands, Options> & StateCalls<Queries, QueryOptions>;
   /**
    * Yields a copy of a query's result on the replica of `node`, and another whenever the result has
-   * changed. Like a `stale` query, it may lag behind the cluster. A slow consumer receives only the
+   * changed. By default, the first result is linearizable, and waits for a quorum. Later results
+   * may lag behind the cluster, but never go backwards. A slow consumer receives only the
    * latest result, and delays no command. The iteration continues across a restore, and ends when
    * the node closes or stops. It rejects with the signal's reason, or with the error of the query.
    * @throws {CoreError} `CLOSED` if the node has not been started.
