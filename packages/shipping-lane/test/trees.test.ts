@@ -1,10 +1,12 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
+import { Semaphore } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
+import { nodeFileSystem } from "@octopii/system";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import type { SaveResult, SendDirectoryOptions } from "../src/index.js";
+import type { OnProgress, SaveResult, SendDirectoryOptions } from "../src/index.js";
 import { isSafeLink } from "../src/name.js";
-import { prepareBatch } from "../src/receiver/batch-files.js";
+import { prepareBatch, saveLinks } from "../src/receiver/batch-files.js";
 import type { SaveOptions } from "../src/transfer.js";
 import { content, LaneHarness } from "./support/harness.js";
 import { TransportHarness } from "./support/transport-harness.js";
@@ -98,6 +100,55 @@ describe("on a real disk", () => {
     await send({ links: true, replace: true });
     expectEqual();
     expect(describeTree(at("outside"))).toEqual(before);
+  });
+
+  it.each(["file", "link"])("saves no %s below a parent that became a link", async (type) => {
+    const { at, send } = await setUp();
+    fs.writeFileSync(at("d/g"), "new");
+    if (type === "link") {
+      fs.rmSync(at("d/s/f"));
+      fs.symlinkSync("../outside", at("d/s/f"));
+    }
+    // The application moves the tree while a batch is open, and another tree takes its place.
+    const onProgress: OnProgress = ({ transferredBytes }) => {
+      if (transferredBytes === 0 || fs.existsSync(at("live"))) return;
+      fs.renameSync(at("in/d"), at("live"));
+      fs.mkdirSync(at("in/d"));
+      fs.symlinkSync(".", at("in/d/s"));
+    };
+    await expect(send({ links: true, onProgress })).rejects.toMatchObject({
+      code: "OCTOPII_LANE_EXISTS",
+    });
+    expect(fs.readdirSync(at("in/d"))).toEqual(["s"]);
+  });
+
+  it("creates no link through a link of a concurrent batch after the tree moved", async () => {
+    const { at } = await setUp();
+    const linkLock = new Semaphore(1);
+    const save = (fileSystem: FileSystem, path: string, target: string) => {
+      const attributes = { permissions: 0o777, modifiedAtMs: 0 };
+      const entries = [{ path, target, size: null, attributes }];
+      return saveLinks(
+        { fileSystem, linkLock, signal: new AbortController().signal, onWork: () => undefined },
+        { root: at("d"), entries, replace: true, links: true, maxPermissions: 0o777 },
+        "temporary",
+      );
+    };
+    let rival = Promise.resolve();
+    const makeSymbolicLink = async (target: string, path: string): Promise<void> => {
+      fs.renameSync(at("d"), at("live"));
+      fs.mkdirSync(at("d"));
+      rival = save(nodeFileSystem, "s", ".");
+      await vi.waitUntil(() => linkLock.waiting > 0 || fs.existsSync(at("d/s")));
+      fs.symlinkSync(target, path);
+    };
+    const racing = save({ ...nodeFileSystem, makeSymbolicLink }, "s/up", "..");
+    await expect(racing).rejects.toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED" });
+    await rival;
+    await expect(save(nodeFileSystem, "s/up", "..")).rejects.toMatchObject({
+      code: "OCTOPII_LANE_EXISTS",
+    });
+    expect(fs.readdirSync(at("d"))).toEqual(["s"]);
   });
 
   it("never replaces a directory with a link", async () => {

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import type { Semaphore } from "@octopii/common";
 import type { File, FileAttributes, FileStats, FileSystem } from "@octopii/interfaces";
 import { fileConcurrency, forEachConcurrently } from "../concurrency.js";
 import {
@@ -26,12 +27,18 @@ export interface Batch {
 }
 
 /** The dependencies of a batch's file work. All other inputs and outputs are plain data. */
-export interface BatchContext {
+interface BatchContext {
   readonly fileSystem: FileSystem;
   /** Aborts when the transfer fails. */
   readonly signal: AbortSignal;
   /** Called after each piece of disk work, during which no bytes flow. */
   readonly onWork: () => void;
+}
+
+/** The dependencies of {@link saveLinks}. */
+export interface LinkContext extends BatchContext {
+  /** Has one permit for the whole lane, because one directory can have several paths. */
+  readonly linkLock: Semaphore;
 }
 
 /** The result of {@link prepareBatch}. */
@@ -82,29 +89,62 @@ export async function prepareBatch(context: BatchContext, batch: Batch): Promise
 }
 
 /**
+ * Checks the parents again. A sender can hold a batch open until the application has moved the
+ * tree, and then send a new tree that has links in their place.
+ * @throws {LaneError} `EXISTS`, `STORAGE_FAILED`
+ */
+export function recheckParents(context: BatchContext, batch: Batch): Promise<void> {
+  const checked = new Set<string>();
+  return forEachEntry(context, batch, 1, (entry) =>
+    checkParents(context.fileSystem, batch.root, entry, checked),
+  );
+}
+
+/**
  * Creates the links among the entries, which {@link prepareBatch} must have accepted.
+ *
+ * The application may move the tree at any time. If the parent `a` then came back as a link to `.`,
+ * a link from `a/b` to `..` would land one level higher and leave the tree. The lane therefore
+ * creates no other link between the check of a link's parents and its creation.
  * @param temporaryName - An unused name, from which a link is renamed to replace an entry.
  * @throws {LaneError} `EXISTS`, `STORAGE_FAILED`
  */
 export function saveLinks(
-  context: BatchContext,
+  context: LinkContext,
   batch: Batch,
   temporaryName: string,
 ): Promise<void> {
-  const { fileSystem } = context;
-  return forEachEntry(context, batch, 1, async ({ target, attributes }, path) => {
-    if (target === undefined) return;
-    const stats = await findEntry(fileSystem, path);
-    if (stats === null) await fileSystem.makeSymbolicLink?.(target, path);
-    else if (!stats.isSymbolicLink || (await fileSystem.readSymbolicLink?.(path)) !== target) {
-      assertReplaceable(batch, path, stats);
-      const temporary = `${dirName(path)}/${temporaryName}`;
-      await fileSystem.makeSymbolicLink?.(target, temporary);
-      await fileSystem.rename(temporary, path);
-    } else if (!batch.replace || stats.modifiedAtMs === attributes.modifiedAtMs) return;
-    const { modifiedAtMs } = attributes;
-    await fileSystem.setAttributes?.(path, { modifiedAtMs }).catch(ignoreUnsupported);
+  const { fileSystem, linkLock, signal } = context;
+  return forEachEntry(context, batch, 1, async (entry) => {
+    await linkLock.acquire(signal);
+    try {
+      await checkParents(fileSystem, batch.root, entry, new Set());
+      await saveLink(fileSystem, batch, entry, temporaryName);
+    } finally {
+      linkLock.release();
+    }
   });
+}
+
+async function saveLink(
+  fileSystem: FileSystem,
+  batch: Batch,
+  entry: Entry,
+  temporaryName: string,
+): Promise<void> {
+  const { target } = entry;
+  if (target === undefined) return;
+  const { modifiedAtMs } = entry.attributes;
+  const path = resolveEntry(batch.root, entry);
+  const stats = await findEntry(fileSystem, path);
+  if (stats === null) await fileSystem.makeSymbolicLink?.(target, path);
+  else if (!stats.isSymbolicLink || (await fileSystem.readSymbolicLink?.(path)) !== target) {
+    assertReplaceable(batch, path, stats);
+    const temporary = `${dirName(path)}/${temporaryName}`;
+    await fileSystem.makeSymbolicLink?.(target, temporary);
+    await fileSystem.rename(temporary, path);
+  } else if (!batch.replace || stats.modifiedAtMs === modifiedAtMs) return;
+  await fileSystem.setAttributes?.(path, { modifiedAtMs }).catch(ignoreUnsupported);
 }
 
 async function checkParents(
