@@ -79,6 +79,29 @@ describe("on a real disk", () => {
     expectEqual();
   });
 
+  it.each([
+    [0o700, 0o755],
+    [0o755, 0o700],
+  ])("keeps a tree of mode %i private in an empty target of mode %i", async (source, target) => {
+    const { at, send, mode } = await setUp();
+    fs.mkdirSync(at("in/d"));
+    fs.chmodSync(at("in/d"), target);
+    fs.chmodSync(at("d"), source);
+    await send({});
+    expect(mode("in/d")).toBe(0o700);
+  });
+
+  it("reports a directory that keeps a wider mode than its source", async () => {
+    const { at, mode } = await setUp();
+    const attributes = { permissions: 0o700, modifiedAtMs: 0 };
+    const entries = [false, true].map((isFinal) => ({ path: "", size: null, attributes, isFinal }));
+    const { unchanged } = await prepareBatch(
+      { fileSystem: nodeFileSystem, signal: new AbortController().signal, onWork: () => undefined },
+      { root: at("d"), entries, replace: false, links: false, maxPermissions: 0o777 },
+    );
+    expect([unchanged, mode("d")]).toEqual([[at("d")], 0o755]);
+  });
+
   it("grants only maxPermissions, also to a kept file and to a single file", async () => {
     const { at, send, mode, sender, connection } = await setUp();
     for (const path of ["d/s", "d/s/f"]) fs.chmodSync(at(path), 0o6777);

@@ -46,7 +46,7 @@ export interface BatchPlan {
   /** For each entry, whether it is a file whose content is needed, or an accepted link. */
   readonly needed: boolean[];
   readonly skipped: SkippedEntry[];
-  /** The directories whose attributes the file system refused to set. */
+  /** The directories whose attributes need `replace`, or that the file system refused to change. */
   readonly unchanged: string[];
 }
 
@@ -74,8 +74,9 @@ export async function prepareBatch(context: BatchContext, batch: Batch): Promise
     }
     if (entry.mayCollide) await checkCollision(fileSystem, path, listings);
     if (!isDirectory(entry)) return;
-    const prepare = entry.isFinal ? getFinalAttributes : createDirectory;
-    const attributes = await prepare(fileSystem, batch, entry);
+    const attributes = entry.isFinal
+      ? await getFinalAttributes(fileSystem, batch, entry, plan)
+      : await createDirectory(fileSystem, batch, entry);
     if (attributes === null) return;
     await fileSystem.setAttributes?.(path, attributes).catch((error: unknown) => {
       ignoreUnsupported(error);
@@ -193,10 +194,14 @@ async function createDirectory(
   const wanted = getDirectoryPermissions(batch, entry);
   const stats = await findEntry(fileSystem, path);
   if (stats?.isDirectory) {
-    if (!mayChangeDirectory(batch, stats, wanted)) return null;
     // Other users gain access only at the end, when the old files have their new modes.
     const permissions = (stats.permissions & wanted) | 0o700;
-    return permissions === stats.permissions ? null : { permissions };
+    if (permissions === stats.permissions) return null;
+    if (mayChangeDirectory(batch, stats, wanted)) return { permissions };
+    // Applications often create the target first, and its default mode would expose the files of a
+    // private tree. An empty directory is restricted, since that hides nothing from other users.
+    const names = await fileSystem.readDirectory(path);
+    return names.length === 0 ? { permissions } : null;
   }
   if (entry.path === "") {
     if (stats !== null) throw createObstacleError(path);
@@ -215,10 +220,15 @@ async function getFinalAttributes(
   fileSystem: FileSystem,
   batch: Batch,
   entry: Entry,
+  { unchanged }: BatchPlan,
 ): Promise<Partial<FileAttributes> | null> {
-  const stats = await statDirectory(fileSystem, resolveEntry(batch.root, entry));
+  const path = resolveEntry(batch.root, entry);
+  const stats = await statDirectory(fileSystem, path);
   const permissions = getDirectoryPermissions(batch, entry);
-  if (!mayChangeDirectory(batch, stats, permissions)) return null;
+  if (!mayChangeDirectory(batch, stats, permissions)) {
+    unchanged.push(path);
+    return null;
+  }
   const { modifiedAtMs } = entry.attributes;
   if (permissions !== stats.permissions) return { permissions, modifiedAtMs };
   return modifiedAtMs === stats.modifiedAtMs ? null : { modifiedAtMs };
