@@ -70,6 +70,8 @@ export function findEntryNameProblem(name: string, isWindows: boolean): string |
  */
 export function isSafeLink(path: string, target: string, isWindows: boolean): boolean {
   if (target === "" || target.startsWith("/")) return false;
+  // Bytes that are not UTF-8 are read as U+FFFD, so the link would get another target.
+  if (target.includes("\ufffd")) return false;
   const names = target.split("/").filter((name) => name !== "" && name !== ".");
   let levels = 0;
   while (names[levels] === "..") levels += 1;

@@ -48,7 +48,8 @@ export interface SkippedEntry {
   readonly path: string;
   /**
    * - `link-refused`: The receiver does not allow links, or cannot store this one.
-   * - `unsafe-link`: The target is absolute, leaves the directory, or has a `..` after a name.
+   * - `unsafe-link`: The target is absolute, leaves the directory, has a `..` after a name, or is
+   *   not UTF-8.
    * - `special-file`: It is a socket, pipe or device.
    * - `partial-file`: It belongs to an unfinished transfer into the source.
    */

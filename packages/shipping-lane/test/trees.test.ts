@@ -287,7 +287,7 @@ describe("on simulated disks", () => {
   });
 });
 
-it.each(["", "/x", "../..", ".//../../x", "x/..", "../x/../y", "../.\u200c.", "x\0"])(
+it.each(["", "/x", "../..", ".//../../x", "x/..", "../x/../y", "../.\u200c.", "x\0", "\ufffd"])(
   "rejects the target %j of the link a/b",
   (target) => {
     expect(isSafeLink("a/b", target, false)).toBe(false);

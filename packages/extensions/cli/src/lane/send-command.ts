@@ -137,7 +137,7 @@ async function send(
 
 const skipReasons = {
   "link-refused": 'the receiver refused the link. Run "octopii receive" with --links',
-  "unsafe-link": "the link may lead out of the directory",
+  "unsafe-link": "the link may lead out of the directory, or its target is not UTF-8",
   "special-file": "it is a socket, pipe or device",
   "partial-file": "it belongs to an unfinished transfer",
 };
