@@ -1,5 +1,12 @@
 import { createHash } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { createNode, keyValueStore } from "@octopii/core";
@@ -248,6 +255,18 @@ describe("octopii send and octopii receive", () => {
       { event: "received", name: "site", files: 1, bytes: 5, skippedEntries },
     ]);
     expect(readFileSync(join(inbox, "site/pages/a"), "utf8")).toBe("hello");
+  });
+
+  it("warn of a directory that keeps a wider mode than its source", async ({ skip }) => {
+    skip(process.platform === "win32", "Windows has no POSIX modes");
+    const target = path("public/private");
+    mkdirSync(path("private"), 0o700);
+    mkdirSync(join(target, "old"), { recursive: true });
+    chmodSync(target, 0o755);
+    const receiver = await receive("--directory", path("public"), "--recursive", "--count", "1");
+    await send(path("private"), "--to", receiver.address);
+    expect(await receiver.ended).toBe(0);
+    expect(receiver.output.stderr).toMatch(/Failed to preserve the attributes .*public\/private/);
   });
 
   it("overwrite files with --replace", async () => {

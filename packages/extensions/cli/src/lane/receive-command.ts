@@ -1,5 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { noopLogger, sanitizeText } from "@octopii/common";
+import { formatLogLine, noopLogger, sanitizeText } from "@octopii/common";
+import type { Logger } from "@octopii/interfaces";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { type Command, Option } from "commander";
 import { integerParser } from "../command/argument-parsers.js";
@@ -99,9 +100,9 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
     maxBytes: options.maxBytes ?? null,
   };
   const transport = await openTransport(config, options.transport, { mustListen: true });
-  const lane = createShippingLane({ logger: noopLogger });
   const interruption = new Interruption("Interrupted. Send the file again to resume the transfer.");
   const line = new ProgressLine(io);
+  const lane = createShippingLane({ logger: createFileWarningLogger(line) });
   const connections = new Set<Promise<unknown>>();
   let ended = 0;
   let pipeError: unknown = null;
@@ -151,6 +152,17 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
     await lane.close();
     await transport.close();
   }
+}
+
+/** Prints the lane's warnings about files. {@link report} describes the transfers that fail. */
+function createFileWarningLogger(line: ProgressLine): Logger {
+  return {
+    ...noopLogger,
+    warn(fields, message) {
+      if ("peer" in fields) return;
+      line.printLine(formatLogLine(new Date().toISOString(), "warn", message, fields));
+    },
+  };
 }
 
 function report(update: InboxEvent, line: ProgressLine, options: ReceiveOptions, io: Io): void {
