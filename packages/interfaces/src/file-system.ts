@@ -35,6 +35,8 @@ export interface FileStats extends FileAttributes {
   readonly isDirectory: boolean;
   /** Can be true only with `followLinks: false`. A file system without links may omit it. */
   readonly isSymbolicLink?: boolean;
+  /** True if the sticky bit is set, as on `/tmp`. May be omitted otherwise. */
+  readonly isSticky?: boolean;
   /** The size in bytes. */
   readonly size: number;
   /**

@@ -166,6 +166,20 @@ it("makes equal content durable after its directory fsync has failed", async () 
   expect(fingerprint(harness.cached("/in/x"))).toBe(fingerprint(blob));
 });
 
+it("keeps an equal file after a directory could not be opened for its fsync", async () => {
+  const { harness, connection } = await setUp();
+  const { fileSystem } = harness.b;
+  const send = () =>
+    harness.wait(captureError(harness.sender.sendBytes(connection, blob, { name: "x" })));
+  const { syncDirectory } = fileSystem;
+  fileSystem.syncDirectory = () => Promise.reject(Object.assign(new Error(), { code: "EMFILE" }));
+  expect(await send()).toMatchObject({ outcome: "unknown" });
+  fileSystem.syncDirectory = syncDirectory;
+  const before = await harness.wait(fileSystem.stat("/in/x"));
+  expect(await send()).toBeNull();
+  expect(await harness.wait(fileSystem.stat("/in/x"))).toEqual(before);
+});
+
 it("does not let other content take a blob's name if saveTo() has a checksum", async () => {
   const { harness, connection } = await setUp();
   const name = sha256(blob);

@@ -174,6 +174,37 @@ describe("on a real disk", () => {
     expect(fs.readdirSync(at("d"))).toEqual(["s"]);
   });
 
+  it("lets only the owner write to the copy of a sticky directory", async () => {
+    const { at, send, mode } = await setUp();
+    fs.chmodSync(at("d"), 0o777);
+    fs.chmodSync(at("d/s"), 0o1777);
+    await send({});
+    expect([mode("in/d"), mode("in/d/s")]).toEqual([0o777, 0o755]);
+  });
+
+  it("saves a single file over a dangling link only with replace", async () => {
+    const { at, send, sender, connection } = await setUp();
+    fs.symlinkSync("../outside/f", at("in/f"));
+    await send({});
+    await expect(sender.sendFile(connection, at("d/s/f"))).rejects.toMatchObject({
+      code: "OCTOPII_LANE_EXISTS",
+    });
+    await send({ replace: true });
+    await sender.sendFile(connection, at("d/s/f"));
+    expect(fs.lstatSync(at("in/f")).isFile()).toBe(true);
+    expect(fs.readdirSync(at("outside"))).toEqual([]);
+  });
+
+  it("keeps the writes of a program that has an equal file open", async () => {
+    const { at, send, sender, connection } = await setUp();
+    await send({});
+    const log = fs.openSync(at("in/log"), "a");
+    onTestFinished(() => fs.closeSync(log));
+    await sender.sendBytes(connection, new Uint8Array(0), { name: "log" });
+    fs.writeSync(log, "line");
+    expect(fs.readFileSync(at("in/log"), "utf8")).toBe("line");
+  });
+
   it("never replaces a directory with a link", async () => {
     const { at, send } = await setUp();
     fs.symlinkSync("s", at("d/link"));

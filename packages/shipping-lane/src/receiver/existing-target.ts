@@ -12,6 +12,7 @@ interface ExistingTargetOptions {
   /**
    * Null unless a directory fsync has failed. That may have discarded the file's entry, and a
    * second fsync would succeed without it. Equal content is then published again through a copy.
+   * Always doing so would let any sender detach a file from a program that is appending to it.
    */
   readonly createCopy: ((attributes: FileAttributes) => Promise<Target>) | null;
   readonly unlock: () => void;

@@ -204,7 +204,8 @@ export async function checkDestination(
   path: string,
   replace: boolean,
 ): Promise<number> {
-  const stats = await fileSystem.stat(path).catch((cause: unknown) => {
+  // A dangling link would look like an unused name, so links are followed only with `replace`.
+  const stats = await fileSystem.stat(path, { followLinks: replace }).catch((cause: unknown) => {
     const code = getSystemCode(cause);
     if (code === "ENOENT") return null;
     if (code !== "ENAMETOOLONG" && code !== "EILSEQ")
@@ -226,6 +227,9 @@ export async function checkDestination(
     "a file with that name already exists",
   );
 }
+
+/** The errors of opening a directory. Its fsync has not started, so no entry was discarded. */
+const openErrorCodes: readonly string[] = ["ENOENT", "ENOTDIR", "EMFILE", "ENFILE"];
 
 /** Wraps the error so that two failures with the same error can be distinguished. */
 interface Failure {
@@ -262,7 +266,7 @@ export class DirectorySyncer {
     try {
       await this.#fileSystem.syncDirectory(directory);
     } catch (error) {
-      this.#lastFailure = { error };
+      if (!openErrorCodes.includes(getSystemCode(error))) this.#lastFailure = { error };
       throw error;
     }
   }

@@ -51,10 +51,12 @@ export async function listDirectory(
       skipped.push({ path, reason: "special-file" });
       return;
     }
+    // The copy has no sticky bit, so anyone who could write to it could replace others' files.
+    const mask = stats.isDirectory && stats.isSticky ? 0o755 : 0o777;
     entries.push({
       ...child,
       size: stats.isFile ? stats.size : null,
-      attributes: { permissions: stats.permissions, modifiedAtMs: stats.modifiedAtMs },
+      attributes: { permissions: stats.permissions & mask, modifiedAtMs: stats.modifiedAtMs },
       version: stats.version,
       ...(target !== undefined && { target }),
     });

@@ -13,6 +13,7 @@ export function toFileStats(stats: BigIntStats): FileStats {
     isFile: stats.isFile(),
     isDirectory: stats.isDirectory(),
     isSymbolicLink: stats.isSymbolicLink(),
+    ...((stats.mode & 0o1000n) !== 0n && { isSticky: true }),
     size: Number(stats.size),
     permissions: Number(stats.mode) & permissionMask,
     modifiedAtMs: Number(stats.mtimeNs / 1_000n) / 1_000,
