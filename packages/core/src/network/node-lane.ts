@@ -91,8 +91,9 @@ export interface NodeLane {
 /** Looks up the current connections to a member. */
 export type ConnectedPeers = Pick<RaftMember["peers"], "connectionTo" | "bulkTo">;
 
-/** Retries `find` until it returns or the deadline passes. */
+/** Retries `find` until it returns and `member` is a member, or the deadline passes. */
 type Connect = <Found>(
+  member: NodeId,
   find: (peers: ConnectedPeers) => Found,
   options: CallOptions,
 ) => Promise<Found>;
@@ -139,12 +140,16 @@ export function createNodeLane(lane: ShippingLane, connect: Connect): NodeLane {
       ...(connectTimeoutMs !== undefined && { timeoutMs: connectTimeoutMs }),
       ...(signal !== undefined && { signal }),
     };
-    return connect((peers) => {
-      const shared = peers.connectionTo(member);
-      if (shared !== null) return { shared, bulk: peers.bulkTo(member) };
-      const message = `Cannot send to node ${member}: it is not another member of the cluster, or it is not connected.`;
-      throw new CoreError("OCTOPII_UNAVAILABLE", message);
-    }, options);
+    return connect(
+      member,
+      (peers) => {
+        const shared = peers.connectionTo(member);
+        if (shared !== null) return { shared, bulk: peers.bulkTo(member) };
+        const message = `Cannot send to node ${member}: it is not another member of the cluster, or it is not connected.`;
+        throw new CoreError("OCTOPII_UNAVAILABLE", message);
+      },
+      options,
+    );
   }
 
   return {

@@ -104,8 +104,12 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
     permissions.showsStatusToRemoved = config.discovery !== null;
     lane.onOffer = onOffer && permissions.guardLane("offer", onOffer, allowLaneClients);
     lane.onRequest = onRequest && permissions.guardLane("fetch", onRequest, allowLaneClients);
-    this.shippingLane = createNodeLane(lane, (find, options) =>
-      this.#createRetryContext(options).run(async () => find(this.#expectRunning().peers)),
+    this.shippingLane = createNodeLane(lane, (member, find, options) =>
+      this.#createRetryContext(options).run(async () => {
+        const found = find(this.#expectRunning().peers);
+        this.#checkMember(member);
+        return found;
+      }),
     );
     const recorders = new Recorders(clock);
     this.#context = {
@@ -326,12 +330,8 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   service: EmbeddedNode["service"] = (service, member, options) => {
     checkArgument("service()", "member", member, integer(1));
     const target = createMemberTarget(
-      () => {
-        const { memberCalls } = this.#expectRunning();
-        if (this.#maySendTo(member)) return memberCalls.requireClient(member);
-        const message = `Cannot call node ${member}: node ${this.id} does not know it as a member.`;
-        throw new CoreError("OCTOPII_UNAVAILABLE", message);
-      },
+      () => this.#expectRunning().memberCalls.requireClient(member),
+      () => this.#checkMember(member),
       (limits) => this.#createRetryContext(limits),
     );
     return createServiceClient(target, service, options);
@@ -507,6 +507,13 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   /** A removed node stays connected, but must not receive the application's data. */
   #maySendTo(id: NodeId): boolean {
     return id === this.id || this.#context.permissions.getNodeRole(id) === "member";
+  }
+
+  #checkMember(id: NodeId): void {
+    if (this.#maySendTo(id)) return;
+    this.#expectRunning();
+    const message = `Cannot call node ${id}: node ${this.id} does not know it as a member.`;
+    throw new CoreError("OCTOPII_UNAVAILABLE", message);
   }
 
   #createRetryContext(options: CallOptions): RetryContext {

@@ -12,6 +12,7 @@ import { isClusterError, isRetryable, toCallerError } from "../protocol/error-ma
 import { type AttemptLimits, type RetryContext, RetryState } from "../protocol/retry.js";
 import type { CallOptions } from "../types/call-options.js";
 import { CoreError, isCoreError } from "../types/errors.js";
+import { checkEach } from "./check-each.js";
 
 type MemberCallOptions = RpcCallOptions & { readonly idempotent?: boolean };
 
@@ -21,9 +22,11 @@ const done = { done: true, value: undefined } as const;
  * Creates the target of a service's client on one member. Each call waits, until its deadline, for
  * a connection and for the member to know this node. Only an idempotent handler may run twice.
  * @param requireClient - Throws `UNAVAILABLE` while there is no connection.
+ * @param checkMember - Throws `UNAVAILABLE` unless the target is a member.
  */
 export function createMemberTarget(
   requireClient: () => RpcClient,
+  checkMember: () => void,
   createRetryContext: (options: CallOptions) => RetryContext,
 ): CallTarget<MemberCallOptions> {
   async function run<Value>(
@@ -37,6 +40,7 @@ export function createMemberTarget(
     });
     const state = new RetryState(idempotent);
     const attempt = async (limits: AttemptLimits) => {
+      checkMember();
       const client = requireClient();
       try {
         return { value: await send(client, { ...limits, ...(metadata && { metadata }) }) };
@@ -52,6 +56,14 @@ export function createMemberTarget(
     if ("error" in result) throw state.mayHaveRun ? withUnknownOutcome(result.error) : result.error;
     return result.value;
   }
+  // A node that is removed keeps its connection, and would go on receiving an open stream.
+  function checkStream(): void {
+    try {
+      checkMember();
+    } catch (error) {
+      throw withUnknownOutcome(error);
+    }
+  }
   return {
     async call(method, request, options = {}) {
       const payload = encodeRequest(method, request);
@@ -63,7 +75,9 @@ export function createMemberTarget(
         run(options, Array.isArray(requests), (client, limits) => {
           const { timeoutMs, ...unlimited } = limits;
           const hasDeadline = options.timeoutMs !== undefined;
-          return readFirst(client.stream(method, requests, hasDeadline ? limits : unlimited));
+          const checked = isLazy(requests) ? checkEach(requests, checkStream) : requests;
+          const responses = client.stream(method, checked, hasDeadline ? limits : unlimited);
+          return readFirst(checkEach(responses, checkStream));
         }),
       ),
   };
@@ -84,6 +98,11 @@ function encodeRequest<Request, Response>(method: Method<Request, Response>, req
     });
   }
 }
+
+/** False for an array, and for an invalid argument, which the RPC client reports. */
+const isLazy = (requests: unknown): boolean =>
+  !Array.isArray(requests) &&
+  (Symbol.asyncIterator in Object(requests) || Symbol.iterator in Object(requests));
 
 /** Members apply a membership change at different times, so a new node may call too early. */
 const isUnknownCaller = (error: unknown): boolean =>

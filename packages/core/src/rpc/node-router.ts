@@ -21,6 +21,7 @@ import {
   staleQueryMethod,
   statusMethod,
 } from "../protocol/methods.js";
+import { checkEach } from "./check-each.js";
 import { getForwardedCaller, isForwarded } from "./forwarder.js";
 import type { ServiceRegistry } from "./service-registry.js";
 
@@ -134,29 +135,6 @@ function guardMessages(
       throw new RpcError(status, message, { details });
     };
     return checkEach(handler(checkEach(requests, check), context), check);
-  };
-}
-
-/** Unlike a generator, this passes `return()` to an idle source immediately. */
-function checkEach(messages: Messages, check: () => void): Messages {
-  return {
-    [Symbol.asyncIterator]() {
-      const source = messages[Symbol.asyncIterator]();
-      return {
-        async next() {
-          const result = await source.next();
-          try {
-            check();
-          } catch (error) {
-            // A reader does not call `return()` after an error, and the source would stay open.
-            await source.return?.();
-            throw error;
-          }
-          return result;
-        },
-        return: async () => source.return?.() ?? { done: true, value: undefined },
-      };
-    },
   };
 }
 

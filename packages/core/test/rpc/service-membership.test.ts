@@ -28,10 +28,11 @@ async function start(dependencies: Partial<NodeDependencies> = {}) {
 
 describe("access to a service", () => {
   it.each([
-    ["remove", "members"],
-    ["remove", "read-only"],
-    ["demote", "admin"],
-  ] as const)("ends open streams after %s() if callers is %s", async (change, callers) => {
+    ["remove", "caller", "members"],
+    ["remove", "caller", "read-only"],
+    ["demote", "caller", "admin"],
+    ["remove", "server", "members"],
+  ] as const)("ends open streams after %s() of the %s, for %s", async (change, end, callers) => {
     const { world, one, three, run } = await start();
     let resume = (): void => undefined;
     const resumed = new Promise<void>((resolve) => {
@@ -51,16 +52,19 @@ describe("access to a service", () => {
     const consume = async (messages: AsyncIterable<string>) => {
       for await (const message of messages) received.push(message);
     };
-    one.serve(feeds, { download: produce, upload: consume }, { callers });
-    const client = three.service(feeds, 1);
+    const [caller, server] = end === "caller" ? [three, one] : [one, three];
+    server.serve(feeds, { download: produce, upload: consume }, { callers });
+    const client = caller.service(feeds, server.id);
     const calls = [getOutcome(consume(client.download())), getOutcome(client.upload(produce()))];
     await world.runUntil(() => received.length === 2);
     await world.runUntilSettled(one[change](3));
     resume();
     const errors = await run(Promise.all(calls));
     expect(received).toEqual(["before", "before"]);
-    const denied = { code: "OCTOPII_PERMISSION_DENIED", outcome: "unknown" };
+    const code = end === "caller" ? "OCTOPII_PERMISSION_DENIED" : "OCTOPII_UNAVAILABLE";
+    const denied = { code, outcome: "unknown" };
     expect(errors).toMatchObject([denied, denied]);
+    await world.runFor(100);
     expect(endedCount).toBe(2);
   });
 
@@ -91,6 +95,27 @@ describe("access to a service", () => {
   });
 });
 
+describe("the shipping lane", () => {
+  it("starts no transfer to or from a removed node", async () => {
+    const seen: string[] = [];
+    const record = (incoming: { name: string; reject(reason: string): void }) => {
+      seen.push(incoming.name);
+      incoming.reject("Recorded.");
+    };
+    const { world, one, three, run } = await start({ onOffer: record, onRequest: record });
+    const options = { connectTimeoutMs: 100 };
+    async function transfer({ shippingLane }: Node, to: number, name: string) {
+      await run(shippingLane.sendBytes(to, Uint8Array.of(1), { name, ...options }));
+      await run(shippingLane.fetchFile(to, name, "/data/copy", options));
+    }
+    await transfer(one, 3, "before");
+    await world.runUntilSettled(one.remove(3));
+    await transfer(one, 3, "to");
+    await transfer(three, 1, "from");
+    expect(seen).toEqual(["before", "before"]);
+  });
+});
+
 describe("retries of a member's call", () => {
   const lost = new RpcError("UNAVAILABLE", "Lost.");
   const stranger = new RpcError("PERMISSION_DENIED", "Not a member.", {
@@ -98,6 +123,35 @@ describe("retries of a member's call", () => {
     details: { code: "OCTOPII_PERMISSION_DENIED", role: "non-member" },
   });
   const missing = new RpcError("NOT_FOUND", "Missing.", { outcome: "failed" });
+
+  it.each(["check", "call", "cause"])("runs a handler once after a denied %s", async (kind) => {
+    const { one, two, three, run } = await start();
+    three.serve(app, { ping: () => Promise.reject(stranger) });
+    let runCount = 0;
+    async function work() {
+      runCount += 1;
+      if (kind === "check")
+        two.checkPermission({ name: "n9", cluster: null, nodeId: 9 }, "internal");
+      let error = await getOutcome(two.service(app, 3).ping(undefined, { timeoutMs: 100 }));
+      while (kind === "cause" && error instanceof Error && error.cause) error = error.cause;
+      throw error;
+    }
+    two.serve(app, { ping: work });
+    two.serve(feeds, {
+      upload: work,
+      async *download() {
+        yield String(await work());
+      },
+    });
+    const client = one.service(feeds, 2);
+    const errors = [
+      await run(one.service(app, 2).ping()),
+      await run(client.upload(["a"])),
+      await run(client.download()[Symbol.asyncIterator]().next()),
+    ];
+    expect(runCount).toBe(3);
+    for (const error of errors) expect(error).toMatchObject({ outcome: "unknown" });
+  });
 
   it.each([
     ["repeats an idempotent call", true, [lost], { value: 1 }],

@@ -1,0 +1,30 @@
+/**
+ * Calls `check` before passing on each message or error, and ends the source if it throws.
+ * Unlike a generator, this passes `return()` to an idle source immediately.
+ */
+export function checkEach<Message>(
+  messages: Iterable<Message> | AsyncIterable<Message>,
+  check: () => void,
+): AsyncIterable<Message> {
+  return {
+    [Symbol.asyncIterator]() {
+      const source =
+        Symbol.asyncIterator in Object(messages)
+          ? (messages as AsyncIterable<Message>)[Symbol.asyncIterator]()
+          : (messages as Iterable<Message>)[Symbol.iterator]();
+      async function checkOrEnd(): Promise<void> {
+        try {
+          check();
+        } catch (error) {
+          // A reader does not call `return()` after an error, and the source would stay open.
+          await source.return?.();
+          throw error;
+        }
+      }
+      return {
+        next: async () => Promise.resolve(source.next()).finally(checkOrEnd),
+        return: async () => source.return?.() ?? { done: true, value: undefined },
+      };
+    },
+  };
+}
