@@ -27,10 +27,10 @@ export async function tryMembers(members: number[], call: (member: number) => Pr
   throw new RpcError("UNAVAILABLE", "No node accepted the segment. Start a majority of the nodes.");
 }
 
-/** Repeats `attempt` until it succeeds. By default, every error is retried. */
+/** Repeats `attempt` until it succeeds, or its error is not transient. */
 export async function retry<Result>(
   attempt: () => Promise<Result>,
-  isTransient: (error: unknown) => boolean = () => true,
+  isTransient: (error: unknown) => boolean,
 ): Promise<Result> {
   for (;;) {
     try {

@@ -10,7 +10,6 @@ import type { SegmentId, segmentService } from "./services.js";
 import { maxSegmentEntries } from "./settings.js";
 
 const copyCodec = cborCodec<{ id: SegmentId; payloads: Uint8Array[] }>();
-const toTopic = ({ partition, number }: SegmentId) => `segment-${partition}-${number}`;
 
 /** An empty entry seals a segment. Clients cannot append one. */
 const isSeal = (payload: Uint8Array) => payload.length === 0;
@@ -47,14 +46,21 @@ export class Segments {
   async #append(id: SegmentId, text: string, signal: AbortSignal) {
     const open = await this.#metadata.getOpenSegment(id.partition, { signal });
     if (open?.id.number !== id.number || open.owner.logId !== this.#disk.logId) return null;
-    const topic = toTopic(id);
+    const topic = this.#toTopic(id);
     if (this.#sealedTopics.has(topic) || this.#wal.count(topic) >= maxSegmentEntries) return null;
     return this.#wal.append(topic, Buffer.from(text)); // Resolves after the fsync.
   }
 
+  /** A repair may leave part of a segment. The log's new ID keeps that from passing for a copy. */
+  #toTopic({ partition, number }: SegmentId) {
+    return `${this.#disk.logId}-${partition}-${number}`;
+  }
+
   async *#read(id: SegmentId, logId: string, after: number, signal: AbortSignal) {
     if (logId !== this.#disk.logId) throw new RpcError("UNAVAILABLE", "The disk was replaced.");
-    for await (const { index, payload } of this.#wal.tail(toTopic(id), after + 1, { signal })) {
+    for await (const { index, payload } of this.#wal.tail(this.#toTopic(id), after + 1, {
+      signal,
+    })) {
       if (isSeal(payload)) return;
       yield { position: { segment: id.number, index }, text: Buffer.from(payload).toString() };
     }
@@ -62,25 +68,32 @@ export class Segments {
   }
 
   /**
-   * Seals closed segments and keeps each on two disks, until the node stops.
+   * Seals closed segments and keeps each on two disks, until the node stops. Rejects if the log has
+   * failed, so that the process exits. A restart recovers the log.
    *
    * A node that has lost its disk would seal its old segments as empty, and hide the loss. Segments
    * therefore belong to a log ID, not to a node, and the query omits those of an earlier log.
    */
   async maintain(): Promise<void> {
-    await retry(() => this.#metadata.register(this.#disk));
-    console.log(`Node ${this.#node.id} is ready`);
-    for await (const segments of metadata.watch(this.#node, "listSingleCopies", this.#disk)) {
-      for (const { id } of segments) await this.seal(id);
-      // Consumers wait for seals, so copy only one segment. The new copy starts the next round.
-      const [first] = segments;
-      if (first !== undefined) await retry(() => this.#sendCopy(first.id));
+    const isLogOpen = () => this.#wal.status().state === "open";
+    try {
+      await retry(() => this.#metadata.register(this.#disk), isLogOpen);
+      console.log(`Node ${this.#node.id} is ready`);
+      for await (const segments of metadata.watch(this.#node, "listSingleCopies", this.#disk)) {
+        for (const { id } of segments) await this.seal(id);
+        // Consumers wait for seals, so copy only one segment. The new copy starts the next round.
+        const [first] = segments;
+        if (first !== undefined) await retry(() => this.#sendCopy(first.id), isLogOpen);
+      }
+    } catch (error) {
+      const { state } = this.#wal.status();
+      if (state !== "closing" && state !== "closed") throw error;
     }
   }
 
   /** Ends a closed segment, after any appends that are still being written. */
   async seal(id: SegmentId): Promise<void> {
-    const topic = toTopic(id);
+    const topic = this.#toTopic(id);
     if (this.#sealedTopics.has(topic)) return;
     this.#sealedTopics.add(topic);
     const [last] = await this.#wal.readReverse(topic, Number.MAX_SAFE_INTEGER, { maxEntries: 1 });
@@ -88,7 +101,7 @@ export class Segments {
   }
 
   async #sendCopy(id: SegmentId) {
-    const name = toTopic(id);
+    const name = this.#toTopic(id);
     const payloads: Uint8Array[] = [];
     for await (const { payload } of this.#wal.entries(name, 1)) payloads.push(payload);
     const bytes = copyCodec.encode({ id, payloads });
@@ -98,10 +111,10 @@ export class Segments {
   }
 
   /** Stores a copy. A batch is atomic, so a crash leaves all of the segment or nothing. */
-  async receiveCopy(offer: IncomingOffer): Promise<void> {
+  async receiveCopy(offer: Pick<IncomingOffer, "pipeTo">): Promise<void> {
     await offer.pipeTo(async (chunks) => {
       const { id, payloads } = copyCodec.decode(await buffer(chunks));
-      const topic = toTopic(id);
+      const topic = this.#toTopic(id);
       // After a retry, the first attempt may still be writing the segment.
       if (this.#wal.count(topic) > 0) await this.#wal.sync();
       else await this.#wal.appendBatch([{ topic, append: payloads }]);
