@@ -14,9 +14,9 @@ export {
 } from "@octopii/certificates";
 export {
   type Client,
-  type ClientOptions,
   createClient,
 } from "./client/client.js";
+export type { ClientOptions } from "./client/client-options.js";
 export { type ConnectOptions, connect } from "./client/connect.js";
 export { type KeyValueClient, keyValueClient } from "./machines/key-value/key-value-client.js";
 export { type KeyValueStore, keyValueStore } from "./machines/key-value/key-value-store.js";

@@ -1,14 +1,10 @@
 import {
-  anything,
   arrayOf,
   aString,
-  between,
   checkArgument,
   checkDependencies,
   checkOptions,
   defaultMaxEntryBytes,
-  integer,
-  type Rules,
   withMethods,
 } from "@octopii/common";
 import type { Clock, FileSystem, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
@@ -52,39 +48,12 @@ import { CoreError, configurationError, findCommandError } from "../types/errors
 import { isAddress } from "../types/node-options.js";
 import { isRejection } from "../types/state-machine.js";
 import type { NodeStatus } from "../types/status.js";
+import type { ClientOptions } from "./client-options.js";
 import { LeaderTracker } from "./leader-tracker.js";
+import { clientOptionRules } from "./option-rules.js";
 import { writeBackup } from "./write-backup.js";
 
-export const clientOptionRules: Rules<ClientOptions> = {
-  addresses: anything,
-  requestTimeoutMs: between(0, Number.MAX_SAFE_INTEGER),
-  connectTimeoutMs: between(1, maxCallTimeoutMs),
-  maxEntryBytes: integer(1),
-};
 const aTransport = withMethods("a transport", "connect", "close");
-
-/** Settings of a {@link Client}. */
-export interface ClientOptions {
-  /**
-   * The addresses of some or all members. The client dials no others. It starts with a random one
-   * and switches to the leader if the leader's address is listed exactly as in the membership. A
-   * name with several DNS records counts as several members, and the client finds their leader.
-   */
-  readonly addresses: readonly string[];
-  /** The default deadline of a call, including retries. Default: 10,000. */
-  readonly requestTimeoutMs?: number;
-  /**
-   * The timeout for dialing one member; the next member is dialed in parallel well before that.
-   * When a call has had no response for this long, later calls go to the next member. Default:
-   * 2,000, about the duration of an election.
-   */
-  readonly connectTimeoutMs?: number;
-  /**
-   * The size limit of commands, queries and responses. Must match the nodes' setting, or large
-   * responses are not received. Default: 16 MiB.
-   */
-  readonly maxEntryBytes?: number;
-}
 
 /** The objects that a client uses. Only `transport` is required. */
 export interface ClientDependencies {

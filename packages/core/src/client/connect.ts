@@ -11,13 +11,9 @@ import {
 import type { DuplexTransport, TlsCredentials, Transport } from "@octopii/interfaces";
 import { createTransport } from "../network/transport/create-transport.js";
 import type { TransportName } from "../types/node-options.js";
-import {
-  type Client,
-  type ClientDependencies,
-  type ClientOptions,
-  clientOptionRules,
-  createClient,
-} from "./client.js";
+import { type Client, type ClientDependencies, createClient } from "./client.js";
+import type { ClientOptions } from "./client-options.js";
+import { clientOptionRules } from "./option-rules.js";
 
 /** Options of {@link connect}. Either `certificates` or `credentials` is required. */
 export interface ConnectOptions extends ClientOptions {

@@ -24,7 +24,7 @@ export { isRejection, Rejection } from "../types/state-machine.js";
 export {
   type Client,
   type ClientDependencies,
-  type ClientOptions,
   createClient,
 } from "./client.js";
+export type { ClientOptions } from "./client-options.js";
 export { type ConnectOptions, connect } from "./connect.js";

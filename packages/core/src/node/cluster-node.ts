@@ -9,21 +9,18 @@ import {
 } from "@octopii/common";
 import type { Metrics, NodeId, Outcome, PeerIdentity, TlsCredentials } from "@octopii/interfaces";
 import { createServiceClient, type Method, type RpcContext } from "@octopii/rpc";
-import { createShippingLane } from "@octopii/shipping-lane";
 import { serveHandover } from "../cluster/leadership/handover.js";
-import { CommitTimer } from "../monitoring/commit-timer.js";
-import { NodeEventEmitter, type NodeEvents } from "../monitoring/node-event-emitter.js";
-import { Recorders } from "../monitoring/recorders.js";
+import type { NodeEvents } from "../monitoring/node-event-emitter.js";
 import { createNodeLane, type NodeLane } from "../network/node-lane.js";
 import { type EmbeddedNodeDependencies, resolveDependencies } from "../options/dependencies.js";
 import { audit } from "../permissions/audit.js";
-import { anOperation, aPeer, Permissions } from "../permissions/permissions.js";
+import { anOperation, aPeer } from "../permissions/permissions.js";
 import type { AdminRequest } from "../protocol/admin-request.js";
 import { AdminBase } from "../protocol/cluster-admin.js";
 import { encodePlain } from "../protocol/envelope.js";
 import { leaderMethod, statusMethod } from "../protocol/methods.js";
 import { type AttemptLimits, noOptions, RetryContext, RetryState } from "../protocol/retry.js";
-import { RetryTimers } from "../protocol/retry-timers.js";
+import type { RetryTimers } from "../protocol/retry-timers.js";
 import { openSession, type Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
 import { serveSerialNumbers } from "../rpc/admin/revoke-certificate.js";
@@ -35,7 +32,6 @@ import { createMemberTarget } from "../rpc/member-target.js";
 import { type ServedNode, serveNode } from "../rpc/node-service.js";
 import { proposeOnce, validateRemoteEntry } from "../rpc/propose-once.js";
 import { canReadNow, catchUpForQuery, expectRecovered, QueryRunner } from "../rpc/query-runner.js";
-import { ServiceRegistry } from "../rpc/service-registry.js";
 import { createBackedUpNode, prepareBackup } from "../storage/backup/backed-up-node.js";
 import { NodeBackups } from "../storage/backup/node-backups.js";
 import { purgeLogOnRequest } from "../storage/space/purge-log.js";
@@ -61,7 +57,7 @@ import type { Instrumentation, MemberStatus, NodeStatus, PeerProgress } from "..
 import { drainNode } from "./drain-node.js";
 import { instrumentNode } from "./instrument-node.js";
 import type { EmbeddedNode, LeaderCallOptions } from "./node.js";
-import type { NodeContext, RunningNode } from "./node-context.js";
+import { createNodeContext, type NodeContext, type RunningNode } from "./node-context.js";
 import { getPeerProgress, getStatus } from "./node-status.js";
 import { openNode } from "./open-node.js";
 import { watchQuery } from "./watch-query.js";
@@ -92,42 +88,21 @@ export class ClusterNode extends AdminBase implements EmbeddedNode {
   constructor(config: NodeConfig, provided: EmbeddedNodeDependencies) {
     super();
     const dependencies = resolveDependencies(provided, config, () => this.close());
-    this.#retryTimers = new RetryTimers(dependencies.scheduler);
+    this.#context = createNodeContext(config, dependencies);
+    this.#retryTimers = this.#context.retryTimers;
     this.#queries = new QueryRunner(dependencies.clock, dependencies.scheduler);
-    const { clock, scheduler, fileSystem, logger } = dependencies;
-    const lane = createShippingLane(
-      { clock, scheduler, fileSystem, logger, random: dependencies.random.fork("shipping-lane") },
-      config.shippingLane,
-    );
-    const { authorize, onOffer, onRequest, allowLaneClients } = dependencies;
-    const permissions = new Permissions(config.cluster, authorize, logger);
-    permissions.showsStatusToRemoved = config.discovery !== null;
-    lane.onOffer = onOffer && permissions.guardLane("offer", onOffer, allowLaneClients);
-    lane.onRequest = onRequest && permissions.guardLane("fetch", onRequest, allowLaneClients);
-    this.shippingLane = createNodeLane(lane, (member, find, options) =>
+    this.shippingLane = createNodeLane(this.#context.lane, (member, find, options) =>
       this.#createRetryContext(options).run(async () => {
         const found = find(this.#expectRunning().peers);
         this.#checkMember(member);
         return found;
       }),
     );
-    const recorders = new Recorders(clock);
-    this.#context = {
-      config,
-      dependencies,
-      services: new ServiceRegistry(dependencies),
-      lane,
-      permissions,
-      retryTimers: this.#retryTimers,
-      recorders,
-      commitTimer: new CommitTimer(clock, (latencyMs) => recorders.recordCommit(latencyMs)),
-      events: new NodeEventEmitter(dependencies.scheduler, dependencies.logger),
-    };
     this.#backups = new NodeBackups(this.#context, {
       expectReady: () => this.#expectReady(),
       attempts: (options) => this.#createRetryContext(options),
     });
-    this.#leaderPolls = new LeaderPolls(() => this.status(), this.events, scheduler);
+    this.#leaderPolls = new LeaderPolls(() => this.status(), this.events, dependencies.scheduler);
   }
 
   get events(): NodeEvents {

@@ -1,8 +1,11 @@
-import type { ShippingLane } from "@octopii/shipping-lane";
-import type { CommitTimer } from "../monitoring/commit-timer.js";
-import type { Recorders } from "../monitoring/recorders.js";
+import { createShippingLane, type ShippingLane } from "@octopii/shipping-lane";
+import { CommitTimer } from "../monitoring/commit-timer.js";
+import { NodeEventEmitter } from "../monitoring/node-event-emitter.js";
+import { Recorders } from "../monitoring/recorders.js";
 import type { ResolvedDependencies } from "../options/dependencies.js";
-import type { ServiceRegistry } from "../rpc/service-registry.js";
+import { Permissions } from "../permissions/permissions.js";
+import { RetryTimers } from "../protocol/retry-timers.js";
+import { ServiceRegistry } from "../rpc/service-registry.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { Components } from "./components.js";
 import type { EmbeddedNode } from "./node.js";
@@ -16,6 +19,34 @@ export interface NodeContext extends Pick<Components, "permissions" | "events" |
   readonly lane: ShippingLane;
   readonly recorders: Recorders;
   readonly commitTimer: CommitTimer;
+}
+
+export function createNodeContext(
+  config: NodeConfig,
+  dependencies: ResolvedDependencies,
+): NodeContext {
+  const { clock, scheduler, fileSystem, logger } = dependencies;
+  const lane = createShippingLane(
+    { clock, scheduler, fileSystem, logger, random: dependencies.random.fork("shipping-lane") },
+    config.shippingLane,
+  );
+  const { authorize, onOffer, onRequest, allowLaneClients } = dependencies;
+  const permissions = new Permissions(config.cluster, authorize, logger);
+  permissions.showsStatusToRemoved = config.discovery !== null;
+  lane.onOffer = onOffer && permissions.guardLane("offer", onOffer, allowLaneClients);
+  lane.onRequest = onRequest && permissions.guardLane("fetch", onRequest, allowLaneClients);
+  const recorders = new Recorders(clock);
+  return {
+    config,
+    dependencies,
+    services: new ServiceRegistry(dependencies),
+    lane,
+    permissions,
+    retryTimers: new RetryTimers(scheduler),
+    recorders,
+    commitTimer: new CommitTimer(clock, (latencyMs) => recorders.recordCommit(latencyMs)),
+    events: new NodeEventEmitter(scheduler, logger),
+  };
 }
 
 /** A started node. Only the code that wires the node sees all of it. */

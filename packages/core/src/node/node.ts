@@ -22,7 +22,7 @@ import type { NodeLane } from "../network/node-lane.js";
 import type { ClusterAdmin } from "../protocol/cluster-admin.js";
 import type { Session } from "../protocol/session.js";
 import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
-import type { NodeServiceOptions } from "../rpc/service-registry.js";
+import type { NodeServiceOptions } from "../rpc/service-options.js";
 import type { BackupInfo, BackupOptions, BackupTarget } from "../types/backup.js";
 import type {
   CallOptions,

@@ -1,5 +1,4 @@
 import { aFunction, arrayOf, checkOptions, oneOf } from "@octopii/common";
-import type { ClientRole } from "@octopii/interfaces";
 import {
   createRouter,
   type Interceptor,
@@ -14,19 +13,7 @@ import type { ResolvedDependencies } from "../options/dependencies.js";
 import type { AnyOperation } from "../permissions/permissions.js";
 import { toRpcError } from "../protocol/error-mapping.js";
 import { isOwnMethod } from "../protocol/methods.js";
-
-/** Options of `Node.serve`. */
-export interface NodeServiceOptions {
-  /**
-   * The least role that may call the service. `members` are the voters and learners, and no client.
-   * `read-only`, `read-write` and `admin` require the permission for the operation `query`,
-   * `propose` and `edit`, for which `authorize` is called too. Voters have all three, and learners
-   * the first two. Default: `members`.
-   */
-  readonly callers?: "members" | ClientRole;
-  /** Run for permitted callers. The first is the outermost. Default: none. */
-  readonly interceptors?: readonly Interceptor[];
-}
+import type { NodeServiceOptions } from "./service-options.js";
 
 /** The router that holds a method's handler, and the permission that its callers need. */
 interface Route {
