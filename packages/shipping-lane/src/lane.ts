@@ -36,6 +36,7 @@ import { failureNumbers, toFailureNumber } from "./protocol/failure-codes.js";
 import { fetchProtocol, idBytes, laneProtocol } from "./protocol/frame-format.js";
 import { createAbortFrame } from "./protocol/incoming-protocol.js";
 import { Inbox } from "./receiver/inbox.js";
+import { IncomingQueue } from "./receiver/incoming-queue.js";
 import { PartialFileStore } from "./receiver/partial-file-store.js";
 import { fetchRules, Receiver } from "./receiver/receiver.js";
 import { MemoryBudget } from "./receiver/target.js";
@@ -47,7 +48,6 @@ import { Responder } from "./sender/responder.js";
 import { openStream, Sender } from "./sender/sender.js";
 import { createMemorySource, type Source, StreamSource } from "./sender/source.js";
 import type { ShippingLane, ShippingLaneStats } from "./shipping-lane.js";
-import { sendEmptyReceipt } from "./stream/frame-stream.js";
 import type {
   DirectoryResult,
   FetchOptions,
@@ -61,11 +61,6 @@ import type {
 
 /** A queued outgoing transfer holds only its options and a few promises. */
 const maxWaitingPerConnection = 65_536;
-/** A queued incoming transfer holds an unread stream, so it costs up to one flow control window. */
-const maxQueuedStreams = 1_024;
-const maxQueuedStreamsPerPeer = 128;
-/** The shortest interval at which queued transfers are notified of progress ahead of them. */
-const queueReportMs = 250;
 
 const sendRules: Rules<SendOptions> = {
   name: aString,
@@ -111,13 +106,9 @@ class Lane implements ShippingLane {
   readonly #rates: readonly RateLimit[];
   readonly #closing = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
-  readonly #receivingFrom = new Map<string, number>();
-  /** The incoming streams that wait for a slot, oldest first. */
-  readonly #queued = new Map<Stream, LaneConnection>();
-  #queueReportedAt = Number.NEGATIVE_INFINITY;
+  readonly #incoming: IncomingQueue;
   #closed: Promise<void> | null = null;
   #sending = 0;
-  #receiving = 0;
   #sent = 0;
   #sendFailures = 0;
   #rejectedStreams = 0;
@@ -129,6 +120,8 @@ class Lane implements ShippingLane {
     this.#inbox = new Inbox(dependencies, this.#partials, config.noProgressTimeoutMs);
     this.#budget = new MemoryBudget(config.maxMemoryTotalBytes);
     this.#rates = createRates(config.maxBytesPerSecond);
+    const receive = this.#receive.bind(this);
+    this.#incoming = new IncomingQueue(dependencies.clock, config.maxReceivingPerPeer, receive);
   }
 
   async sendFile(
@@ -224,11 +217,7 @@ class Lane implements ShippingLane {
     if (stream.protocol !== laneProtocol && stream.protocol !== fetchProtocol) return false;
     const rejection = this.#findRejection(stream, connection.peer);
     if (rejection !== null) this.#rejectStream(stream, connection.peer, rejection);
-    else if (this.#hasSlotFor(connection.peer)) this.#receive(stream, connection);
-    else {
-      this.#queued.set(stream, connection);
-      stream.onClose = () => void this.#queued.delete(stream);
-    }
+    else this.#incoming.add(stream, connection);
     return true;
   }
 
@@ -254,7 +243,7 @@ class Lane implements ShippingLane {
     return {
       sending,
       waiting,
-      receiving: this.#receiving,
+      receiving: this.#incoming.receiving,
       sent: this.#sent,
       sendFailures: this.#sendFailures,
       rejectedStreams: this.#rejectedStreams,
@@ -272,9 +261,8 @@ class Lane implements ShippingLane {
 
   async #close(): Promise<void> {
     this.#closing.abort(createClosedError());
-    for (const [stream, { peer }] of this.#queued)
+    for (const [stream, { peer }] of this.#incoming.takeAll())
       this.#rejectStream(stream, peer, createClosedError());
-    this.#queued.clear();
     await Promise.allSettled(this.#running);
   }
 
@@ -423,20 +411,7 @@ class Lane implements ShippingLane {
       return new LaneError("OCTOPII_LANE_REJECTED", "The peer has no onRequest handler.");
     if (protocol === laneProtocol && this.onOffer === null)
       return new LaneError("OCTOPII_LANE_REJECTED", "The receiver does not accept transfers.");
-    const queued = [...this.#queued.values()];
-    const fromPeer = queued.filter((connection) => connection.peer.name === peer.name).length;
-    const canWait = fromPeer < maxQueuedStreamsPerPeer && queued.length < maxQueuedStreams;
-    if (canWait || this.#hasSlotFor(peer)) return null;
-    return new LaneError(
-      "OCTOPII_LANE_BUSY",
-      `Too many queued incoming transfers: ${fromPeer} from this peer and ${queued.length} in total. Retry later.`,
-    );
-  }
-
-  #hasSlotFor(peer: PeerIdentity): boolean {
-    const { maxReceivingPerPeer } = this.#config;
-    const fromPeer = this.#receivingFrom.get(peer.name) ?? 0;
-    return fromPeer < maxReceivingPerPeer && this.#receiving < 4 * maxReceivingPerPeer;
+    return this.#incoming.findRejection(peer);
   }
 
   #rejectStream(stream: Stream, peer: PeerIdentity, rejection: LaneError): void {
@@ -469,7 +444,7 @@ class Lane implements ShippingLane {
       budget: this.#budget,
       guardCallback: (onProgress) => this.#guardCallback(onProgress),
       closing: this.#closing.signal,
-      onProgress: () => this.#reportToQueue(),
+      onProgress: () => this.#incoming.reportProgress(),
     });
   }
 
@@ -487,7 +462,12 @@ class Lane implements ShippingLane {
       sendRules,
       send: ({ name, path, takeStream }, options) => {
         const open = (limits: SourceLimits) => openFileSource(this.#dependencies, path, limits);
-        const pending = { name, open, takeStream, onActivity: () => this.#reportToQueue() };
+        const pending = {
+          name,
+          open,
+          takeStream,
+          onActivity: () => this.#incoming.reportProgress(),
+        };
         return this.#withSignal(options, (signal) =>
           this.#sendNow(connection, pending, options, signal),
         );
@@ -495,34 +475,13 @@ class Lane implements ShippingLane {
     });
   }
 
-  #receive(stream: Stream, connection: LaneConnection): void {
-    const { peer } = connection;
-    this.#queued.delete(stream);
-    this.#receiving += 1;
-    this.#receivingFrom.set(peer.name, (this.#receivingFrom.get(peer.name) ?? 0) + 1);
+  #receive(stream: Stream, connection: LaneConnection): Promise<void> {
     const running =
       stream.protocol === fetchProtocol
         ? this.#createResponder(stream, connection).run((request) => this.onRequest?.(request))
         : this.#createReceiver(stream, connection).run((offer) => this.onOffer?.(offer));
-    void this.#track(
-      running.then(() => {
-        this.#receiving -= 1;
-        const left = (this.#receivingFrom.get(peer.name) ?? 1) - 1;
-        if (left === 0) this.#receivingFrom.delete(peer.name);
-        else this.#receivingFrom.set(peer.name, left);
-        for (const [next, from] of this.#queued)
-          if (this.#hasSlotFor(from.peer)) this.#receive(next, from);
-      }),
-    );
-  }
-
-  /** Keeps the senders of queued transfers from timing out while a running one makes progress. */
-  #reportToQueue(): void {
-    if (this.#queued.size === 0) return;
-    const now = this.#dependencies.clock.now();
-    if (now - this.#queueReportedAt < queueReportMs) return;
-    this.#queueReportedAt = now;
-    for (const stream of this.#queued.keys()) sendEmptyReceipt(stream);
+    void this.#track(running);
+    return running;
   }
 
   async #track<Value>(work: Promise<Value>): Promise<Value> {
