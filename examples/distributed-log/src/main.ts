@@ -32,5 +32,11 @@ const segments: Segments = new Segments(node, wal);
 node.serve(segmentService, segments.handlers);
 node.serve(logService, createLog(node), { callers: "read-write" });
 await node.start();
-closeOnSignal({ events: node.events, close: () => node.close().finally(() => wal.close()) });
+closeOnSignal({
+  events: node.events,
+  async close() {
+    await node.close();
+    await wal.close();
+  },
+});
 await segments.maintain();
